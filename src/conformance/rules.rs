@@ -214,15 +214,14 @@ pub(super) async fn values(bench: &Bench<'_>) -> Result<(), CheckVerdict> {
 
 pub(super) async fn one_key(bench: &Bench<'_>) -> Result<(), CheckVerdict> {
     let key = bench.new_write().key;
-    let writes: Vec<PlannedWrite> =
-        (0..WRITES).map(|_| PlannedWrite { key: key.clone(), ..bench.new_write() }).collect();
+    let writes: Vec<PlannedWrite> = (0..WRITES).map(|_| PlannedWrite { key, ..bench.new_write() }).collect();
     let answers = join_all(writes.iter().map(|write| bench.session.write(write))).await;
     if answers.iter().any(|answer| answer.outcome != WriteOutcome::Ok) {
         return Err(CheckVerdict::not_judged("not all of the simultaneous writes were acknowledged"));
     }
     let read = bench.session.read(NodeId::Leader, &key).await;
     let held = read.ok().flatten().ok_or_else(|| CheckVerdict::not_judged("the leader cannot be read"))?;
-    let last = PlannedWrite { key: key.clone(), value: held.value, ..bench.new_write() };
+    let last = PlannedWrite { key, value: held.value, ..bench.new_write() };
     let lacking = bench.await_arrival(std::slice::from_ref(&last)).await?;
     if lacking.is_empty() {
         return Ok(());

@@ -1,7 +1,6 @@
 //! `data/W<n>`: the only reader and writer of run directories.
 
 mod aside;
-mod columns;
 mod cross_check;
 mod folder;
 mod lock;
@@ -30,13 +29,15 @@ pub use manifest::{
     config_sha256,
 };
 pub use placement::{Conditions, Placement};
-pub use rows::{ArrivalRow, FailoverRecord, FaultRow, ReadPurpose, ReadRow, ReplicationRow, SurvivorRow, WriteRow};
+pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};
 pub(crate) use staging::sync_folder;
 pub use write::StagedRun;
 
 pub use crate::config::FaultEvent;
-use crate::model::NodeId;
-pub use crate::model::{BackendFacts, ReadOutcome, ReplicationOutcome, StoreDump, WriteOutcome};
+pub use crate::model::{
+    ArrivalRow, BackendFacts, ReadOutcome, ReplicationOutcome, ReplicationRow, StoreDump, WriteOutcome,
+};
+use crate::model::{NodeId, Packed, RowIndex, WriteId};
 
 /// Every node's store at one moment. A node that could not be asked (it was down) is absent.
 pub type Snapshot = BTreeMap<NodeId, StoreDump>;
@@ -54,9 +55,9 @@ pub struct RunData {
     pub writes: Vec<WriteRow>,
     /// One row a write and follower, by `write`, then follower; empty, without a file, of a system
     /// that keeps no trace.
-    pub replication: Vec<ReplicationRow>,
+    pub replication: Packed<ReplicationRow>,
     /// One row an arrival, by follower, then in order of arrival; empty likewise.
-    pub arrivals: Vec<ArrivalRow>,
+    pub arrivals: Packed<ArrivalRow>,
     /// One row a read and node that it asked, by `read`; no file where there was none.
     pub reads: Vec<ReadRow>,
     /// What was done to the cluster on purpose, in its order; no file where that is nothing.
@@ -75,6 +76,24 @@ pub struct RunData {
 }
 
 impl RunData {
+    /// Finds rows of `writes` by their number in the plan.
+    pub fn writes_by_number(&self) -> RowIndex {
+        RowIndex::new(self.writes.len(), self.writes.iter().map(|row| row.write.get()))
+    }
+
+    /// Visits each write in the leader's trace with its copies.
+    pub fn for_each_traced_write(&self, mut visit: impl FnMut(WriteId, &[ReplicationRow])) {
+        let mut rows = self.replication.sorted_by_key(|row| row.write).peekable();
+        let mut copies = Vec::new();
+        while let Some(row) = rows.next() {
+            copies.push(row);
+            if rows.peek().is_none_or(|next| next.write != row.write) {
+                visit(row.write, &copies);
+                copies.clear();
+            }
+        }
+    }
+
     /// Under which name a client's value is looked for: its key, or in a list, where the key of a dump is a place, the
     /// message itself.
     pub fn name_of<'a>(&self, key: &'a str, value: &'a str) -> &'a str {

@@ -6,17 +6,16 @@ use std::fs::File;
 use std::io::{self, Read as _, Seek as _};
 use std::path::{Path, PathBuf};
 
-use hashbrown::HashSet;
 use serde::de::DeserializeOwned;
 
-use super::columns::Columns;
+use super::cross_check::CopyIndex;
 use super::manifest::OLDEST_SCHEMA;
 use super::{
     ArrivalRow, DataError, FailoverRecord, FaultRow, Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, Snapshot,
     WriteRow, at_once,
 };
 use crate::config::refuse_pointer;
-use crate::model::{Keys, Micros, NodeId, Quorum, TIME_LIMIT, TimeSpan, WriteId};
+use crate::model::{Columns, Keys, Micros, NodeId, Packed, Quorum, RowIndex, TIME_LIMIT, TimeSpan};
 
 /// What is wrong with a time past [`TIME_LIMIT`].
 const OVER_TEN_YEARS: &str = "a time that cannot be (over ten years)";
@@ -35,31 +34,12 @@ fn invalid(path: &Path, line: u64, message: &str) -> DataError {
     DataError::Invalid { path: path.to_owned(), line, message }
 }
 
-/// A CSV file's rows and the lines on which they begin: a quoted field may be of several lines.
-struct Table<T> {
-    path: PathBuf,
-    rows: Vec<T>,
-    lines: Vec<u64>,
-}
-
-impl<T> Table<T> {
-    /// The rows, if none is refused.
-    fn checked(self, mut refuse: impl FnMut(&T) -> Option<String>) -> Result<Vec<T>, DataError> {
-        for (row, line) in self.rows.iter().zip(self.lines) {
-            if let Some(message) = refuse(row) {
-                return Err(invalid(&self.path, line, &message));
-            }
-        }
-        Ok(self.rows)
-    }
-}
-
 impl RunData {
     /// Reads the run in `folder`. An error names the file and the line of whatever is missing, malformed or from a newer
     /// schema.
     pub fn load(folder: &Path) -> Result<Self, DataError> {
         let manifest = manifest(folder)?;
-        let writes = check_writes(read_csv(folder.join("writes.csv"))?, &manifest)?;
+        let writes = read_writes(&folder.join("writes.csv"), &manifest)?;
         let (replication, arrivals) = read_trace(folder, &manifest)?;
         let faults = read_faults(folder, &manifest)?;
         Ok(Self {
@@ -141,9 +121,14 @@ fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, DataError> {
     serde_json::from_str(text).map_err(|error| invalid(path, error.line().max(1) as u64, &error.to_string()))
 }
 
-fn read_csv<T: DeserializeOwned + Columns>(path: PathBuf) -> Result<Table<T>, DataError> {
-    let refuse = |line: u64, message: String| invalid(&path, line, &message);
-    let mut csv = csv::Reader::from_reader(open(&path)?);
+/// Reads a file row by row; `problem` says what is wrong with one. Returns the rows, and the line on which the last one begins: a
+/// quoted field may be of several lines.
+fn read_csv<T: DeserializeOwned + Columns, Rows: Default + Extend<T>>(
+    path: &Path,
+    mut problem: impl FnMut(&T) -> Option<String>,
+) -> Result<(Rows, u64), DataError> {
+    let refuse = |line: u64, message: String| invalid(path, line, &message);
+    let mut csv = csv::Reader::from_reader(open(path)?);
     let headers = csv.headers().map_err(|error| refuse(1, describe(&error, None)))?.clone();
     for column in T::COLUMNS {
         if !T::OPTIONAL.contains(column) && !headers.iter().any(|header| header == *column) {
@@ -153,26 +138,31 @@ fn read_csv<T: DeserializeOwned + Columns>(path: PathBuf) -> Result<Table<T>, Da
     }
     let needed = T::COLUMNS.iter().filter(|column| !T::OPTIONAL.contains(column));
     let is_in_order = headers.iter().eq(T::COLUMNS.iter().copied()) || headers.iter().eq(needed.copied());
-    let (mut rows, mut lines) = (Vec::new(), Vec::new());
+    let (mut rows, mut line) = (Rows::default(), 1);
     let (mut record, mut keys) = (csv::StringRecord::new(), Keys::default());
     let line_of = |position: Option<&csv::Position>| position.map_or(1, csv::Position::line);
     while csv
         .read_record(&mut record)
         .map_err(|error| refuse(line_of(error.position()), describe(&error, Some(&headers))))?
     {
-        let line = line_of(record.position());
-        lines.push(line);
-        if let Some(row) = is_in_order.then(|| T::from_plain(&record, &mut keys)).flatten() {
-            rows.push(row);
-            continue;
-        }
-        let row = record.deserialize(Some(&headers));
-        rows.push(row.map_err(|error: csv::Error| {
+        line = line_of(record.position());
+        let plain = is_in_order.then(|| T::from_plain(&record, &mut keys)).flatten();
+        let row = plain.map_or_else(|| record.deserialize(Some(&headers)), Ok).map_err(|error| {
             refuse(line, negative(&error, &record, &headers).unwrap_or_else(|| describe(&error, Some(&headers))))
-        })?);
+        })?;
+        if let Some(message) = problem(&row) {
+            return Err(refuse(line, message));
+        }
+        rows.extend([row]);
     }
-    rows.shrink_to_fit();
-    Ok(Table { path, rows, lines })
+    Ok((rows, line))
+}
+
+fn read_rows<T: DeserializeOwned + Columns, Rows: Default + Extend<T>>(
+    path: &Path,
+    problem: impl FnMut(&T) -> Option<String>,
+) -> Result<Rows, DataError> {
+    Ok(read_csv(path, problem)?.0)
 }
 
 /// What is wrong with a field that has a negative number where there can be none, such as a length of time.
@@ -213,23 +203,14 @@ fn absurd(times: impl IntoIterator<Item = TimeSpan>) -> Option<String> {
     is_absurd.then(|| OVER_TEN_YEARS.to_owned())
 }
 
-fn check_writes(table: Table<WriteRow>, manifest: &Manifest) -> Result<Vec<WriteRow>, DataError> {
+fn read_writes(path: &Path, manifest: &Manifest) -> Result<Vec<WriteRow>, DataError> {
     let planned = u64::from(manifest.config.workload.writes.get());
-    // By number: the plan has at most ten million writes.
-    let mut seen = vec![false; table.rows.len()];
-    let mut see = |write: WriteId| {
-        let index = usize::try_from(write.get()).unwrap_or(usize::MAX);
-        if seen.len() <= index {
-            seen.resize(index + 1, false);
-        }
-        seen.get_mut(index).is_some_and(|seen| !std::mem::replace(seen, true))
-    };
-    let (path, last_line) = (table.path.clone(), table.lines.last().copied().unwrap_or(1));
-    let rows = table.checked(|row| {
+    let mut seen = RowIndex::up_to(planned as usize);
+    let (rows, last_line): (Vec<_>, _) = read_csv(path, |row: &WriteRow| {
         let write = row.write;
         if write.get() >= planned {
             Some(format!("write {write} is not among the {planned} of the plan (0 to {})", planned - 1))
-        } else if !see(write) {
+        } else if seen.insert(write.get(), 0).is_some() {
             Some(format!("write {write} is there twice"))
         } else if row.start_us < Micros::ZERO {
             Some(format!("column `start_us`: write {write} begins before the run, at {} us", row.start_us))
@@ -244,24 +225,22 @@ fn check_writes(table: Table<WriteRow>, manifest: &Manifest) -> Result<Vec<Write
     let missing = planned - rows.len() as u64;
     if missing > 0 {
         let message = format!("{missing} of the {planned} writes of the plan are missing");
-        return Err(invalid(&path, last_line + 1, &message));
+        return Err(invalid(path, last_line + 1, &message));
     }
     Ok(rows)
 }
 
 /// Reads what the nodes recorded of each copy. A system without a trace has neither file.
-fn read_trace(folder: &Path, manifest: &Manifest) -> Result<(Vec<ReplicationRow>, Vec<ArrivalRow>), DataError> {
+fn read_trace(folder: &Path, manifest: &Manifest) -> Result<(Packed<ReplicationRow>, Packed<ArrivalRow>), DataError> {
     let paths = ["replication.csv", "arrivals.csv"].map(|name| folder.join(name));
     if manifest.capabilities().trace {
         let [replication, arrivals] = paths;
-        let (replication, arrivals) = at_once(
-            || check_replication(read_csv(replication)?, manifest),
-            || check_arrivals(read_csv(arrivals)?, manifest),
-        );
+        let (replication, arrivals) =
+            at_once(|| read_replication(&replication, manifest), || read_arrivals(&arrivals, manifest));
         return Ok((replication?, arrivals?));
     }
     match paths.iter().find(|path| path.exists()) {
-        None => Ok((Vec::new(), Vec::new())),
+        None => Ok(Default::default()),
         Some(path) => {
             let message = format!(
                 "a trace, and by manifest.json the system `{}` keeps none: remove this file if it is not of this run",
@@ -272,10 +251,10 @@ fn read_trace(folder: &Path, manifest: &Manifest) -> Result<(Vec<ReplicationRow>
     }
 }
 
-fn check_replication(table: Table<ReplicationRow>, manifest: &Manifest) -> Result<Vec<ReplicationRow>, DataError> {
-    let mut seen = HashSet::with_capacity(table.rows.len());
-    table.checked(|row| {
-        if !seen.insert((row.version, row.follower)) {
+fn read_replication(path: &Path, manifest: &Manifest) -> Result<Packed<ReplicationRow>, DataError> {
+    let mut seen = CopyIndex::new(manifest);
+    read_rows(path, |row: &ReplicationRow| {
+        if seen.insert(row.version, row.follower, 0).is_some() {
             return Some(format!("version {} to {} is there twice", row.version, row.follower));
         }
         let delays = [Some(row.delay_us), row.ack_delay_us];
@@ -284,8 +263,8 @@ fn check_replication(table: Table<ReplicationRow>, manifest: &Manifest) -> Resul
     })
 }
 
-fn check_arrivals(table: Table<ArrivalRow>, manifest: &Manifest) -> Result<Vec<ArrivalRow>, DataError> {
-    table.checked(|row| refuse_follower(row.follower, manifest).or_else(|| absurd([row.at_us.abs()])))
+fn read_arrivals(path: &Path, manifest: &Manifest) -> Result<Packed<ArrivalRow>, DataError> {
+    read_rows(path, |row: &ArrivalRow| refuse_follower(row.follower, manifest).or_else(|| absurd([row.at_us.abs()])))
 }
 
 /// What is wrong with a follower that the run does not have.
@@ -303,7 +282,7 @@ fn read_reads(folder: &Path, manifest: &Manifest) -> Result<Vec<ReadRow>, DataEr
     }
     let planned = u64::from(manifest.config.workload.writes.get());
     let mut seen = BTreeSet::new();
-    read_csv::<ReadRow>(path)?.checked(|row| {
+    read_rows(&path, |row: &ReadRow| {
         if !row.node.is_in(manifest.config.followers) {
             Some(format!("there is no node `{}`", row.node))
         } else if !seen.insert((row.read, row.node)) {
@@ -322,7 +301,7 @@ fn read_faults(folder: &Path, manifest: &Manifest) -> Result<Vec<FaultRow>, Data
     if !path.exists() {
         return Ok(Vec::new());
     }
-    read_csv::<FaultRow>(path)?.checked(|row| {
+    read_rows(&path, |row: &FaultRow| {
         if !row.node.is_in(manifest.config.followers) {
             Some(format!("there is no node `{}`", row.node))
         } else if row.ended_us < row.begun_us {

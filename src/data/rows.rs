@@ -1,16 +1,14 @@
-//! The raw facts of a run, as rows: `writes.csv`, `replication.csv`, `arrivals.csv`, `reads.csv`, `faults.csv`; and
-//! `failover.json`.
+//! The raw facts of a run, as rows: `writes.csv`, `reads.csv`, `faults.csv`; and `failover.json`.
 //!
 //! Times are microseconds from the run's start on one monotonic clock. They are signed
 //! where another node's clock is read, since warm-up lies before the start.
 
 use serde::{Deserialize, Serialize};
 
-use super::columns::{Plain, csv_row};
 use crate::config::{FaultEvent, is_default};
 use crate::model::{
-    FailoverFacts, Key, Micros, NodeId, ReadOutcome, ReplicationOutcome, StoreDump, TimeSpan, Version, WriteId,
-    WriteOutcome,
+    FailoverFacts, Key, Micros, NodeId, Plain, ReadOutcome, StoreDump, TimeSpan, Version, WriteId, WriteOutcome,
+    csv_row,
 };
 
 csv_row! {
@@ -70,28 +68,6 @@ impl WriteRow {
 }
 
 csv_row! {
-    /// One line of `replication.csv`: one write on its way to one follower (the leader's trace).
-    pub struct ReplicationRow, a file may lack "ack_delay_us" {
-        /// The write's number in the plan.
-        write: WriteId,
-        /// The leader's number.
-        version: Version,
-        key: Key,
-        follower: NodeId,
-        /// The injected delay drawn for the write.
-        delay_us: TimeSpan,
-        /// The injected delay drawn for its acknowledgement, 0 if none is injected; `None` in a file
-        /// from before it was kept.
-        ack_delay_us: Option<TimeSpan>,
-        /// When the request left the leader, after the delay.
-        sent_us: Option<Micros>,
-        /// When the leader had the follower's answer.
-        acked_us: Option<Micros>,
-        outcome: ReplicationOutcome,
-    }
-}
-
-csv_row! {
     /// One line of `faults.csv`: one thing that was done to the cluster on purpose, in their order.
     pub struct FaultRow {
         begun_us: Micros,
@@ -100,24 +76,6 @@ csv_row! {
         kind: FaultEvent,
         /// How: the signal, from whom the node was cut off, or what was added.
         detail: Option<String>,
-    }
-}
-
-csv_row! {
-    /// One line of `arrivals.csv`: one replicate request reaching a follower (the followers' traces).
-    /// Rows are grouped by follower and within one are in order of arrival.
-    pub struct ArrivalRow, a file may lack "catch_up" {
-        follower: NodeId,
-        /// The leader's number.
-        version: Version,
-        key: Key,
-        /// False when the follower kept something newer (`version` order).
-        applied: bool,
-        at_us: Micros,
-        /// Whether the leader sent it to bring the follower up to date: no write's acknowledgement
-        /// follows from it. False in a file from before it was kept.
-        #[serde(default)]
-        catch_up: bool,
     }
 }
 
@@ -131,6 +89,7 @@ pub enum ReadPurpose {
 }
 
 impl Plain for ReadPurpose {}
+impl Plain for FaultEvent {}
 
 csv_row! {
     /// One line of `reads.csv`: one node that a read asked.
@@ -225,5 +184,56 @@ impl FailoverRecord {
         }
         (!self.survivors.iter().any(|row| row.node == chosen))
             .then(|| format!("{chosen} took the leader's place, and is not among the survivors"))
+    }
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use std::fmt::Debug;
+
+    use serde::de::DeserializeOwned;
+
+    use super::*;
+    use crate::model::{ArrivalRow, Columns, Keys, ReplicationRow};
+
+    /// Which of these lines are read plainly. Those are the same as serde reads.
+    fn plainly<T: Columns + DeserializeOwned + Debug + PartialEq>(lines: &[&str]) -> Vec<bool> {
+        let mut keys = Keys::default();
+        let mut is_plain = |line: &&str| {
+            let mut csv = csv::ReaderBuilder::new().has_headers(false).from_reader(line.as_bytes());
+            let record = csv.records().next().unwrap().unwrap();
+            let headers = csv::StringRecord::from(T::COLUMNS[..record.len().min(T::COLUMNS.len())].to_vec());
+            let row = T::from_plain(&record, &mut keys);
+            if let Some(row) = &row {
+                assert_eq!(*row, record.deserialize(Some(&headers)).unwrap(), "{line}");
+            }
+            row.is_some()
+        };
+        lines.iter().map(&mut is_plain).collect()
+    }
+
+    #[test]
+    fn a_row_that_is_read_plainly_is_what_serde_reads() {
+        let writes = [
+            "0,k0,v0,0,120,ok,200,1,3,",
+            "1,\"k,0\",v1,5,120,unknown,,,,no answer within 3 s",
+            "2,k0,v2,5,120,failed,503,,2,\"a, b\",7",
+            "3,k0,v3,-5,120,ok,200,1,3,",
+            "4,k0,v4,5,120,fine,200,1,3,",
+        ];
+        assert_eq!(plainly::<WriteRow>(&writes), [true, true, true, false, false]);
+        let copies = [
+            "0,1,k0,f1,500,0,620,700,acked",
+            "0,1,k0,f99,500,,,,acked",
+            "0,1,k0,f1,500,0,620,,timeout",
+            "0,1,k0,f1,500,0,-620,700,acked",
+            "0,1,k0,f0,500,0,620,700,acked",
+            "0,1,k0,f1,500,620,700,acked",
+        ];
+        assert_eq!(plainly::<ReplicationRow>(&copies), [true, true, false, false, false, false]);
+        let arrivals =
+            ["f1,1,k0,true,650,false", "f1,1,k0,false,650,true", "f1,1,k0,true,650", "f1,1,k0,yes,650,false"];
+        assert_eq!(plainly::<ArrivalRow>(&arrivals), [true, true, false, false]);
     }
 }

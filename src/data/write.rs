@@ -1,5 +1,6 @@
 //! Writes a run directory: whole, or not at all.
 
+use std::borrow::Borrow;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -8,9 +9,9 @@ use serde::Serialize;
 use tempfile::TempDir;
 
 use super::aside::{Earlier, why_kept};
-use super::columns::Columns;
 use super::staging::{self, sync_folder};
-use super::{DataError, RunData, Snapshot};
+use super::{ArrivalRow, DataError, FaultRow, ReadRow, ReplicationRow, RunData, Snapshot, WriteRow, at_once};
+use crate::model::Columns;
 
 impl RunData {
     /// Writes the run to `path`, replacing an earlier one in a single step. An earlier one that holds something labctl did not
@@ -29,16 +30,19 @@ impl RunData {
 
     fn write_files(&self, folder: &Path) -> Result<(), DataError> {
         write_json(&folder.join("manifest.json"), &self.manifest)?;
-        write_csv(&folder.join("writes.csv"), &self.writes)?;
+        write_csv::<WriteRow>(&folder.join("writes.csv"), self.writes.iter())?;
         if self.manifest.capabilities().trace {
-            write_csv(&folder.join("replication.csv"), &self.replication)?;
-            write_csv(&folder.join("arrivals.csv"), &self.arrivals)?;
+            let (replication, arrivals) = at_once(
+                || write_csv::<ReplicationRow>(&folder.join("replication.csv"), self.replication.iter()),
+                || write_csv::<ArrivalRow>(&folder.join("arrivals.csv"), self.arrivals.iter()),
+            );
+            replication.and(arrivals)?;
         }
         if !self.reads.is_empty() {
-            write_csv(&folder.join("reads.csv"), &self.reads)?;
+            write_csv::<ReadRow>(&folder.join("reads.csv"), self.reads.iter())?;
         }
         if !self.faults.is_empty() {
-            write_csv(&folder.join("faults.csv"), &self.faults)?;
+            write_csv::<FaultRow>(&folder.join("faults.csv"), self.faults.iter())?;
         }
         if let Some(failover) = &self.failover {
             write_json(&folder.join("failover.json"), failover)?;
@@ -104,15 +108,18 @@ fn write_json<T: Serialize>(path: &Path, value: &T) -> Result<(), DataError> {
     })
 }
 
-fn write_csv<T: Serialize + Columns>(path: &Path, rows: &[T]) -> Result<(), DataError> {
+fn write_csv<T: Serialize + Columns>(
+    path: &Path,
+    rows: impl ExactSizeIterator<Item: Borrow<T>>,
+) -> Result<(), DataError> {
     write_with(path, |file| {
         // The first row names the columns that it has.
-        let mut csv = csv::WriterBuilder::new().has_headers(!rows.is_empty()).from_writer(file);
-        if rows.is_empty() {
+        let mut csv = csv::WriterBuilder::new().has_headers(rows.len() > 0).from_writer(file);
+        if rows.len() == 0 {
             csv.write_record(T::COLUMNS)?;
         }
         for row in rows {
-            csv.serialize(row)?;
+            csv.serialize(row.borrow())?;
         }
         csv.flush()
     })

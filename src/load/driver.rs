@@ -97,7 +97,7 @@ impl Client<'_> {
             acks: answer.acks,
             error: answer.error,
             sent_us: intended.map(|_| sent_us),
-            ..WriteRow::unanswered(write.id, write.key.clone(), write.value.clone(), start_us)
+            ..WriteRow::unanswered(write.id, write.key, write.value.clone(), start_us)
         };
         (self.listeners.done)(&row);
         row

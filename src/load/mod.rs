@@ -22,7 +22,7 @@ use crate::data::{
     ArrivalRow, FailoverRecord, FaultRow, Manifest, ReadRow, ReadingCost, ReplicationRow, RunData, Snapshot,
     Unreadable, WriteRow,
 };
-use crate::model::{Micros, NodeId, TimeSpan};
+use crate::model::{Micros, NodeId, Packed, TimeSpan};
 use crate::systems::SessionError;
 
 /// Who wants to know how a run is getting on. Called from within the measurement: an
@@ -43,8 +43,8 @@ pub trait Progress: Send + Sync {
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct RunRecord {
     pub writes: Vec<WriteRow>,
-    pub replication: Vec<ReplicationRow>,
-    pub arrivals: Vec<ArrivalRow>,
+    pub replication: Packed<ReplicationRow>,
+    pub arrivals: Packed<ArrivalRow>,
     pub reads: Vec<ReadRow>,
     pub faults: Vec<FaultRow>,
     /// Which follower took the leader's place after its death. `None` unless the experiment asks for that.

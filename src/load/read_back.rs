@@ -48,7 +48,7 @@ pub(super) async fn read_back(
         for node in NodeId::all(experiment.followers) {
             if session.read(node, &write.key).await.is_ok_and(|found| found.is_some_and(|f| is_planned(plan, &f.value)))
             {
-                return Ok(Some(write.key.clone()));
+                return Ok(Some(write.key));
             }
         }
         clock.sleep(POLL).await;

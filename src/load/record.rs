@@ -167,7 +167,7 @@ pub(super) mod tests {
         let (session, clock, experiment) = (OneStore::default(), Clock::at_zero(), Experiment::default());
         let recorded = record(&session, &experiment, &NoFaults, &clock, &Unwatched).await.unwrap();
         assert_eq!((recorded.writes.len(), recorded.settled.len(), recorded.is_settled), (100, 6, true));
-        assert_eq!((recorded.replication, recorded.arrivals, recorded.trace_dropped), (Vec::new(), Vec::new(), 0));
+        assert_eq!((recorded.replication.len(), recorded.arrivals.len(), recorded.trace_dropped), (0, 0, 0));
         let read = session.read(NodeId::Follower(4), "k9").await.unwrap().unwrap();
         assert_eq!((read.value.as_str(), &recorded.settled[&NodeId::Follower(4)].store["k9"]), ("v99", &read.value));
     }

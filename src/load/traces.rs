@@ -8,9 +8,8 @@ use tokio::sync::watch;
 use super::RunRecord;
 use super::faults::LoadState;
 use crate::config::Experiment;
-use crate::data::{ArrivalRow, ReplicationRow};
 use crate::model::{Micros, NodeId};
-use crate::systems::{ArrivalRecord, CopyRecord, Session, SessionError};
+use crate::systems::{Session, SessionError};
 
 /// A load of no more copies than this leaves the traces where they are until its end, so that nothing disturbs it: half of what
 /// the lab's leader keeps unless it is told otherwise.
@@ -57,23 +56,14 @@ pub(super) async fn collect(
     for node in nodes {
         let Some(trace) = session.trace(node, start_us).await? else { continue };
         recorded.trace_dropped += trace.dropped;
-        recorded.replication.extend(trace.copies.into_iter().map(replication_row));
-        recorded.arrivals.extend(trace.arrivals.into_iter().map(|arrival| arrival_row(node, arrival)));
+        if node.is_leader() {
+            recorded.replication = trace.copies;
+        }
+        recorded.arrivals.extend(trace.arrivals.iter());
         let exhausted = trace.exhausted.map(|limit| (node.to_string(), limit));
         recorded.exhausted = recorded.exhausted.take().or(exhausted);
     }
     Ok(())
-}
-
-fn replication_row(copy: CopyRecord) -> ReplicationRow {
-    let CopyRecord { write, version, key, follower, delay_us, ack_delay_us, sent_us, acked_us, outcome } = copy;
-    let ack_delay_us = Some(ack_delay_us);
-    ReplicationRow { write, version, key, follower, delay_us, ack_delay_us, sent_us, acked_us, outcome }
-}
-
-fn arrival_row(follower: NodeId, arrival: ArrivalRecord) -> ArrivalRow {
-    let ArrivalRecord { version, key, applied, at_us, catch_up } = arrival;
-    ArrivalRow { follower, version, key, applied, at_us, catch_up }
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use super::need::{Need, are_writes_dependent};
 use super::run_figures::RunFigures;
 use super::stats::{Dependence, Mean, Quantile, Sample, Series};
 use crate::data::{RunData, WriteOutcome, WriteRow};
-use crate::model::{Micros, TimeSpan, WriteId};
+use crate::model::{Micros, Packed, RowIndex, TimeSpan, WriteId, pack_fields};
 
 /// How latency changed, write by write, from one quorum to a higher one. Differences are the
 /// higher quorum's latency less the lower one's, of the writes that met the same delays at both.
@@ -52,7 +52,7 @@ pub struct Pairable {
     pub(super) quorum: u32,
     are_dependent: bool,
     /// The acknowledged writes, in the order of their starts.
-    writes: Vec<PairableWrite>,
+    writes: Packed<PairableWrite>,
 }
 
 /// An acknowledged write.
@@ -64,6 +64,7 @@ struct PairableWrite {
     /// different delays have the same hash with a probability of 2^-64.
     drawn: Option<u64>,
 }
+pack_fields!(PairableWrite: write, latency_us, drawn);
 
 impl Pairable {
     /// Of a run; `None` if the delays of its writes are not known, or a write also waits for those before it.
@@ -73,15 +74,18 @@ impl Pairable {
 
     /// Of any run. Pairs of a run whose writes wait for each other are counted, and get no figures.
     pub(super) fn of_any(run: &RunData) -> Self {
-        let mut drawn: HashMap<WriteId, DefaultHasher> = HashMap::new();
-        for row in &run.replication {
-            (row.follower, row.delay_us).hash(drawn.entry(row.write).or_default());
-        }
+        let (mut traced, mut hashes) = (RowIndex::up_to(run.writes.len()), Vec::new());
+        run.for_each_traced_write(|write, copies| {
+            let mut hasher = DefaultHasher::new();
+            copies.iter().for_each(|row| (row.follower, row.delay_us).hash(&mut hasher));
+            traced.insert(write.get(), hashes.len());
+            hashes.push(hasher.finish());
+        });
         let acknowledged = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok);
         let mut rows: Vec<&WriteRow> = acknowledged.collect();
         rows.sort_by_key(|row| (row.start_us, row.write));
         let write = |row: &WriteRow| {
-            let drawn = drawn.get(&row.write).map(Hasher::finish);
+            let drawn = traced.get(row.write.get()).map(|index| hashes[index]);
             PairableWrite { write: row.write, latency_us: row.latency_us, drawn }
         };
         Self {
@@ -91,8 +95,9 @@ impl Pairable {
         }
     }
 
-    fn by_number(&self) -> HashMap<WriteId, PairableWrite> {
-        self.writes.iter().map(|write| (write.write, *write)).collect()
+    fn by_number(&self) -> impl Fn(WriteId) -> Option<PairableWrite> {
+        let index = RowIndex::new(self.writes.len(), self.writes.iter().map(|one| one.write.get()));
+        move |write| Some(self.writes.at(index.get(write.get())?))
     }
 }
 
@@ -106,8 +111,8 @@ impl Paired {
     pub(super) fn of_writes(from: &Pairable, to: &Pairable, is_meant: impl Fn(WriteId) -> bool) -> Self {
         let by_number = to.by_number();
         let meant = from.writes.iter().filter(|one| is_meant(one.write));
-        let both: Vec<(&PairableWrite, &PairableWrite)> =
-            meant.filter_map(|one| Some((one, by_number.get(&one.write)?))).collect();
+        let both: Vec<(PairableWrite, PairableWrite)> =
+            meant.filter_map(|one| Some((one, by_number(one.write)?))).collect();
         let can_be_paired = !from.are_dependent && !to.are_dependent;
         let drawn = both.iter().filter(|(one, other)| can_be_paired && one.drawn.is_some() && other.drawn.is_some());
         let (same, others): (Vec<_>, Vec<_>) = drawn.partition(|(one, other)| one.drawn == other.drawn);
@@ -158,9 +163,8 @@ pub fn paired(runs: &[Pairable], figures: &[RunFigures]) -> Vec<Paired> {
 pub(super) fn same_writes(runs: &[&Pairable]) -> HashSet<WriteId> {
     let Some((first, others)) = runs.split_first() else { return HashSet::new() };
     let others: Vec<_> = others.iter().map(|run| run.by_number()).collect();
-    let is_same = |one: &&PairableWrite| {
-        one.drawn.is_some()
-            && others.iter().all(|other| other.get(&one.write).is_some_and(|other| other.drawn == one.drawn))
+    let is_same = |one: &PairableWrite| {
+        one.drawn.is_some() && others.iter().all(|other| other(one.write).is_some_and(|other| other.drawn == one.drawn))
     };
     first.writes.iter().filter(is_same).map(|one| one.write).collect()
 }

@@ -77,7 +77,7 @@ pub fn write_lives(account: &Account<'_>) -> Vec<WriteLife> {
 }
 
 fn life(run: &RunData, copies: &Copies<'_>, exemplar: Exemplar, row: &WriteRow) -> WriteLife {
-    let replications: Vec<&ReplicationRow> = run.replication.iter().filter(|leg| leg.write == row.write).collect();
+    let replications: Vec<ReplicationRow> = run.replication.iter().filter(|leg| leg.write == row.write).collect();
     let account = copies.writes.iter().find(|write| write.row.write == row.write);
     let version = account.and_then(|write| write.version);
     let quorum = run.manifest.quorum.get();
@@ -91,9 +91,9 @@ fn life(run: &RunData, copies: &Copies<'_>, exemplar: Exemplar, row: &WriteRow) 
     };
     let leg = |(index, follower): (usize, NodeId)| {
         let sent = replications.iter().find(|leg| leg.follower == follower);
-        let arrival = account.and_then(|write| write.arrivals.get(index)).copied().unwrap_or(Arrival::NEVER);
+        let arrival = account.and_then(|write| write.arrivals().nth(index)).unwrap_or(Arrival::NEVER);
         let arrived_us = arrival.earliest_us.filter(|_| arrival.is_exact());
-        let is_arrival = |row: &&ArrivalRow| {
+        let is_arrival = |row: &ArrivalRow| {
             row.follower == follower && Some(row.version) == version && Some(row.at_us) == arrived_us
         };
         let applied = run.arrivals.iter().find(is_arrival).map(|row| row.applied);
@@ -174,8 +174,8 @@ mod tests {
     #[test]
     fn a_lost_copy_has_no_arrival_and_no_rank() {
         let mut run = run(1);
-        run.arrivals.retain(|row| row.follower != NodeId::Follower(3));
-        for row in run.replication.iter_mut().filter(|row| row.follower == NodeId::Follower(3)) {
+        run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(3));
+        for row in run.replication.edit().iter_mut().filter(|row| row.follower == NodeId::Follower(3)) {
             (row.acked_us, row.outcome) = (None, ReplicationOutcome::Timeout);
         }
         let leg = &write_lives(&Account::of(&run))[0].followers[3];

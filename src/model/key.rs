@@ -3,19 +3,28 @@
 use std::borrow::Borrow;
 use std::fmt;
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{LazyLock, Mutex};
 
-use hashbrown::HashSet;
-use serde::{Deserialize, Serialize};
+use hashbrown::{HashMap, HashSet};
+use labnode::poison::ignore_poison;
+use serde::{Deserialize, Deserializer, Serialize};
 
-/// The name of a key. A copy of it is one pointer: a run has far fewer keys than rows.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+/// The name of a key, interned: a run has far fewer keys than rows. Each name stays in memory once, until labctl ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
-pub struct Key(Arc<Box<str>>);
+pub struct Key(&'static String);
+
+static INTERNED: LazyLock<Mutex<HashSet<Key>>> = LazyLock::new(Mutex::default);
 
 impl Key {
-    pub fn as_str(&self) -> &str {
-        &self.0
+    pub fn as_str(self) -> &'static str {
+        self.0
+    }
+}
+
+impl<'de> Deserialize<'de> for Key {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer).map(Self::from)
     }
 }
 
@@ -23,7 +32,7 @@ impl Deref for Key {
     type Target = str;
 
     fn deref(&self) -> &str {
-        &self.0
+        self.0
     }
 }
 
@@ -47,24 +56,40 @@ impl fmt::Display for Key {
 
 impl From<&str> for Key {
     fn from(text: &str) -> Self {
-        Self(Arc::new(text.into()))
+        *ignore_poison(INTERNED.lock()).get_or_insert_with(text, |text| Self(Box::leak(Box::new(text.to_owned()))))
     }
 }
 
 impl From<String> for Key {
     fn from(text: String) -> Self {
-        Self(Arc::new(text.into()))
+        text.as_str().into()
     }
 }
 
-/// The keys met so far.
-#[derive(Debug, Default)]
-pub struct Keys(HashSet<Key>);
+/// The keys met so far, numbered. Finding one here takes no lock.
+#[derive(Debug, Clone, Default)]
+pub struct Keys {
+    numbers: HashMap<Key, usize>,
+    by_number: Vec<Key>,
+}
 
 impl Keys {
-    /// The key of this name: the one that was met before, if there is one.
     pub fn share(&mut self, name: &str) -> Key {
-        self.0.get_or_insert_with(name, |name| Key::from(name)).clone()
+        let number = self.number(name);
+        self.by_number(number)
+    }
+
+    pub(super) fn number(&mut self, name: &str) -> usize {
+        self.numbers.get(name).copied().unwrap_or_else(|| {
+            let (key, number) = (Key::from(name), self.by_number.len());
+            self.by_number.push(key);
+            self.numbers.insert(key, number);
+            number
+        })
+    }
+
+    pub(super) fn by_number(&self, number: usize) -> Key {
+        self.by_number[number]
     }
 }
 

@@ -6,13 +6,16 @@
 
 mod accepted;
 mod act;
+mod columns;
 mod hosting;
 mod key;
 mod names;
 mod node_id;
 mod node_spec;
 mod numbers;
+mod packed;
 mod replication;
+mod row_index;
 #[cfg(test)]
 pub(crate) mod schema;
 mod shard;
@@ -20,11 +23,13 @@ mod store;
 mod system;
 mod text;
 mod time;
+mod trace;
 mod zones;
 
 pub use accepted::{Accepted, either, one_of};
 pub(crate) use accepted::{accepts, ranged_integer, ranged_number, refusal};
 pub use act::Act;
+pub(crate) use columns::{Columns, Plain, csv_row};
 pub use hosting::{BackendFacts, ContainerSpec, Hosting, ImageSource, ImageSpec, ProjectSpec, RunsAs, VIRTUAL_TIME};
 pub use key::{Key, Keys};
 pub use labnode::poison::ignore_poison;
@@ -35,11 +40,14 @@ pub use node_spec::{
     Storage,
 };
 pub use numbers::{Followers, Quorum, ReadQuorum, Version, WriteId};
+pub(crate) use packed::pack_fields;
+pub use packed::{Pack, Packed};
 pub use replication::{
     CatchUp, Delays, Distribution, FAMILIES, Family, LinkDelays, LinkOrder, Millis, Number, OrderedDirection,
     OrderedLink, Parameters, Part, ProxyOrder, ReadOutcome, ReplicationOrder, ReplicationOutcome, Role, StoreDump,
     Uniform, WriteOutcome, as_uniform_ms, named_stream, quantiles_of, uniform_ms,
 };
+pub use row_index::RowIndex;
 pub use shard::Shard;
 pub use store::{AskedQuorum, STORES, Store, StoreWords};
 pub(crate) use system::yes;
@@ -48,6 +56,7 @@ pub use system::{
 };
 pub use text::{Place, Text};
 pub use time::{Micros, TIME_LIMIT, TimeSpan};
+pub use trace::{ArrivalRow, ReplicationRow};
 pub use zones::Zones;
 
 /// SHA-256 in hexadecimal.

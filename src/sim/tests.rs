@@ -169,7 +169,7 @@ fn the_limits_hold_in_virtual_time_and_the_log_tells() {
     experiment.network.replication_timeout_s = Timeout::try_from(0.5).unwrap();
     let run = run(&experiment, 5);
     assert!(run.writes.iter().any(|row| row.outcome == WriteOutcome::Failed && row.http_status == Some(503)));
-    for row in &run.replication {
+    for row in run.replication.iter() {
         let in_time = row.delay_us <= TimeSpan::new(500_000);
         assert_eq!(row.outcome == ReplicationOutcome::Acked, in_time, "{row:?}");
     }

@@ -21,7 +21,7 @@ pub use self::labnode::{Clock, limits, program};
 pub(crate) use self::list::fake;
 pub use self::list::{KINDS, SystemError, presence_of, run_filters, system_of};
 pub use self::session::{
-    ArrivalRecord, CopyRecord, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, ProbeStep, Session,
-    SessionError, SettleLimits, Trace, WriteAnswer,
+    Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SettleLimits,
+    Trace, WriteAnswer,
 };
 pub use self::traits::{Presence, System, SystemKind};

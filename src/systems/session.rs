@@ -10,7 +10,7 @@ use futures_util::{FutureExt, TryFutureExt};
 use super::delays::Quiet;
 use super::explained::Explained;
 use crate::model::{
-    Endpoints, Key, Micros, NodeId, ReplicationOutcome, Role, StoreDump, TimeSpan, Version, WriteId, WriteOutcome,
+    ArrivalRow, Endpoints, Key, Micros, NodeId, Packed, ReplicationRow, Role, StoreDump, Version, WriteId, WriteOutcome,
 };
 
 /// What a node answers, or why it does not.
@@ -293,54 +293,16 @@ pub struct SettleLimits {
 }
 
 /// What one node recorded of a run. Times are microseconds from the run's start on labctl's clock.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Trace {
     /// Copies that the node sent, by write, then follower.
-    pub copies: Vec<CopyRecord>,
+    pub copies: Packed<ReplicationRow>,
     /// Copies that arrived at the node, in their order.
-    pub arrivals: Vec<ArrivalRecord>,
+    pub arrivals: Packed<ArrivalRow>,
     /// Records that it had to forget.
     pub dropped: u64,
     /// The limit of its machine that it met.
     pub exhausted: Option<String>,
-}
-
-/// One write on its way to one follower.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CopyRecord {
-    /// The write's number in the plan.
-    pub write: WriteId,
-    /// The leader's number.
-    pub version: Version,
-    /// The key written.
-    pub key: Key,
-    /// To whom.
-    pub follower: NodeId,
-    /// The injected delay that was drawn.
-    pub delay_us: TimeSpan,
-    /// The injected delay of the acknowledgement.
-    pub ack_delay_us: TimeSpan,
-    /// When it was sent, after the delay.
-    pub sent_us: Option<Micros>,
-    /// When it was acknowledged.
-    pub acked_us: Option<Micros>,
-    /// How it ended.
-    pub outcome: ReplicationOutcome,
-}
-
-/// One copy that arrived at a follower.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ArrivalRecord {
-    /// The leader's number.
-    pub version: Version,
-    /// The key written.
-    pub key: Key,
-    /// False if the follower kept something newer.
-    pub applied: bool,
-    /// When it arrived.
-    pub at_us: Micros,
-    /// Whether it came to bring the follower up to date.
-    pub catch_up: bool,
 }
 
 /// Why a node could not be asked.

@@ -118,9 +118,11 @@ fn some_writes_failed_and_some_had_no_answer() {
 fn a_lost_copy_is_explained() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1]));
     let run = &mut runs[0];
-    let (last, key) = (run.writes[99].version.unwrap(), run.writes[99].key.clone());
-    run.arrivals.retain(|row| row.version != last || row.follower != NodeId::Follower(1));
-    for row in run.replication.iter_mut().filter(|row| row.version == last && row.follower == NodeId::Follower(1)) {
+    let (last, key) = (run.writes[99].version.unwrap(), run.writes[99].key);
+    run.arrivals.edit().retain(|row| row.version != last || row.follower != NodeId::Follower(1));
+    for row in
+        run.replication.edit().iter_mut().filter(|row| row.version == last && row.follower == NodeId::Follower(1))
+    {
         (row.acked_us, row.outcome) = (None, ReplicationOutcome::Timeout);
     }
     for snapshot in [&mut run.settled, &mut run.at_last_ack] {
@@ -223,8 +225,8 @@ fn faults_are_told_with_what_came_of_them() {
         (row.outcome, row.http_status) = (WriteOutcome::Failed, Some(503));
     }
     runs[0].settled.get_mut(&NodeId::Follower(4)).unwrap().store.clear();
-    runs[0].arrivals.retain(|row| row.follower != NodeId::Follower(4));
-    for copy in runs[0].replication.iter_mut().filter(|row| row.follower == NodeId::Follower(4)) {
+    runs[0].arrivals.edit().retain(|row| row.follower != NodeId::Follower(4));
+    for copy in runs[0].replication.edit().iter_mut().filter(|row| row.follower == NodeId::Follower(4)) {
         (copy.outcome, copy.acked_us) = (ReplicationOutcome::Timeout, None);
     }
     let rendered = render(&runs);

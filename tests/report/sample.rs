@@ -120,7 +120,7 @@ impl Played {
             self.replication.push(ReplicationRow {
                 write: WriteId::new(write),
                 version,
-                key: key.clone(),
+                key: key,
                 follower,
                 delay_us: TimeSpan::new(delay_us),
                 ack_delay_us: Some(TimeSpan::ZERO),
@@ -129,7 +129,7 @@ impl Played {
                 outcome: if acked.is_some() { ReplicationOutcome::Acked } else { ReplicationOutcome::Timeout },
             });
             if let Some(at) = arrived {
-                let (key, at_us) = (key.clone(), at.into());
+                let (key, at_us) = (key, at.into());
                 self.arrivals.push(ArrivalRow { follower, version, key, applied: true, at_us, catch_up: false });
             }
         }
@@ -178,8 +178,8 @@ impl Played {
             settled: self.stores(Micros::MAX),
             manifest: manifest(name, config, quorum, (last_ack_us.since(Micros::ZERO), settle_us)),
             writes: self.writes,
-            replication: self.replication,
-            arrivals: self.arrivals,
+            replication: self.replication.into_iter().collect(),
+            arrivals: self.arrivals.into_iter().collect(),
             reads: Vec::new(),
             logs: BTreeMap::new(),
             contradictions: Vec::new(),

@@ -176,7 +176,7 @@ fn a_run_whose_files_contradict_each_other_is_within_the_schema() {
     let sound: Vec<_> = runs.iter().cloned().map(labctl::data::RunData::without_contradicted).collect();
     assert_eq!(sound[0].contradictions, []);
     let mut run = runs[0].clone();
-    run.arrivals.swap(3, 4);
+    run.arrivals.edit().swap(3, 4);
     let summary = report::render(&[run.without_contradicted()], &[]).unwrap().json;
     let summary: Value = serde_json::from_str(&summary).unwrap();
     assert_eq!(summary["runs"][0]["consistency"]["verdict"], "unknown");

@@ -77,11 +77,11 @@ fn own(facts: &Facts<'_>, row: &WriteRow) -> Vec<String> {
 /// What the leader's trace says otherwise.
 fn against_trace(facts: &Facts<'_>, row: &WriteRow) -> Option<String> {
     let version = row.version?;
-    match (facts.traced_versions.get(&row.write), facts.traced_keys.get(&version)) {
-        (Some(traced), _) if *traced != version => {
+    match (facts.traced_version(row.write), facts.traced_key(version)) {
+        (Some(traced), _) if traced != version => {
             Some(format!("has version {version}, and {traced} in replication.csv"))
         }
-        (_, Some(key)) if **key != *row.key => {
+        (_, Some(key)) if row.key != key => {
             Some(format!("wrote key {}, and version {version} is of key {key} in replication.csv", row.key))
         }
         (None, _) if facts.has_whole_leader_trace() => {
@@ -107,7 +107,7 @@ fn refuse_read(facts: &Facts<'_>, row: &ReadRow) -> Option<String> {
     }
     let write = row.write?;
     // Every write of the plan has a row.
-    let written = facts.by_number.get(&write)?;
+    let written = facts.write(write)?;
     if written.key != row.key {
         return Some(format!("found write {write}, which wrote key {}", written.key));
     }

@@ -1,6 +1,8 @@
 //! The dumps against what arrived, what was written, and their own place.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+
+use hashbrown::HashMap;
 
 use super::facts::{Contradiction, Facts, RunFile, TOLERANCE, lines};
 use crate::data::StoreDump;
@@ -75,7 +77,7 @@ fn written(facts: &Facts<'_>, key: &str, value: &str, version: Version) -> Optio
     if facts.was_restarted(NodeId::Leader) || !facts.has_trace() {
         return None;
     }
-    match facts.by_version.get(&version) {
+    match facts.write_of_version(version) {
         Some(row) if row.key != key => Some(format!("it holds version {version}, which is of key {}", row.key)),
         Some(row) if row.value != value => {
             Some(format!("it holds another value than version {version} wrote (write {})", row.write))
@@ -128,8 +130,8 @@ impl Held {
 }
 
 /// By key, what a follower holds by its arrivals.
-fn follower<'a>(facts: &Facts<'a>, node: NodeId, window: &Window) -> BTreeMap<&'a str, Held> {
-    let mut held: BTreeMap<&str, Held> = BTreeMap::new();
+fn follower<'a>(facts: &Facts<'a>, node: NodeId, window: &Window) -> HashMap<&'a str, Held> {
+    let mut held: HashMap<&str, Held> = HashMap::new();
     let applied = lines(&facts.run.arrivals).filter(|(_, row)| row.follower == node && row.applied);
     for (line, row) in applied.filter(|(_, row)| row.at_us <= window.until_us) {
         let key = held.entry(row.key.as_str()).or_default();
@@ -144,21 +146,19 @@ fn follower<'a>(facts: &Facts<'a>, node: NodeId, window: &Window) -> BTreeMap<&'
 }
 
 /// By key, what the leader holds: the write that it numbered last.
-fn leader<'a>(facts: &Facts<'a>, window: &Window) -> BTreeMap<&'a str, Held> {
-    let mut held: BTreeMap<&str, Held> = BTreeMap::new();
+fn leader<'a>(facts: &Facts<'a>, window: &Window) -> HashMap<&'a str, Held> {
+    let mut held: HashMap<&str, Held> = HashMap::new();
     if facts.was_restarted(NodeId::Leader) || !facts.has_trace() {
         return held;
     }
     let is_whole = facts.has_whole_leader_trace();
-    let mut in_order: Vec<_> = facts.by_version.iter().collect();
-    in_order.sort_unstable_by_key(|(version, _)| **version);
-    for (version, row) in in_order {
+    for (version, row) in facts.numbered() {
         let key = held.entry(row.key.as_str()).or_default();
         // A write that had no answer may have been applied after the last one that had.
         if row.version.is_some() || window.settled {
-            (key.before, key.later) = (Some(*version), BTreeSet::new());
+            (key.before, key.later) = (Some(version), BTreeSet::new());
         } else {
-            key.later.insert(*version);
+            key.later.insert(version);
         }
     }
     for row in facts.unnumbered.iter().filter(|_| !is_whole) {

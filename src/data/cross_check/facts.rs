@@ -1,14 +1,12 @@
 //! A run's rows, indexed for holding them against each other, and what is told where one rules another out.
 
 use std::fmt;
-use std::hash::BuildHasher as _;
 
-use hashbrown::hash_table::{Entry, HashTable};
-use hashbrown::{DefaultHashBuilder, HashMap};
+use hashbrown::HashMap;
 use serde::{Serialize, Serializer};
 
-use crate::data::{FaultEvent, ReplicationRow, RunData, WriteRow};
-use crate::model::{Micros, NodeId, TimeSpan, Version, WriteId};
+use crate::data::{FaultEvent, Manifest, ReplicationRow, RunData, WriteRow};
+use crate::model::{Micros, NodeId, Pack, Packed, RowIndex, TimeSpan, Version, WriteId};
 
 /// How far two readings of one clock may be apart by rounding, in microseconds. All nodes of a
 /// run read the clock of one machine.
@@ -18,70 +16,85 @@ pub(super) const TOLERANCE: TimeSpan = TimeSpan::new(1_000);
 pub(super) struct Facts<'a> {
     pub(super) run: &'a RunData,
     /// Writes by the leader's number, from the client's answer or else from the leader's trace.
-    pub(super) by_version: HashMap<Version, &'a WriteRow>,
-    /// Writes by their number in the plan; empty if no other file tells of writes by it.
-    pub(super) by_number: HashMap<WriteId, &'a WriteRow>,
+    by_version: RowIndex,
+    /// Writes by their number in the plan.
+    by_number: RowIndex,
     /// Writes whose version is in no file.
     pub(super) unnumbered: Vec<&'a WriteRow>,
-    /// Copies by the leader's trace.
-    pub(super) copies: CopyIndex<'a, ReplicationRow>,
-    /// Keys by version, as the leader's trace has them.
-    pub(super) traced_keys: HashMap<Version, &'a str>,
-    /// The number of each write that the leader's trace knows.
-    pub(super) traced_versions: HashMap<WriteId, Version>,
+    /// The leader's trace by copy, by version, and by the number of a write.
+    copies: CopyIndex,
+    traced_by_version: RowIndex,
+    traced_by_number: RowIndex,
 }
 
-/// Finds the row of a copy, with a few bytes a row: a run may have millions.
-pub(super) struct CopyIndex<'a, T> {
-    rows: &'a [T],
-    copy_of: fn(&T) -> (Version, NodeId),
-    hasher: DefaultHashBuilder,
-    /// Indices into `rows`.
-    found: HashTable<u32>,
+/// Finds rows of a trace by version and follower.
+pub(in crate::data) struct CopyIndex {
+    writes: usize,
+    followers: HashMap<NodeId, RowIndex>,
 }
 
-impl<'a, T> CopyIndex<'a, T> {
-    /// Indexes rows. `replaces` says whether a row counts instead of an earlier one of the same copy.
-    pub(super) fn of(rows: &'a [T], copy_of: fn(&T) -> (Version, NodeId), replaces: fn(&T, &T) -> bool) -> Self {
-        let (hasher, mut found) = (DefaultHashBuilder::default(), HashTable::with_capacity(rows.len()));
-        for (index, row) in (0..).zip(rows) {
-            let copy = copy_of(row);
-            let of = |index: &u32| &rows[*index as usize];
-            match found.entry(
-                hasher.hash_one(copy),
-                |at| copy_of(of(at)) == copy,
-                |at| hasher.hash_one(copy_of(of(at))),
-            ) {
-                Entry::Vacant(entry) => drop(entry.insert(index)),
-                Entry::Occupied(mut entry) if replaces(row, of(entry.get())) => *entry.get_mut() = index,
-                Entry::Occupied(_) => {}
-            }
-        }
-        Self { rows, copy_of, hasher, found }
+impl CopyIndex {
+    pub(in crate::data) fn new(manifest: &Manifest) -> Self {
+        Self { writes: manifest.config.workload.writes.get() as usize, followers: HashMap::new() }
     }
 
-    pub(super) fn get(&self, version: Version, follower: NodeId) -> Option<&'a T> {
-        let copy = (version, follower);
-        let is_it = |index: &u32| (self.copy_of)(&self.rows[*index as usize]) == copy;
-        self.found.find(self.hasher.hash_one(copy), is_it).map(|index| &self.rows[*index as usize])
+    /// Returns the row that the copy had before.
+    pub(in crate::data) fn insert(&mut self, version: Version, follower: NodeId, row: usize) -> Option<usize> {
+        self.followers.entry(follower).or_insert_with(|| RowIndex::up_to(self.writes)).insert(version.get(), row)
+    }
+
+    pub(super) fn get(&self, version: Version, follower: NodeId) -> Option<usize> {
+        self.followers.get(&follower)?.get(version.get())
     }
 }
 
 impl<'a> Facts<'a> {
     pub(super) fn of(run: &'a RunData) -> Self {
-        let traced_versions: HashMap<WriteId, Version> =
-            run.replication.iter().map(|row| (row.write, row.version)).collect();
-        let is_looked_up = !run.replication.is_empty() || !run.reads.is_empty();
-        let version = |row: &WriteRow| row.version.or_else(|| traced_versions.get(&row.write).copied());
-        Self {
-            by_version: run.writes.iter().filter_map(|row| Some((version(row)?, row))).collect(),
-            by_number: run.writes.iter().filter(|_| is_looked_up).map(|row| (row.write, row)).collect(),
-            unnumbered: run.writes.iter().filter(|row| version(row).is_none()).collect(),
-            copies: CopyIndex::of(&run.replication, |row| (row.version, row.follower), |_, _| false),
-            traced_keys: run.replication.iter().map(|row| (row.version, row.key.as_str())).collect(),
-            traced_versions,
-            run,
+        let [by_version, traced_by_version, traced_by_number] = [run.writes.len(); 3].map(RowIndex::up_to);
+        let (by_number, copies, unnumbered) = (run.writes_by_number(), CopyIndex::new(&run.manifest), Vec::new());
+        let mut facts = Self { run, by_version, by_number, unnumbered, copies, traced_by_version, traced_by_number };
+        for (index, row) in run.replication.iter().enumerate() {
+            facts.copies.insert(row.version, row.follower, index);
+            facts.traced_by_version.insert(row.version.get(), index);
+            facts.traced_by_number.insert(row.write.get(), index);
         }
+        for (index, row) in run.writes.iter().enumerate() {
+            match row.version.or_else(|| facts.traced_version(row.write)) {
+                Some(version) => drop(facts.by_version.insert(version.get(), index)),
+                None => facts.unnumbered.push(row),
+            }
+        }
+        facts
+    }
+
+    pub(super) fn write(&self, number: WriteId) -> Option<&'a WriteRow> {
+        self.run.writes.get(self.by_number.get(number.get())?)
+    }
+
+    pub(super) fn write_of_version(&self, version: Version) -> Option<&'a WriteRow> {
+        self.run.writes.get(self.by_version.get(version.get())?)
+    }
+
+    /// The writes whose version is known, oldest first.
+    pub(super) fn numbered(&self) -> impl Iterator<Item = (Version, &'a WriteRow)> {
+        self.by_version.iter().map(|(version, index)| (Version::new(version), &self.run.writes[index]))
+    }
+
+    pub(super) fn copy(&self, version: Version, follower: NodeId) -> Option<ReplicationRow> {
+        Some(self.run.replication.at(self.copies.get(version, follower)?))
+    }
+
+    /// The versions in the leader's trace, ascending.
+    pub(super) fn traced_versions(&self) -> impl Iterator<Item = Version> {
+        self.traced_by_version.iter().map(|(version, _)| Version::new(version))
+    }
+
+    pub(super) fn traced_version(&self, write: WriteId) -> Option<Version> {
+        Some(self.run.replication.at(self.traced_by_number.get(write.get())?).version)
+    }
+
+    pub(super) fn traced_key(&self, version: Version) -> Option<&'a str> {
+        Some(self.run.replication.at(self.traced_by_version.get(version.get())?).key.as_str())
     }
 
     /// Whether the nodes kept a trace at all.
@@ -117,13 +130,13 @@ impl<'a> Facts<'a> {
 
     /// The key of the write with this number.
     pub(super) fn key_of(&self, version: Version) -> Option<&'a str> {
-        self.by_version.get(&version).map(|row| row.key.as_str()).or_else(|| self.traced_keys.get(&version).copied())
+        self.write_of_version(version).map(|row| row.key.as_str()).or_else(|| self.traced_key(version))
     }
 }
 
 /// The rows of a CSV file without line breaks in its fields, with their lines.
-pub(super) fn lines<T>(rows: &[T]) -> impl Iterator<Item = (u64, &T)> {
-    (2..).zip(rows)
+pub(super) fn lines<T: Pack>(rows: &Packed<T>) -> impl Iterator<Item = (u64, T)> {
+    (2..).zip(rows.iter())
 }
 
 /// The rows of a CSV file with their lines, given their texts: one may be of several lines.

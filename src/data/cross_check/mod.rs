@@ -12,6 +12,7 @@ mod facts;
 mod tests;
 mod trace;
 
+pub(super) use self::facts::CopyIndex;
 use self::facts::Facts;
 pub use self::facts::{Contradiction, RunFile};
 use super::{RunData, at_once};

@@ -76,21 +76,30 @@ fn whatever_is_changed_is_named_with_file_line_node_and_key() {
             "manifest.json: the system is `redis`, and `labnode` in the configuration",
         ),
         (
-            |run| run.replication[0].acked_us = run.replication[0].sent_us.map(|us| us - TimeSpan::new(1)),
+            |run| run.replication.edit()[0].acked_us = run.replication.at(0).sent_us.map(|us| us - TimeSpan::new(1)),
             "replication.csv:2: f1, key k0: version 1 was acknowledged at ",
         ),
-        (|run| run.replication[0].outcome = ReplicationOutcome::Failed, "has a time without being acknowledged"),
+        (|run| run.replication.edit()[0].outcome = ReplicationOutcome::Failed, "has a time without being acknowledged"),
         (
-            |run| (run.replication[0].outcome, run.replication[0].acked_us) = (ReplicationOutcome::Pending, None),
+            |run| {
+                let copy = &mut run.replication.edit()[0];
+                (copy.outcome, copy.acked_us) = (ReplicationOutcome::Pending, None);
+            },
             "version 1 is still pending, and by manifest.json nothing was in flight",
         ),
-        (|run| run.replication[0].write = WriteId::new(400), "version 1 is of write 400, which is not in writes.csv"),
-        (|run| drop(run.replication.remove(0)), "replication.csv: f1: version 1 went to other followers"),
-        (|run| drop(run.arrivals.remove(0)), "was acknowledged, and by arrivals.csv it never arrived"),
-        (|run| run.arrivals[0].at_us += Micros::new(-5_000), "arrivals.csv:2: f1, key "),
-        (|run| run.arrivals.swap(3, 4), "arrivals.csv:6: f1, key "),
-        (|run| run.arrivals[0].version = Version::new(101), "version 101 arrived, and no write has this version"),
-        (|run| run.arrivals[0].applied = false, "was not applied, and followers apply in arrival order"),
+        (
+            |run| run.replication.edit()[0].write = WriteId::new(400),
+            "version 1 is of write 400, which is not in writes.csv",
+        ),
+        (|run| _ = run.replication.edit().remove(0), "replication.csv: f1: version 1 went to other followers"),
+        (|run| _ = run.arrivals.edit().remove(0), "was acknowledged, and by arrivals.csv it never arrived"),
+        (|run| run.arrivals.edit()[0].at_us += Micros::new(-5_000), "arrivals.csv:2: f1, key "),
+        (|run| run.arrivals.edit().swap(3, 4), "arrivals.csv:6: f1, key "),
+        (
+            |run| run.arrivals.edit()[0].version = Version::new(101),
+            "version 101 arrived, and no write has this version",
+        ),
+        (|run| run.arrivals.edit()[0].applied = false, "was not applied, and followers apply in arrival order"),
         (
             |run| drop(run.settled.get_mut(&NodeId::Follower(1)).unwrap().store.remove("k3")),
             "f2.json: f2, key k3: it has a value without a version, or a version without a value",
@@ -152,7 +161,7 @@ fn a_read_that_the_other_files_rule_out_is_named_and_no_read_is_used() {
 fn a_copy_that_arrived_after_its_acknowledgement_is_named() {
     let mut run = run_of("quorum");
     let place = run.arrivals.len() - 1;
-    run.arrivals[place].at_us += Micros::new(5_000);
+    run.arrivals.edit()[place].at_us += Micros::new(5_000);
     let told = told(&run);
     assert_eq!(told.len(), 1, "{told:?}");
     assert!(told[0].starts_with("replication.csv:") && told[0].contains("before it arrived at"), "{told:?}");
@@ -162,8 +171,8 @@ fn a_copy_that_arrived_after_its_acknowledgement_is_named() {
 fn what_arrived_last_is_what_a_dump_holds_at_either_moment() {
     let mut run = run_of("quorum");
     let places = arrivals_of(&run, NodeId::Follower(1), "k3");
-    let last = run.arrivals[*places.last().unwrap()].version;
-    let other = run.arrivals[places[0]].version;
+    let last = run.arrivals.at(*places.last().unwrap()).version;
+    let other = run.arrivals.at(places[0]).version;
     let value = run.writes.iter().find(|row| row.version == Some(other)).unwrap().value.clone();
     for moment in [&mut run.settled, &mut run.at_last_ack] {
         let dump = moment.get_mut(&NodeId::Follower(1)).unwrap();
@@ -204,7 +213,7 @@ fn the_leaders_database_in_a_followers_place_is_withheld_and_named() {
 #[test]
 fn a_contradicted_trace_is_withheld_and_contradicted_writes_are_unsound() {
     let mut run = run_of("quorum");
-    run.arrivals.swap(3, 4);
+    run.arrivals.edit().swap(3, 4);
     let checked = run.clone().without_contradicted();
     assert!(checked.arrivals.is_empty() && checked.replication.is_empty() && checked.has_sound_writes());
     run.writes[0].acks = Some(0);
@@ -234,7 +243,7 @@ fn followers_that_compare_versions_say_what_they_applied() {
     let mut run = run_of("versioned");
     assert_eq!(run.manifest.config.network.order, ReplicationOrder::Version);
     let place = run.arrivals.iter().position(|row| !row.applied).unwrap();
-    run.arrivals[place].applied = true;
+    run.arrivals.edit()[place].applied = true;
     let told = told(&run);
     assert!(told[0].starts_with(&format!("arrivals.csv:{}: ", place + 2)), "{told:?}");
     assert!(told[0].contains("which is as new"), "{told:?}");
@@ -245,14 +254,14 @@ fn evidence_that_died_contradicts_nothing() {
     let mut run = run_of("quorum");
     // A trace that forgot its oldest records.
     run.manifest.trace_dropped = 20;
-    run.arrivals.drain(..20);
+    run.arrivals.edit().drain(..20);
     assert_eq!(told(&run), [""; 0]);
     // A follower that was killed and came back empty after all was over.
     let mut run = run_of("quorum");
     let at_us = run.manifest.last_ack_us() + run.manifest.load_us;
     let event = |kind| FaultRow { begun_us: at_us, ended_us: at_us, node: NodeId::Follower(1), kind, detail: None };
     run.faults = vec![event(FaultEvent::Kill), event(FaultEvent::Restart)];
-    run.arrivals.retain(|row| row.follower != NodeId::Follower(1));
+    run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(1));
     for dump in [&mut run.settled, &mut run.at_last_ack].map(|moment| moment.get_mut(&NodeId::Follower(1)).unwrap()) {
         dump.store.clear();
         dump.versions.clear();

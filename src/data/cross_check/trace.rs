@@ -1,10 +1,10 @@
 //! The leader's trace against the followers', and both against the manifest.
 
-use std::collections::{BTreeMap, BTreeSet};
+use hashbrown::HashMap;
 
 use super::facts::{Contradiction, CopyIndex, Facts, RunFile, TOLERANCE, lines};
 use crate::data::{ArrivalRow, ReplicationOutcome, ReplicationRow, at_once};
-use crate::model::{CatchUp, Micros, NodeId, ReplicationOrder, Version};
+use crate::model::{CatchUp, Key, Micros, NodeId, ReplicationOrder, Version};
 
 pub(super) fn check(facts: &Facts<'_>) -> Vec<Contradiction> {
     if !facts.has_trace() || facts.was_restarted(NodeId::Leader) {
@@ -17,23 +17,28 @@ pub(super) fn check(facts: &Facts<'_>) -> Vec<Contradiction> {
 /// Contradictions of the copies in the leader's trace.
 fn copies(facts: &Facts<'_>) -> Vec<Contradiction> {
     let rows = &facts.run.arrivals;
-    let first_arrivals = CopyIndex::of(rows, |row| (row.version, row.follower), |row, other| row.at_us < other.at_us);
+    let mut first_arrivals = CopyIndex::new(&facts.run.manifest);
+    for (index, row) in rows.iter().enumerate() {
+        if first_arrivals.get(row.version, row.follower).is_none_or(|other| row.at_us < rows.at(other).at_us) {
+            first_arrivals.insert(row.version, row.follower, index);
+        }
+    }
     let mut found = Vec::new();
     for (line, row) in lines(&facts.run.replication) {
         let tell = |message: String| {
             let message = format!("version {} {message}", row.version);
             Contradiction::new(RunFile::Replication, Some(line), message).at(row.follower, &row.key)
         };
-        found.extend(copy(facts, row, &first_arrivals).map(tell));
+        found.extend(copy(facts, &row, &first_arrivals).map(tell));
     }
     found.extend(missing_copies(facts));
     found
 }
 
 /// What cannot be of one copy.
-fn copy(facts: &Facts<'_>, row: &ReplicationRow, arrived: &CopyIndex<'_, ArrivalRow>) -> Option<String> {
+fn copy(facts: &Facts<'_>, row: &ReplicationRow, arrived: &CopyIndex) -> Option<String> {
     let manifest = &facts.run.manifest;
-    let Some(write) = facts.by_number.get(&row.write) else {
+    let Some(write) = facts.write(row.write) else {
         return Some(format!("is of write {}, which is not in writes.csv", row.write));
     };
     if let Some(sent_us) = row.sent_us
@@ -56,7 +61,7 @@ fn copy(facts: &Facts<'_>, row: &ReplicationRow, arrived: &CopyIndex<'_, Arrival
     if facts.lost_trace_since(row.follower, acked_us) || !facts.run.settled.contains_key(&row.follower) {
         return None;
     }
-    match arrived.get(row.version, row.follower).map(|row| row.at_us) {
+    match arrived.get(row.version, row.follower).map(|index| facts.run.arrivals.at(index).at_us) {
         Some(at_us) if at_us > acked_us + TOLERANCE => {
             Some(format!("was acknowledged at {acked_us} us, before it arrived at {at_us} us by arrivals.csv"))
         }
@@ -73,10 +78,9 @@ fn missing_copies(facts: &Facts<'_>) -> Vec<Contradiction> {
         return Vec::new();
     }
     let followers = NodeId::followers(facts.run.manifest.config.followers);
-    let versions: BTreeSet<Version> = facts.traced_keys.keys().copied().collect();
     let mut found = Vec::new();
-    for version in versions {
-        for follower in followers.clone().filter(|node| facts.copies.get(version, *node).is_none()) {
+    for version in facts.traced_versions() {
+        for follower in followers.clone().filter(|node| facts.copy(version, *node).is_none()) {
             let message = format!("version {version} went to other followers, and there is no line of this one");
             found.push(Contradiction::new(RunFile::Replication, None, message).of_node(follower));
         }
@@ -86,11 +90,11 @@ fn missing_copies(facts: &Facts<'_>) -> Vec<Contradiction> {
 
 /// What cannot be of arrivals, by follower in their order.
 fn arrivals(facts: &Facts<'_>) -> Vec<Contradiction> {
-    let mut followers: BTreeMap<NodeId, Follower<'_>> = BTreeMap::new();
+    let mut followers: HashMap<NodeId, Follower> = HashMap::new();
     let mut found = Vec::new();
     for (line, row) in lines(&facts.run.arrivals) {
         let follower = followers.entry(row.follower).or_default();
-        let wrong = against_leader(facts, row).or_else(|| follower.arrive(facts, row));
+        let wrong = against_leader(facts, &row).or_else(|| follower.arrive(facts, &row));
         found.extend(wrong.map(|message| {
             let message = format!("version {} {message}", row.version);
             Contradiction::new(RunFile::Arrivals, Some(line), message).at(row.follower, &row.key)
@@ -112,7 +116,7 @@ fn against_leader(facts: &Facts<'_>, row: &ArrivalRow) -> Option<String> {
     if facts.run.manifest.config.network.catch_up != CatchUp::Off {
         return None;
     }
-    let copy = facts.copies.get(row.version, row.follower)?;
+    let copy = facts.copy(row.version, row.follower)?;
     match copy.sent_us {
         Some(sent_us) if row.at_us < sent_us - TOLERANCE => {
             Some(format!("arrived at {} us, before it left at {sent_us} us by replication.csv", row.at_us))
@@ -124,19 +128,19 @@ fn against_leader(facts: &Facts<'_>, row: &ArrivalRow) -> Option<String> {
 
 /// A follower as its arrivals so far leave it.
 #[derive(Default)]
-struct Follower<'a> {
+struct Follower {
     last_us: Option<Micros>,
-    held: BTreeMap<&'a str, Version>,
+    held: HashMap<Key, Version>,
 }
 
-impl<'a> Follower<'a> {
+impl Follower {
     /// What its earlier arrivals rule out of this one.
-    fn arrive(&mut self, facts: &Facts<'_>, row: &'a ArrivalRow) -> Option<String> {
+    fn arrive(&mut self, facts: &Facts<'_>, row: &ArrivalRow) -> Option<String> {
         let network = &facts.run.manifest.config.network;
         let before_us = self.last_us.replace(row.at_us);
         let held = self.held.get(row.key.as_str()).copied();
         if row.applied {
-            self.held.insert(&row.key, row.version);
+            self.held.insert(row.key, row.version);
         }
         if let Some(before_us) = before_us.filter(|before_us| *before_us > row.at_us) {
             return Some(format!("arrived at {} us, and the line before it at {before_us} us", row.at_us));

@@ -85,7 +85,7 @@ fn run() -> RunData {
             load_cost: None,
         },
         writes: (0..100).map(write).collect(),
-        replication: vec![ReplicationRow {
+        replication: Packed::from_iter([ReplicationRow {
             write: WriteId::new(0),
             version: Version::new(1),
             key: "k0".into(),
@@ -95,15 +95,15 @@ fn run() -> RunData {
             sent_us: Some(Micros::new(-4)),
             acked_us: None,
             outcome: ReplicationOutcome::Timeout,
-        }],
-        arrivals: vec![ArrivalRow {
+        }]),
+        arrivals: Packed::from_iter([ArrivalRow {
             follower: NodeId::Follower(0),
             version: Version::new(1),
             key: "k0".into(),
             applied: true,
             at_us: Micros::new(12),
             catch_up: true,
-        }],
+        }]),
         reads: vec![
             probe(0, ReadOutcome::Absent, None, None),
             probe(1, ReadOutcome::Found, Some(0), None),
@@ -200,8 +200,8 @@ fn files_from_before_a_column_was_kept_are_read() {
     edit(&path.join("replication.csv"), |text| text.replace("ack_delay_us,", "").replace(",7,2,", ",7,"));
     edit(&path.join("arrivals.csv"), |text| text.replace(",catch_up", "").replace(",true,12,true", ",true,12"));
     let read = RunData::load(&path).unwrap();
-    assert_eq!((read.replication[0].delay_us, read.replication[0].ack_delay_us), (TimeSpan::new(7), None));
-    assert_eq!((read.arrivals[0].at_us, read.arrivals[0].catch_up), (Micros::new(12), false));
+    assert_eq!((read.replication.at(0).delay_us, read.replication.at(0).ack_delay_us), (TimeSpan::new(7), None));
+    assert_eq!((read.arrivals.at(0).at_us, read.arrivals.at(0).catch_up), (Micros::new(12), false));
 }
 
 #[test]

@@ -350,7 +350,7 @@ fn ordered_links_make_a_claim_that_a_lost_copy_leaves_open_and_a_wrong_copy_refu
     assert_eq!(broken.finding, ClaimFinding::Refuted, "{}", broken.sentence);
     assert!(broken.sentence.starts_with("At W = 1 every message arrived, and yet "), "{}", broken.sentence);
     let mut run = RunBuilder::new(1).configure(same).load(right_leader).build();
-    run.replication[7].outcome = crate::data::ReplicationOutcome::Timeout;
+    run.replication.edit()[7].outcome = crate::data::ReplicationOutcome::Timeout;
     let lost = claim(&figures(&[run])).unwrap();
     assert_eq!(lost.finding, ClaimFinding::NotTestable, "{}", lost.sentence);
 }

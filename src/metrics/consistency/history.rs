@@ -17,9 +17,9 @@ pub(super) struct History<'a> {
     /// The version of each write the leader's trace knows.
     versions: HashMap<WriteId, Version>,
     /// By follower and version.
-    replications: HashMap<(NodeId, Version), &'a ReplicationRow>,
+    replications: HashMap<(NodeId, Version), ReplicationRow>,
     /// By follower, key and version: the place in the order of arrival, and the last arrival.
-    arrivals: HashMap<(NodeId, &'a str, Version), (usize, &'a ArrivalRow)>,
+    arrivals: HashMap<(NodeId, &'a str, Version), (usize, ArrivalRow)>,
     /// By follower and key: what was read, in its order, of followers that show no write sooner than their links allow.
     reads: HashMap<(NodeId, &'a str), Vec<&'a ReadRow>>,
 }

@@ -144,7 +144,7 @@ mod tests {
         let ordered = |config: &mut Experiment| config.network.link = Some(LinkOrder::Ordered);
         assert_eq!(of(1, ordered), Some(Mechanism::OrderedLinks));
         let mut run = RunBuilder::new(1).configure(ordered).load(right_leader).build();
-        run.replication[7].outcome = ReplicationOutcome::Timeout;
+        run.replication.edit()[7].outcome = ReplicationOutcome::Timeout;
         assert_eq!(Mechanism::of(&run), None);
         // Catching up overtakes what is queued.
         run.manifest.config.network.catch_up = CatchUp::Snapshot;
@@ -175,7 +175,7 @@ mod tests {
         assert_eq!(Mechanism::of(&run), Some(Mechanism::CaughtUp));
         run.manifest.config.network.catch_up = CatchUp::Off;
         run.manifest.config.faults.clear();
-        run.replication[7].outcome = ReplicationOutcome::Timeout;
+        run.replication.edit()[7].outcome = ReplicationOutcome::Timeout;
         assert_eq!(Mechanism::of(&run), None);
     }
 }

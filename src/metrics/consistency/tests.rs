@@ -346,7 +346,7 @@ fn what_a_follower_acknowledged_before_it_was_restarted_is_erased() {
     };
     let mut run = RunBuilder::new(1).write(planned(0, 0, [20, 1, 1, 1, 1])).build();
     (run.manifest.load_us, run.manifest.settle_us) = (TimeSpan::new(600_000), TimeSpan::ZERO);
-    run.arrivals.retain(|row| row.follower != NodeId::Follower(0));
+    run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(0));
     run.settled.get_mut(&NodeId::Follower(0)).unwrap().store.clear();
     run.settled.get_mut(&NodeId::Follower(0)).unwrap().versions.clear();
     let cause = |run: &RunData| only_difference(&RunConsistency::of(run).settled).cause;

@@ -1,7 +1,10 @@
 //! What is replayed, and what a replay counts: copies of acknowledged writes over time, and what the leader's death would cost.
 
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
 use crate::metrics::bounds::Bounds;
-use crate::model::Micros;
+use crate::model::{Micros, Packed, pack_fields};
 
 /// Something that changes what a follower holds, who can be asked, or what clients know.
 #[derive(Debug, Clone, Copy)]
@@ -45,6 +48,32 @@ impl Event {
     }
 }
 
+/// Events in the order in which they are played.
+pub(super) type EventStream<'a> = Box<dyn Iterator<Item = (Micros, Event)> + 'a>;
+
+/// Sorts events. Those of one instant and rank keep their order.
+pub(super) fn in_order(mut events: Vec<(Micros, Event)>) -> EventStream<'static> {
+    events.sort_by_key(|(at_us, event)| (*at_us, event.rank()));
+    Box::new(events.into_iter())
+}
+
+/// Merges streams that are sorted by a key. Of items with equal keys, that of the earlier stream comes first.
+pub(crate) fn merged<T, K: Ord>(
+    streams: impl IntoIterator<Item: Iterator<Item = T>>,
+    key: impl Fn(&T) -> K,
+) -> impl Iterator<Item = T> {
+    let mut streams: Vec<_> = streams.into_iter().map(Iterator::peekable).collect();
+    let turn = move |item: &T, stream: usize| Reverse((key(item), stream));
+    let first = streams.iter_mut().enumerate().filter_map(|(index, stream)| Some(turn(stream.peek()?, index)));
+    let mut turns: BinaryHeap<_> = first.collect();
+    std::iter::from_fn(move || {
+        let Reverse((_, index)) = turns.pop()?;
+        let item = streams[index].next();
+        turns.extend(streams[index].peek().map(|next| turn(next, index)));
+        item
+    })
+}
+
 /// A count over time: its integral over the load, and the most it came to.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct CountOverTime {
@@ -83,6 +112,9 @@ pub(crate) struct AtAck {
     pub(crate) asked_held: Bounds<usize>,
 }
 
+pack_fields!(AtAck: held, asked, asked_held);
+pack_fields!(Bounds<usize>: lower, upper);
+
 /// What would be lost if the leader died now and a follower took its place.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Losses {
@@ -106,7 +138,7 @@ pub(crate) struct Tally {
     /// Copies of acknowledged writes that were so replaced.
     pub(crate) overwritten_copies: u64,
     /// In the order of the acknowledgements.
-    pub(crate) at_ack: Vec<AtAck>,
+    pub(crate) at_ack: Packed<AtAck>,
 }
 
 impl Tally {

@@ -2,10 +2,10 @@
 
 use hashbrown::HashMap;
 
-use super::events::Event;
+use super::events::{Event, EventStream, in_order};
 use super::write::{Arrival, PlaceInOrder, WriteCopies};
-use crate::data::{ArrivalRow, FaultEvent, FaultRow, ReplicationOutcome, ReplicationRow, RunData, WriteRow};
-use crate::model::{CatchUp, Micros, NodeId, WriteId};
+use crate::data::{FaultEvent, FaultRow, ReplicationOutcome, ReplicationRow, RunData, WriteRow};
+use crate::model::{CatchUp, Micros, NodeId, Packed, RowIndex, WriteId, pack_fields};
 
 /// From one start of a follower, empty, to its next death.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,34 +60,57 @@ impl Lives {
 /// What the traces of a run say of one follower.
 pub(super) struct TracedFollower<'a> {
     lives: Lives,
-    /// By the write's number in the plan: its way here, by the leader's trace.
-    replications: Vec<Option<&'a ReplicationRow>>,
-    /// Arrivals by its own trace, in their order, with the index of the write.
-    trace: Vec<(u32, &'a ArrivalRow)>,
+    run: &'a RunData,
+    /// The rows of the leader's trace that tell of copies for it, by the write's number in the plan.
+    replications: RowIndex,
+    /// What it applied by its own trace, in that order.
+    applied: Packed<Applied>,
     /// By the write's index: its first arrival in that trace.
     first_us: Vec<Option<Micros>>,
     /// From when on a catch-up may have brought it writes; `None` if never.
     catch_up_us: Option<Micros>,
 }
 
+/// A follower applied the write of this index.
+#[derive(Clone, Copy)]
+struct Applied {
+    write: usize,
+    at_us: Micros,
+}
+pack_fields!(Applied: write, at_us);
+
+/// Everything that changed what one follower held, by the traces.
+pub(super) struct TracedEvents {
+    follower: usize,
+    applied: Packed<Applied>,
+    /// Deaths, starts, and arrivals that its own trace does not prove.
+    others: Vec<(Micros, Event)>,
+}
+
+impl TracedEvents {
+    pub(super) fn streams<'a>(&'a self, writes: &'a [WriteCopies<'_>]) -> [EventStream<'a>; 2] {
+        let applied = self.applied.sorted_by_key(|applied| applied.at_us).filter_map(|Applied { write, at_us }| {
+            let PlaceInOrder { key, place, .. } = writes[write].place?;
+            Some((at_us, Event::Arrive { follower: self.follower, key, place }))
+        });
+        [Box::new(applied), in_order(self.others.clone())]
+    }
+}
+
 impl<'a> TracedFollower<'a> {
     /// `arrived` has the index of the write for each row of arrivals, and `writes` is how many there are.
-    pub(super) fn of(run: &'a RunData, node: NodeId, arrived: &[u32], writes: usize) -> Self {
-        let rows = arrived.iter().copied().zip(&run.arrivals);
-        let trace: Vec<(u32, &ArrivalRow)> = rows.filter(|(_, row)| row.follower == node).collect();
-        let mut first_us = vec![None; writes];
-        for (write, row) in &trace {
-            let first: &mut Option<Micros> = &mut first_us[*write as usize];
-            *first = Some(first.map_or(row.at_us, |at_us| at_us.min(row.at_us)));
+    pub(super) fn of(run: &'a RunData, node: NodeId, arrived: &Packed<usize>, writes: usize) -> Self {
+        let (mut applied, mut first_us) = (Packed::default(), vec![None::<Micros>; writes]);
+        for (index, row) in run.arrivals.iter().enumerate().filter(|(_, row)| row.follower == node) {
+            let write = arrived.at(index);
+            first_us[write] = Some(first_us[write].map_or(row.at_us, |at_us| at_us.min(row.at_us)));
+            applied.extend(row.applied.then_some(Applied { write, at_us: row.at_us }));
         }
-        let numbers = run.writes.iter().map(|row| row.write.get() as usize + 1).max().unwrap_or_default();
-        let mut replications = vec![None; numbers];
-        for row in run.replication.iter().filter(|row| row.follower == node) {
-            if let Some(slot) = replications.get_mut(row.write.get() as usize) {
-                *slot = Some(row);
-            }
+        let mut replications = RowIndex::up_to(writes);
+        for (index, row) in run.replication.iter().enumerate().filter(|(_, row)| row.follower == node) {
+            replications.insert(row.write.get(), index);
         }
-        let mut record = Self { lives: Lives::of(run, node), catch_up_us: None, replications, trace, first_us };
+        let mut record = Self { lives: Lives::of(run, node), run, catch_up_us: None, replications, applied, first_us };
         record.catch_up_us = record.catch_up(run);
         let has_trace = record.has_trace(run, node);
         if let Some(last) = record.lives.all.last_mut() {
@@ -97,8 +120,12 @@ impl<'a> TracedFollower<'a> {
     }
 
     /// The way of a write here, by the leader's trace.
-    fn replication(&self, row: &WriteRow) -> Option<&'a ReplicationRow> {
-        self.replications.get(row.write.get() as usize).copied().flatten()
+    fn replication(&self, row: &WriteRow) -> Option<ReplicationRow> {
+        Some(self.run.replication.at(self.replications.get(row.write.get())?))
+    }
+
+    fn replications(&self) -> impl Iterator<Item = ReplicationRow> {
+        self.run.writes.iter().filter_map(|row| self.replication(row))
     }
 
     /// Whether the trace of the last life was fetched. One without a row is a trace only where the
@@ -106,21 +133,21 @@ impl<'a> TracedFollower<'a> {
     fn has_trace(&self, run: &RunData, node: NodeId) -> bool {
         let is_absent = run.manifest.absent_nodes.contains(&node);
         let last_us = self.lives.all.last().map_or(Micros::MAX, |life| life.from_us);
-        let was_acked = |row: &ReplicationRow| row.acked_us.is_some_and(|acked_us| acked_us >= last_us);
-        let mut replications = self.replications.iter().flatten().peekable();
-        let is_borne_out = replications.peek().is_some() && !replications.any(|row| was_acked(row));
-        !is_absent && run.manifest.trace_dropped == 0 && (!self.trace.is_empty() || is_borne_out)
+        let was_acked = |row: ReplicationRow| row.acked_us.is_some_and(|acked_us| acked_us >= last_us);
+        let mut replications = self.replications().peekable();
+        let is_borne_out = replications.peek().is_some() && !replications.any(was_acked);
+        !is_absent && run.manifest.trace_dropped == 0 && (self.first_us.iter().any(Option::is_some) || is_borne_out)
     }
 
     fn catch_up(&self, run: &RunData) -> Option<Micros> {
         if run.manifest.config.network.catch_up == CatchUp::Off {
             return None;
         }
-        if self.replications.iter().flatten().count() < run.writes.len() {
+        if self.replications().count() < run.writes.len() {
             return Some(Micros::MIN);
         }
         let started: HashMap<WriteId, Micros> = run.writes.iter().map(|row| (row.write, row.start_us)).collect();
-        let lost = self.replications.iter().flatten().filter(|row| row.outcome != ReplicationOutcome::Acked);
+        let lost = self.replications().filter(|row| row.outcome != ReplicationOutcome::Acked);
         let lost = lost.filter_map(|row| row.sent_us.or_else(|| started.get(&row.write).copied()));
         lost.chain(self.lives.all.iter().skip(1).map(|life| life.from_us)).min()
     }
@@ -174,13 +201,9 @@ impl<'a> TracedFollower<'a> {
         }
     }
 
-    /// Adds everything that changed what this follower, by index, held.
-    pub(super) fn add_events(&self, follower: usize, writes: &[WriteCopies<'_>], events: &mut Vec<(Micros, Event)>) {
-        for (write, row) in self.trace.iter().filter(|(_, row)| row.applied) {
-            if let Some(PlaceInOrder { key, place, .. }) = writes[*write as usize].place {
-                events.push((row.at_us, Event::Arrive { follower, key, place }));
-            }
-        }
+    /// What changed at this follower, which has this index.
+    pub(super) fn into_events(self, follower: usize, writes: &[WriteCopies<'_>]) -> TracedEvents {
+        let mut events = Vec::new();
         for (index, write) in writes.iter().enumerate() {
             let Some(PlaceInOrder { key, place, .. }) = write.place else { continue };
             if let Some((sent_us, acked_us)) = self.acked(write.row)
@@ -196,7 +219,8 @@ impl<'a> TracedFollower<'a> {
                 }
             }
         }
-        self.lives.add_events(follower, events);
+        self.lives.add_events(follower, &mut events);
+        TracedEvents { follower, applied: self.applied, others: events }
     }
 }
 

@@ -14,19 +14,20 @@ use std::sync::LazyLock;
 
 use hashbrown::HashMap;
 
-pub(crate) use self::events::{AtAck, CountOverTime, Event, Tally};
-use self::lives::TracedFollower;
+use self::events::in_order;
+pub(crate) use self::events::{AtAck, CountOverTime, Event, Tally, merged};
 pub use self::lives::is_gone;
+use self::lives::{TracedEvents, TracedFollower};
 use self::observations::ReadSemantics;
 pub(crate) use self::order::Terms;
-use self::order::{by_any_version, by_clients, by_version, place};
+use self::order::{ByKey, by_any_version, by_clients, by_version, place};
 pub(crate) use self::replay::Replay;
 use self::seen::SeenFollower;
 use self::shown_later::ShownLater;
 pub(crate) use self::write::{Arrival, WriteCopies, WrittenValues};
 use super::early::EarlyFollower;
 use crate::data::{ArrivalRow, RunData, WriteRow};
-use crate::model::{Key, Micros, NodeId, ReplicationOrder, Version, WriteId};
+use crate::model::{Key, Micros, NodeId, Packed, ReplicationOrder, RowIndex, Version, WriteId};
 
 mod events;
 mod lives;
@@ -63,9 +64,9 @@ static UNANSWERED: LazyLock<WriteRow> =
     LazyLock::new(|| WriteRow::unanswered(WriteId::new(u64::MAX), Key::from(""), String::new(), Micros::ZERO));
 
 /// Where an account comes from.
-enum Source<'a> {
+enum Source {
     /// The nodes' own traces.
-    Traces(Vec<TracedFollower<'a>>),
+    Traces(Vec<TracedEvents>),
     /// What clients saw of each follower, and how much later than it was there.
     Reads(Vec<SeenFollower>, ShownLater),
 }
@@ -77,7 +78,7 @@ pub(crate) struct Copies<'a> {
     pub(crate) writes: Vec<WriteCopies<'a>>,
     /// By key number, then by place: indices into `writes`.
     of_key: Vec<Vec<usize>>,
-    source: Source<'a>,
+    source: Source,
     tally: OnceCell<Tally>,
 }
 
@@ -105,35 +106,15 @@ impl<'a> Copies<'a> {
         let mut writes = writes_of(run, run.replication.iter().map(|row| (row.write, row.version)));
         let terms = Terms::of(run);
         let mut by_key = by_version(&writes, &terms);
-        let mut numbered: HashMap<(u32, Version, &str), usize> = HashMap::with_capacity(writes.len());
-        for (key, of_one) in &by_key {
-            numbered.extend(of_one.iter().map(|(term, version, index)| ((*term, *version, *key), *index)));
-        }
-        let find = |numbered: &HashMap<(u32, Version, &'a str), usize>, row: &'a ArrivalRow| {
-            let mut terms = (0..=terms.at(row.at_us)).rev();
-            terms.find_map(|term| numbered.get(&(term, row.version, row.key.as_str())).copied())
-        };
-        // The leader may die with its trace before it answers a client. Its followers then tell of
-        // a write that has no number in the plan, but a place in the leader's order all the same.
-        let arrived = run.arrivals.iter().map(|row| {
-            let known = find(&numbered, row);
-            known.unwrap_or_else(|| {
-                let (key, term) = (row.key.as_str(), terms.at(row.at_us));
-                numbered.insert((term, row.version, key), writes.len());
-                by_key.entry(key).or_default().push((term, row.version, writes.len()));
-                writes.push(WriteCopies::new(&UNANSWERED, Some(row.version)));
-                writes.len() - 1
-            }) as u32
-        });
-        let arrived: Vec<u32> = arrived.collect();
-        drop(numbered);
+        let arrived = writes_of_arrivals(run, &terms, &mut writes, &mut by_key);
         let of_key = place(&mut writes, by_key);
-        let followers: Vec<TracedFollower<'a>> = NodeId::followers(run.manifest.config.followers)
-            .map(|follower| TracedFollower::of(run, follower, &arrived, writes.len()))
-            .collect();
-        for (index, write) in writes.iter_mut().enumerate() {
-            write.arrivals = followers.iter().map(|follower| follower.arrival(index, write.row)).collect();
-        }
+        let follower = |(index, node)| {
+            let follower = TracedFollower::of(run, node, &arrived, writes.len());
+            let arrivals = writes.iter().enumerate().map(|(index, write)| follower.arrival(index, write.row));
+            (arrivals.collect::<Packed<Arrival>>(), follower.into_events(index, &writes))
+        };
+        let (arrivals, followers) = NodeId::followers(run.manifest.config.followers).enumerate().map(follower).unzip();
+        WriteCopies::set_arrivals(&mut writes, arrivals);
         Self { run, writes, of_key, source: Source::Traces(followers), tally: OnceCell::new() }
     }
 
@@ -157,9 +138,10 @@ impl<'a> Copies<'a> {
         let of_key = place(&mut writes, by_key);
         let semantics = ReadSemantics::of(&capabilities);
         followers.iter_mut().for_each(|follower| follower.rank(|write| writes[write].rank(), semantics));
-        for (index, write) in writes.iter_mut().enumerate() {
-            write.arrivals = followers.iter().map(|follower| follower.arrival(index, write)).collect();
-        }
+        let arrivals =
+            |of: &SeenFollower| writes.iter().enumerate().map(|(index, write)| of.arrival(index, write)).collect();
+        let arrivals = followers.iter().map(arrivals).collect();
+        WriteCopies::set_arrivals(&mut writes, arrivals);
         let shown_later = ShownLater::of(run, &writes);
         Self { run, writes, of_key, source: Source::Reads(followers, shown_later), tally: OnceCell::new() }
     }
@@ -169,7 +151,7 @@ impl<'a> Copies<'a> {
         let Source::Reads(followers, _) = &self.source else { return None };
         let mut sightings = Sightings::default();
         for (index, write) in self.writes.iter().enumerate().filter(|(_, write)| write.acknowledged_us().is_some()) {
-            for (follower, arrival) in followers.iter().zip(&write.arrivals) {
+            for (follower, arrival) in followers.iter().zip(write.arrivals()) {
                 sightings.copies += 1;
                 sightings.hidden += u64::from(follower.is_hidden(index, write));
                 if let Some((earliest_us, latest_us)) = arrival.earliest_us.zip(arrival.latest_us) {
@@ -193,28 +175,24 @@ impl<'a> Copies<'a> {
     }
 
     /// Everything that changes what followers hold or what clients know, in order.
-    pub(crate) fn events(&self) -> Vec<(Micros, Event)> {
-        let mut events = Vec::with_capacity(self.run.arrivals.len() + self.writes.len());
-        match &self.source {
-            Source::Traces(followers) => {
-                for (index, follower) in followers.iter().enumerate() {
-                    follower.add_events(index, &self.writes, &mut events);
-                }
-            }
+    pub(crate) fn events(&self) -> impl Iterator<Item = (Micros, Event)> {
+        let mut streams = match &self.source {
+            Source::Traces(followers) => followers.iter().flat_map(|follower| follower.streams(&self.writes)).collect(),
             Source::Reads(followers, _) => {
+                let mut events = Vec::new();
                 for (index, follower) in followers.iter().enumerate() {
                     follower.add_events(index, &self.writes, &self.of_key, &mut events);
                 }
+                vec![in_order(events)]
             }
-        }
-        for write in &self.writes {
-            if let Some((at_us, place)) = write.acknowledged_us().zip(write.place) {
-                events.push((at_us, Event::Acknowledge { key: place.key, place: place.place }));
-            }
-        }
-        // Stable: arrivals of one follower at one instant stay in their order.
-        events.sort_by_key(|(at_us, event)| (*at_us, event.rank()));
-        events
+        };
+        let mut by_answer: Vec<&WriteCopies<'_>> = self.writes.iter().collect();
+        by_answer.sort_by_key(|write| write.acknowledged_us());
+        streams.push(Box::new(by_answer.into_iter().filter_map(|write| {
+            let (at_us, place) = write.acknowledged_us().zip(write.place)?;
+            Some((at_us, Event::Acknowledge { key: place.key, place: place.place }))
+        })));
+        merged(streams, |(at_us, event)| (*at_us, event.rank()))
     }
 
     /// A replay of the run from its beginning.
@@ -225,7 +203,7 @@ impl<'a> Copies<'a> {
         };
         Replay::new(
             self.run.manifest.config.followers.get() as usize,
-            self.of_key.iter().map(|of_key| of_key.iter().map(write).collect()).collect(),
+            self.of_key.iter().map(|of_key| of_key.iter().map(write)),
             self.run.manifest.config.network.order == ReplicationOrder::Version,
             self.run.manifest.last_ack_us(),
         )
@@ -236,7 +214,7 @@ impl<'a> Copies<'a> {
     pub(crate) fn tally(&self) -> &Tally {
         self.tally.get_or_init(|| {
             let mut replay = self.replay();
-            self.events().into_iter().for_each(|(at_us, event)| replay.play(at_us, event));
+            self.events().for_each(|(at_us, event)| replay.play(at_us, event));
             replay.finish()
         })
     }
@@ -249,7 +227,41 @@ impl<'a> Copies<'a> {
 
 /// The client's record of each write, by number in the plan. `told` has the versions that clients did not hear.
 fn writes_of(run: &RunData, told: impl Iterator<Item = (WriteId, Version)>) -> Vec<WriteCopies<'_>> {
-    let told: HashMap<WriteId, Version> = told.collect();
-    let version = |row: &WriteRow| row.version.or_else(|| told.get(&row.write).copied());
-    run.writes.iter().map(|row| WriteCopies::new(row, version(row))).collect()
+    let mut writes: Vec<_> = run.writes.iter().map(|row| WriteCopies::new(row, row.version)).collect();
+    let by_number = run.writes_by_number();
+    for (index, version) in told.filter_map(|(write, version)| Some((by_number.get(write.get())?, version))) {
+        writes[index].version = run.writes[index].version.or(Some(version));
+    }
+    writes
+}
+
+/// The index of the write of each row of arrivals. The leader may die with its trace before it answers a client. Its followers then
+/// tell of a write that has no number in the plan, but a place in the leader's order: such writes are added.
+fn writes_of_arrivals<'a>(
+    run: &RunData,
+    terms: &Terms,
+    writes: &mut Vec<WriteCopies<'a>>,
+    by_key: &mut ByKey<'a>,
+) -> Packed<usize> {
+    // Term and version name a write, except for the few in `others`, which differ in their keys.
+    let mut by_term = vec![RowIndex::up_to(writes.len()); terms.last() as usize + 1];
+    let mut others: HashMap<(u32, Version, Key), usize> = HashMap::new();
+    for &(term, version, index) in by_key.values().flatten() {
+        let other = by_term[term as usize].insert(version.get(), index);
+        others.extend(other.map(|other| ((term, version, writes[other].row.key), other)));
+    }
+    let write = |ArrivalRow { version, key, at_us, .. }| {
+        let in_term = |term: u32| {
+            let found = by_term[term as usize].get(version.get()).filter(|index| writes[*index].row.key == key);
+            found.or_else(|| others.get(&(term, version, key)).copied())
+        };
+        let term = terms.at(at_us);
+        (0..=term).rev().find_map(in_term).unwrap_or_else(|| {
+            others.insert((term, version, key), writes.len());
+            by_key.entry(key.as_str()).or_default().push((term, version, writes.len()));
+            writes.push(WriteCopies::new(&UNANSWERED, Some(version)));
+            writes.len() - 1
+        })
+    };
+    run.arrivals.iter().map(write).collect()
 }

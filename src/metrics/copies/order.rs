@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use hashbrown::HashMap;
-
 use super::observations::Observations;
 use super::seen::SeenFollower;
 use super::write::{PlaceInOrder, WriteCopies};
 use crate::data::{FaultEvent, RunData, WriteOutcome, WriteRow};
-use crate::model::{Micros, Version};
+use crate::model::{Micros, RowIndex, Version};
 
 /// By key: the term, the number and the index of each write whose number is known.
 pub(super) type ByKey<'a> = BTreeMap<&'a str, Vec<(u32, Version, usize)>>;
@@ -33,18 +31,17 @@ impl Terms {
 
 /// Gives the writes of each key their places, by term and version; returns their indices by key and place.
 pub(super) fn place(writes: &mut [WriteCopies<'_>], by_key: ByKey<'_>) -> Vec<Vec<usize>> {
-    let mut order: Vec<(u32, Version, usize)> = by_key.values().flatten().copied().collect();
+    let mut order: Vec<&(u32, Version, usize)> = by_key.values().flatten().collect();
     order.sort_unstable();
-    let overall: HashMap<usize, usize> =
-        order.iter().enumerate().map(|(place, (_, _, index))| (*index, place)).collect();
+    let overall = RowIndex::new(writes.len(), order.into_iter().map(|(_, _, index)| *index as u64));
     let mut of_key = Vec::with_capacity(by_key.len());
     for (key, mut of_one) in by_key.into_values().enumerate() {
         of_one.sort_unstable();
         for (place, (_, _, index)) in of_one.iter().enumerate() {
-            let overall = overall.get(index).copied().unwrap_or_default();
+            let overall = overall.get(*index as u64).unwrap_or_default();
             writes[*index].place = Some(PlaceInOrder { key, place, overall });
         }
-        of_key.push(of_one.into_iter().map(|(_, _, index)| index).collect());
+        of_key.push(of_one.iter().map(|(_, _, index)| *index).collect());
     }
     of_key
 }

@@ -55,7 +55,12 @@ pub(crate) struct Replay {
 impl Replay {
     /// `writes` says by key, then place, how many writes of any key came before each, and whether it
     /// will be acknowledged.
-    pub(crate) fn new(followers: usize, writes: Vec<Vec<(usize, bool)>>, is_by_version: bool, load_us: Micros) -> Self {
+    pub(crate) fn new(
+        followers: usize,
+        writes: impl ExactSizeIterator<Item: IntoIterator<Item = (usize, bool)>>,
+        is_by_version: bool,
+        load_us: Micros,
+    ) -> Self {
         let nothing = Held { candidates: vec![(0, Micros::MIN)], ..Held::default() };
         let write = |(overall, will_be_acknowledged)| Write { overall, will_be_acknowledged, ..Write::default() };
         Self {
@@ -70,7 +75,7 @@ impl Replay {
             acknowledged: 0,
             by_copies: vec![Bounds::default(); followers + 1],
             tally: Tally { by_copies: vec![CountOverTime::default(); followers + 1], ..Tally::default() },
-            writes: writes.into_iter().map(|of_key| of_key.into_iter().map(write).collect()).collect(),
+            writes: writes.map(|of_key| of_key.into_iter().map(write).collect()).collect(),
         }
     }
 
@@ -132,39 +137,31 @@ impl Replay {
 
     /// What the leader's death would cost now.
     pub(crate) fn losses(&self) -> Losses {
-        let able: Vec<usize> = (0..self.held.len()).filter(|follower| self.away[*follower] == 0).collect();
-        let Some(best) = able.iter().map(|follower| self.newest[*follower].lower).max() else {
+        let able = (0..self.held.len()).filter(|follower| self.away[*follower] == 0);
+        let Some(best) = able.clone().map(|follower| self.newest[follower].lower).max() else {
             let all = Bounds::exactly(self.acknowledged as f64);
             return Losses { most_advanced: all, random: all };
         };
-        let mean = |end: fn(Bounds<u64>) -> u64| {
-            able.iter().map(|follower| end(self.lacking[*follower])).sum::<u64>() as f64 / able.len() as f64
+        let (count, lacking) = (able.clone().count(), able.clone().map(|follower| self.lacking[follower]));
+        let sum = Bounds::<u64> {
+            lower: lacking.clone().map(|of| of.lower).sum(),
+            upper: lacking.clone().map(|of| of.upper).sum(),
         };
-        let random = Bounds { lower: mean(|of| of.lower), upper: mean(|of| of.upper) };
-        if self.is_log {
-            return Losses { most_advanced: self.lacked_by_all(&able).map(|writes| writes as f64), random };
-        }
-        let is_certain = able.iter().all(|follower| self.newest[*follower].exact().is_some());
-        let mut candidates: Vec<usize> =
-            able.into_iter().filter(|follower| self.newest[*follower].upper >= best).collect();
-        if is_certain {
-            candidates.truncate(1);
-        }
-        let lacking = || candidates.iter().map(|follower| self.lacking[*follower].map(|writes| writes as f64));
-        let most_advanced = Bounds {
-            lower: lacking().map(|of| of.lower).fold(f64::INFINITY, f64::min),
-            upper: lacking().map(|of| of.upper).fold(0.0, f64::max),
+        let most_advanced = if !self.is_log {
+            let is_certain = able.clone().all(|follower| self.newest[follower].exact().is_some());
+            let candidates = able.filter(|follower| self.newest[*follower].upper >= best);
+            let lacking = candidates.take(if is_certain { 1 } else { count }).map(|follower| self.lacking[follower]);
+            lacking.reduce(|a, b| Bounds { lower: a.lower.min(b.lower), upper: a.upper.max(b.upper) })
+        } else if count == self.held.len() {
+            // The most advanced follower of a log lacks what all of them lack.
+            self.by_copies.first().copied()
+        } else {
+            lacking.reduce(|a, b| Bounds { lower: a.lower.min(b.lower), upper: a.upper.min(b.upper) })
         };
-        Losses { most_advanced, random }
-    }
-
-    /// Acknowledged writes that none of these followers of a log holds: those that the most advanced one lacks.
-    fn lacked_by_all(&self, able: &[usize]) -> Bounds<u64> {
-        if able.len() == self.held.len() {
-            return self.by_copies.first().copied().unwrap_or_default();
+        Losses {
+            most_advanced: most_advanced.unwrap_or_default().map(|writes| writes as f64),
+            random: sum.map(|writes| writes as f64 / count as f64),
         }
-        let least = |end: fn(Bounds<u64>) -> u64| able.iter().map(|f| end(self.lacking[*f])).min().unwrap_or(0);
-        Bounds { lower: least(|of| of.lower), upper: least(|of| of.upper) }
     }
 
     /// Key, place and number of copies of each acknowledged write that may be on no follower now.

@@ -30,10 +30,10 @@ impl ShownLater {
         let link_us = links.iter().map(|link| Duration::from_secs_f64(link.write.quantile_ms(0.0) / 1_000.0));
         let link_us: Vec<TimeSpan> = link_us.map(TimeSpan::from).collect();
         let shown_after = |write: &WriteCopies<'_>| {
-            let after = |(arrival, link_us): (&Arrival, &TimeSpan)| {
+            let after = |(arrival, link_us): (Arrival, &TimeSpan)| {
                 Some(arrival.latest_us?.since(write.row.start_us).saturating_sub(*link_us))
             };
-            write.arrivals.iter().zip(&link_us).filter_map(after).min()
+            write.arrivals().zip(&link_us).filter_map(after).min()
         };
         let soonest = writes.iter().filter_map(shown_after).min();
         Self {
@@ -44,7 +44,7 @@ impl ShownLater {
 
     /// How many followers may have had a write by then, whatever they showed.
     pub(super) fn may_have_reached(&self, index: usize, write: &WriteCopies<'_>, at_us: Micros) -> u32 {
-        let may_have = |(follower, arrival): (usize, &Arrival)| {
+        let may_have = |(follower, arrival): (usize, Arrival)| {
             let Some(within) = self.within else { return true };
             let whole_us = match &self.without_gap_us {
                 Some(of) => of.get(follower).and_then(|of| *of.get(index)?),
@@ -53,7 +53,7 @@ impl ShownLater {
             // What hides behind a gap until the end may have been there all the time.
             whole_us.is_none_or(|whole_us| arrival.earliest_us.is_some_and(|us| us <= whole_us.max(at_us) + within))
         };
-        write.arrivals.iter().enumerate().map(|arrival| u32::from(may_have(arrival))).sum()
+        write.arrivals().enumerate().map(|arrival| u32::from(may_have(arrival))).sum()
     }
 }
 
@@ -69,7 +69,7 @@ fn without_gap_us(run: &RunData, writes: &[WriteCopies<'_>]) -> Vec<Vec<Option<M
         let mut before_us = Some(Micros::MIN);
         for index in log.iter().filter_map(|(_, value)| by_value.get(value.as_str())) {
             whole_us[*index] = before_us;
-            let shown_us = writes[*index].arrivals.get(follower).and_then(|arrival| arrival.latest_us);
+            let shown_us = writes[*index].arrivals().nth(follower).and_then(|arrival| arrival.latest_us);
             before_us = before_us.zip(shown_us).map(|(a, b)| a.max(b));
         }
         whole_us

@@ -1,9 +1,11 @@
 //! One write: when its copies arrived, its place in the leader's order, and which write a value comes from.
 
+use std::rc::Rc;
+
 use hashbrown::HashMap;
 
 use crate::data::{RunData, StoreDump, WriteOutcome, WriteRow};
-use crate::model::{Micros, Version};
+use crate::model::{Micros, Packed, Version, pack_fields};
 
 /// When a write first arrived at a follower, in microseconds from the run's start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -13,6 +15,8 @@ pub(crate) struct Arrival {
     /// The latest possible time; `None` if it may never have arrived.
     pub(crate) latest_us: Option<Micros>,
 }
+
+pack_fields!(Arrival: earliest_us, latest_us);
 
 impl Arrival {
     pub(crate) const NEVER: Self = Self { earliest_us: None, latest_us: None };
@@ -54,13 +58,27 @@ pub(crate) struct WriteCopies<'a> {
     pub(crate) version: Option<Version>,
     /// `None` if its version is not known.
     pub(crate) place: Option<PlaceInOrder>,
-    /// By follower index.
-    pub(crate) arrivals: Vec<Arrival>,
+    /// The arrivals of all writes, by follower, and the index of this write in them.
+    arrivals: Option<(Rc<Vec<Packed<Arrival>>>, usize)>,
 }
 
 impl<'a> WriteCopies<'a> {
     pub(super) const fn new(row: &'a WriteRow, version: Option<Version>) -> Self {
-        Self { row, version, place: None, arrivals: Vec::new() }
+        Self { row, version, place: None, arrivals: None }
+    }
+
+    /// Gives writes their arrivals, which are by follower and then in the order of `writes`.
+    pub(super) fn set_arrivals(writes: &mut [Self], arrivals: Vec<Packed<Arrival>>) {
+        let arrivals = Rc::new(arrivals);
+        for (index, write) in writes.iter_mut().enumerate() {
+            write.arrivals = Some((Rc::clone(&arrivals), index));
+        }
+    }
+
+    /// When it first arrived at each follower.
+    pub(crate) fn arrivals(&self) -> impl ExactSizeIterator<Item = Arrival> {
+        let (followers, index) = self.arrivals.as_ref().map_or((&[][..], 0), |(all, index)| (all.as_slice(), *index));
+        followers.iter().map(move |follower| follower.at(index))
     }
 
     /// Its place among the writes of its key, counted from 1; 0 if that is not known.
@@ -75,22 +93,24 @@ impl<'a> WriteCopies<'a> {
 
     /// Whether it is known of every follower when the write arrived there, or that it never did.
     pub(crate) fn is_exact(&self) -> bool {
-        self.arrivals.iter().all(|arrival| arrival.is_exact())
+        self.arrivals().all(Arrival::is_exact)
     }
 
     /// How many followers it had certainly reached by then, and how many it may have reached.
     pub(crate) fn reached(&self, at_us: Micros) -> (u32, u32) {
-        let by = |time: Option<Micros>| time.is_some_and(|time| time <= at_us);
-        let count = |of: fn(&Arrival) -> Option<Micros>| self.arrivals.iter().map(|one| u32::from(by(of(one)))).sum();
-        (count(|arrival| arrival.latest_us), count(|arrival| arrival.earliest_us))
+        let by = |time: Option<Micros>| u32::from(time.is_some_and(|time| time <= at_us));
+        self.arrivals()
+            .fold((0, 0), |(certainly, possibly), one| (certainly + by(one.latest_us), possibly + by(one.earliest_us)))
     }
 
     /// When it had reached every follower.
     pub(crate) fn everywhere(&self) -> Arrival {
-        let last = |of: fn(&Arrival) -> Option<Micros>| {
-            self.arrivals.iter().map(of).collect::<Option<Vec<Micros>>>().and_then(|times| times.into_iter().max())
+        let later = |a: Option<Micros>, b: Option<Micros>| Some(a?.max(b?));
+        let last = |a: Arrival, b: Arrival| Arrival {
+            earliest_us: later(a.earliest_us, b.earliest_us),
+            latest_us: later(a.latest_us, b.latest_us),
         };
-        Arrival { earliest_us: last(|arrival| arrival.earliest_us), latest_us: last(|arrival| arrival.latest_us) }
+        self.arrivals().reduce(last).unwrap_or(Arrival::NEVER)
     }
 }
 

@@ -87,7 +87,7 @@ fn is_shown_later(quorum: u32, copies: &Copies<'_>) -> bool {
     let is_later = |write: &WriteCopies<'_>| {
         write.acknowledged_us().is_some_and(|at_us| write.reached(at_us + CLOCK_TOLERANCE).1 < quorum)
     };
-    let mut arrivals = copies.writes.iter().flat_map(|write| &write.arrivals);
+    let mut arrivals = copies.writes.iter().flat_map(WriteCopies::arrivals);
     arrivals.any(|arrival| arrival.latest_us.is_some()) && copies.writes.iter().any(is_later)
 }
 
@@ -101,8 +101,8 @@ fn follows_last(run: &RunData, copies: &Copies<'_>) -> bool {
         if write.everywhere().earliest_us.is_none_or(|last_us| last_us > acknowledged_us) {
             return false;
         }
-        let middle = |of: &Arrival| Some(Micros::new(i64::midpoint(of.earliest_us?.get(), of.latest_us?.get())));
-        let arrived: Option<Vec<Micros>> = write.arrivals.iter().map(middle).collect();
+        let middle = |of: Arrival| Some(Micros::new(i64::midpoint(of.earliest_us?.get(), of.latest_us?.get())));
+        let arrived: Option<Vec<Micros>> = write.arrivals().map(middle).collect();
         let mut arrived_us = arrived.unwrap_or_default();
         arrived_us.sort_unstable();
         let in_quorum = run.manifest.quorum.get().checked_sub(1).and_then(|index| arrived_us.get(index as usize));
@@ -124,14 +124,14 @@ fn follows_last(run: &RunData, copies: &Copies<'_>) -> bool {
 fn undelivered(run: &RunData, copies: &Copies<'_>) -> Option<Bounds<f64>> {
     let mut lost = Bounds { lower: 0, upper: 0 };
     let mut lacking = BTreeSet::new();
-    for (follower, arrival) in copies.writes.iter().flat_map(|write| write.arrivals.iter().enumerate()) {
+    for (follower, arrival) in copies.writes.iter().flat_map(|write| write.arrivals().enumerate()) {
         lost.upper += usize::from(arrival.latest_us.is_none());
         if arrival.earliest_us.is_none() {
             lost.lower += 1;
             lacking.insert(follower);
         }
     }
-    let all = copies.writes.iter().map(|write| write.arrivals.len()).sum::<usize>();
+    let all = copies.writes.iter().map(|write| write.arrivals().len()).sum::<usize>();
     let is_known = run.faults.is_empty() && lacking.len() != 1 && lost.upper - lost.lower < all;
     is_known.then(|| lost.map(|lost| lost as f64 / all as f64))
 }

@@ -259,7 +259,7 @@ impl ExpectedLoss {
                 events.extend(write.acknowledged_us.map(|at_us| (at_us, Event::Acknowledge { key, place })));
             }
             events.sort_by_key(|(at_us, event)| (*at_us, matches!(event, Event::Acknowledge { .. })));
-            let mut replay = Replay::new(followers, of_key, is_by_version, load_us);
+            let mut replay = Replay::new(followers, of_key.into_iter(), is_by_version, load_us);
             events.into_iter().for_each(|(at_us, event)| replay.play(at_us, event));
             let tally = replay.finish();
             let counts = [tally.most_advanced, tally.random, tally.on_no_follower()];

@@ -192,7 +192,7 @@ fn without_a_write_there_is_nothing_to_lose() {
 fn copies_of(run: &RunData, row: &crate::data::WriteRow, at_us: Micros) -> usize {
     let holds = |follower: u32| {
         let name = NodeId::Follower(follower);
-        let own = |other: &&ArrivalRow| {
+        let own = |other: &ArrivalRow| {
             other.follower == name && other.key == row.key && other.applied && other.at_us <= at_us
         };
         run.arrivals.iter().rfind(own).map(|other| other.version)

@@ -231,7 +231,7 @@ impl LeaderLoss {
         let until_us = restarts.map(|row| row.begun_us).find(|begun_us| *begun_us >= died_us).unwrap_or(Micros::MAX);
         let copies = Copies::of(run);
         let mut replay = copies.replay();
-        for (at_us, event) in copies.events().into_iter().take_while(|(at_us, _)| *at_us < until_us) {
+        for (at_us, event) in copies.events().take_while(|(at_us, _)| *at_us < until_us) {
             replay.play(at_us, event);
         }
         let losses = replay.losses();

@@ -232,7 +232,7 @@ impl Met {
 fn failed_after_sent<'a>(run: &RunData, failed: impl Iterator<Item = &'a &'a WriteRow>) -> Sample {
     let mut sent: BTreeMap<WriteId, Vec<Option<Micros>>> = BTreeMap::new();
     let is_lost =
-        |row: &&ReplicationRow| matches!(row.outcome, ReplicationOutcome::Failed | ReplicationOutcome::Timeout);
+        |row: &ReplicationRow| matches!(row.outcome, ReplicationOutcome::Failed | ReplicationOutcome::Timeout);
     for row in run.replication.iter().filter(is_lost) {
         sent.entry(row.write).or_default().push(row.sent_us);
     }
@@ -259,7 +259,7 @@ impl LostCopies {
     fn of(run: &RunData, span: &Span<'_>) -> Self {
         let started: BTreeMap<WriteId, Micros> = run.writes.iter().map(|row| (row.write, row.start_us)).collect();
         let limit_us = run.manifest.config.network.replication_timeout_s.span();
-        let meets = |row: &&ReplicationRow| {
+        let meets = |row: &ReplicationRow| {
             let begun_us = started.get(&row.write).copied().unwrap_or_default();
             (span.row.node.is_leader() || span.row.node == row.follower)
                 && span.overlaps(row.sent_us.unwrap_or(begun_us), begun_us + limit_us)

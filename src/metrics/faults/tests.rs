@@ -85,8 +85,8 @@ fn a_refusal_is_timed_from_the_copy_that_made_it_certain() {
         (NodeId::Follower(3), begun_us + TimeSpan::new(30_000)),
         (NodeId::Follower(4), begun_us + TimeSpan::new(10_000)),
     ] {
-        let copy =
-            run.replication.iter_mut().find(|row| row.write == WriteId::new(1) && row.follower == follower).unwrap();
+        let mut copies = run.replication.edit();
+        let copy = copies.iter_mut().find(|row| row.write == WriteId::new(1) && row.follower == follower).unwrap();
         (copy.sent_us, copy.acked_us, copy.outcome) = (Some(sent_us), None, ReplicationOutcome::Failed);
     }
     let expected_ms = (answered_us - begun_us - TimeSpan::new(30_000)).as_ms();
@@ -102,6 +102,7 @@ fn lost_copies_are_those_of_the_node_on_their_way_meanwhile() {
     run.faults = vec![row(9, "f5", FaultEvent::Pause), row(21, "f5", FaultEvent::Resume)];
     for lost in run
         .replication
+        .edit()
         .iter_mut()
         .filter(|row| row.follower == NodeId::Follower(4) || row.follower == NodeId::Follower(0))
     {
@@ -164,7 +165,7 @@ fn the_leader_takes_with_it_what_no_survivor_holds() {
     run.settled.remove(&NodeId::Leader);
     run.replication.clear();
     // Version 2 got nowhere, version 3 to f3 alone; write 3 has no answer, but was stored.
-    run.arrivals.retain(|row| {
+    run.arrivals.edit().retain(|row| {
         row.version != Version::new(2) && (row.version != Version::new(3) || row.follower == NodeId::Follower(2))
     });
     run.writes[3].outcome = WriteOutcome::Unknown;
@@ -177,13 +178,13 @@ fn the_leader_takes_with_it_what_no_survivor_holds() {
     assert_eq!((loss.most_advanced, loss.random), (Bounds::exactly(2.0), Bounds::exactly(9.0 / 5.0)));
     // An older write of the key replaces it on f3.
     run.writes[0].key = "k2".into();
-    for row in run.arrivals.iter_mut().filter(|row| row.version == Version::new(1)) {
+    for row in run.arrivals.edit().iter_mut().filter(|row| row.version == Version::new(1)) {
         (row.key, row.at_us) = ("k2".into(), Micros::new(29_000_000));
     }
     assert_eq!(lost(&figures(&run).leader_loss.unwrap()), [(1, 0), (2, 1)]);
     // Dead itself, f3 takes nothing over, and what it had received is not known.
     run.faults.push(row(26, "f3", FaultEvent::Kill));
-    run.arrivals.retain(|row| row.follower != NodeId::Follower(2));
+    run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(2));
     let loss = figures(&run).leader_loss.unwrap();
     assert_eq!((loss.survivors.len(), loss.union), (4, Bounds::exactly(2)));
 }

@@ -212,7 +212,7 @@ fn behind(acknowledged: &[(Micros, &WriteCopies<'_>)]) -> Option<Bounds<f64>> {
     let (mut followers, mut certainly, mut possibly) = (0, 0, 0);
     for (acknowledged_us, write) in acknowledged {
         let reached = write.reached(*acknowledged_us);
-        followers += write.arrivals.len() as u64;
+        followers += write.arrivals().len() as u64;
         certainly += u64::from(reached.0);
         possibly += u64::from(reached.1);
     }

@@ -1,8 +1,6 @@
 //! What the software itself costs: measured latency minus the delay that was injected. How many writes were under way, how many
 //! were answered a second, and whether the cluster, labctl or its machine was saturated.
 
-use std::collections::BTreeMap;
-
 use serde::Serialize;
 
 use super::faults::undisturbed;
@@ -151,21 +149,20 @@ pub fn write_overheads(run: &RunData) -> Vec<WriteOverhead> {
         let ack_us = row.ack_delay_us.or((!has_ack_delays).then_some(TimeSpan::ZERO))?;
         Some(row.delay_us + ack_us)
     };
-    let mut delays: BTreeMap<WriteId, Vec<TimeSpan>> = BTreeMap::new();
-    for row in &run.replication {
-        delays.entry(row.write).or_default().extend(drawn_us(row));
-    }
-    let injected = |write: WriteId| match quorum.checked_sub(1) {
-        None => Some(TimeSpan::ZERO),
-        Some(index) => {
-            let mut drawn = delays.get(&write).filter(|drawn| drawn.len() == followers)?.clone();
-            drawn.sort_unstable();
-            drawn.get(index).copied()
+    let by_number = run.writes_by_number();
+    let mut injected = vec![(quorum == 0).then_some(TimeSpan::ZERO); run.writes.len()];
+    let mut drawn = Vec::new();
+    run.for_each_traced_write(|write, copies| {
+        drawn.clear();
+        drawn.extend(copies.iter().filter_map(drawn_us));
+        drawn.sort_unstable();
+        if let Some(index) = by_number.get(write.get()).filter(|_| quorum > 0 && drawn.len() == followers) {
+            injected[index] = drawn.get(quorum - 1).copied();
         }
-    };
+    });
     acknowledged(run)
         .filter_map(|row| {
-            let injected_us = injected(row.write)?;
+            let injected_us = injected[by_number.get(row.write.get())?]?;
             let overhead_us = Micros::from(row.latency_us) - injected_us;
             Some(WriteOverhead { write: row.write, start_us: row.start_us, injected_us, overhead_us })
         })

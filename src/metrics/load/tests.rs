@@ -21,7 +21,7 @@ fn is_latency_less_the_wth_smallest_delay() {
 fn a_write_with_a_gap_in_its_trace_is_counted_not_used() {
     let mut run =
         RunBuilder::new(1).write_with_delays(0, 9_000, &[8_000; 5]).write_with_delays(1, 9_000, &[1_000; 5]).build();
-    run.replication.retain(|row| row.write != WriteId::new(0) || row.follower != NodeId::Follower(1));
+    run.replication.edit().retain(|row| row.write != WriteId::new(0) || row.follower != NodeId::Follower(1));
     let overhead = Overhead::of(&run);
     assert_eq!((overhead.n, overhead.without_trace), (1, 1));
     assert_eq!(overhead.p99.map(|q| q.value_ms), Some(8.0));
@@ -32,13 +32,13 @@ fn the_delays_of_acknowledgements_are_the_stored_ones() {
     let mut run = run(1);
     run.manifest.config.network.ack_delay = Some("uniform(0,50)".parse().unwrap());
     // There and back: 51, 31, 41, 22, 31 ms.
-    for (row, ack_ms) in run.replication.iter_mut().zip([1, 21, 1, 2, 1]) {
+    for (row, ack_ms) in run.replication.edit().iter_mut().zip([1, 21, 1, 2, 1]) {
         row.ack_delay_us = Some(TimeSpan::new(ack_ms * 1_000));
     }
     let overheads = write_overheads(&run);
     assert_eq!((overheads[0].injected_us, overheads[0].overhead_us), (TimeSpan::new(22_000), Micros::new(10_500)));
     // A file from before they were kept: they are not drawn anew.
-    run.replication[0].ack_delay_us = None;
+    run.replication.edit()[0].ack_delay_us = None;
     let overhead = Overhead::of(&run);
     assert_eq!((overhead.n, overhead.without_trace, overhead.p50), (0, 1, None));
 }
@@ -106,7 +106,7 @@ fn an_open_loop_is_saturated_if_its_latency_grows() {
     let run = |taken_ms: &dyn Fn(u64) -> u64| {
         let all: Vec<(u64, u64)> = (0..40).map(|write| (0, taken_ms(write))).collect();
         let mut run = open(&all, 1_000);
-        run.replication.iter_mut().for_each(|row| row.delay_us = TimeSpan::new(1_000));
+        run.replication.edit().iter_mut().for_each(|row| row.delay_us = TimeSpan::new(1_000));
         load(&run).is_saturated
     };
     assert_eq!(run(&|write| 100 + 10 * write), Some(true));

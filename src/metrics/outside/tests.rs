@@ -87,9 +87,9 @@ fn compare(run: &RunData, which: &str) -> u64 {
     let mut compared = 0;
     let (traced, seen) = (Copies::of(run), Copies::by_reads(run));
     for (write, (inside, outside)) in traced.writes.iter().zip(&seen.writes).enumerate() {
-        for (follower, (inside, outside)) in inside.arrivals.iter().zip(&outside.arrivals).enumerate() {
+        for (follower, (inside, outside)) in inside.arrivals().zip(outside.arrivals()).enumerate() {
             let of = format!("{which}: write {write} at f{}: traced {inside:?}, seen {outside:?}", follower + 1);
-            assert!(meet(*inside, *outside), "{of}");
+            assert!(meet(inside, outside), "{of}");
             compared += 1;
         }
     }
@@ -104,7 +104,7 @@ fn compare(run: &RunData, which: &str) -> u64 {
 
 /// At every instant as many followers hold a write, or a newer one, by the trace as by what was seen.
 fn compare_holders(traced: &Copies<'_>, seen: &Copies<'_>, which: &str) {
-    let accounts = [traced, seen].map(|copies| (copies.events(), copies.replay(), copies));
+    let accounts = [traced, seen].map(|copies| (copies.events().collect::<Vec<_>>(), copies.replay(), copies));
     let [(inside, mut traced, of_trace), (outside, mut seen, of_reads)] = accounts;
     let (mut inside, mut outside) = (inside.into_iter().peekable(), outside.into_iter().peekable());
     let places: Vec<_> =

@@ -6,9 +6,9 @@ use super::figures::Reader;
 use super::visibility::{Visible, binomial};
 use super::wars::{DrawnRead, ReadPath};
 use crate::metrics::chance::Chance;
-use crate::metrics::copies::{Arrival, WriteCopies};
+use crate::metrics::copies::{Arrival, WriteCopies, merged};
 use crate::metrics::stats::{Dependence, Interval, Series, t_quantile};
-use crate::model::{Micros, TimeSpan};
+use crate::model::{Micros, Packed, TimeSpan, pack_fields};
 
 /// Reads that are drawn in all, where reads take time.
 const READS: usize = 200_000;
@@ -42,43 +42,69 @@ struct Gain {
 
 /// When each follower had each acknowledged write, in order of start, by one end of its arrival:
 /// after the acknowledgement, negative before it, [`Micros::MAX`] never.
-pub(super) fn leads(writes: &[WriteCopies<'_>], end: impl Fn(&Arrival) -> Option<Micros>) -> Vec<Vec<Micros>> {
-    let lead = |write: &WriteCopies<'_>| {
-        let acknowledged_us = write.acknowledged_us()?;
-        let after = |arrival: &Arrival| end(arrival).map_or(Micros::MAX, |at_us| at_us - acknowledged_us);
-        Some(write.arrivals.iter().map(after).collect())
-    };
-    let mut in_order: Vec<&WriteCopies<'_>> = writes.iter().collect();
+pub(super) fn leads(
+    writes: &[WriteCopies<'_>],
+    end: fn(Arrival) -> Option<Micros>,
+) -> impl ExactSizeIterator<Item = Vec<Micros>> {
+    let mut in_order: Vec<_> = writes.iter().filter(|write| write.acknowledged_us().is_some()).collect();
     in_order.sort_by_key(|write| (write.row.start_us, write.row.write));
-    in_order.into_iter().filter_map(lead).collect()
+    in_order.into_iter().map(move |write| {
+        write.arrivals().map(|arrival| end(arrival).map_or(Micros::MAX, |at_us| at_us - write.row.end())).collect()
+    })
+}
+
+/// A write reached one more follower, which makes `reached` of them, this long after its acknowledgement.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct RankedArrival {
+    at_us: TimeSpan,
+    write: usize,
+    reached: usize,
+}
+pack_fields!(RankedArrival: at_us, write, reached);
+
+/// All arrivals of some writes, for reads that take no time.
+pub(super) struct RankedArrivals {
+    writes: usize,
+    followers: usize,
+    /// Ascending.
+    arrivals: Packed<RankedArrival>,
+}
+
+/// How many arrivals are sorted at a time, which bounds the memory of those that are not packed.
+const SORTED_AT_ONCE: usize = 1 << 18;
+
+impl RankedArrivals {
+    pub(super) fn new(leads: impl ExactSizeIterator<Item = Vec<Micros>>) -> Self {
+        let (writes, mut followers) = (leads.len(), 0);
+        let (mut sorted, mut unsorted) = (Vec::<Packed<RankedArrival>>::new(), Vec::new());
+        for (write, mut leads_us) in leads.enumerate() {
+            followers = leads_us.len();
+            leads_us.sort_unstable();
+            let arrived = (1..).zip(leads_us).filter(|(_, lead_us)| *lead_us != Micros::MAX);
+            unsorted.extend(arrived.map(|(reached, lead_us)| RankedArrival {
+                at_us: lead_us.since(Micros::ZERO),
+                write,
+                reached,
+            }));
+            if unsorted.len() >= SORTED_AT_ONCE || write + 1 == writes {
+                unsorted.sort_unstable();
+                sorted.push(unsorted.drain(..).collect());
+            }
+        }
+        Self { writes, followers, arrivals: merged(sorted.iter().map(Packed::iter), |arrival| arrival.at_us).collect() }
+    }
+
+    /// Reads from R followers: exact over all choices of followers. The first of R random ones to have the write is the j-th of all N
+    /// to have it with chance C(N - j, R - 1) / C(N, R).
+    pub(super) fn steps(&self, replicas: u32, is_identity: bool, are_dependent: Option<bool>) -> Steps {
+        let n = self.followers as u64;
+        let chances: Vec<f64> = (1..=n).map(|j| binomial(n - j, replicas - 1) / binomial(n, replicas)).collect();
+        let gain = |RankedArrival { at_us, write, reached }| Gain { at_us, write, by: chances[reached - 1] };
+        Steps { is_identity, ..Steps::of(self.writes, self.followers, self.arrivals.iter().map(gain), are_dependent) }
+    }
 }
 
 impl Steps {
-    /// Reads that take no time, from each number of followers R: exact over all choices of
-    /// followers. The first of R random ones to have the write is the j-th of all N to have it
-    /// with chance C(N - j, R - 1) / C(N, R).
-    pub(super) fn instant(
-        leads: &[Vec<Micros>],
-        replicas: u32,
-        is_identity: bool,
-        are_dependent: Option<bool>,
-    ) -> Self {
-        let mut gains = Vec::new();
-        for (write, leads_us) in leads.iter().enumerate() {
-            let followers = leads_us.len() as u64;
-            let all = binomial(followers, replicas);
-            let mut sorted_us = leads_us.clone();
-            sorted_us.sort_unstable();
-            let arrived = (1..).zip(sorted_us).filter(|(_, lead_us)| *lead_us != Micros::MAX);
-            gains.extend(arrived.map(|(j, lead_us)| Gain {
-                at_us: lead_us.since(Micros::ZERO),
-                write,
-                by: binomial(followers - j, replicas - 1) / all,
-            }));
-        }
-        Self { is_identity, ..Self::of(leads, gains, are_dependent) }
-    }
-
     /// Reads whose messages take time, drawn at random after each write: for each reader and
     /// number of followers R.
     pub(super) fn drawn(
@@ -91,7 +117,8 @@ impl Steps {
         let reads = (READS / leads.len().max(1)).clamp(1, MOST_READS);
         let kinds = path.kinds(replicas);
         let mut gains: Vec<Vec<Gain>> = vec![Vec::new(); kinds.len()];
-        let mut reading = DrawnRead::new(path, leads.first().map_or(0, Vec::len));
+        let followers = leads.first().map_or(0, Vec::len);
+        let mut reading = DrawnRead::new(path, followers);
         for (write, leads_us) in leads.iter().enumerate() {
             for _ in 0..reads {
                 reading.draw(rng);
@@ -101,21 +128,24 @@ impl Steps {
                 });
             }
         }
-        let steps = |((reader, replicas), gains)| (reader, replicas, Self::of(leads, gains, are_dependent));
+        let steps = |((reader, replicas), mut gains): (_, Vec<Gain>)| {
+            gains.sort_unstable_by_key(|gain| (gain.at_us, gain.write));
+            (reader, replicas, Self::of(leads.len(), followers, gains.iter().copied(), are_dependent))
+        };
         kinds.into_iter().zip(gains).map(steps).collect()
     }
 
-    /// Of writes in order of start. `are_dependent` as in [`Series::new`]; `None` of drawn writes, which never are.
-    fn of(leads: &[Vec<Micros>], mut gains: Vec<Gain>, are_dependent: Option<bool>) -> Self {
-        gains.sort_unstable_by_key(|gain| (gain.at_us, gain.write));
-        let mut chances = vec![0.0_f64; leads.len()];
+    /// Adds up gains that are sorted by time. `are_dependent` as in [`Series::new`]; `None` of drawn writes, which never are.
+    fn of(
+        writes: usize,
+        followers: usize,
+        gains: impl DoubleEndedIterator<Item = Gain> + Clone,
+        are_dependent: Option<bool>,
+    ) -> Self {
+        let dependence = are_dependent.map(|are_dependent| dependence(writes, gains.clone(), are_dependent));
+        let mut steps = Self { writes: writes as u64, followers: followers as u64, dependence, ..Self::default() };
+        let mut chances = vec![0.0_f64; writes];
         let (mut sum, mut squares) = (0.0, 0.0);
-        let mut steps = Self {
-            writes: leads.len() as u64,
-            followers: leads.first().map_or(0, Vec::len) as u64,
-            dependence: are_dependent.map(|are_dependent| dependence(leads.len(), &gains, are_dependent)),
-            ..Self::default()
-        };
         for Gain { at_us, write, by } in gains {
             let Some(chance) = chances.get_mut(write) else { continue };
             squares += by * (2.0 * *chance + by);
@@ -134,11 +164,11 @@ impl Steps {
 
 /// Whether neighbouring writes depend on each other, by how long each is missed on average. Where it
 /// is missed for good, that is as long as the latest that came.
-fn dependence(writes: usize, gains: &[Gain], are_dependent: bool) -> Dependence {
-    let latest_us = gains.last().map_or(0.0, |gain| gain.at_us.get() as f64);
+fn dependence(writes: usize, gains: impl DoubleEndedIterator<Item = Gain> + Clone, are_dependent: bool) -> Dependence {
+    let latest_us = gains.clone().next_back().map_or(0.0, |gain| gain.at_us.get() as f64);
     let mut missed_us = vec![latest_us; writes];
     for Gain { at_us, write, by } in gains {
-        missed_us[*write] -= by * (latest_us - at_us.get() as f64);
+        missed_us[write] -= by * (latest_us - at_us.get() as f64);
     }
     let missed_us: Vec<Micros> = missed_us.into_iter().map(|us| Micros::new(us.round() as i64)).collect();
     Series::new(&missed_us, are_dependent).dependence()

@@ -5,13 +5,14 @@
 //! its key makes up for, and an older one that comes later undoes, is left out; [`StaleAtAck`] gives
 //! both figures at the acknowledgement.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 pub use self::figures::{
     Basis, Curve, CurvePoint, ModelLatency, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness, Visibility,
     VisibleAfter,
 };
-use self::measured::{Steps, leads};
+use self::measured::{RankedArrivals, Steps, leads};
 pub use self::visibility::is_enough;
 use self::visibility::{ClosedForm, Visible, binomial};
 use self::wars::{Kind, MOST_REPLICAS, Setup};
@@ -23,7 +24,7 @@ use super::stats::Sample;
 use super::theory::with_actual_delays;
 use crate::config::Experiment;
 use crate::data::RunData;
-use crate::model::{LinkOrder, Micros, Quorum, TimeSpan, named_stream};
+use crate::model::{LinkOrder, Micros, Packed, Quorum, TimeSpan, named_stream};
 
 mod figures;
 mod measured;
@@ -48,35 +49,42 @@ impl Staleness {
         let run = copies.run;
         let setup = Setup::new(&run.manifest.config, run.manifest.quorum);
         let all = setup.all_replicas();
-        let earliest = leads(&copies.writes, |arrival| arrival.earliest_us);
         let acked = copies.writes.iter().filter(|write| write.acknowledged_us().is_some());
-        let not_exact = acked.filter(|write| !write.is_exact()).count() as u64;
-        let averaged = |leads: &[Vec<Micros>]| averaged(&setup, leads, &all, Some(are_writes_dependent(run)));
+        let (n, not_exact) = (acked.clone().count() as u64, acked.filter(|write| !write.is_exact()).count() as u64);
         // The model of single writes does not know that a late copy holds up those behind it.
         let met = with_actual_delays(run).ok().filter(|met| met.link_order() == LinkOrder::Independent);
         let predicted = met.map(|met| Predicted::of(&Setup::new(&met, run.manifest.quorum), &all)).unwrap_or_default();
-        let chances = Chances {
-            from_trace: averaged(&earliest),
-            at_latest: match not_exact {
-                0 => Vec::new(),
-                _ => averaged(&leads(&copies.writes, |arrival| arrival.latest_us)),
-            },
-            predicted: predicted.chances,
-        };
-        let kinds = setup.wars.path.kinds(&setup.replicas).into_iter();
-        let latency = |kind: Kind| predicted.read_latencies.iter().find(|(of, _)| *of == kind).map(|(_, of)| *of);
-        let reads: Vec<_> = kinds.map(|kind| ReadStaleness::new(kind, &setup.at_ms, &chances, latency(kind))).collect();
-        let at_ack = if setup.wars.path.is_instant() { &copies.tally().at_ack[..] } else { &[] };
+        let held = setup.wars.path.is_instant().then(|| &copies.tally().at_ack);
+        let averaged =
+            |end| ByKind::averaged(&setup, leads(&copies.writes, end), &all, Some(are_writes_dependent(run)));
+        let at_latest = if not_exact == 0 { ByKind::default() } else { averaged(|arrival| arrival.latest_us) };
+        let sources = [averaged(|arrival| arrival.earliest_us), at_latest, predicted.chances];
+        let asked = setup.wars.path.kinds(&setup.replicas);
+        let (mut reads, mut at_ack, mut curve) = (BTreeMap::new(), Vec::new(), Curve::default());
+        // One kind at a time: the steps of a long run take tens of megabytes each.
+        for kind @ (reader, replicas) in setup.wars.path.kinds(&all) {
+            let chances = sources.each_ref().map(|source| source.get(kind));
+            let chances = chances.each_ref().map(Option::as_deref);
+            if let Some(place) = asked.iter().position(|asked| *asked == kind) {
+                let latency = predicted.read_latencies.iter().find(|(of, _)| *of == kind).map(|(_, of)| *of);
+                reads.insert(place, ReadStaleness::new(kind, &setup.at_ms, chances, latency));
+            }
+            if asked.first() == Some(&kind) {
+                curve = Curve::of(chances);
+            }
+            if reader == Reader::Random && replicas <= setup.followers.min(MOST_REPLICAS) {
+                at_ack.push(StaleAtAck::new(replicas, chances, held));
+            }
+        }
+        let (quorum, reads) = (setup.wars.quorum, reads.into_values().collect());
         Self {
-            quorum: setup.wars.quorum,
-            n: earliest.len() as u64,
+            quorum,
+            n,
             not_exact,
             basis: predicted.basis,
             write_latency: predicted.write_latency,
-            at_ack: (1..=setup.followers.min(MOST_REPLICAS))
-                .map(|replicas| StaleAtAck::new(replicas, &chances, at_ack))
-                .collect(),
-            curve: reads.first().map(|read| Curve::of(chances.of((read.reader, read.replicas)))).unwrap_or_default(),
+            at_ack,
+            curve,
             reads,
         }
     }
@@ -94,41 +102,55 @@ pub fn predicted_visible_ms(experiment: &Experiment, quorum: Quorum, p: f64) -> 
 }
 
 /// By kind of read: the chance that it returns a write.
-type ByKind = Vec<(Kind, Box<dyn Visible>)>;
-
-/// What is known of each kind of read.
-struct Chances {
-    /// If copies came as early as they may have.
-    from_trace: ByKind,
-    /// If as late; empty if all are exactly known.
-    at_latest: ByKind,
-    predicted: ByKind,
+#[derive(Default)]
+enum ByKind {
+    #[default]
+    Unknown,
+    Listed(Vec<(Kind, Rc<dyn Visible>)>),
+    /// Of reads that take no time; computed on request.
+    Instant {
+        arrivals: RankedArrivals,
+        is_identity: bool,
+        are_dependent: Option<bool>,
+    },
 }
 
-impl Chances {
-    /// Of one kind: from the trace, at the latest, and predicted.
-    fn of(&self, kind: Kind) -> [Option<&dyn Visible>; 3] {
-        [&self.from_trace, &self.at_latest, &self.predicted]
-            .map(|all| all.iter().find(|(of, _)| *of == kind).map(|(_, chance)| chance.as_ref()))
-    }
-}
+/// The chance of one kind of read: if copies came as early as they may have, if as late, and predicted.
+type Chances<'a> = [Option<&'a (dyn Visible + 'static)>; 3];
 
-/// What is known of single writes, averaged: of those of a run, or of drawn ones, which do not depend on each other.
-fn averaged(setup: &Setup, leads: &[Vec<Micros>], replicas: &[u32], are_dependent: Option<bool>) -> ByKind {
-    if leads.is_empty() {
-        return Vec::new();
+impl ByKind {
+    /// Averages what is known of single writes: of those of a run, or of drawn ones, which do not depend on each other.
+    fn averaged(
+        setup: &Setup,
+        leads: impl ExactSizeIterator<Item = Vec<Micros>>,
+        replicas: &[u32],
+        are_dependent: Option<bool>,
+    ) -> Self {
+        let path = &setup.wars.path;
+        if leads.len() == 0 {
+            return Self::Unknown;
+        }
+        if path.is_instant() {
+            return Self::Instant {
+                arrivals: RankedArrivals::new(leads),
+                is_identity: setup.is_identity,
+                are_dependent,
+            };
+        }
+        let mut rng = named_stream(setup.seed, "analysis: reads");
+        let steps = Steps::drawn(&leads.collect::<Vec<_>>(), replicas, path, &mut rng, are_dependent).into_iter();
+        Self::Listed(steps.map(|(reader, replicas, steps)| ((reader, replicas), Rc::new(steps) as _)).collect())
     }
-    let path = &setup.wars.path;
-    let steps = if path.is_instant() {
-        let instant = |replicas: &u32| Steps::instant(leads, *replicas, setup.is_identity, are_dependent);
-        replicas.iter().map(|replicas| (Reader::Random, *replicas, instant(replicas))).collect()
-    } else {
-        Steps::drawn(leads, replicas, path, &mut named_stream(setup.seed, "analysis: reads"), are_dependent)
-    };
-    steps
-        .into_iter()
-        .map(|(reader, replicas, steps)| ((reader, replicas), Box::new(steps) as Box<dyn Visible>))
-        .collect()
+
+    fn get(&self, kind: Kind) -> Option<Rc<dyn Visible>> {
+        match self {
+            Self::Unknown => None,
+            Self::Listed(all) => all.iter().find(|(of, _)| *of == kind).map(|(_, chance)| Rc::clone(chance)),
+            Self::Instant { arrivals, is_identity, are_dependent } => {
+                Some(Rc::new(arrivals.steps(kind.1, *is_identity, *are_dependent)))
+            }
+        }
+    }
 }
 
 /// What theory says; nothing where every write must fail.
@@ -149,17 +171,18 @@ impl Predicted {
         }
         let form = |replicas: &u32| {
             let form = ClosedForm::new(setup.uniform_ms?, setup.followers, wars.quorum, *replicas)?;
-            Some(((Reader::Random, *replicas), Box::new(form) as Box<dyn Visible>))
+            Some(((Reader::Random, *replicas), Rc::new(form) as _))
         };
-        if let Some(chances) = replicas.iter().map(form).collect::<Option<ByKind>>() {
+        if let Some(chances) = replicas.iter().map(form).collect::<Option<_>>().map(ByKind::Listed) {
             return Self { chances, basis: Some(Basis::ClosedForm), ..Self::default() };
         }
         let mut rng = named_stream(setup.seed, "analysis: staleness");
         let trials = setup.affordable_trials();
         if wars.path.is_instant() {
             let trials = trials.min(MOST_AVERAGED);
-            let chances = averaged(setup, &wars.leads(trials, &mut rng), replicas, None);
-            let basis = (!chances.is_empty()).then_some(Basis::MonteCarlo { trials });
+            let leads = wars.leads(trials, &mut rng);
+            let basis = (!leads.is_empty()).then_some(Basis::MonteCarlo { trials });
+            let chances = ByKind::averaged(setup, leads.into_iter(), replicas, None);
             return Self { chances, basis, ..Self::default() };
         }
         let simulated = wars.simulate(replicas, trials, &mut rng);
@@ -172,9 +195,9 @@ impl Predicted {
             basis: Some(Basis::MonteCarlo { trials }),
             write_latency: Some(ModelLatency::of(&simulated.writes)),
             read_latencies: read_latencies.map(|(kind, latencies)| (kind, ModelLatency::of(&latencies))).collect(),
-            chances: (simulated.reads.into_iter())
-                .map(|reads| (reads.kind, Box::new(reads) as Box<dyn Visible>))
-                .collect(),
+            chances: ByKind::Listed(
+                simulated.reads.into_iter().map(|reads| (reads.kind, Rc::new(reads) as _)).collect(),
+            ),
         }
     }
 }
@@ -187,8 +210,7 @@ impl ModelLatency {
 }
 
 impl ReadStaleness {
-    fn new(kind: Kind, at_ms: &[f64], chances: &Chances, latency: Option<ModelLatency>) -> Self {
-        let chances = chances.of(kind);
+    fn new(kind: Kind, at_ms: &[f64], chances: Chances<'_>, latency: Option<ModelLatency>) -> Self {
         let [from_trace, at_latest, predicted] = chances.map(|of| of.and_then(Visible::figures));
         let seen_at = |at_ms: &f64| {
             let after = TimeSpan::new((at_ms * 1000.0).round() as u64);
@@ -209,14 +231,13 @@ impl ReadStaleness {
 }
 
 impl StaleAtAck {
-    fn new(replicas: u32, chances: &Chances, at_ack: &[AtAck]) -> Self {
-        let stale = |of: Option<&dyn Visible>| Some(of?.seen(TimeSpan::ZERO)?.complement());
-        let [earliest, latest, predicted] = chances.of((Reader::Random, replicas)).map(stale);
+    fn new(replicas: u32, chances: Chances<'_>, held: Option<&Packed<AtAck>>) -> Self {
+        let [earliest, latest, predicted] = chances.map(|of| Some(of?.seen(TimeSpan::ZERO)?.complement()));
         let misses_write = |chance: Chance| Bounds { lower: chance.value, upper: latest.unwrap_or(chance).value };
         Self {
             replicas,
             misses_write: earliest.map(misses_write),
-            returns_older: returns_older(at_ack, replicas),
+            returns_older: held.and_then(|held| returns_older(held, replicas)),
             predicted,
         }
     }
@@ -224,16 +245,19 @@ impl StaleAtAck {
 
 /// The chance that each of R random followers that can be asked holds something older, averaged over
 /// the writes: exact over all choices of followers. A write is left out if no follower could be asked.
-fn returns_older(at_ack: &[AtAck], replicas: u32) -> Option<Bounds<f64>> {
+fn returns_older(at_ack: &Packed<AtAck>, replicas: u32) -> Option<Bounds<f64>> {
     let chance = |of: &AtAck, held: usize| {
         let (asked, without) = (of.asked as u64, (of.asked - held) as u64);
         let replicas = u64::from(replicas).min(asked);
         binomial(without, replicas) / binomial(asked, replicas)
     };
-    let asked: Vec<&AtAck> = at_ack.iter().filter(|of| of.asked > 0).collect();
-    let mean =
-        |held: fn(&AtAck) -> usize| asked.iter().map(|of| chance(of, held(of))).sum::<f64>() / asked.len() as f64;
-    (!asked.is_empty()).then(|| Bounds { lower: mean(|of| of.asked_held.upper), upper: mean(|of| of.asked_held.lower) })
+    let (mut writes, mut sum) = (0, Bounds::<f64>::default());
+    for of in at_ack.iter().filter(|of| of.asked > 0) {
+        writes += 1;
+        sum.lower += chance(&of, of.asked_held.upper);
+        sum.upper += chance(&of, of.asked_held.lower);
+    }
+    (writes > 0).then(|| sum.map(|sum| sum / f64::from(writes)))
 }
 
 impl Curve {

@@ -94,25 +94,27 @@ fn inflict(run: &mut RunData, damage: &Damage) {
         Damage::NoReplication => run.replication.clear(),
         Damage::NoArrivals => run.arrivals.clear(),
         Damage::LoseWrite(at) => lose(&mut run.writes, at),
-        Damage::LoseReplication(at) => lose(&mut run.replication, at),
-        Damage::LoseArrival(at) => lose(&mut run.arrivals, at),
-        Damage::RepeatArrival(at) => run.arrivals.extend(pick(&mut run.arrivals.clone(), at).cloned()),
+        Damage::LoseReplication(at) => lose(&mut run.replication.edit(), at),
+        Damage::LoseArrival(at) => lose(&mut run.arrivals.edit(), at),
+        Damage::RepeatArrival(at) => run.arrivals.extend(pick(&mut run.arrivals.clone().edit(), at).cloned()),
         Damage::SwapArrivals(a, b) => {
             if !run.arrivals.is_empty() {
                 let n = run.arrivals.len();
-                run.arrivals.swap(a.index(n), b.index(n));
+                run.arrivals.edit().swap(a.index(n), b.index(n));
             }
         }
         Damage::Latency(at, us) => {
             pick(&mut run.writes, at).into_iter().for_each(|row| row.latency_us = TimeSpan::new(*us))
         }
         Damage::Start(at, us) => pick(&mut run.writes, at).into_iter().for_each(|row| row.start_us = (*us).into()),
-        Damage::Arrival(at, us) => pick(&mut run.arrivals, at).into_iter().for_each(|row| row.at_us = Micros::new(*us)),
+        Damage::Arrival(at, us) => {
+            pick(&mut run.arrivals.edit(), at).into_iter().for_each(|row| row.at_us = Micros::new(*us))
+        }
         Damage::Ack(at, us) => {
-            pick(&mut run.replication, at).into_iter().for_each(|row| row.acked_us = us.map(Micros::new))
+            pick(&mut run.replication.edit(), at).into_iter().for_each(|row| row.acked_us = us.map(Micros::new))
         }
         Damage::Delay(at, us) => {
-            pick(&mut run.replication, at).into_iter().for_each(|row| row.delay_us = TimeSpan::new(*us))
+            pick(&mut run.replication.edit(), at).into_iter().for_each(|row| row.delay_us = TimeSpan::new(*us))
         }
         Damage::Version(at, version) => {
             pick(&mut run.writes, at).into_iter().for_each(|row| row.version = version.map(Version::new))
@@ -121,10 +123,10 @@ fn inflict(run: &mut RunData, damage: &Damage) {
             pick(&mut run.writes, at).into_iter().for_each(|row| row.outcome = *outcome)
         }
         Damage::ReplicationOutcome(at, outcome) => {
-            pick(&mut run.replication, at).into_iter().for_each(|row| row.outcome = *outcome);
+            pick(&mut run.replication.edit(), at).into_iter().for_each(|row| row.outcome = *outcome);
         }
         Damage::UnknownFollower(at) => {
-            pick(&mut run.arrivals, at).into_iter().for_each(|row| row.follower = NodeId::Follower(76))
+            pick(&mut run.arrivals.edit(), at).into_iter().for_each(|row| row.follower = NodeId::Follower(76))
         }
         Damage::NodeDown(at, settled) => {
             let snapshot = if *settled { &mut run.settled } else { &mut run.at_last_ack };

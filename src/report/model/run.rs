@@ -256,8 +256,8 @@ impl AnalysedRun<'static> {
         let is_needed = !run.reads.is_empty() || run.failover.is_some();
         if !is_needed {
             run.writes = Vec::new();
-            run.replication = Vec::new();
-            run.arrivals = Vec::new();
+            run.replication.clear();
+            run.arrivals.clear();
             run.at_last_ack.clear();
             run.settled.clear();
         }

@@ -132,7 +132,7 @@ fn a_frozen_follower_applies_what_has_got_to_it_when_it_goes_on() {
     assert_eq!(arrived.len(), 100);
     assert!(arrived.values().all(|at_us| !(from_us..to_us).contains(at_us)));
     assert!(arrived.values().filter(|at_us| **at_us == to_us).count() > 10);
-    let given_up = |row: &&ReplicationRow| row.outcome == ReplicationOutcome::Timeout;
+    let given_up = |row: &ReplicationRow| row.outcome == ReplicationOutcome::Timeout;
     assert!(run.replication.iter().filter(given_up).all(|row| row.follower == NodeId::Follower(0)));
 }
 
@@ -177,7 +177,7 @@ fn a_mute_follower_gets_every_copy_and_the_leader_does_not_learn_of_it() {
         }
         assert!(given_up > 0 && late > 0, "{given_up} {late}");
         let f2_alone =
-            |row: &ReplicationRow| row.outcome == ReplicationOutcome::Acked || row.follower == NodeId::Follower(1);
+            |row: ReplicationRow| row.outcome == ReplicationOutcome::Acked || row.follower == NodeId::Follower(1);
         assert!(run.replication.iter().all(f2_alone));
         let failed = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Failed);
         // Over an ordered link the leader knows sooner: it closes the connection over which nothing is answered.
@@ -295,7 +295,7 @@ fn on_an_ordered_link_nothing_that_breaks_changes_the_order() {
 
 #[test]
 fn what_has_left_over_an_ordered_link_arrives_after_the_cut_unless_its_connection_was_closed() {
-    let f2 = |row: &&ReplicationRow| row.follower == NodeId::Follower(1);
+    let f2 = |row: &ReplicationRow| row.follower == NodeId::Follower(1);
     let cut = |until: serde_json::Value| {
         ordered(json!([{"at": "800ms", "node": "f2", "kind": "partition", "from": "leader", "until": until}]), 3)
     };
@@ -307,13 +307,13 @@ fn what_has_left_over_an_ordered_link_arrives_after_the_cut_unless_its_connectio
         assert_eq!(arrived.contains_key(&row.version), row.sent_us.is_some(), "{row:?}");
     }
     // Some had been given up by then.
-    let late = |row: &&ReplicationRow| row.outcome == ReplicationOutcome::Timeout && row.sent_us.is_some();
+    let late = |row: &ReplicationRow| row.outcome == ReplicationOutcome::Timeout && row.sent_us.is_some();
     assert!(run.replication.iter().filter(f2).any(|row| late(&row)));
 
     // Two seconds after the first copy that stayed unanswered had left, the connection is closed.
     let run = cut(json!("3900ms"));
     let arrived = arrivals(&run, NodeId::Follower(1));
-    let departures = |row: &ReplicationRow| row.sent_us.filter(|sent_us| *sent_us > Micros::new(800_000));
+    let departures = |row: ReplicationRow| row.sent_us.filter(|sent_us| *sent_us > Micros::new(800_000));
     let first_us = run.replication.iter().filter(f2).filter_map(departures).min().unwrap();
     for row in run.replication.iter().filter(f2) {
         let is_lost =
@@ -365,7 +365,7 @@ fn what_is_queued_in_a_slow_link_to_a_killed_follower_does_not_reach_the_one_in_
             "{link:?}"
         );
         // The leader is told at once.
-        let reset = |row: &&ReplicationRow| {
+        let reset = |row: &ReplicationRow| {
             row.follower == NodeId::Follower(2)
                 && row.outcome == ReplicationOutcome::Failed
                 && row.sent_us.is_some_and(|sent_us| sent_us < died_us)

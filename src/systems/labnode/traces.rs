@@ -8,94 +8,85 @@ use labnode::clock::Clock;
 use labnode::wire::{FollowerRecord, Health, LeaderRecord, TraceDump, TraceQuery};
 
 use super::client::{Client, unanswered};
-use crate::model::{Followers, Keys, Micros, NodeId, TIME_LIMIT, TimeSpan, Version, WriteId, ignore_poison};
-use crate::systems::session::{ArrivalRecord, CopyRecord, SessionError, Trace};
+use crate::model::{
+    ArrivalRow, Followers, Keys, Micros, NodeId, ReplicationRow, TIME_LIMIT, Version, WriteId, ignore_poison,
+};
+use crate::systems::session::{SessionError, Trace};
 
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 #[path = "traces_tests.rs"]
 mod tests;
 
-/// The beginnings of the traces of a cluster's nodes.
+/// What has been taken of the traces of a cluster's nodes.
 #[derive(Debug, Default)]
-pub(super) struct TakenTraces {
-    leader: Mutex<TakenTrace<LeaderRecord>>,
-    followers: Mutex<BTreeMap<NodeId, TakenTrace<FollowerRecord>>>,
-}
+pub(super) struct TakenTraces(Mutex<BTreeMap<NodeId, TakenTrace>>);
 
-/// The beginning of one trace.
-#[derive(Debug)]
-struct TakenTrace<R> {
+/// The beginning of one trace, with times on its node's clock.
+#[derive(Debug, Default)]
+struct TakenTrace {
     /// The number of the first record that was not taken.
     next: u64,
-    /// How many records were forgotten before they could be taken.
-    dropped: u64,
-    records: Vec<R>,
+    trace: Trace,
 }
 
-// Not derived: that would ask for a record that can be left out.
-impl<R> Default for TakenTrace<R> {
-    fn default() -> Self {
-        Self { next: 0, dropped: 0, records: Vec::new() }
+impl TakenTrace {
+    fn add_copies(&mut self, answer: TraceDump<LeaderRecord>) {
+        (self.next, self.trace.dropped) = (answer.next, self.trace.dropped + answer.dropped);
+        let mut keys = Keys::default();
+        self.trace.copies.extend(answer.records.into_iter().map(|record| ReplicationRow {
+            write: WriteId::new(record.write),
+            version: Version::new(record.version),
+            key: keys.share(&record.key),
+            follower: NodeId::Follower(record.follower),
+            delay_us: record.delay_us.into(),
+            ack_delay_us: Some(record.ack_delay_us.into()),
+            sent_us: record.sent_us.map(Micros::from),
+            acked_us: record.acked_us.map(Micros::from),
+            outcome: record.outcome,
+        }));
     }
-}
 
-impl<R> TakenTrace<R> {
-    /// Adds what a node has answered.
-    fn add(&mut self, answer: TraceDump<R>) {
-        self.next = answer.next;
-        self.dropped += answer.dropped;
-        self.records.extend(answer.records);
-    }
-
-    /// The whole trace, of which `rest` is what follows.
-    fn whole(mut self, rest: TraceDump<R>) -> TraceDump<R> {
-        self.records.extend(rest.records);
-        TraceDump { dropped: self.dropped + rest.dropped, records: self.records, ..rest }
+    fn add_arrivals(&mut self, follower: NodeId, answer: TraceDump<FollowerRecord>) {
+        (self.next, self.trace.dropped) = (answer.next, self.trace.dropped + answer.dropped);
+        let mut keys = Keys::default();
+        self.trace.arrivals.extend(answer.records.into_iter().map(|record| ArrivalRow {
+            follower,
+            version: Version::new(record.version),
+            key: keys.share(&record.key),
+            applied: record.applied,
+            at_us: record.at_us.into(),
+            catch_up: record.catch_up,
+        }));
     }
 }
 
 impl TakenTraces {
-    /// Takes what has ended of a node's trace.
-    ///
-    /// # Errors
-    /// When the node does not answer; it can be asked again.
+    /// Takes the records of a node that have ended. After an error it can be asked again.
     pub(super) async fn take<C: Client>(&self, client: &C, node: NodeId) -> Result<(), SessionError> {
-        let ended = |from| TraceQuery { from, ended: true };
+        self.fetch(client, node, true).await
+    }
+
+    /// Takes the rest of a node's trace, and returns all of it.
+    async fn whole<C: Client>(&self, client: &C, node: NodeId) -> Result<Trace, SessionError> {
+        self.fetch(client, node, false).await?;
+        Ok(self.with(node, std::mem::take).trace)
+    }
+
+    async fn fetch<C: Client>(&self, client: &C, node: NodeId, ended: bool) -> Result<(), SessionError> {
+        let query = TraceQuery { from: self.with(node, |taken| taken.next), ended };
         if node.is_leader() {
-            let from = ignore_poison(self.leader.lock()).next;
-            let answer = client.leader_trace(ended(from)).await?;
-            ignore_poison(self.leader.lock()).add(answer);
+            let answer = client.leader_trace(query).await?;
+            self.with(node, |taken| taken.add_copies(answer));
         } else {
-            let from = ignore_poison(self.followers.lock()).entry(node).or_default().next;
-            let answer = client.follower_trace(node, ended(from)).await?;
-            ignore_poison(self.followers.lock()).entry(node).or_default().add(answer);
+            let answer = client.follower_trace(node, query).await?;
+            self.with(node, |taken| taken.add_arrivals(node, answer));
         }
         Ok(())
     }
 
-    /// The leader's whole trace.
-    ///
-    /// # Errors
-    /// When it does not answer; what was taken of its trace is gone then.
-    pub(super) async fn leader<C: Client>(&self, client: &C) -> Result<TraceDump<LeaderRecord>, SessionError> {
-        let taken = std::mem::take(&mut *ignore_poison(self.leader.lock()));
-        let rest = client.leader_trace(TraceQuery { from: taken.next, ended: false }).await?;
-        Ok(taken.whole(rest))
-    }
-
-    /// A follower's whole trace.
-    ///
-    /// # Errors
-    /// When it does not answer; what was taken of its trace is gone then.
-    pub(super) async fn follower<C: Client>(
-        &self,
-        client: &C,
-        node: NodeId,
-    ) -> Result<TraceDump<FollowerRecord>, SessionError> {
-        let taken = ignore_poison(self.followers.lock()).remove(&node).unwrap_or_default();
-        let rest = client.follower_trace(node, TraceQuery { from: taken.next, ended: false }).await?;
-        Ok(taken.whole(rest))
+    fn with<T>(&self, node: NodeId, work: impl FnOnce(&mut TakenTrace) -> T) -> T {
+        work(ignore_poison(self.0.lock()).entry(node).or_default())
     }
 }
 
@@ -119,19 +110,10 @@ impl Timeline<'_> {
         node: NodeId,
         taken: &TakenTraces,
     ) -> Result<Trace, SessionError> {
-        let refuse = |reason: String| malformed(node, "/debug/trace", &reason);
-        if node.is_leader() {
-            let trace = taken.leader(client).await?;
-            let (offset_us, exhausted) = self.clock_and_limit(client, node).await?;
-            let dropped = trace.dropped;
-            let copies = self.copies(trace, offset_us).map_err(refuse)?;
-            return Ok(Trace { copies, dropped, exhausted, ..Trace::default() });
-        }
-        let trace = taken.follower(client, node).await?;
+        let trace = taken.whole(client, node).await?;
         let (offset_us, exhausted) = self.clock_and_limit(client, node).await?;
-        let dropped = trace.dropped;
-        let arrivals = self.arrivals(trace, offset_us).map_err(refuse)?;
-        Ok(Trace { arrivals, dropped, exhausted, ..Trace::default() })
+        let converted = self.convert(Trace { exhausted, ..trace }, |at_us| at_us - offset_us);
+        converted.map_err(|reason| malformed(node, "/debug/trace", &reason))
     }
 
     /// How far a node's clock is ahead of ours: 0 where its reading falls between ours from
@@ -154,54 +136,28 @@ impl Timeline<'_> {
         Ok((offset_us, exhausted))
     }
 
-    /// A node's time relative to the run's start, or why it cannot be right.
-    fn relative(&self, at_us: u64, offset_us: Micros) -> Result<Micros, String> {
-        let ours = i64::try_from(at_us).ok().map(|at_us| Micros::new(at_us) - offset_us - self.start_us);
-        ours.filter(|ours| ours.abs() <= TIME_LIMIT)
-            .ok_or_else(|| format!("a record's time of {at_us} us lies over ten years from the run"))
-    }
-
-    fn copies(&self, trace: TraceDump<LeaderRecord>, offset_us: Micros) -> Result<Vec<CopyRecord>, String> {
-        let relative = |at_us: Option<u64>| at_us.map(|at_us| self.relative(at_us, offset_us)).transpose();
-        let mut keys = Keys::default();
-        let copy = |record: LeaderRecord| {
-            let follower = NodeId::Follower(record.follower);
-            if !follower.is_in(self.followers) {
-                return Err(format!("there is no follower of index {}", record.follower));
+    /// Counts the times of a trace from the run's start, and sorts its copies. `to_ours` converts a reading of the node's clock.
+    fn convert(&self, trace: Trace, to_ours: impl Fn(Micros) -> Micros) -> Result<Trace, String> {
+        let relative = |at_us: Micros| {
+            let ours = Some(to_ours(at_us) - self.start_us).filter(|ours| ours.abs() <= TIME_LIMIT);
+            ours.ok_or_else(|| format!("a record's time of {at_us} us lies over ten years from the run"))
+        };
+        let copy = |row: ReplicationRow| {
+            if let Some(index) = row.follower.follower_index().filter(|_| !row.follower.is_in(self.followers)) {
+                return Err(format!("there is no follower of index {index}"));
             }
-            let [delay_us, ack_delay_us] = [record.delay_us, record.ack_delay_us].map(TimeSpan::new);
-            if let Some(delay_us) = [delay_us, ack_delay_us].into_iter().find(|delay| *delay > TIME_LIMIT) {
+            if let Some(delay_us) = row.ack_delay_us.max(Some(row.delay_us)).filter(|delay| *delay > TIME_LIMIT) {
                 return Err(format!("a delay of {delay_us} us is over ten years"));
             }
-            Ok(CopyRecord {
-                write: WriteId::new(record.write),
-                version: Version::new(record.version),
-                key: keys.share(&record.key),
-                follower,
-                delay_us,
-                ack_delay_us,
-                sent_us: relative(record.sent_us)?,
-                acked_us: relative(record.acked_us)?,
-                outcome: record.outcome,
-            })
+            let [sent_us, acked_us] = [row.sent_us, row.acked_us].map(|at_us| at_us.map(relative).transpose());
+            Ok(ReplicationRow { sent_us: sent_us?, acked_us: acked_us?, ..row })
         };
-        let mut copies: Vec<CopyRecord> = trace.records.into_iter().map(copy).collect::<Result<_, _>>()?;
-        copies.sort_by_key(|copy| (copy.write, copy.follower));
-        Ok(copies)
-    }
-
-    fn arrivals(&self, trace: TraceDump<FollowerRecord>, offset_us: Micros) -> Result<Vec<ArrivalRecord>, String> {
-        let mut keys = Keys::default();
-        let arrival = |record: FollowerRecord| {
-            Ok(ArrivalRecord {
-                version: Version::new(record.version),
-                key: keys.share(&record.key),
-                applied: record.applied,
-                at_us: self.relative(record.at_us, offset_us)?,
-                catch_up: record.catch_up,
-            })
-        };
-        trace.records.into_iter().map(arrival).collect()
+        let arrival = |row: ArrivalRow| Ok(ArrivalRow { at_us: relative(row.at_us)?, ..row });
+        Ok(Trace {
+            copies: trace.copies.sorted_by_key(|row| (row.write, row.follower)).map(copy).collect::<Result<_, _>>()?,
+            arrivals: trace.arrivals.iter().map(arrival).collect::<Result<_, String>>()?,
+            ..trace
+        })
     }
 }
 

@@ -13,10 +13,25 @@ use proptest::prelude::*;
 
 use super::super::DirectClient;
 use super::*;
+use crate::model::TimeSpan;
 use crate::systems::PlannedWrite;
 
 fn timeline(clock: &Clock) -> Timeline<'_> {
     Timeline { clock, start_us: Micros::new(1_000), followers: Followers::constant(3) }
+}
+
+impl Timeline<'_> {
+    fn copies(&self, dump: TraceDump<LeaderRecord>, offset_us: Micros) -> Result<Vec<ReplicationRow>, String> {
+        let mut taken = TakenTrace::default();
+        taken.add_copies(dump);
+        Ok(self.convert(taken.trace, |at_us| at_us - offset_us)?.copies.iter().collect())
+    }
+
+    fn arrivals(&self, dump: TraceDump<FollowerRecord>, offset_us: Micros) -> Result<Vec<ArrivalRow>, String> {
+        let mut taken = TakenTrace::default();
+        taken.add_arrivals(NodeId::Follower(0), dump);
+        Ok(self.convert(taken.trace, |at_us| at_us - offset_us)?.arrivals.iter().collect())
+    }
 }
 
 fn dump<R>(records: Vec<R>) -> TraceDump<R> {
@@ -46,7 +61,7 @@ fn times_are_from_the_runs_start_by_our_clock() {
         (rows[0].follower, rows[0].sent_us, rows[0].acked_us),
         (NodeId::Follower(2), Some(Micros::new(4_000)), Some(Micros::new(4_500)))
     );
-    assert_eq!((rows[0].delay_us, rows[0].ack_delay_us), (TimeSpan::new(7), TimeSpan::new(3)));
+    assert_eq!((rows[0].delay_us, rows[0].ack_delay_us), (TimeSpan::new(7), Some(TimeSpan::new(3))));
     // Warm-up lies before the start.
     let rows = timeline(&clock).copies(dump(vec![record(0, 7, Some(400), None)]), Micros::ZERO).unwrap();
     assert_eq!((rows[0].sent_us, rows[0].acked_us), (Some(Micros::new(-600)), None));
@@ -70,7 +85,7 @@ fn what_cannot_be_is_refused_and_named() {
     assert_eq!(refused(record(3, 0, None, None)), "there is no follower of index 3");
     assert_eq!(refused(record(0, 1 << 63, None, None)), format!("a delay of {} us is over ten years", 1_u64 << 63));
     for at_us in [u64::MAX, 1 << 63, i64::MAX as u64, 2 * TIME_LIMIT.get()] {
-        assert!(refused(record(0, 0, Some(at_us), None)).contains(&at_us.to_string()));
+        assert!(refused(record(0, 0, Some(at_us), None)).contains(&Micros::from(at_us).to_string()));
         let arrival = FollowerRecord { version: 1, key: "k0".to_owned(), applied: true, catch_up: false, at_us };
         assert!(timeline(&clock).arrivals(dump(vec![arrival]), Micros::ZERO).is_err());
     }
@@ -136,14 +151,14 @@ async fn a_trace_that_is_taken_in_time_is_whole_though_its_node_keeps_less() {
             taken.take(&client, NodeId::Follower(0)).await.unwrap();
         }
     }
-    let trace = taken.leader(&client).await.unwrap();
-    let versions: Vec<u64> = trace.records.iter().map(|record| record.version).collect();
+    let trace = taken.whole(&client, NodeId::Leader).await.unwrap();
+    let versions: Vec<u64> = trace.copies.iter().map(|row| row.version.get()).collect();
     assert_eq!((trace.dropped, versions), (0, (1..=20).flat_map(|version| [version; 2]).collect()));
     // Nine were taken, and ten of the other eleven are kept.
-    let trace = taken.follower(&client, NodeId::Follower(0)).await.unwrap();
-    assert_eq!((trace.dropped, trace.records.len()), (1, 19));
-    let trace = taken.follower(&client, NodeId::Follower(1)).await.unwrap();
-    assert_eq!((trace.dropped, trace.records.len()), (10, 10));
+    let trace = taken.whole(&client, NodeId::Follower(0)).await.unwrap();
+    assert_eq!((trace.dropped, trace.arrivals.len()), (1, 19));
+    let trace = taken.whole(&client, NodeId::Follower(1)).await.unwrap();
+    assert_eq!((trace.dropped, trace.arrivals.len()), (10, 10));
 }
 
 proptest! {
@@ -153,7 +168,7 @@ proptest! {
     ) {
         let clock = Clock::at_zero();
         let rows = timeline(&clock).copies(dump(vec![record(follower, delay_us, sent_us, acked_us)]), Micros::new(offset_us));
-        let times = |row: &CopyRecord| [row.sent_us, row.acked_us].into_iter().flatten().collect::<Vec<_>>();
+        let times = |row: &ReplicationRow| [row.sent_us, row.acked_us].into_iter().flatten().collect::<Vec<_>>();
         for row in rows.unwrap_or_default() {
             prop_assert!(times(&row).iter().all(|at_us| at_us.abs() <= TIME_LIMIT));
         }

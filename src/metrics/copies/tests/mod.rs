@@ -43,24 +43,27 @@ fn kill_f5(run: &mut RunData) {
         fault("f5", FaultEvent::Kill, 2_500_000, 2_501_000),
         fault("f5", FaultEvent::Restart, 3_500_000, 3_510_000),
     ];
-    run.arrivals.retain(|row| row.follower != NodeId::Follower(4) || row.at_us > Micros::new(3_500_000));
+    run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(4) || row.at_us > Micros::new(3_500_000));
     let down =
         |row: &&mut crate::data::ReplicationRow| row.follower == NodeId::Follower(4) && row.write == WriteId::new(3);
-    for row in run.replication.iter_mut().filter(down) {
+    for row in run.replication.edit().iter_mut().filter(down) {
         (row.acked_us, row.outcome) = (None, ReplicationOutcome::Failed);
     }
 }
 
 fn f5(run: &RunData) -> Vec<Arrival> {
-    Copies::of(run).writes.iter().map(|write| write.arrivals[4]).collect()
+    Copies::of(run).writes.iter().map(|write| write.arrivals().nth(4).unwrap()).collect()
 }
 
 #[test]
 fn an_acknowledgement_proves_an_arrival_and_a_refusal_that_there_was_none() {
     let mut run = run();
     kill_f5(&mut run);
-    for row in
-        run.replication.iter_mut().filter(|row| row.follower == NodeId::Follower(4) && row.write < WriteId::new(3))
+    for row in run
+        .replication
+        .edit()
+        .iter_mut()
+        .filter(|row| row.follower == NodeId::Follower(4) && row.write < WriteId::new(3))
     {
         row.acked_us = row.acked_us.map(|at_us| at_us + TimeSpan::new(700));
     }
@@ -77,12 +80,11 @@ fn an_acknowledgement_proves_an_arrival_and_a_refusal_that_there_was_none() {
 fn what_was_on_its_way_when_its_follower_died_may_have_arrived() {
     let mut run = run();
     kill_f5(&mut run);
-    let under_way = run
-        .replication
-        .iter_mut()
-        .find(|row| row.follower == NodeId::Follower(4) && row.write == WriteId::new(2))
-        .unwrap();
+    let mut copies = run.replication.edit();
+    let under_way =
+        copies.iter_mut().find(|row| row.follower == NodeId::Follower(4) && row.write == WriteId::new(2)).unwrap();
     (under_way.acked_us, under_way.outcome) = (None, ReplicationOutcome::Failed);
+    drop(copies);
     assert_eq!(f5(&run)[2], Arrival::perhaps(Micros::new(2_050_000)));
     run.replication.clear();
     assert_eq!(f5(&run)[2..4], [Arrival::perhaps(Micros::new(2_000_000)), Arrival::NEVER]);
@@ -105,7 +107,7 @@ fn a_catch_up_counts_when_it_comes_and_may_have_come_where_a_trace_is_lost() {
     assert_eq!(f5(&run)[3], Arrival::at(Micros::new(3_600_000)));
     // Killed again, its second life leaves no trace either.
     run.faults.push(fault("f5", FaultEvent::Kill, 3_900_000, 3_900_000));
-    run.arrivals.retain(|row| row.follower != NodeId::Follower(4));
+    run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(4));
     assert_eq!(f5(&run)[3], Arrival::perhaps(Micros::new(3_500_000)));
 }
 
@@ -116,31 +118,31 @@ fn a_leader_that_is_restarted_counts_from_one_again() {
         fault("leader", FaultEvent::Kill, 2_500_000, 2_500_000),
         fault("leader", FaultEvent::Restart, 2_600_000, 2_700_000),
     ];
-    run.replication.retain(|row| row.write >= WriteId::new(3));
+    run.replication.edit().retain(|row| row.write >= WriteId::new(3));
     for row in &mut run.writes {
         let write = row.write.get();
         row.version = Some(Version::new(if write >= 3 { write - 2 } else { write + 1 }));
         row.key = "k".into();
     }
-    for row in &mut run.arrivals {
+    for row in run.arrivals.edit().iter_mut() {
         (row.version, row.key) =
             (if row.version > Version::new(3) { Version::new(row.version.get() - 3) } else { row.version }, "k".into());
     }
     let copies = Copies::of(&run);
     let places: Vec<_> = copies.writes.iter().map(|write| write.place.unwrap().place).collect();
     assert_eq!(places, [0, 1, 2, 3, 4]);
-    assert_eq!(copies.writes[3].arrivals[0], Arrival::at(Micros::new(3_010_000)));
-    assert_eq!(copies.writes[0].arrivals[0], Arrival::at(Micros::new(10_000)));
+    assert_eq!(copies.writes[3].arrivals().nth(0).unwrap(), Arrival::at(Micros::new(3_010_000)));
+    assert_eq!(copies.writes[0].arrivals().nth(0).unwrap(), Arrival::at(Micros::new(10_000)));
 }
 
 #[test]
 fn a_trace_that_lacks_records_proves_no_absence() {
     let mut run = run();
-    run.arrivals.retain(|row| row.follower != NodeId::Follower(4));
+    run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(4));
     run.replication.clear();
     assert_eq!(f5(&run)[0], Arrival::perhaps(Micros::ZERO));
     let mut dropped = super::tests::run();
-    dropped.arrivals.retain(|row| row.version != Version::new(1) || row.follower != NodeId::Follower(4));
+    dropped.arrivals.edit().retain(|row| row.version != Version::new(1) || row.follower != NodeId::Follower(4));
     dropped.replication.clear();
     assert_eq!(f5(&dropped)[0], Arrival::NEVER);
     dropped.manifest.trace_dropped = 1;
@@ -189,13 +191,13 @@ proptest! {
         let whole = writes.into_iter().fold(builder, RunBuilder::write).build();
         let mut partial = whole.clone();
         // Acknowledgements are later than arrivals, and their copies were sent earlier.
-        for row in &mut partial.replication {
+        for row in partial.replication.edit().iter_mut() {
             row.acked_us = row.acked_us.map(|at_us| at_us + TimeSpan::new(late_us));
             row.sent_us = row.sent_us.map(|at_us| at_us - TimeSpan::new(5));
         }
         for index in &lost {
             let name = NodeId::Follower(u32::try_from(*index).unwrap());
-            partial.arrivals.retain(|row| row.follower != name);
+            partial.arrivals.edit().retain(|row| row.follower != name);
             partial.manifest.absent_nodes.push(name);
         }
         if leader_too {
@@ -229,9 +231,12 @@ fn a_copy_that_was_acknowledged_in_the_microsecond_of_its_followers_death_died_w
     // f1 alone has write 2 when its client hears, and is killed then: f2 gets it 10 ms later.
     let mut run = run();
     run.faults = vec![fault("f1", FaultEvent::Kill, 2_010_000, 2_010_000)];
-    run.arrivals.retain(|row| row.follower != NodeId::Follower(0));
-    for row in
-        run.replication.iter_mut().filter(|row| row.follower == NodeId::Follower(0) && row.write > WriteId::new(2))
+    run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(0));
+    for row in run
+        .replication
+        .edit()
+        .iter_mut()
+        .filter(|row| row.follower == NodeId::Follower(0) && row.write > WriteId::new(2))
     {
         (row.acked_us, row.outcome) = (None, ReplicationOutcome::Failed);
     }
@@ -247,8 +252,8 @@ fn a_copy_that_was_acknowledged_in_the_microsecond_of_its_followers_death_died_w
 fn an_acknowledgement_that_came_after_a_death_had_left_before_it() {
     let mut run = run();
     run.faults = vec![fault("f5", FaultEvent::Kill, 2_050_100, 2_050_200)];
-    run.arrivals.retain(|row| row.follower != NodeId::Follower(4));
-    for row in run.replication.iter_mut().filter(|row| row.follower == NodeId::Follower(4)) {
+    run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(4));
+    for row in run.replication.edit().iter_mut().filter(|row| row.follower == NodeId::Follower(4)) {
         match row.write.get() {
             2 => row.acked_us = Some(Micros::new(2_050_500)),
             0 | 1 => {}
@@ -267,8 +272,8 @@ fn a_newer_write_without_an_answer_covers_an_older_one() {
     let mut run = run();
     run.replication.clear();
     (run.writes[4].outcome, run.writes[4].version) = (WriteOutcome::Unknown, None);
-    run.arrivals.retain(|row| (row.follower, row.version) != (NodeId::Follower(4), Version::new(4)));
-    for row in run.arrivals.iter_mut().filter(|row| row.version == Version::new(5)) {
+    run.arrivals.edit().retain(|row| (row.follower, row.version) != (NodeId::Follower(4), Version::new(4)));
+    for row in run.arrivals.edit().iter_mut().filter(|row| row.version == Version::new(5)) {
         row.key = "k3".into();
     }
     let settled: Vec<_> = Durability::of(&run).exposure.iter().map(|state| state.settled_writes).collect();
@@ -302,7 +307,7 @@ fn versions_may_count_each_key_by_itself() {
 fn the_most_advanced_follower_of_a_log_lacks_what_nobody_holds() {
     // f1 has the first of two writes, and f2 may have both, one or none.
     let losses = |is_log| {
-        let mut replay = Replay::new(2, vec![vec![(0, true)], vec![(1, true)]], false, Micros::MAX).of_log(is_log);
+        let mut replay = Replay::new(2, [[(0, true)], [(1, true)]].into_iter(), false, Micros::MAX).of_log(is_log);
         let may_arrive = |key| Event::MayArrive { follower: 1, key, place: 0, latest_us: Micros::MAX };
         let acknowledge = |key| Event::Acknowledge { key, place: 0 };
         let arrive = Event::Arrive { follower: 0, key: 0, place: 0 };
@@ -322,7 +327,7 @@ fn the_last_dumps_tell_what_never_arrived_from_a_leader_that_is_gone() {
     run.settled.remove(&NodeId::Leader);
     run.settled.get_mut(&NodeId::Follower(4)).unwrap().store.remove("k4");
     let f5 = |run: &RunData| -> Vec<Arrival> {
-        Copies::by_reads(run).writes.iter().map(|write| write.arrivals[4]).collect()
+        Copies::by_reads(run).writes.iter().map(|write| write.arrivals().nth(4).unwrap()).collect()
     };
     let at = |write: i64| Micros::new(write * 1_000_000);
     assert_eq!(f5(&run)[4], Arrival::perhaps(at(4)), "it may still arrive");

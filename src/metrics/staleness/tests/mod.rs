@@ -28,6 +28,10 @@ fn ideal(quorum: usize) -> RunData {
         .build()
 }
 
+fn instant(leads: &[Vec<Micros>], replicas: u32, is_identity: bool, are_dependent: Option<bool>) -> Steps {
+    RankedArrivals::new(leads.iter().cloned()).steps(replicas, is_identity, are_dependent)
+}
+
 #[test]
 fn an_ideal_lab_is_as_stale_as_predicted() {
     for (quorum, last_ms) in [(1_u32, 666.7), (2, 500.0), (3, 333.3), (4, 166.7), (5, 0.0)] {
@@ -79,7 +83,7 @@ fn any_delays_leave_behind_whom_nobody_waited_for() {
 
 #[test]
 fn past_the_last_copy_of_a_sample_nothing_bounds_the_time() {
-    let steps = Steps::instant(&vec![[0, 0, 30_000].map(Micros::new).to_vec(); 900], 1, false, None);
+    let steps = instant(&vec![[0, 0, 30_000].map(Micros::new).to_vec(); 900], 1, false, None);
     let [p50, p99] = [0.5, 0.99].map(|p| steps.visible_after(p).unwrap());
     assert_eq!((p50.ms, p50.interval_ms.upper), (Some(0.0), Some(0.0)));
     assert_eq!((p99.ms, p99.interval_ms.lower, p99.interval_ms.upper), (Some(30.0), Some(30.0), None));
@@ -90,7 +94,7 @@ fn past_the_last_copy_of_a_sample_nothing_bounds_the_time() {
 fn of_too_few_pairs_a_quantile_is_only_bounded_from_below() {
     let lead = |write: i64| (1..=5).map(|f| Micros::new((write * 5 + f) * 1_000)).collect();
     let leads: Vec<Vec<Micros>> = (0..800).map(lead).collect();
-    let p999 = |writes: usize| Steps::instant(&leads[..writes], 1, false, None).visible_after(0.999).unwrap();
+    let p999 = |writes: usize| instant(&leads[..writes], 1, false, None).visible_after(0.999).unwrap();
     let enough = p999(800);
     assert_eq!(enough.ms, Some(3996.0));
     // Of 3,995 pairs fewer than four lie beyond.
@@ -130,8 +134,8 @@ fn replayed_a_read_returns_something_older_or_does_not() {
         detail: None,
     };
     run.faults = vec![fault(crate::data::FaultEvent::Kill, Micros::new(12))];
-    run.arrivals.retain(|row| row.follower != NodeId::Follower(1));
-    run.replication.retain(|row| row.follower != NodeId::Follower(1));
+    run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(1));
+    run.replication.edit().retain(|row| row.follower != NodeId::Follower(1));
     assert_eq!(stale(&run).returns_older, Some(Bounds::exactly(0.0)));
     run.faults.push(fault(crate::data::FaultEvent::Restart, Micros::new(13)));
     assert_eq!(stale(&run).returns_older, Some(Bounds { lower: 0.0, upper: 0.2 }));
@@ -147,8 +151,8 @@ fn what_cannot_be_known_is_not_said() {
     let delays = [10_000, 20_000, 30_000, 40_000, 50_000];
     let run = (0..100).fold(RunBuilder::new(1), |run, write| run.write_with_delays(write, 10_000, &delays));
     let mut run = run.build();
-    run.arrivals.retain(|row| row.follower != NodeId::Follower(4));
-    for row in run.replication.iter_mut().filter(|row| row.follower == NodeId::Follower(4)) {
+    run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(4));
+    for row in run.replication.edit().iter_mut().filter(|row| row.follower == NodeId::Follower(4)) {
         (row.acked_us, row.outcome) = (None, crate::data::ReplicationOutcome::Timeout);
     }
     let lost = Staleness::of(&run);
@@ -156,7 +160,7 @@ fn what_cannot_be_known_is_not_said() {
     assert!((traced.stale_at_ack.value - 0.8).abs() < 1e-9);
     assert_eq!((traced.p99, lost.not_exact, &lost.reads[0].at_latest), (None, 0, &None));
     // Nothing tells what f5 received: it may have come at once, or never.
-    run.replication.retain(|row| row.follower != NodeId::Follower(4));
+    run.replication.edit().retain(|row| row.follower != NodeId::Follower(4));
     let untraced = Staleness::of(&run);
     assert_eq!((untraced.n, untraced.not_exact), (100, 100));
     let missed = untraced.at_ack[0].misses_write.unwrap();
@@ -208,12 +212,12 @@ proptest! {
             fresh as f64 / all.len() as f64
         };
         let expected = leads.iter().map(seen).sum::<f64>() / leads.len() as f64;
-        let steps = Steps::instant(&leads, replicas, false, None);
+        let steps = instant(&leads, replicas, false, None);
         let chance = steps.seen(TimeSpan::new(t_us)).unwrap();
         prop_assert!((chance.value - expected).abs() < 1e-9, "{chance:?} {expected}");
         prop_assert!(steps.seen(TimeSpan::new(t_us + 1)).unwrap().value >= chance.value);
         if replicas < 5 {
-            prop_assert!(Steps::instant(&leads, replicas + 1, false, None).seen(TimeSpan::new(t_us)).unwrap().value >= chance.value - 1e-9);
+            prop_assert!(instant(&leads, replicas + 1, false, None).seen(TimeSpan::new(t_us)).unwrap().value >= chance.value - 1e-9);
         }
     }
 
@@ -222,7 +226,7 @@ proptest! {
         leads in prop::collection::vec(prop::collection::vec((-9..50_i64).prop_map(Micros::new), 3), 1..20),
         p in 0.0..1.0_f64,
     ) {
-        let steps = Steps::instant(&leads, 1, false, None);
+        let steps = instant(&leads, 1, false, None);
         let t_us = steps.visible_us(p).unwrap();
         prop_assert!(steps.seen(t_us).unwrap().value >= p - 1e-6);
         prop_assert!(t_us == TimeSpan::ZERO || steps.seen(t_us.saturating_sub(TimeSpan::new(1))).unwrap().value < p);
@@ -237,7 +241,7 @@ proptest! {
 fn writes_that_depend_on_each_other_have_no_interval() {
     let lead = |write: i64| vec![Micros::new(write / 100 % 2 * 30_000 + write % 7)];
     let leads: Vec<Vec<Micros>> = (0..2_000).map(lead).collect();
-    let steps = Steps::instant(&leads, 1, false, Some(false));
+    let steps = instant(&leads, 1, false, Some(false));
     let none = crate::metrics::Interval { lower: None, upper: None };
     let chance = steps.seen(TimeSpan::new(10_000)).unwrap();
     assert_eq!((chance.value, chance.interval, steps.visible_after(0.99).unwrap().interval_ms), (0.5, none, none));

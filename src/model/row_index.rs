@@ -1,0 +1,67 @@
+//! Finds rows by the number of a write or a version, in four bytes a row.
+
+use std::num::NonZeroU32;
+
+use hashbrown::HashMap;
+
+/// Maps numbers to indices of rows. Writes and versions are numbered without gaps, so an array does that; a hash table takes
+/// the numbers beyond it, which other systems and damaged files have.
+#[derive(Debug, Clone)]
+pub struct RowIndex {
+    /// One more than the index.
+    dense: Vec<Option<NonZeroU32>>,
+    sparse: HashMap<u64, Option<NonZeroU32>>,
+}
+
+impl RowIndex {
+    /// An empty index for numbers that are usually at most `most`.
+    pub fn up_to(most: usize) -> Self {
+        Self { dense: vec![None; most + 1], sparse: HashMap::new() }
+    }
+
+    /// Indexes rows by these numbers of theirs. Of several rows with one number the last counts.
+    pub fn new(most: usize, numbers: impl Iterator<Item = u64>) -> Self {
+        let mut index = Self::up_to(most);
+        for (row, number) in numbers.enumerate() {
+            index.insert(number, row);
+        }
+        index
+    }
+
+    /// Returns the row that the number had before.
+    pub fn insert(&mut self, number: u64, row: usize) -> Option<usize> {
+        let dense = usize::try_from(number).ok().and_then(|number| self.dense.get_mut(number));
+        let slot = dense.unwrap_or_else(|| self.sparse.entry(number).or_default());
+        // A run has at most ten million writes and 99 followers.
+        slot.replace(NonZeroU32::MIN.saturating_add(row as u32)).map(index)
+    }
+
+    pub fn get(&self, number: u64) -> Option<usize> {
+        let dense = usize::try_from(number).ok().and_then(|number| self.dense.get(number));
+        dense.or_else(|| self.sparse.get(&number))?.map(index)
+    }
+
+    /// Each number with its row, by ascending number.
+    pub fn iter(&self) -> impl Iterator<Item = (u64, usize)> {
+        let mut sparse: Vec<_> = self.sparse.iter().map(|(number, row)| (*number, row)).collect();
+        sparse.sort_unstable();
+        (0..).zip(&self.dense).chain(sparse).filter_map(|(number, row)| Some((number, row.map(index)?)))
+    }
+}
+
+fn index(stored: NonZeroU32) -> usize {
+    stored.get() as usize - 1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_beyond_the_array_are_found_and_listed_like_the_others() {
+        let mut index = RowIndex::new(3, [u64::MAX, 3, 0, 4, 3].into_iter());
+        assert_eq!(index.iter().collect::<Vec<_>>(), [(0, 2), (3, 4), (4, 3), (u64::MAX, 0)]);
+        assert_eq!([1, 3, 4, 5].map(|number| index.get(number)), [None, Some(4), Some(3), None]);
+        assert_eq!((index.insert(4, 9), index.insert(1, 9)), (Some(3), None));
+    }
+}
