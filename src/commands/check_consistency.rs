@@ -28,29 +28,27 @@ struct CheckedRun {
 }
 
 impl CheckedRun {
-    fn from_saved(saved: &SavedRuns) -> Vec<Self> {
-        let check = |run: &RunData| {
-            let consistency = RunConsistency::of(run);
-            let expected = run.manifest.config.expect.consistent_at.contains(&run.manifest.quorum);
-            Self {
-                experiment: saved.name.clone(),
-                expected_consistent: expected,
-                expectation_held: !expected || consistency.verdict == Verdict::Consistent,
-                consistency,
-                survival: Survival::of(run),
-                contradictions: run.contradictions.clone(),
-            }
-        };
-        saved.all_runs().into_iter().map(check).collect()
+    fn from_run(run: &RunData) -> Self {
+        let consistency = RunConsistency::of(run);
+        let expected = run.manifest.config.expect.consistent_at.contains(&run.manifest.quorum);
+        Self {
+            experiment: run.manifest.experiment.clone(),
+            expected_consistent: expected,
+            expectation_held: !expected || consistency.verdict == Verdict::Consistent,
+            consistency,
+            survival: Survival::of(run),
+            contradictions: run.contradictions.clone(),
+        }
     }
 }
 
 /// Compares every follower with its leader, and the verdicts with what the experiment expects.
 pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyhow::Result<Exit> {
-    let all = saved::load(&paths.data, args.experiment.as_ref())?;
+    let mut all = saved::load(&paths.data, args.experiment.as_ref(), |run| CheckedRun::from_run(&run))?;
     let mut checked = Vec::new();
-    for saved in &all {
-        let runs = CheckedRun::from_saved(saved);
+    for saved in &mut all {
+        let mut runs: Vec<_> = saved.runs.drain(..).chain(saved.unsound.iter().map(CheckedRun::from_run)).collect();
+        runs.sort_by_key(|run| run.consistency.quorum);
         if args.format == Format::Text {
             say!("experiment {} ({})", saved.name, saved.folder.path().display());
             say!("{}", table(&runs));

@@ -11,7 +11,7 @@ use super::saved::{self, SavedRuns};
 use crate::commands::cli::{Compare, Exit};
 use crate::data::{DataError, DataFolder, Manifest, RunData};
 use crate::metrics::{
-    Bounds, Comparison, ExperimentFigures, ExperimentRuns, PairAgreement, RunComparison, Shift, SideBySide, compare,
+    Bounds, Comparison, ExperimentFigures, PairAgreement, RunComparison, RunFigures, Shift, SideBySide, compare,
 };
 use crate::model::SystemName;
 use crate::report::labels;
@@ -23,18 +23,21 @@ use crate::sim::simulate;
 pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {
     match args.others.as_slice() {
         [] => {
-            let left = load(&args.left)?;
+            let left = load(&args.left, |run| run)?;
             pair(args, &left, "the simulation of the same seed", &simulated(args, &left)?)
         }
         [right] if !args.side_by_side && args.figure.is_none() => {
-            let (left, right_runs) = (load(&args.left)?, load(right)?);
+            let (left, right_runs) = (load(&args.left, |run| run)?, load(right, |run| run)?);
             pair(args, &left, &right.display().to_string(), &right_runs.runs)?;
             right_runs.check_sound()?;
             Ok(Exit::Success)
         }
         _ => {
             let paths: Vec<&Path> = std::iter::once(&args.left).chain(&args.others).map(PathBuf::as_path).collect();
-            let all = paths.iter().map(|path| load(path)).collect::<Result<Vec<_>, _>>()?;
+            let all = paths
+                .iter()
+                .map(|path| load(path, |run| RunFigures::with_arrivals(&run, None)))
+                .collect::<Result<Vec<_>, _>>()?;
             systems(args, &paths, &all)
         }
     }
@@ -70,14 +73,14 @@ fn pair(args: &Compare, left: &SavedRuns, right_name: &str, right: &[RunData]) -
 }
 
 /// Reads the runs directly in a folder. Fails if the files of every run contradict each other.
-fn load(folder: &Path) -> Result<SavedRuns, DataError> {
+fn load<R>(folder: &Path, keep: fn(RunData) -> R) -> Result<SavedRuns<R>, DataError> {
     let found = DataFolder::experiments(folder)?.into_iter().find(|(_, found)| found.path() == folder);
     let Some((name, folder)) = found else {
         let no_runs = || "there are no runs here; name a folder that holds W1, W2, ...".to_owned();
         let what = DataFolder::at(folder).elsewhere().unwrap_or_else(no_runs);
         return Err(DataError::Missing { path: folder.to_owned(), what });
     };
-    let saved = saved::read(name, folder)?;
+    let saved = saved::read(name, folder, keep)?;
     saved.tell_left_out();
     if saved.runs.is_empty() {
         saved.check_sound()?;
@@ -203,28 +206,27 @@ struct PrintedSystems<'a> {
 
 /// Compares the runs of all folders. Those behind delays and without faults are set side by side, or if there are none, all
 /// of them; the others tell what these systems do without delays and what is lost with their leaders.
-fn systems(args: &Compare, paths: &[&Path], all: &[SavedRuns]) -> anyhow::Result<Exit> {
-    let rounds: Vec<RunData> = all.iter().map(saved::rounds).collect::<Result<Vec<_>, DataError>>()?.concat();
+fn systems(args: &Compare, paths: &[&Path], all: &[SavedRuns<RunFigures>]) -> anyhow::Result<Exit> {
+    let rounds = all.iter().map(|saved| saved::rounds(saved, |run| RunFigures::of(run, None)));
+    let rounds = rounds.collect::<Result<Vec<_>, DataError>>()?.concat();
     let figures: Vec<Option<ExperimentFigures>> =
-        all.iter().map(|saved| ExperimentFigures::with_trials(&saved.runs, |_| None)).collect();
-    let mut beside: Vec<_> = (paths.iter().zip(all).zip(&figures))
-        .filter_map(|((path, saved), figures)| Some((*path, saved, figures.as_ref()?)))
-        .collect();
+        all.iter().map(|saved| ExperimentFigures::from_runs(saved.runs.clone())).collect();
+    let mut beside: Vec<_> =
+        (paths.iter().zip(&figures)).filter_map(|(path, figures)| Some((*path, figures.as_ref()?))).collect();
     let is_system = |figures: &ExperimentFigures| {
         let config = &figures.config;
         config.network.has_delays(config.followers.get()) && config.faults.is_empty()
     };
-    if beside.iter().any(|(_, _, figures)| is_system(figures)) {
-        beside.retain(|(_, _, figures)| is_system(figures));
+    if beside.iter().any(|(_, figures)| is_system(figures)) {
+        beside.retain(|(_, figures)| is_system(figures));
     }
     if beside.len() > MAX_SYSTEMS {
         bail!("{} folders are more than can be told apart: name at most {MAX_SYSTEMS} behind delays", beside.len());
     }
-    let measured: Vec<ExperimentRuns<'_>> =
-        beside.iter().map(|(_, saved, figures)| ExperimentRuns::new(&saved.runs, figures)).collect();
-    let runs: Vec<&RunData> = all.iter().flat_map(|saved| &saved.runs).chain(&rounds).collect();
+    let measured: Vec<&ExperimentFigures> = beside.iter().map(|(_, figures)| *figures).collect();
+    let runs: Vec<&RunFigures> = all.iter().flat_map(|saved| &saved.runs).chain(&rounds).collect();
     let side_by_side = SideBySide::of(&measured, &runs);
-    let letters = ('A'..).zip(&beside).map(|(letter, (_, _, figures))| format!("{letter} {}", figures.system_name()));
+    let letters = ('A'..).zip(&beside).map(|(letter, (_, figures))| format!("{letter} {}", figures.system_name()));
     let named = NamedSystems::new(&side_by_side, letters.collect());
     let folders: Vec<PathBuf> = beside.iter().map(|(path, ..)| path.to_path_buf()).collect();
     let others: Vec<&Path> =

@@ -7,9 +7,9 @@ use super::output::{answer_table, note, say, say_json};
 use super::saved::{self, SavedRuns};
 use crate::commands::cli::{Exit, Format, Paths, ReportArgs};
 use crate::config::ExperimentName;
-use crate::data::{DataError, DataFolder, Lock, RunData, SCHEMA, WriteOutcome};
-use crate::metrics::QuorumChoice;
-use crate::report::{self, AnalysedRun, Answer, Extras};
+use crate::data::{DataError, DataFolder, Lock, RunData, SCHEMA};
+use crate::metrics::{ExperimentFigures, QuorumChoice, RunFigures};
+use crate::report::{self, AnalysedRun, Answer, Extras, ReportedRuns};
 use crate::systems::system_of;
 
 /// The lock of a folder of reports. A data folder has another one, since both may be the same folder.
@@ -22,7 +22,7 @@ pub(super) fn lock(paths: &Paths) -> Result<Lock, DataError> {
 
 /// Renders the selected experiments' reports from the saved data.
 pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
-    let all = saved::load_as(&paths.data, args.experiment.as_ref(), AnalysedRun::reduced)?;
+    let all = saved::load(&paths.data, args.experiment.as_ref(), |run| AnalysedRun::of(&run))?;
     all.iter().for_each(SavedRuns::tell_left_out);
     let _lock = lock(paths)?;
     let (mut written, mut answers) = (Vec::new(), Vec::new());
@@ -57,36 +57,32 @@ pub(super) fn limits_exit(answer: &Answer) -> Option<Exit> {
 }
 
 /// Reads the runs of an experiment whose report [`write`] renders. Each is analysed before the next one is read.
-pub(super) fn read(name: ExperimentName, folder: DataFolder) -> Result<SavedRuns<AnalysedRun<'static>>, DataError> {
-    saved::read_as(name, folder, AnalysedRun::reduced)
+pub(super) fn read(name: ExperimentName, folder: DataFolder) -> Result<SavedRuns<AnalysedRun>, DataError> {
+    saved::read(name, folder, |run| AnalysedRun::of(&run))
 }
 
 /// Renders one experiment's report, beside the other experiments that have data. Returns its answer and its files.
 pub(super) fn write(
-    saved: SavedRuns<AnalysedRun<'_>>,
+    saved: SavedRuns<AnalysedRun>,
     paths: &Paths,
     folder: &Path,
 ) -> anyhow::Result<(Answer, Vec<PathBuf>)> {
     if saved.runs.is_empty() {
         saved.check_sound()?;
     }
-    let mut rounds = saved::rounds(&saved)?;
+    let rounds = saved::rounds(&saved, AnalysedRun::of)?;
     let SavedRuns { name, runs, unsound: contradicted, left_out, .. } = saved;
-    let (runs, impossible) = reachable(runs, AnalysedRun::acknowledged);
+    let (runs, impossible) = reachable(runs, |run| &run.figures);
     impossible.iter().for_each(|sentence| note!("{sentence}"));
     let notes: Vec<String> =
         left_out.into_iter().chain(unsound(&contradicted)).chain(impossible).chain(lacking(&runs)).collect();
-    let others = others(&paths.data, &name)?;
-    for other in &others {
-        rounds.extend(saved::rounds(other)?);
-    }
-    let acknowledged = |run: &RunData| run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok).count() as u64;
-    let others: Vec<_> = others.into_iter().map(|saved| (saved.name, reachable(saved.runs, acknowledged).0)).collect();
-    let config = runs.first().map(|run| &run.run().manifest.config);
+    let config = runs.first().map(|run| &run.figures.manifest.config);
     let promise = config.and_then(|config| system_of(config).ok()?.failover()?.none_lost_from);
     let today = experiments::today(paths, &name);
-    let extras = Extras { notes: &notes, rounds: &rounds, none_lost_from: promise, today: today.as_ref() };
-    let rendered = report::render_analysed(runs, &others, extras)?;
+    let extras = Extras { notes: &notes, none_lost_from: promise, today: today.as_ref() };
+    let mut all = ReportedRuns { runs, rounds, ..ReportedRuns::default() };
+    add_others(&mut all, &paths.data, &name)?;
+    let rendered = report::render_analysed(all, extras)?;
     let files = rendered.write(folder)?;
     if let Some(aside) = &files.set_aside {
         note!(
@@ -98,8 +94,8 @@ pub(super) fn write(
 }
 
 /// What runs of an older schema lack.
-fn lacking(runs: &[AnalysedRun<'_>]) -> Option<String> {
-    let manifests = runs.iter().map(|run| &run.run().manifest);
+fn lacking(runs: &[AnalysedRun]) -> Option<String> {
+    let manifests = runs.iter().map(|run| &run.figures.manifest);
     let old: Vec<String> =
         manifests.filter(|manifest| manifest.schema < SCHEMA).map(|manifest| manifest.quorum.to_string()).collect();
     (!old.is_empty()).then(|| {
@@ -112,9 +108,9 @@ fn lacking(runs: &[AnalysedRun<'_>]) -> Option<String> {
 
 /// The runs whose quorum can be reached, and a sentence on each of the others. If none can, all
 /// runs.
-fn reachable<R: AsRef<RunData>>(runs: Vec<R>, acknowledged: impl Fn(&R) -> u64) -> (Vec<R>, Vec<String>) {
+fn reachable<R>(runs: Vec<R>, figures: fn(&R) -> &RunFigures) -> (Vec<R>, Vec<String>) {
     let can = |run: &R| {
-        let manifest = &run.as_ref().manifest;
+        let manifest = &figures(run).manifest;
         manifest.quorum.get() <= manifest.config.followers.get()
     };
     let (possible, impossible): (Vec<R>, Vec<R>) = runs.into_iter().partition(can);
@@ -122,10 +118,10 @@ fn reachable<R: AsRef<RunData>>(runs: Vec<R>, acknowledged: impl Fn(&R) -> u64) 
         return (impossible, Vec::new());
     }
     let sentence = |run: &R| {
-        let manifest = &run.as_ref().manifest;
+        let manifest = &figures(run).manifest;
         let (quorum, followers) = (manifest.quorum, manifest.config.followers);
         let never = format!("{followers} followers can never acknowledge a write {quorum} times");
-        let though = match acknowledged(run) {
+        let though = match figures(run).latency.n {
             0 => String::new(),
             some => {
                 format!(", though {some} writes were acknowledged: the system waits for fewer, and does not say so")
@@ -145,15 +141,20 @@ fn unsound(runs: &[RunData]) -> impl Iterator<Item = String> {
     })
 }
 
-/// Every other experiment's runs.
-fn others(root: &Path, name: &ExperimentName) -> Result<Vec<SavedRuns>, DataError> {
+/// Adds every other experiment's runs.
+fn add_others(all: &mut ReportedRuns, root: &Path, name: &ExperimentName) -> Result<(), DataError> {
+    let Some(own) = all.runs.first() else { return Ok(()) };
     let read = || {
         let others = DataFolder::experiments(root)?.into_iter().filter(|(other, _)| other != name);
-        others.map(|(other, folder)| saved::read(other, folder)).collect::<Result<Vec<_>, _>>()
+        others.map(|(other, folder)| saved::read(other, folder, |run| own.beside(&run))).collect::<Result<Vec<_>, _>>()
     };
-    let all = match read() {
+    let others = match read() {
         Err(DataError::Missing { .. }) => Vec::new(),
-        all => all?,
+        others => others?,
     };
-    Ok(all.into_iter().filter(|saved| !saved.runs.is_empty()).collect())
+    for other in others.into_iter().filter(|saved| !saved.runs.is_empty()) {
+        all.rounds_of_others.extend(saved::rounds(&other, |run| own.beside(run))?);
+        all.others.extend(ExperimentFigures::from_runs(reachable(other.runs, |run| run).0));
+    }
+    Ok(())
 }

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::output::note;
 use crate::commands::cli::{ExperimentSelection, Paths};
 use crate::config::ExperimentName;
-use crate::data::{Conditions, DataError, DataFolder, Manifest, RunData};
+use crate::data::{Conditions, Contradiction, DataError, DataFolder, Manifest, RunData};
 use crate::model::Quorum;
 
 /// Contradictions of one run that are printed; of further ones only their number is.
@@ -21,23 +21,24 @@ pub(super) struct SavedRuns<R = RunData> {
     pub(super) folder: DataFolder,
     /// The runs, without the facts that are contradicted.
     pub(super) runs: Vec<R>,
+    /// The manifest and the contradictions of each run, sound or not, by quorum.
+    pub(super) checked: Vec<CheckedFiles>,
     /// Runs whose writes or manifest are contradicted: they have no figures.
     pub(super) unsound: Vec<RunData>,
     /// A sentence on each run that is left out because it was made under other conditions.
     pub(super) left_out: Vec<String>,
 }
 
-impl<R: AsRef<RunData>> SavedRuns<R> {
-    /// All runs, sound or not, by quorum.
-    pub(super) fn all_runs(&self) -> Vec<&RunData> {
-        let mut all: Vec<&RunData> = self.runs.iter().map(AsRef::as_ref).chain(&self.unsound).collect();
-        all.sort_by_key(|run| run.manifest.quorum);
-        all
-    }
+/// What came of checking the files of a run against each other.
+pub(super) struct CheckedFiles {
+    pub(super) manifest: Manifest,
+    contradictions: Vec<Contradiction>,
+}
 
+impl<R> SavedRuns<R> {
     /// Fails if a quorum of the experiment has no run.
     pub(super) fn check_complete(&self) -> Result<(), DataError> {
-        let all = self.all_runs();
+        let all = &self.checked;
         let is_missing = |quorum: &&Quorum| !all.iter().any(|run| run.manifest.quorum == **quorum);
         let wanted = all.first().into_iter().flat_map(|run| &run.manifest.config.quorums);
         let missing: Vec<String> = wanted.filter(is_missing).map(ToString::to_string).collect();
@@ -52,7 +53,7 @@ impl<R: AsRef<RunData>> SavedRuns<R> {
     /// Prints on stderr which runs are left out, and the contradictions within each run.
     pub(super) fn tell_left_out(&self) {
         self.left_out.iter().for_each(|sentence| note!("{sentence}"));
-        for run in self.all_runs() {
+        for run in &self.checked {
             let path = self.folder.run(run.manifest.quorum);
             for contradiction in run.contradictions.iter().take(MAX_PRINTED) {
                 note!("{}/{contradiction}", path.display());
@@ -66,7 +67,7 @@ impl<R: AsRef<RunData>> SavedRuns<R> {
     /// Fails if the files of some run contradict each other. Such data is refused like damaged
     /// files: no command can complete it.
     pub(super) fn check_sound(&self) -> Result<(), DataError> {
-        let first = self.all_runs().into_iter().find_map(|run| Some((run, run.contradictions.first()?)));
+        let first = self.checked.iter().find_map(|run| Some((run, run.contradictions.first()?)));
         first.map_or(Ok(()), |(run, first)| {
             let path = self.folder.run(run.manifest.quorum);
             Err(DataError::Contradicted { path, first: Box::new(first.clone()), more: run.contradictions.len() - 1 })
@@ -85,13 +86,8 @@ pub(super) fn complete_command(mut error: anyhow::Error, paths: &Paths) -> anyho
     error
 }
 
-/// Reads the runs that `-e` selects; without it, those directly in the data folder.
-pub(super) fn load(root: &Path, selection: Option<&ExperimentSelection>) -> Result<Vec<SavedRuns>, DataError> {
-    load_as(root, selection, |run| run)
-}
-
-/// The same with each run that has sound writes as `keep` makes it of the run, before the next one is read.
-pub(super) fn load_as<R: AsRef<RunData>>(
+/// Reads the runs that `-e` selects; without it, those directly in the data folder. See [`read`].
+pub(super) fn load<R>(
     root: &Path,
     selection: Option<&ExperimentSelection>,
     keep: impl Fn(RunData) -> R,
@@ -123,16 +119,12 @@ pub(super) fn load_as<R: AsRef<RunData>>(
         return Err(missing("", if selection.is_none() { "" } else { " -e all" }));
     }
     chosen.iter().flat_map(|(_, folder)| folder.misnamed()).for_each(|sentence| note!("{sentence}"));
-    chosen.into_iter().map(|(name, folder)| read_as(name, folder, &keep)).collect()
+    chosen.into_iter().map(|(name, folder)| read(name, folder, &keep)).collect()
 }
 
-/// Reads all runs in one experiment's folder, and checks the files of each against each other.
-pub(super) fn read(name: ExperimentName, folder: DataFolder) -> Result<SavedRuns, DataError> {
-    read_as(name, folder, |run| run)
-}
-
-/// The same with each run that has sound writes as `keep` makes it of the run, before the next one is read.
-pub(super) fn read_as<R: AsRef<RunData>>(
+/// Reads all runs in one experiment's folder, and checks the files of each against each other. `keep` reduces a run to what is
+/// needed of it before the next one is read, so only one is in memory at a time.
+pub(super) fn read<R>(
     name: ExperimentName,
     folder: DataFolder,
     keep: impl Fn(RunData) -> R,
@@ -149,44 +141,39 @@ pub(super) fn read_as<R: AsRef<RunData>>(
             return Err(DataError::Invalid { path: path.join("manifest.json"), line: 1, message });
         }
         let run = run.without_contradicted();
-        runs.push(if run.has_sound_writes() { Ok(keep(run)) } else { Err(run) });
+        let files = CheckedFiles { manifest: run.manifest.clone(), contradictions: run.contradictions.clone() };
+        runs.push((files, if run.has_sound_writes() { Ok(keep(run)) } else { Err(run) }));
     }
     let (all, left_out) = same_conditions(&folder, runs);
-    let (mut runs, mut unsound) = (Vec::new(), Vec::new());
-    for run in all {
+    let (mut runs, mut unsound, mut checked) = (Vec::new(), Vec::new(), Vec::new());
+    for (files, run) in all {
+        checked.push(files);
         match run {
             Ok(run) => runs.push(run),
             Err(run) => unsound.push(run),
         }
     }
-    Ok(SavedRuns { name, folder, runs, unsound, left_out })
+    Ok(SavedRuns { name, folder, runs, checked, unsound, left_out })
 }
 
 /// A run, or one whose writes or manifest are contradicted.
-type Checked<R> = Result<R, RunData>;
-
-fn manifest<R: AsRef<RunData>>(run: &Checked<R>) -> &Manifest {
-    match run {
-        Ok(run) => &run.as_ref().manifest,
-        Err(run) => &run.manifest,
-    }
-}
+type Checked<R> = (CheckedFiles, Result<R, RunData>);
 
 /// The runs that can share a table, and a sentence on the others. They were made under the
 /// conditions of the newest run; if no run has a time of day, under those of the most runs.
-fn same_conditions<R: AsRef<RunData>>(folder: &DataFolder, runs: Vec<Checked<R>>) -> (Vec<Checked<R>>, Vec<String>) {
+fn same_conditions<R>(folder: &DataFolder, runs: Vec<Checked<R>>) -> (Vec<Checked<R>>, Vec<String>) {
     let mut kinds: BTreeMap<Conditions, Vec<Checked<R>>> = BTreeMap::new();
     for run in runs {
-        kinds.entry(Conditions::of(manifest(&run))).or_default().push(run);
+        kinds.entry(Conditions::of(&run.0.manifest)).or_default().push(run);
     }
-    let started = |run: &Checked<R>| manifest(run).started.as_deref()?.parse::<Timestamp>().ok();
+    let started = |run: &Checked<R>| run.0.manifest.started.as_deref()?.parse::<Timestamp>().ok();
     let rank = |runs: &[Checked<R>]| (runs.iter().filter_map(started).max(), runs.len());
     let chosen = kinds.iter().max_by_key(|(_, runs)| rank(runs)).map(|(conditions, _)| conditions.clone());
     let Some((conditions, chosen)) = chosen.and_then(|conditions| kinds.remove_entry(&conditions)) else {
         return (Vec::new(), Vec::new());
     };
     let list =
-        |runs: &[Checked<R>]| runs.iter().map(|run| manifest(run).quorum.to_string()).collect::<Vec<_>>().join(", ");
+        |runs: &[Checked<R>]| runs.iter().map(|run| run.0.manifest.quorum.to_string()).collect::<Vec<_>>().join(", ");
     let sentence = |(others, runs): (&Conditions, &Vec<Checked<R>>)| {
         format!(
             "In {} W = {} {} left out: made under other conditions than W = {} ({})",
@@ -202,14 +189,14 @@ fn same_conditions<R: AsRef<RunData>>(folder: &DataFolder, runs: Vec<Checked<R>>
 }
 
 /// The runs of the further rounds of an experiment, which were made under the conditions of its first.
-pub(super) fn rounds<R: AsRef<RunData>>(first: &SavedRuns<R>) -> Result<Vec<RunData>, DataError> {
-    let conditions = first.runs.first().map(|run| Conditions::of(&run.as_ref().manifest));
+pub(super) fn rounds<F, R>(first: &SavedRuns<F>, keep: impl Fn(&RunData) -> R) -> Result<Vec<R>, DataError> {
+    let Some(conditions) = first.checked.first().map(|run| Conditions::of(&run.manifest)) else {
+        return Ok(Vec::new());
+    };
+    let keep = |run: RunData| conditions.are_of_one_experiment(&Conditions::of(&run.manifest)).then(|| keep(&run));
     let mut rounds = Vec::new();
     for folder in first.folder.rounds()? {
-        rounds.extend(read(first.name.clone(), folder)?.runs);
+        rounds.extend(read(first.name.clone(), folder, keep)?.runs.into_iter().flatten());
     }
-    rounds.retain(|run| {
-        conditions.as_ref().is_some_and(|first| first.are_of_one_experiment(&Conditions::of(&run.manifest)))
-    });
     Ok(rounds)
 }

@@ -10,7 +10,6 @@ use crate::commands::cli::{Exit, Format, Paths, StalenessArgs};
 use crate::config::{ExperimentName, Reads};
 use crate::data::RunData;
 use crate::metrics::{Bounds, Need, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness, Withheld};
-use crate::model::ReadQuorum;
 use crate::report::number::{bounds, share};
 use crate::report::visible_after;
 
@@ -49,15 +48,13 @@ impl RunStaleness {
 /// Says how stale reads would have been. The arguments, or else the experiment, say how many
 /// followers a read asks, and how late.
 pub(super) fn staleness(paths: &Paths, args: &StalenessArgs) -> anyhow::Result<Exit> {
-    let mut all = saved::load(&paths.data, args.experiment.as_ref())?;
-    for saved in &all {
-        check_replicas(saved, &args.replicas)?;
-    }
+    let mut all = saved::load(&paths.data, args.experiment.as_ref(), |run| figures(run, args))?;
+    let figures = all.iter_mut().map(|saved| saved.runs.drain(..).collect());
+    let figures = figures.collect::<anyhow::Result<Vec<Vec<_>>>>()?;
     let (mut told, mut has_table) = (Vec::new(), false);
     // Before the runs are told: every run of an experiment is of one system.
-    let is_outside = all.iter().flat_map(|saved| &saved.runs).any(|run| Withheld::of(run, &[Need::Trace]).is_some());
-    for saved in &mut all {
-        let figures = figures(saved, args);
+    let is_outside = all.iter().flat_map(|saved| &saved.checked).any(|run| !run.manifest.capabilities().trace);
+    for (saved, figures) in all.iter().zip(figures) {
         if args.format == Format::Text {
             say!("experiment {} ({})", saved.name, saved.folder.path().display());
             match figures.iter().find_map(|of| match of {
@@ -96,28 +93,20 @@ pub(super) fn staleness(paths: &Paths, args: &StalenessArgs) -> anyhow::Result<E
     Ok(Exit::Success)
 }
 
-/// Refuses a read that is to ask more followers than a run has.
-fn check_replicas(saved: &SavedRuns, replicas: &[ReadQuorum]) -> anyhow::Result<()> {
-    let followers = saved.runs.iter().map(|run| run.manifest.config.followers.get()).min();
-    let above = |followers| replicas.iter().find(|asked| asked.get() > followers).map(|asked| (asked, followers));
-    if let Some((asked, followers)) = followers.and_then(above) {
-        bail!("--replicas {asked}: a read can ask at most the {followers} followers of {}", saved.name);
+/// The staleness of the reads that the arguments ask for. An error if one asks more followers than the run has.
+fn figures(mut run: RunData, args: &StalenessArgs) -> anyhow::Result<RunStaleness> {
+    let followers = run.manifest.config.followers;
+    if let Some(asked) = args.replicas.iter().find(|asked| asked.get() > followers.get()) {
+        bail!("--replicas {asked}: a read can ask at most the {followers} followers of {}", run.manifest.experiment);
     }
-    Ok(())
-}
-
-fn figures(saved: &mut SavedRuns, args: &StalenessArgs) -> Vec<RunStaleness> {
-    let figures = |run: &mut RunData| {
-        let reads: &mut Reads = &mut run.manifest.config.reads;
-        if !args.replicas.is_empty() {
-            reads.replicas.clone_from(&args.replicas);
-        }
-        if !args.at_ms.is_empty() {
-            reads.at_ms.clone_from(&args.at_ms);
-        }
-        RunStaleness::from_run(run)
-    };
-    saved.runs.iter_mut().map(figures).collect()
+    let reads: &mut Reads = &mut run.manifest.config.reads;
+    if !args.replicas.is_empty() {
+        reads.replicas.clone_from(&args.replicas);
+    }
+    if !args.at_ms.is_empty() {
+        reads.at_ms.clone_from(&args.at_ms);
+    }
+    Ok(RunStaleness::from_run(&run))
 }
 
 /// A line for each quorum and kind of read.

@@ -101,12 +101,6 @@ impl RunData {
     }
 }
 
-impl AsRef<Self> for RunData {
-    fn as_ref(&self) -> &Self {
-        self
-    }
-}
-
 /// What is wrong with a data folder.
 #[derive(Debug, thiserror::Error)]
 pub enum DataError {

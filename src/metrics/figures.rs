@@ -9,7 +9,7 @@ use super::paired::{Pairable, Paired, paired, same_writes};
 use super::run_figures::RunFigures;
 use super::stats::Interval;
 use crate::config::{Experiment, ExperimentName};
-use crate::data::{Manifest, RunData};
+use crate::data::RunData;
 use crate::model::{SystemFacts, SystemName};
 
 /// The runs of one experiment, by quorum.
@@ -27,16 +27,6 @@ pub struct ExperimentFigures {
     pub paired: Vec<Paired>,
     /// What one more acknowledgement cost; `None` where the runs do not tell.
     pub cost_per_ack: Option<CostPerAck>,
-}
-
-/// One run of an experiment, reduced to what the figures of all its runs need.
-#[derive(Debug)]
-pub struct RunParts<'a> {
-    pub manifest: &'a Manifest,
-    /// Its own figures.
-    pub figures: RunFigures,
-    /// What is compared with the other runs; see [`Pairable::of`].
-    pub pairable: Option<Pairable>,
 }
 
 /// What one more acknowledgement cost, from the lowest quorum to the highest.
@@ -112,32 +102,26 @@ impl ExperimentFigures {
         runs: impl IntoIterator<Item = &'a RunData>,
         trials: impl Fn(&Experiment) -> Option<u32>,
     ) -> Option<Self> {
-        let figures = |run: &'a RunData| RunParts {
-            manifest: &run.manifest,
-            figures: RunFigures::of(run, trials(&run.manifest.config)),
-            pairable: Pairable::of(run),
-        };
-        Self::of_parts(runs.into_iter().map(figures).collect())
+        Self::from_runs(runs.into_iter().map(|run| RunFigures::of(run, trials(&run.manifest.config))).collect())
     }
 
     /// The same of runs whose own figures are known.
-    pub fn of_parts(mut runs: Vec<RunParts<'_>>) -> Option<Self> {
-        runs.sort_by_key(|run| run.manifest.quorum);
-        let first = runs.first()?.manifest;
-        let most = runs.iter().map(|run| &run.manifest.config).min_by_key(|config| Reverse(config.followers))?;
+    pub fn from_runs(mut runs: Vec<RunFigures>) -> Option<Self> {
+        runs.sort_by_key(RunFigures::quorum);
         let pairable: Option<Vec<Pairable>> = runs.iter_mut().map(|run| run.pairable.take()).collect();
         let pairable = pairable.unwrap_or_default();
-        let within = |run: &&Pairable| (1..=most.followers.get()).contains(&run.quorum);
-        let within: Vec<&Pairable> = pairable.iter().filter(within).collect();
-        let figures: Vec<RunFigures> = runs.into_iter().map(|run| run.figures).collect();
-        let paired = paired(&pairable, &figures);
+        let first = &runs.first()?.manifest;
+        let most = runs.iter().map(|run| &run.manifest.config).min_by_key(|config| Reverse(config.followers))?;
+        let within: Vec<&Pairable> =
+            pairable.iter().filter(|run| (1..=most.followers.get()).contains(&run.quorum)).collect();
+        let predicted_ms = runs.iter().filter_map(|run| Some((run.quorum(), run.latency.predicted?.mean_ms)));
         Some(Self {
             name: first.experiment.clone(),
             config: most.clone(),
             system: first.system.clone(),
-            paired,
-            cost_per_ack: CostPerAck::of(&within, &figures),
-            runs: figures,
+            paired: paired(&pairable, &predicted_ms.collect()),
+            cost_per_ack: CostPerAck::of(&within, &runs),
+            runs,
         })
     }
 

@@ -85,11 +85,6 @@ impl Latency {
     }
 }
 
-/// A quantile of the latency of a run's acknowledged writes. `None` without any, or if a fault cut slow ones off.
-pub fn latency_quantile(run: &RunData, p: f64) -> Option<Quantile> {
-    latency_series(run, |_| true).quantile(p).filter(|_| cut_off_us(run).is_empty())
-}
-
 /// The latencies of those acknowledged writes that `is_meant` picks, in the order in which the
 /// writes started.
 pub(super) fn latency_series(run: &RunData, is_meant: impl Fn(&WriteRow) -> bool) -> Series {

@@ -61,9 +61,9 @@ pub use early::EarlyFollower;
 pub use expected::{Expectation, Expected, SteadyLoad};
 pub use failover::{FailoverFigures, FailoverLoss, LeaderLoss, LostWrite, MissedByReaders, keeps_order};
 pub use faults::{FaultFigures, LostCopies, Met, Returned, Spell, Spread, faults_left_out};
-pub use figures::{CostPerAck, ExperimentFigures, RunParts};
+pub use figures::{CostPerAck, ExperimentFigures};
 pub use lag::{Lag, LagFigures, PredictedLagFigures};
-pub use latency::{Latency, latency_quantile, ok_latencies};
+pub use latency::{Latency, ok_latencies};
 pub use limits::{
     AskedNetwork, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, LimitFacts, LimitVerdict,
     PredictedQuorum, QuorumChoice, RoundTime, decisive, in_three_digits, judge,
@@ -75,8 +75,8 @@ pub use outside::{LagEstimate, LagPoint, Outside};
 pub use paired::{Pairable, Paired, paired};
 pub use run_figures::{ArrivalFigures, RunFigures, Summary};
 pub use side_by_side::{
-    ComparedSystem, ExperimentRuns, Known, LossAtLeaderDeath, MIN_WRITES, OwnCost, OwnCostBasis, RunAtHand, SideBySide,
-    SystemLatency, SystemRun, Throughput,
+    ComparedSystem, Known, LossAtLeaderDeath, MIN_WRITES, OwnCost, OwnCostBasis, SideBySide, SystemLatency, SystemRun,
+    Throughput,
 };
 pub use staleness::{
     Basis, Curve, CurvePoint, ModelLatency, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness, Visibility,

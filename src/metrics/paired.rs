@@ -8,7 +8,6 @@ use hashbrown::{HashMap, HashSet};
 use serde::Serialize;
 
 use super::need::{Need, are_writes_dependent};
-use super::run_figures::RunFigures;
 use super::stats::{Dependence, Mean, Quantile, Sample, Series};
 use crate::data::{RunData, WriteOutcome, WriteRow};
 use crate::model::{Micros, Packed, RowIndex, TimeSpan, WriteId, pack_fields};
@@ -46,7 +45,7 @@ pub struct Paired {
 
 /// The part of a run that is compared with other runs write by write: its acknowledged writes, and whether they drew the same
 /// delays.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct Pairable {
     /// W.
     pub(super) quorum: u32,
@@ -56,7 +55,7 @@ pub struct Pairable {
 }
 
 /// An acknowledged write.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 struct PairableWrite {
     write: WriteId,
     latency_us: TimeSpan,
@@ -143,11 +142,8 @@ impl Paired {
     }
 }
 
-/// Compares each two runs of an experiment, whose figures are known, by the lower quorum, then
-/// the higher one.
-pub fn paired(runs: &[Pairable], figures: &[RunFigures]) -> Vec<Paired> {
-    let predicted_ms: HashMap<u32, f64> =
-        figures.iter().filter_map(|run| Some((run.quorum(), run.latency.predicted?.mean_ms))).collect();
+/// Compares each two runs of an experiment, by the lower quorum, then the higher one. `predicted_ms` has their means by theory, by W.
+pub fn paired(runs: &[Pairable], predicted_ms: &HashMap<u32, f64>) -> Vec<Paired> {
     let between = |from: &Pairable, to: &Pairable| {
         let pair = Paired::between(from, to);
         let both = predicted_ms.get(&pair.from).zip(predicted_ms.get(&pair.to));
@@ -186,7 +182,8 @@ mod tests {
     #[test]
     fn no_write_is_sooner_at_a_higher_quorum() {
         let runs: Vec<RunData> = [3, 1, 5].map(lab).into();
-        let figures: Vec<RunFigures> = runs.iter().map(|run| RunFigures::of(run, None)).collect();
+        let predicted = |of: crate::metrics::Latency| Some((of.quorum, of.predicted?.mean_ms));
+        let figures = runs.iter().map(crate::metrics::Latency::of).filter_map(predicted).collect();
         let pairs = paired(&runs.iter().filter_map(Pairable::of).collect::<Vec<_>>(), &figures);
         assert_eq!(pairs.iter().map(|pair| (pair.from, pair.to)).collect::<Vec<_>>(), [(1, 3), (1, 5), (3, 5)]);
         for pair in &pairs {
@@ -211,7 +208,7 @@ mod tests {
         two.writes[0].outcome = WriteOutcome::Failed;
         two.writes.remove(7);
         assert_eq!(between(&one, &two).n, 98);
-        assert_eq!(paired(&[Pairable::of_any(&one)], &[]), []);
+        assert_eq!(paired(&[Pairable::of_any(&one)], &HashMap::new()), []);
     }
 
     #[test]

@@ -11,12 +11,13 @@ use super::faults::{FaultFigures, faults_left_out};
 use super::lag::Lag;
 use super::latency::Latency;
 use super::load::{Load, Overhead};
-use super::need::Need;
+use super::need::{Need, Withheld};
+use super::paired::Pairable;
 use super::staleness::Staleness;
 use super::survival::Survival;
-use crate::data::{RunData, WriteRow, at_once};
+use crate::data::{Manifest, RunData, WriteRow, at_once};
 
-/// The figures of one run.
+/// The figures of one run: all that is kept of it once its rows are dropped.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RunFigures {
     /// Its line in the summary.
@@ -48,6 +49,14 @@ pub struct RunFigures {
     /// See [`faults_left_out`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults_left_out: Vec<String>,
+    pub manifest: Manifest,
+    /// What its system does not let be known.
+    #[serde(skip)]
+    pub withheld: Vec<Withheld>,
+    /// `None` unless [`Self::with_arrivals`] has added them.
+    pub arrivals: Option<ArrivalFigures>,
+    #[serde(skip)]
+    pub pairable: Option<Pairable>,
 }
 
 impl RunFigures {
@@ -60,9 +69,9 @@ impl RunFigures {
     pub fn by(account: &Account<'_>, trials: Option<u32>) -> Self {
         let run = account.run;
         let is_traced = Need::Trace.is_met(run);
-        let (replaced, (latency, overhead, consistency)) = at_once(
+        let (replaced, (latency, overhead, consistency, survival, pairable)) = at_once(
             || is_traced.then(|| account.copies().tally().overwritten_writes),
-            || (Latency::of(run), Overhead::of(run), RunConsistency::of(run)),
+            || (Latency::of(run), Overhead::of(run), RunConsistency::of(run), Survival::of(run), Pairable::of(run)),
         );
         let config = &run.manifest.config;
         let is_modelled = config.faults.is_empty() && Need::OwnDelays.is_met(run);
@@ -76,12 +85,23 @@ impl RunFigures {
             faults_left_out: faults_left_out(run),
             mechanism: Mechanism::of(run),
             replaced,
-            survival: Survival::of(run),
+            survival,
+            pairable,
+            manifest: run.manifest.clone(),
+            withheld: Withheld::all(run),
+            arrivals: None,
             load: Load::of(run, &overhead),
             latency,
             overhead,
             consistency,
         }
+    }
+
+    /// The figures of a run with lag, staleness and durability, which take longest.
+    pub fn with_arrivals(run: &RunData, trials: Option<u32>) -> Self {
+        let account = Account::of(run);
+        let figures = Self::by(&account, trials);
+        Self { arrivals: Need::Arrivals.is_met(run).then(|| ArrivalFigures::by_account(&account)), ..figures }
     }
 
     /// W.

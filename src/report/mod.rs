@@ -37,7 +37,7 @@ pub use answer::Answer;
 pub(crate) use answer::predicted_figure;
 pub use model::{
     AnalysedRun, ComparedExperiment, ComparedRun, ConsistencyReport, Course, DistributionCurves, DistributionPoint,
-    FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, RunReport,
+    FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, ReportedRuns, RunReport,
 };
 pub use rendered::{Extras, Rendered, ReportFiles, render, render_analysed, write};
 pub use summary::SCHEMA;

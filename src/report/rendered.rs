@@ -6,12 +6,12 @@ use super::answer::Answer;
 use super::figures::Figures;
 use super::headline::Headline;
 use super::metrics::{self, LOST};
-use super::model::{AnalysedRun, Report, RunReport};
+use super::model::{Report, ReportedRuns, RunReport};
 use super::topics::TOPICS;
 use super::{ReportError, files, page, summary};
 use crate::config::{Experiment, ExperimentName};
-use crate::data::{RunData, WriteOutcome};
-use crate::metrics::{JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge, latency_quantile};
+use crate::data::RunData;
+use crate::metrics::{JudgedQuorums, Latency, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge};
 
 /// A report whose text is there and whose PNG files are yet to be drawn.
 #[derive(Debug)]
@@ -57,8 +57,7 @@ impl ReportFiles {
 pub struct Extras<'a> {
     /// What a reader must know first: sentences without a full stop, such as on runs that were left out.
     pub notes: &'a [String],
-    /// Further rounds of experiments that were run several times.
-    pub rounds: &'a [RunData],
+
     /// From which W on a system other than the lab's promises that the leader's death loses nothing acknowledged, if the most
     /// advanced follower takes its place.
     pub none_lost_from: Option<u32>,
@@ -72,22 +71,18 @@ pub struct Extras<'a> {
 /// # Errors
 /// [`ReportError::NoRuns`] without runs; the others only if a template or a figure is broken.
 pub fn render(runs: &[RunData], others: &[(ExperimentName, Vec<RunData>)]) -> Result<Rendered, ReportError> {
-    render_analysed(runs.iter().map(AnalysedRun::of).collect(), others, Extras::default())
+    render_analysed(ReportedRuns::new(runs, others), Extras::default())
 }
 
 /// The same of runs that are analysed already, with what they do not tell.
 ///
 /// # Errors
 /// As [`render`].
-pub fn render_analysed(
-    runs: Vec<AnalysedRun<'_>>,
-    others: &[(ExperimentName, Vec<RunData>)],
-    extras: Extras<'_>,
-) -> Result<Rendered, ReportError> {
-    let report = Report::of_analysed(runs, others, extras.rounds).ok_or(ReportError::NoRuns)?;
+pub fn render_analysed(runs: ReportedRuns, extras: Extras<'_>) -> Result<Rendered, ReportError> {
+    let report = Report::of(runs).ok_or(ReportError::NoRuns)?;
     let mut report = report.promising(extras.none_lost_from);
     if let Some(today) = extras.today {
-        report.limits = judged(&report, today, extras.rounds);
+        report.limits = judged(&report, today);
     }
     let (headline, answer) = (Headline::from_report(&report, extras.notes), Answer::from_report(&report));
     let mut figures = Figures::default();
@@ -142,12 +137,10 @@ pub fn write(
     render(runs, others)?.write(folder)
 }
 
-/// Holds each W against the limits of `today`, the experiment as experiments.toml has it now. `rounds` are further runs, of whatever
-/// experiment.
-fn judged(report: &Report, today: &Experiment, rounds: &[RunData]) -> JudgedQuorums {
-    let own: Vec<&RunData> = rounds.iter().filter(|run| run.manifest.experiment == report.experiment).collect();
+/// Holds each W against the limits of `today`, the experiment as experiments.toml has it now.
+fn judged(report: &Report, today: &Experiment) -> JudgedQuorums {
     let leader = leader(report);
-    let row = |run: &RunReport| (run.quorum, judge(&today.expect, &facts(report, run, today, &own, leader.clone())));
+    let row = |run: &RunReport| (run.quorum, judge(&today.expect, &facts(report, run, today, leader.clone())));
     JudgedQuorums {
         rows: if today.expect.has_limits() { report.runs.iter().map(row).collect() } else { Vec::new() },
         median_ms: today.expect.median_ms.map(|limit| limit.get()),
@@ -155,39 +148,29 @@ fn judged(report: &Report, today: &Experiment, rounds: &[RunData]) -> JudgedQuor
     }
 }
 
-fn facts(
-    report: &Report,
-    run: &RunReport,
-    today: &Experiment,
-    rounds: &[&RunData],
-    leader: LimitVerdict,
-) -> LimitFacts {
+fn facts(report: &Report, run: &RunReport, today: &Experiment, leader: LimitVerdict) -> LimitFacts {
     let latency = &run.latency;
-    let times = |first: Option<Quantile>, p: f64| {
-        let first = first.map(|quantile| RoundTime { quantile, writes: Some(latency.n) });
-        let first = first.ok_or_else(|| match latency.cut_off {
+    let times = |quantile: fn(&Latency) -> Option<Quantile>| {
+        let time = |run: &RunReport| Some(RoundTime { quantile: quantile(&run.latency)?, writes: Some(run.latency.n) });
+        let first = time(run).ok_or_else(|| match latency.cut_off {
             0 => "no write was acknowledged".to_owned(),
             _ => "a fault cut off slow writes".to_owned(),
         })?;
         // With the same seed a round repeats the delays of the first, and says nothing of others.
-        let is_another = |round: &RunData| {
+        let is_another = |round: &RunReport| {
             let followers = run.followers();
             round.manifest.seed != run.manifest.seed || run.manifest.config.network.has_constant_delays(followers)
         };
-        let same = rounds.iter().filter(|round| round.manifest.quorum.get() == run.quorum && is_another(round));
-        let further = same.filter_map(|round| {
-            let acknowledged = round.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok).count();
-            Some(RoundTime { quantile: latency_quantile(round, p)?, writes: Some(acknowledged as u64) })
-        });
-        Ok(std::iter::once(first).chain(further).collect())
+        let further = report.rounds.iter().filter(|round| round.quorum == run.quorum && is_another(round));
+        Ok(std::iter::once(first).chain(further.filter_map(time)).collect())
     };
     let not_acknowledged = latency.failed + latency.unknown;
     let all = latency.n + not_acknowledged;
     LimitFacts {
         quorum: run.quorum,
         followers: run.followers(),
-        median: times(latency.median, 0.5),
-        p99: times(latency.p99, 0.99),
+        median: times(|of| of.median),
+        p99: times(|of| of.p99),
         unanswered: if run.faults.is_some() || all == 0 { 0.0 } else { not_acknowledged as f64 / all as f64 },
         none_lost_from: report.none_lost_from(run),
         lost: LOST.measure(run).value,

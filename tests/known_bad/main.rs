@@ -19,7 +19,7 @@ use labctl::data::{BackendFacts, Manifest, RunData, WriteRow};
 use labctl::load::{NoFaults, Progress, RunRecord, await_ready, record};
 use labctl::metrics::{Latency, LeaderDefect, LeaderEvidence, RunConsistency, diagnose};
 use labctl::model::{Act, NodeId, Quorum, ReplicationOrder, uniform_ms};
-use labctl::report::{Report, warnings};
+use labctl::report::{Report, ReportedRuns, warnings};
 use labctl::sim::{SimulatedNodes, simulate, simulate_altered};
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
@@ -83,7 +83,7 @@ fn quorums() -> impl Iterator<Item = Quorum> {
 
 /// What the report says is wrong.
 fn judged(runs: &[RunData]) -> (Vec<LeaderDefect>, Vec<String>) {
-    let report = Report::of(runs, &[], &[]).unwrap();
+    let report = Report::of(ReportedRuns::new(runs, &[])).unwrap();
     (report.diagnoses.iter().map(|diagnosis| diagnosis.fault).collect(), warnings(&report))
 }
 

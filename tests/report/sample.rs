@@ -120,7 +120,7 @@ impl Played {
             self.replication.push(ReplicationRow {
                 write: WriteId::new(write),
                 version,
-                key: key,
+                key,
                 follower,
                 delay_us: TimeSpan::new(delay_us),
                 ack_delay_us: Some(TimeSpan::ZERO),

@@ -287,10 +287,10 @@ fn regions(given: &[String]) -> anyhow::Result<KnownFollowers> {
 /// The network of an experiment, or of saved runs.
 fn from_experiment(paths: &Paths, name: &Path) -> anyhow::Result<AdviceInput> {
     let experiment = if name.is_dir() {
-        let saved = saved::load(name, None)?;
-        let run = saved.iter().flat_map(|saved| &saved.runs).next().context("there is no sound run here")?;
-        let mut experiment = run.manifest.config.common_config();
-        if let Some(today) = experiments::today(paths, &run.manifest.experiment) {
+        let saved = saved::load(name, None, |run| run.manifest)?;
+        let manifest = saved.iter().flat_map(|saved| &saved.runs).next().context("there is no sound run here")?;
+        let mut experiment = manifest.config.common_config();
+        if let Some(today) = experiments::today(paths, &manifest.experiment) {
             (experiment.expect, experiment.network.zones) = (today.expect, today.network.zones);
         }
         experiment

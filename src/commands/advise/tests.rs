@@ -10,7 +10,7 @@ use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::{AfterLeaderDeath, Expect, Experiment, ExperimentName, FollowerNetwork, Survive};
-use crate::metrics::{AskedNetwork, FailoverFigures, QuorumChoice, latency_quantile};
+use crate::metrics::{AskedNetwork, FailoverFigures, Latency, QuorumChoice};
 use crate::model::{LinkOrder, NodeId, Quorum, Zones, named_stream};
 use crate::sim::simulate;
 
@@ -97,7 +97,7 @@ fn try_networks(seeds: impl Iterator<Item = u64>, most_followers: u32) -> Tried 
         let limit_ms = experiment.expect.p99_ms.unwrap().get();
         let is_above = |round: u64| {
             let run = simulate(&name, &Experiment { seed: round, ..experiment.clone() }, quorum, &cancel).unwrap();
-            latency_quantile(&run, 0.99).unwrap().value_ms > 1.1 * limit_ms
+            Latency::of(&run).p99.unwrap().value_ms > 1.1 * limit_ms
         };
         if (0..ROUNDS).all(is_above) {
             tried.refuted.push(format!("network {seed}: W = {least} takes longer than {limit_ms:.1} ms"));

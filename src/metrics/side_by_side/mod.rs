@@ -8,13 +8,13 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 
 pub use self::run::{Known, LossAtLeaderDeath, OwnCost, OwnCostBasis, SystemLatency, SystemRun};
-pub use self::throughput::{MIN_WRITES, RunAtHand, Throughput};
+pub use self::throughput::{MIN_WRITES, Throughput};
 use self::throughput::{throughputs, version};
 use super::conditions::{Concern, DifferingCondition, differing};
 use super::figures::ExperimentFigures;
-use super::run_figures::ArrivalFigures;
+use super::run_figures::RunFigures;
 use crate::config::{Experiment, ExperimentName, Network};
-use crate::data::{Manifest, RunData};
+use crate::data::Manifest;
 use crate::model::{Followers, LinkOrder};
 
 mod run;
@@ -22,15 +22,6 @@ mod run;
 #[expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]
 mod tests;
 mod throughput;
-
-/// The runs of one experiment and their figures.
-#[derive(Debug, Clone)]
-pub struct ExperimentRuns<'a> {
-    /// By quorum; with the figures of arrivals where they are known.
-    runs: Vec<(&'a RunData, Option<&'a ArrivalFigures>)>,
-    /// In the same order.
-    figures: &'a ExperimentFigures,
-}
 
 /// Systems side by side.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -64,22 +55,18 @@ pub struct ComparedSystem {
 impl SideBySide {
     /// Of systems, the first of which the others are held against. `all` are all runs at hand, also those of other
     /// experiments and further rounds: what the systems do without delays, and what is lost with their leaders.
-    pub fn of<'a>(systems: &[ExperimentRuns<'_>], all: &[impl Into<RunAtHand<'a>> + Copy]) -> Self {
-        let all: Vec<RunAtHand<'_>> = all.iter().map(|run| (*run).into()).collect();
-        let throughput = throughputs(&all);
-        let all: Vec<&RunData> = all.into_iter().map(|of| of.run).collect();
-        let manifests: Vec<Manifest> = systems.iter().filter_map(ExperimentRuns::manifest).collect();
+    pub fn of(systems: &[&ExperimentFigures], all: &[&RunFigures]) -> Self {
+        let throughput = throughputs(all);
+        let manifests: Vec<Manifest> = systems.iter().filter_map(|of| of.manifest()).collect();
         let conditions = differing(&manifests);
         let compared = systems.iter().enumerate().map(|(index, of)| {
             let differs = |one: &&DifferingCondition| one.values.first() != one.values.get(index);
             ComparedSystem {
-                experiment: of.figures.name.clone(),
-                system: of.figures.system_name().to_owned(),
-                version: of.figures.system.as_ref().and_then(version),
+                experiment: of.name.clone(),
+                system: of.system_name().to_owned(),
+                version: of.system.as_ref().and_then(version),
                 differs_in: conditions.iter().filter(differs).map(|one| one.concern).collect(),
-                runs: (of.runs.iter().zip(&of.figures.runs))
-                    .map(|((run, arrivals), figures)| SystemRun::of(run, *arrivals, figures, &throughput, &all))
-                    .collect(),
+                runs: of.runs.iter().map(|run| SystemRun::of(run, &throughput, all)).collect(),
             }
         });
         Self { systems: compared.collect(), throughput, conditions }
@@ -93,34 +80,19 @@ impl ComparedSystem {
     }
 }
 
-impl<'a> ExperimentRuns<'a> {
-    /// Runs in any order, and their figures.
-    pub fn new(runs: impl IntoIterator<Item = &'a RunData>, figures: &'a ExperimentFigures) -> Self {
-        Self::with_arrivals(runs.into_iter().map(|run| (run, None)), figures)
-    }
-
-    /// The same, with the figures of arrivals where they are known: they are not computed from the runs' rows then.
-    pub fn with_arrivals(
-        runs: impl IntoIterator<Item = (&'a RunData, Option<&'a ArrivalFigures>)>,
-        figures: &'a ExperimentFigures,
-    ) -> Self {
-        let mut runs: Vec<_> = runs.into_iter().collect();
-        runs.sort_by_key(|(run, _)| run.manifest.quorum);
-        Self { runs, figures }
-    }
-
+impl ExperimentFigures {
     /// The first run's manifest, with the configuration that all runs have in common.
     fn manifest(&self) -> Option<Manifest> {
-        let (first, _) = self.runs.first()?;
-        Some(Manifest { config: self.figures.config.clone(), ..first.manifest.clone() })
+        let first = self.runs.first()?;
+        Some(Manifest { config: self.config.clone(), ..first.manifest.clone() })
     }
 
     /// Whether another system can stand beside this one: under the same load and faults, and in the same network. A system
     /// that waits for a majority cannot be put into every network, since its followers follow from W: behind links that
     /// never change it stands beside systems behind others of that kind.
-    pub fn is_comparable(&self, other: &ExperimentRuns<'_>) -> bool {
-        let (this, that) = (&self.figures.config, &other.figures.config);
-        let is_other = self.figures.system_name() != other.figures.system_name();
+    pub fn is_comparable(&self, other: &Self) -> bool {
+        let (this, that) = (&self.config, &other.config);
+        let is_other = self.system_name() != other.system_name();
         let is_same_load = (&this.workload, &this.faults) == (&that.workload, &that.faults);
         is_other && is_same_load && (network(this) == network(that) || are_in_networks_of_their_own(this, that))
     }

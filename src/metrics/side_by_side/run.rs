@@ -4,12 +4,11 @@ use serde::Serialize;
 
 use super::throughput::{MIN_WRITES, SystemUnderTest, Throughput};
 use crate::config::ExperimentName;
-use crate::data::RunData;
 use crate::metrics::bounds::Bounds;
 use crate::metrics::consistency::Verdict;
 use crate::metrics::failover::FailoverFigures;
 use crate::metrics::latency::Latency;
-use crate::metrics::need::{Need, Withheld};
+use crate::metrics::need::Need;
 use crate::metrics::run_figures::{ArrivalFigures, RunFigures};
 use crate::metrics::stats::{Mean, Quantile};
 use crate::metrics::theory::{PredictedFigures, PredictionMethod};
@@ -125,18 +124,12 @@ pub struct LossAtLeaderDeath {
 }
 
 impl SystemRun {
-    pub(super) fn of(
-        run: &RunData,
-        arrivals: Option<&ArrivalFigures>,
-        figures: &RunFigures,
-        throughput: &[Throughput],
-        all: &[&RunData],
-    ) -> Self {
-        let arrivals = Need::Arrivals.is_met(run).then(|| arrivals.cloned().unwrap_or_else(|| ArrivalFigures::of(run)));
+    pub(super) fn of(figures: &RunFigures, throughput: &[Throughput], all: &[&RunFigures]) -> Self {
         let of_arrivals = |needs: &[Need], figure: fn(&ArrivalFigures) -> Option<Bounds<f64>>| {
             let unknown = "no acknowledged write has a known arrival at every follower";
-            let known = || Known::or(arrivals.as_ref().and_then(figure), unknown);
-            Withheld::of(run, needs).map_or_else(known, |why| Known::or(None, why))
+            let known = || Known::or(figures.arrivals.as_ref().and_then(figure), unknown);
+            let withheld = needs.iter().find_map(|need| figures.withheld.iter().find(|of| of.need() == *need));
+            withheld.map_or_else(known, |why| Known::or(None, why))
         };
         let without_delays =
             format!("no run of this system at this W without delays and with {MIN_WRITES} writes or more is here");
@@ -144,7 +137,7 @@ impl SystemRun {
             "no run of this system at this W behind these delays is here in which the leader died for good";
         Self {
             quorum: figures.quorum(),
-            followers: run.manifest.config.followers.get(),
+            followers: figures.manifest.config.followers.get(),
             n: figures.latency.n,
             mean_ms: figures.summary.mean_ms,
             predicted_mean_ms: figures.summary.predicted_mean_ms,
@@ -152,7 +145,7 @@ impl SystemRun {
             no_interval: figures.latency.dependence.is_dependent.then(|| NO_INTERVAL.to_owned()),
             predicted: figures.latency.predicted,
             own_cost: Known::of(OwnCost::of(figures)),
-            throughput_per_s: Known::or(fastest(run, throughput), without_delays),
+            throughput_per_s: Known::or(fastest(figures, throughput), without_delays),
             stale_at_ack: of_arrivals(&[Need::Arrivals], |of| of.staleness.at_ack.first()?.misses_write),
             behind_at_last_ack: Known::or(
                 figures.summary.behind_at_last_ack,
@@ -165,7 +158,7 @@ impl SystemRun {
             would_be_lost: of_arrivals(&[Need::Received, Need::Arrivals], |of| {
                 Some(of.durability.as_ref()?.loss.most_advanced.max_writes)
             }),
-            lost_with_leader: Known::or(lost_with_leader(run, all), dead_leader),
+            lost_with_leader: Known::or(lost_with_leader(figures, all), dead_leader),
         }
     }
 }
@@ -182,21 +175,21 @@ fn latency(of: &Latency) -> Known<SystemLatency> {
 }
 
 /// The system's median of writes a second without delays, of the load with the most writes at a time.
-fn fastest(run: &RunData, throughput: &[Throughput]) -> Option<f64> {
+fn fastest(run: &RunFigures, throughput: &[Throughput]) -> Option<f64> {
     let own = throughput.iter().filter(|of| of.is_of(run));
     own.max_by_key(|of| of.concurrency).map(|of| of.median_per_s)
 }
 
 /// What was lost in the first run of the same system in which the leader died, behind the same delays.
-fn lost_with_leader(run: &RunData, all: &[&RunData]) -> Option<LossAtLeaderDeath> {
-    let links = |run: &RunData| run.manifest.config.network.links(run.manifest.config.followers.get());
-    let is_meant = |other: &&&RunData| {
+fn lost_with_leader(run: &RunFigures, all: &[&RunFigures]) -> Option<LossAtLeaderDeath> {
+    let links = |run: &RunFigures| run.manifest.config.network.links(run.manifest.config.followers.get());
+    let is_meant = |other: &&&RunFigures| {
         let is_same_system =
             other.manifest.quorum == run.manifest.quorum && SystemUnderTest::of(other) == SystemUnderTest::of(run);
         is_same_system && links(other) == links(run)
     };
     std::iter::once(&run).chain(all).filter(is_meant).find_map(|other| {
-        let FailoverFigures { lost, acknowledged, .. } = FailoverFigures::of(other)?;
+        let FailoverFigures { lost, acknowledged, .. } = *other.failover.as_ref()?;
         Some(LossAtLeaderDeath { experiment: other.manifest.experiment.clone(), lost: lost?, acknowledged })
     })
 }

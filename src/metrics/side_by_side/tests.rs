@@ -1,6 +1,6 @@
 use super::*;
 use crate::config::FollowersByQuorum;
-use crate::data::{FaultEvent, FaultRow};
+use crate::data::{FaultEvent, FaultRow, RunData};
 use crate::metrics::bounds::Bounds;
 use crate::metrics::fixture::{RunBuilder, right_leader, without_trace};
 use crate::model::{Distribution, LinkOrder, NodeId, SystemFacts, TimeSpan, uniform_ms};
@@ -29,12 +29,18 @@ fn still(system: &str, quorum: u32, second: u32) -> RunData {
     run
 }
 
+fn figures<'a>(runs: impl IntoIterator<Item = &'a RunData>) -> Vec<RunFigures> {
+    runs.into_iter().map(|run| RunFigures::with_arrivals(run, None)).collect()
+}
+
 fn side_by_side(systems: &[&[RunData]], more: &[RunData]) -> SideBySide {
-    let figures: Vec<_> = systems.iter().map(|runs| ExperimentFigures::with_trials(*runs, |_| None).unwrap()).collect();
-    let measured: Vec<_> =
-        systems.iter().zip(&figures).map(|(runs, figures)| ExperimentRuns::new(*runs, figures)).collect();
-    let all: Vec<&RunData> = systems.iter().copied().flatten().chain(more).collect();
-    SideBySide::of(&measured, &all)
+    let all = figures(systems.iter().copied().flatten().chain(more));
+    let systems: Vec<_> = systems.iter().map(|runs| ExperimentFigures::from_runs(figures(*runs)).unwrap()).collect();
+    SideBySide::of(&Vec::from_iter(&systems), &Vec::from_iter(&all))
+}
+
+fn throughputs(runs: &[&RunData]) -> Vec<Throughput> {
+    super::throughputs(&Vec::from_iter(&figures(runs.iter().copied())))
 }
 
 #[test]
@@ -155,7 +161,7 @@ fn a_system_that_waits_for_a_majority_stands_beside_others_behind_links_that_nev
     let lab = figures("lab", &|_| ());
     let is_beside = |name: &str, change: &dyn Fn(&mut Experiment)| {
         let other = figures(name, change);
-        ExperimentRuns::new([], &lab).is_comparable(&ExperimentRuns::new([], &other))
+        lab.is_comparable(&other)
     };
     assert!(is_beside("other", &|_| ()));
     assert!(!is_beside("lab", &|_| ()), "the same system");

@@ -6,9 +6,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::config::ExperimentName;
-use crate::data::{HostFacts, RunData, WriteOutcome};
-use crate::metrics::latency::ok_latencies;
-use crate::metrics::load::{Load, Overhead};
+use crate::data::HostFacts;
 use crate::metrics::run_figures::RunFigures;
 use crate::model::SystemFacts;
 
@@ -51,20 +49,6 @@ pub struct Throughput {
     under_test: SystemUnderTest,
 }
 
-/// A run at hand. Of one whose figures are known the rows are not looked at, unless it tells of a failover.
-#[derive(Debug, Clone, Copy)]
-pub struct RunAtHand<'a> {
-    pub run: &'a RunData,
-    /// Its figures, if they are known.
-    pub figures: Option<&'a RunFigures>,
-}
-
-impl<'a> From<&'a RunData> for RunAtHand<'a> {
-    fn from(run: &'a RunData) -> Self {
-        Self { run, figures: None }
-    }
-}
-
 /// One round.
 struct Round {
     started: Option<Timestamp>,
@@ -76,23 +60,12 @@ struct Round {
 
 impl Round {
     /// Of a run without faults, whose median latency is that of all acknowledged writes.
-    fn of(RunAtHand { run, figures }: RunAtHand<'_>) -> Option<Self> {
-        let (rate_per_s, latency_ms, not_acknowledged) = match figures {
-            Some(figures) => {
-                let latency = &figures.latency;
-                (figures.load?.rate_per_s, latency.median?.value_ms, latency.failed + latency.unknown)
-            }
-            None => (
-                Load::of(run, &Overhead::of(run))?.rate_per_s,
-                ok_latencies(run).quantile_ms(0.5)?,
-                run.writes.iter().filter(|row| row.outcome != WriteOutcome::Ok).count() as u64,
-            ),
-        };
+    fn of(run: &RunFigures) -> Option<Self> {
         Some(Self {
             started: run.manifest.started.as_deref().and_then(|started| started.parse().ok()),
-            rate_per_s,
-            latency_ms,
-            not_acknowledged,
+            rate_per_s: run.load?.rate_per_s,
+            latency_ms: run.latency.median?.value_ms,
+            not_acknowledged: run.latency.failed + run.latency.unknown,
             has_gaps: !run.manifest.gaps.is_empty(),
         })
     }
@@ -100,13 +73,13 @@ impl Round {
 
 /// Of those of the runs that have neither delays nor faults, and enough writes: by load, the one with the most writes at a time
 /// first, then by W and experiment. Runs of one experiment, system and W are rounds.
-pub(super) fn throughputs<'a>(runs: &[impl Into<RunAtHand<'a>> + Copy]) -> Vec<Throughput> {
-    let mut series: Vec<(&RunData, Vec<Round>)> = Vec::new();
-    for at_hand in runs.iter().map(|run| (*run).into()).filter(|of| tells_throughput(of.run)) {
-        let Some(round) = Round::of(at_hand) else { continue };
-        match series.iter_mut().find(|(first, _)| are_rounds(first, at_hand.run)) {
+pub(super) fn throughputs(runs: &[&RunFigures]) -> Vec<Throughput> {
+    let mut series: Vec<(&RunFigures, Vec<Round>)> = Vec::new();
+    for run in runs.iter().filter(|run| tells_throughput(run)) {
+        let Some(round) = Round::of(run) else { continue };
+        match series.iter_mut().find(|(first, _)| are_rounds(first, run)) {
             Some((_, rounds)) => rounds.push(round),
-            None => series.push((at_hand.run, vec![round])),
+            None => series.push((run, vec![round])),
         }
     }
     series.iter_mut().for_each(|(_, rounds)| rounds.sort_by_key(|round| round.started));
@@ -117,16 +90,16 @@ pub(super) fn throughputs<'a>(runs: &[impl Into<RunAtHand<'a>> + Copy]) -> Vec<T
     all
 }
 
-fn tells_throughput(run: &RunData) -> bool {
+fn tells_throughput(run: &RunFigures) -> bool {
     let config = &run.manifest.config;
     let is_still =
-        !config.network.has_delays(config.followers.get()) && config.faults.is_empty() && run.faults.is_empty();
+        !config.network.has_delays(config.followers.get()) && config.faults.is_empty() && run.faults.is_none();
     // In virtual time a write without delays takes no time.
     is_still && config.workload.writes.get() >= MIN_WRITES && !run.manifest.backend.is_virtual_time()
 }
 
 /// Whether two runs are rounds of one experiment, system and W.
-fn are_rounds(a: &RunData, b: &RunData) -> bool {
+fn are_rounds(a: &RunFigures, b: &RunFigures) -> bool {
     let (one, other) = (&a.manifest, &b.manifest);
     (&one.experiment, one.quorum, one.config.followers) == (&other.experiment, other.quorum, other.config.followers)
         && load(a) == load(b)
@@ -134,13 +107,13 @@ fn are_rounds(a: &RunData, b: &RunData) -> bool {
 }
 
 /// Under which load: writes at a time, keys, writes.
-fn load(run: &RunData) -> (u32, u32, u32) {
+fn load(run: &RunFigures) -> (u32, u32, u32) {
     let workload = &run.manifest.config.workload;
     (workload.concurrency.get(), workload.keys.get(), workload.writes.get())
 }
 
 impl Throughput {
-    fn of(run: &RunData, rounds: &[Round], in_turn: Option<bool>) -> Self {
+    fn of(run: &RunFigures, rounds: &[Round], in_turn: Option<bool>) -> Self {
         let (manifest, (concurrency, keys, writes)) = (&run.manifest, load(run));
         Self {
             experiment: manifest.experiment.clone(),
@@ -167,15 +140,15 @@ impl Throughput {
     }
 
     /// Whether it is of the program that a run measured, at the run's quorum.
-    pub(super) fn is_of(&self, run: &RunData) -> bool {
+    pub(super) fn is_of(&self, run: &RunFigures) -> bool {
         self.quorum == run.manifest.quorum.get() && self.under_test == SystemUnderTest::of(run)
     }
 }
 
 /// Whether each round of a series began after the earlier rounds of all others under the same load at the same W.
-fn is_in_turn(series: &[(&RunData, Vec<Round>)], index: usize) -> Option<bool> {
+fn is_in_turn(series: &[(&RunFigures, Vec<Round>)], index: usize) -> Option<bool> {
     let (own, rounds) = series.get(index)?;
-    let is_beside = |run: &RunData| load(run) == load(own) && run.manifest.quorum == own.manifest.quorum;
+    let is_beside = |run: &RunFigures| load(run) == load(own) && run.manifest.quorum == own.manifest.quorum;
     let others = series.iter().enumerate().filter(|(other, (run, _))| *other != index && is_beside(run));
     let mut others = others.peekable();
     others.peek().filter(|_| rounds.len() > 1)?;
@@ -208,7 +181,7 @@ pub(super) struct SystemUnderTest {
 
 impl SystemUnderTest {
     /// What a run measured.
-    pub(super) fn of(run: &RunData) -> Self {
+    pub(super) fn of(run: &RunFigures) -> Self {
         let manifest = &run.manifest;
         Self {
             system: manifest.system.as_ref().map(|system| (system.name.clone(), system.version.clone())),

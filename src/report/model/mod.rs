@@ -1,14 +1,12 @@
 //! Everything the report says, as numbers.
 
-use std::borrow::Cow;
-
 use serde::Serialize;
 
 use crate::config::{ExperimentName, Pacing};
 use crate::data::RunData;
 use crate::metrics::{
-    Claim, CostPerAck, Diagnosis, Expected, ExperimentFigures, ExperimentRuns, JudgedQuorums, Mechanism, Need, Paired,
-    RunAtHand, RunFigures, RunParts, SideBySide, SteadyLoad, Verdict, claims, diagnose,
+    Claim, CostPerAck, Diagnosis, ExperimentFigures, JudgedQuorums, Mechanism, Need, Paired, RunFigures, SideBySide,
+    SteadyLoad, Verdict, claims, diagnose,
 };
 use crate::model::{LinkOrder, ReplicationOrder, SystemName, as_uniform_ms};
 
@@ -18,8 +16,29 @@ mod run;
 pub use excerpts::{ConsistencyReport, Course, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite};
 pub use run::{AnalysedRun, FaultReport, OverheadReport, RunReport};
 
-/// Most simulated runs of an experiment that is only compared with.
-const TRIALS_OF_OTHERS: u32 = 400;
+/// The runs that a report tells of.
+#[derive(Debug, Default)]
+pub struct ReportedRuns {
+    pub runs: Vec<AnalysedRun>,
+    /// Further rounds of the same experiment.
+    pub rounds: Vec<AnalysedRun>,
+    /// The other experiments that have data, and their further rounds.
+    pub others: Vec<ExperimentFigures>,
+    pub rounds_of_others: Vec<RunFigures>,
+}
+
+impl ReportedRuns {
+    /// Analyses the runs of one experiment, beside those of others.
+    #[must_use]
+    pub fn new(runs: &[RunData], others: &[(ExperimentName, Vec<RunData>)]) -> Self {
+        let runs: Vec<AnalysedRun> = runs.iter().map(AnalysedRun::of).collect();
+        let figures = |(_, theirs): &(_, Vec<RunData>)| {
+            let own = runs.first()?;
+            ExperimentFigures::from_runs(theirs.iter().map(|run| own.beside(run)).collect())
+        };
+        Self { others: others.iter().filter_map(figures).collect(), runs, ..Self::default() }
+    }
+}
 
 /// Everything the report says, as numbers.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -110,43 +129,25 @@ pub struct ComparedRun {
 }
 
 impl Report {
-    /// Analyses the runs of one experiment, beside those of others and further rounds of any of them; `None` if there are none.
+    /// What the runs say together; `None` if there are none.
     #[must_use]
-    pub fn of(runs: &[RunData], others: &[(ExperimentName, Vec<RunData>)], rounds: &[RunData]) -> Option<Self> {
-        Self::of_analysed(runs.iter().map(AnalysedRun::of).collect(), others, rounds)
-    }
-
-    /// The same of runs that are analysed already.
-    #[must_use]
-    pub fn of_analysed(
-        mut analysed: Vec<AnalysedRun<'_>>,
-        others: &[(ExperimentName, Vec<RunData>)],
-        rounds: &[RunData],
-    ) -> Option<Self> {
-        analysed.sort_by_key(|of| of.run.manifest.quorum);
-        let parts = analysed.into_iter().map(|of| ((of.run, of.report), (of.figures, of.pairable)));
-        let ((data, mut runs), parts): ((Vec<Cow<'_, RunData>>, Vec<RunReport>), Vec<_>) = parts.unzip();
-        let parts = data.iter().zip(parts);
-        let parts = parts.map(|(run, (figures, pairable))| RunParts { manifest: &run.manifest, figures, pairable });
-        let mut figures = ExperimentFigures::of_parts(parts.collect())?;
-        let trials = |config: &_| Expected::affordable_trials(config).map(|trials| trials.min(TRIALS_OF_OTHERS));
-        let (other_runs, other_figures): (Vec<&Vec<RunData>>, Vec<_>) =
-            (others.iter()).filter_map(|(_, runs)| Some((runs, ExperimentFigures::with_trials(runs, trials)?))).unzip();
+    pub fn of(mut all: ReportedRuns) -> Option<Self> {
+        all.runs.sort_by_key(|run| run.figures.quorum());
+        let (figures, mut runs): (_, Vec<RunReport>) =
+            all.runs.into_iter().map(|run| (run.figures, run.report)).unzip();
+        let (mut figures, other_figures) = (ExperimentFigures::from_runs(figures)?, all.others);
         let claims = claims(&figures, &other_figures);
         if claims.iter().any(Claim::refutes_model) {
             figures.runs.iter_mut().for_each(|run| run.expected = None);
             runs.iter_mut().for_each(|run| run.expected = None);
         }
         let side_by_side = {
-            let arrivals = runs.iter().map(|run| run.arrivals.as_ref());
-            let this = ExperimentRuns::with_arrivals(data.iter().map(AsRef::as_ref).zip(arrivals), &figures);
-            let others_beside =
-                other_runs.into_iter().zip(&other_figures).map(|(runs, figures)| ExperimentRuns::new(runs, figures));
-            let beside: Vec<_> = others_beside.filter(|other| this.is_comparable(other)).collect();
-            let systems = if beside.is_empty() { Vec::new() } else { std::iter::once(this).chain(beside).collect() };
-            let own = data.iter().zip(&figures.runs).map(|(run, figures)| RunAtHand { run, figures: Some(figures) });
-            let more = others.iter().flat_map(|(_, runs)| runs).chain(rounds).map(RunAtHand::from);
-            SideBySide::of(&systems, &own.chain(more).collect::<Vec<_>>())
+            let beside: Vec<_> = other_figures.iter().filter(|other| figures.is_comparable(other)).collect();
+            let systems =
+                if beside.is_empty() { Vec::new() } else { std::iter::once(&figures).chain(beside).collect() };
+            let first = figures.runs.iter().chain(other_figures.iter().flat_map(|other| &other.runs));
+            let further = all.rounds.iter().map(|run| &run.figures).chain(&all.rounds_of_others);
+            SideBySide::of(&systems, &first.chain(further).collect::<Vec<_>>())
         };
         let beside = if other_figures.is_empty() { None } else { Some(&figures) };
         let report = Self {
@@ -154,11 +155,7 @@ impl Report {
             diagnoses: diagnoses(&figures, &runs),
             experiments: beside.into_iter().chain(&other_figures).map(ComparedExperiment::from_figures).collect(),
             steady: steady(&figures, &runs),
-            rounds: rounds
-                .iter()
-                .filter(|run| run.manifest.experiment == figures.name)
-                .map(RunReport::of_round)
-                .collect(),
+            rounds: all.rounds.into_iter().map(|run| run.report).collect(),
             experiment: figures.name,
             runs,
             cost_per_ack: figures.cost_per_ack,

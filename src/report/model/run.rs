@@ -1,16 +1,17 @@
 //! One run, and all that a report tells of it alone.
 
-use std::borrow::Cow;
-
 use serde::Serialize;
 
 use super::excerpts::{ConsistencyReport, Course, DistributionCurves, PlottedWrite, thinned};
 use crate::data::{Contradiction, Manifest, RunData};
 use crate::metrics::{
     Account, ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, Lag, Latency, LeaderEvidence, Load,
-    Need, NothingWritten, Outside, Overhead, Overtaking, Pairable, RunFigures, Sample, Staleness, Summary, Survival,
-    Withheld, WriteLife, keeps_order, ok_latencies, write_lives, write_overheads,
+    Need, NothingWritten, Outside, Overhead, Overtaking, RunFigures, Sample, Staleness, Summary, Survival, Withheld,
+    WriteLife, keeps_order, ok_latencies, write_lives, write_overheads,
 };
+
+/// Most simulated runs of an experiment that is only compared with.
+const TRIALS_OF_OTHERS: u32 = 400;
 
 /// What one run came to.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -115,14 +116,8 @@ pub struct FaultReport {
 }
 
 impl RunReport {
-    /// Of a further round: the model says the same of it as of the first.
-    pub(super) fn of_round(run: &RunData) -> Self {
-        let account = Account::of(run);
-        Self::from_run(run, &account, &RunFigures::by(&account, None))
-    }
-
     fn from_run(run: &RunData, account: &Account<'_>, figures: &RunFigures) -> Self {
-        let withheld = Withheld::all(run);
+        let withheld = figures.withheld.clone();
         let keeps_trace = withheld.iter().all(|of| of.need() != Need::Trace);
         let keeps_arrivals = withheld.iter().all(|of| of.need() != Need::Arrivals);
         let mut outside = Outside::of(run);
@@ -216,57 +211,34 @@ impl RunReport {
     }
 }
 
-/// One run, its figures, and what is told of it.
+/// What is kept of a run for its report. Its rows and dumps, nearly all of the memory that a run takes, are not.
 #[derive(Debug)]
-pub struct AnalysedRun<'a> {
-    pub(super) run: Cow<'a, RunData>,
-    pub(super) figures: RunFigures,
+pub struct AnalysedRun {
+    pub figures: RunFigures,
     pub(super) report: RunReport,
-    pub(super) pairable: Option<Pairable>,
 }
 
-impl<'a> AnalysedRun<'a> {
-    /// Analyses a run.
+impl AnalysedRun {
+    /// Analyses a run. The model says the same of a further round as of the first, and is not asked again.
     #[must_use]
-    pub fn of(run: &'a RunData) -> Self {
-        let account = Account::of(run);
-        let figures = RunFigures::by(&account, Expected::affordable_trials(&run.manifest.config));
+    pub fn of(run: &RunData) -> Self {
+        let (account, trials) = (Account::of(run), Expected::affordable_trials(&run.manifest.config));
+        let figures = RunFigures::by(&account, trials.filter(|_| run.round == 1));
         let report = RunReport::from_run(run, &account, &figures);
-        Self { run: Cow::Borrowed(run), figures, report, pairable: Pairable::of(run) }
+        Self { figures: RunFigures { arrivals: report.arrivals.clone(), ..figures }, report }
     }
 
+    /// What a report on this run needs of a run of another experiment.
     #[must_use]
-    pub fn run(&self) -> &RunData {
-        &self.run
-    }
-
-    /// Its acknowledged writes.
-    #[must_use]
-    pub const fn acknowledged(&self) -> u64 {
-        self.figures.latency.n
-    }
-}
-
-impl AnalysedRun<'static> {
-    /// Analyses a run and drops its rows and dumps, which are nearly all of the memory that a run takes. They are kept if another
-    /// part of the report reads them again: where followers were read from, or the leader died.
-    #[must_use]
-    pub fn reduced(mut run: RunData) -> Self {
-        let AnalysedRun { figures, report, pairable, .. } = AnalysedRun::of(&run);
-        let is_needed = !run.reads.is_empty() || run.failover.is_some();
-        if !is_needed {
-            run.writes = Vec::new();
-            run.replication.clear();
-            run.arrivals.clear();
-            run.at_last_ack.clear();
-            run.settled.clear();
+    pub fn beside(&self, other: &RunData) -> RunFigures {
+        let (own, theirs, is_first) = (&self.figures.manifest, &other.manifest, other.round == 1);
+        let trials = Expected::affordable_trials(&theirs.config).min(is_first.then_some(TRIALS_OF_OTHERS));
+        let is_other_system =
+            own.system_name() != theirs.system_name() && own.config.workload == theirs.config.workload;
+        if is_first && is_other_system {
+            RunFigures::with_arrivals(other, trials)
+        } else {
+            RunFigures::of(other, trials)
         }
-        Self { run: Cow::Owned(run), figures, report, pairable }
-    }
-}
-
-impl AsRef<RunData> for AnalysedRun<'_> {
-    fn as_ref(&self) -> &RunData {
-        self.run()
     }
 }
