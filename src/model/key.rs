@@ -89,7 +89,8 @@ impl Keys {
     }
 
     pub(super) fn by_number(&self, number: usize) -> Key {
-        self.by_number[number]
+        static EMPTY: String = String::new();
+        self.by_number.get(number).copied().unwrap_or(Key(&EMPTY))
     }
 }
 

@@ -2,6 +2,8 @@
 //!
 //! Neighbouring rows have similar numbers. A block of rows keeps the least value of each column, and of each field only the bytes by
 //! which it exceeds that (frame-of-reference encoding). Any row can be read without the others.
+//!
+//! Unpacking is inlined and cannot panic, so the compiler leaves out the fields that a caller does not look at.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -25,7 +27,7 @@ macro_rules! pack_fields {
                 $($crate::model::Pack::pack(self.$field, keys, numbers);)+
             }
 
-            #[inline]
+            #[inline(always)]
             fn unpack(keys: &$crate::model::Keys, next: &mut impl FnMut() -> u64) -> Self {
                 Self { $($field: $crate::model::Pack::unpack(keys, next)),+ }
             }
@@ -43,7 +45,7 @@ macro_rules! pack_number {
                 numbers.push($there);
             }
 
-            #[inline]
+            #[inline(always)]
             fn unpack(_: &Keys, next: &mut impl FnMut() -> u64) -> Self {
                 let $number = next();
                 $back
@@ -67,7 +69,7 @@ pack_number! {
         Self::Timeout => 1,
         Self::Failed => 2,
         Self::Pending => 3,
-    }, |number| [Self::Acked, Self::Timeout, Self::Failed, Self::Pending][number as usize];
+    }, |number| [Self::Acked, Self::Timeout, Self::Failed, Self::Pending][number as usize % 4];
 }
 
 impl Pack for Key {
@@ -75,7 +77,7 @@ impl Pack for Key {
         numbers.push(keys.number(&self) as u64);
     }
 
-    #[inline]
+    #[inline(always)]
     fn unpack(keys: &Keys, next: &mut impl FnMut() -> u64) -> Self {
         keys.by_number(next() as usize)
     }
@@ -87,7 +89,7 @@ impl<T: Pack + Default> Pack for Option<T> {
         self.unwrap_or_default().pack(keys, numbers);
     }
 
-    #[inline]
+    #[inline(always)]
     fn unpack(keys: &Keys, next: &mut impl FnMut() -> u64) -> Self {
         bool::unpack(keys, next).then_some(T::unpack(keys, next))
     }
@@ -142,7 +144,7 @@ impl PackedBlock {
         Self { columns, row_bytes, bytes: bytes.into() }
     }
 
-    #[inline]
+    #[inline(always)]
     fn field(&self, row: usize, column: &PackedColumn) -> u64 {
         let word = self.bytes.get(row * self.row_bytes + column.offset..).and_then(<[u8]>::first_chunk);
         column.least + (word.copied().map_or(0, u64::from_le_bytes) & column.mask)
@@ -168,17 +170,23 @@ impl<T: Pack> Packed<T> {
     }
 
     /// The row at an index. Panics beyond the end, as a slice does.
-    #[inline]
+    #[inline(always)]
     pub fn at(&self, index: usize) -> T {
         let Some(block) = self.blocks.get(index / BLOCK_ROWS) else {
             return self.rest[index - self.blocks.len() * BLOCK_ROWS];
         };
-        let mut columns = block.columns.iter();
-        T::unpack(&self.keys, &mut || columns.next().map_or(0, |column| block.field(index % BLOCK_ROWS, column)))
+        let mut read = 0;
+        T::unpack(&self.keys, &mut || {
+            read += 1;
+            block.columns.get(read - 1).map_or(0, |column| block.field(index % BLOCK_ROWS, column))
+        })
     }
 
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = T> + ExactSizeIterator + Clone {
-        (0..self.len()).map(|index| self.at(index))
+        (0..self.len()).map(
+            #[inline(always)]
+            |index| self.at(index),
+        )
     }
 
     /// The rows in the order of a key; those with equal keys keep theirs. Quick if they are sorted already.

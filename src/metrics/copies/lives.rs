@@ -90,7 +90,7 @@ pub(super) struct TracedEvents {
 impl TracedEvents {
     pub(super) fn streams<'a>(&'a self, writes: &'a [WriteCopies<'_>]) -> [EventStream<'a>; 2] {
         let applied = self.applied.sorted_by_key(|applied| applied.at_us).filter_map(|Applied { write, at_us }| {
-            let PlaceInOrder { key, place, .. } = writes[write].place?;
+            let PlaceInOrder { key, place, .. } = writes[write].place()?;
             Some((at_us, Event::Arrive { follower: self.follower, key, place }))
         });
         [Box::new(applied), in_order(self.others.clone())]
@@ -205,7 +205,7 @@ impl<'a> TracedFollower<'a> {
     pub(super) fn into_events(self, follower: usize, writes: &[WriteCopies<'_>]) -> TracedEvents {
         let mut events = Vec::new();
         for (index, write) in writes.iter().enumerate() {
-            let Some(PlaceInOrder { key, place, .. }) = write.place else { continue };
+            let Some(PlaceInOrder { key, place, .. }) = write.place() else { continue };
             if let Some((sent_us, acked_us)) = self.acked(write.row)
                 && self.traced_ack(index, acked_us).is_none()
             {

@@ -189,7 +189,7 @@ impl<'a> Copies<'a> {
         let mut by_answer: Vec<&WriteCopies<'_>> = self.writes.iter().collect();
         by_answer.sort_by_key(|write| write.acknowledged_us());
         streams.push(Box::new(by_answer.into_iter().filter_map(|write| {
-            let (at_us, place) = write.acknowledged_us().zip(write.place)?;
+            let (at_us, place) = write.acknowledged_us().zip(write.place())?;
             Some((at_us, Event::Acknowledge { key: place.key, place: place.place }))
         })));
         merged(streams, |(at_us, event)| (*at_us, event.rank()))
@@ -199,7 +199,7 @@ impl<'a> Copies<'a> {
     pub(crate) fn replay(&self) -> Replay {
         let write = |index: &usize| {
             let write = &self.writes[*index];
-            (write.place.map_or(0, |place| place.overall), write.acknowledged_us().is_some())
+            (write.place().map_or(0, |place| place.overall), write.acknowledged_us().is_some())
         };
         Replay::new(
             self.run.manifest.config.followers.get() as usize,

@@ -39,7 +39,7 @@ pub(super) fn place(writes: &mut [WriteCopies<'_>], by_key: ByKey<'_>) -> Vec<Ve
         of_one.sort_unstable();
         for (place, (_, _, index)) in of_one.iter().enumerate() {
             let overall = overall.get(*index as u64).unwrap_or_default();
-            writes[*index].place = Some(PlaceInOrder { key, place, overall });
+            writes[*index].set_place(PlaceInOrder { key, place, overall });
         }
         of_key.push(of_one.iter().map(|(_, _, index)| *index).collect());
     }

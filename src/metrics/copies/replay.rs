@@ -21,7 +21,7 @@ struct Held {
 #[derive(Debug, Clone, Copy, Default)]
 struct Write {
     /// How many writes of any key came before it.
-    overall: usize,
+    overall: u32,
     copies: Bounds<usize>,
     /// Whether its client hears of its quorum sooner or later.
     will_be_acknowledged: bool,
@@ -62,7 +62,11 @@ impl Replay {
         load_us: Micros,
     ) -> Self {
         let nothing = Held { candidates: vec![(0, Micros::MIN)], ..Held::default() };
-        let write = |(overall, will_be_acknowledged)| Write { overall, will_be_acknowledged, ..Write::default() };
+        let write = |(overall, will_be_acknowledged): (usize, bool)| Write {
+            overall: overall as u32,
+            will_be_acknowledged,
+            ..Write::default()
+        };
         Self {
             is_by_version,
             is_log: false,
@@ -200,7 +204,7 @@ impl Replay {
 
     /// Notes that a follower has received a write, or may have.
     fn receive(&mut self, follower: usize, key: usize, place: usize, is_certain: bool) {
-        let number = self.writes[key][place].overall + 1;
+        let number = self.writes[key][place].overall as usize + 1;
         let newest = &mut self.newest[follower];
         newest.upper = newest.upper.max(number);
         if is_certain {

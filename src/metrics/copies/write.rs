@@ -56,8 +56,8 @@ pub(crate) struct WriteCopies<'a> {
     pub(crate) row: &'a WriteRow,
     /// The leader's number, from its answer or its trace.
     pub(crate) version: Option<Version>,
-    /// `None` if its version is not known.
-    pub(crate) place: Option<PlaceInOrder>,
+    /// A [`PlaceInOrder`] in half the room.
+    place: Option<[u32; 3]>,
     /// The arrivals of all writes, by follower, and the index of this write in them.
     arrivals: Option<(Rc<Vec<Packed<Arrival>>>, usize)>,
 }
@@ -81,9 +81,19 @@ impl<'a> WriteCopies<'a> {
         followers.iter().map(move |follower| follower.at(index))
     }
 
+    /// `None` if its version is not known.
+    pub(crate) fn place(&self) -> Option<PlaceInOrder> {
+        let [key, place, overall] = self.place?.map(|number| number as usize);
+        Some(PlaceInOrder { key, place, overall })
+    }
+
+    pub(super) fn set_place(&mut self, PlaceInOrder { key, place, overall }: PlaceInOrder) {
+        self.place = Some([key, place, overall].map(|number| number as u32));
+    }
+
     /// Its place among the writes of its key, counted from 1; 0 if that is not known.
     pub(super) fn rank(&self) -> usize {
-        self.place.map_or(0, |place| place.place + 1)
+        self.place().map_or(0, |place| place.place + 1)
     }
 
     /// When the client heard that the quorum was reached; `None` if it was not acknowledged.

@@ -160,7 +160,7 @@ impl Durability {
         let manifest = &copies.run.manifest;
         let (quorum, load_us, tally) = (manifest.quorum.get(), manifest.last_ack_us(), copies.tally());
         let acked = copies.writes.iter().filter(|write| write.acknowledged_us().is_some());
-        let (known, unknown): (Vec<_>, Vec<_>) = acked.partition(|write| write.place.is_some());
+        let (known, unknown): (Vec<_>, Vec<_>) = acked.partition(|write| write.place().is_some());
         let (unchecked, breached) = breached_writes(quorum, copies);
         let checked = (known.len() + unknown.len()) as u64 - unchecked;
         let exposure = |(copies, (count, settled_writes)): (u32, (&CountOverTime, &Bounds<u64>))| Exposure {

@@ -108,7 +108,7 @@ fn compare_holders(traced: &Copies<'_>, seen: &Copies<'_>, which: &str) {
     let [(inside, mut traced, of_trace), (outside, mut seen, of_reads)] = accounts;
     let (mut inside, mut outside) = (inside.into_iter().peekable(), outside.into_iter().peekable());
     let places: Vec<_> =
-        of_trace.writes.iter().zip(&of_reads.writes).filter_map(|(a, b)| a.place.zip(b.place)).collect();
+        of_trace.writes.iter().zip(&of_reads.writes).filter_map(|(a, b)| a.place().zip(b.place())).collect();
     while let Some(now) = [inside.peek(), outside.peek()].into_iter().flatten().map(|(at_us, _)| *at_us).min() {
         while let Some((at_us, event)) = inside.next_if(|(at_us, _)| *at_us <= now) {
             traced.play(at_us, event);

@@ -63,7 +63,7 @@ impl Staleness {
         let (mut reads, mut at_ack, mut curve) = (BTreeMap::new(), Vec::new(), Curve::default());
         // One kind at a time: the steps of a long run take tens of megabytes each.
         for kind @ (reader, replicas) in setup.wars.path.kinds(&all) {
-            let chances = sources.each_ref().map(|source| source.get(kind));
+            let chances = sources.each_ref().map(|source| source.get(kind, asked.contains(&kind)));
             let chances = chances.each_ref().map(Option::as_deref);
             if let Some(place) = asked.iter().position(|asked| *asked == kind) {
                 let latency = predicted.read_latencies.iter().find(|(of, _)| *of == kind).map(|(_, of)| *of);
@@ -142,12 +142,13 @@ impl ByKind {
         Self::Listed(steps.map(|(reader, replicas, steps)| ((reader, replicas), Rc::new(steps) as _)).collect())
     }
 
-    fn get(&self, kind: Kind) -> Option<Rc<dyn Visible>> {
+    /// Only intervals need to know whether writes depend on each other, which takes as long to find out as the rest.
+    fn get(&self, kind: Kind, has_intervals: bool) -> Option<Rc<dyn Visible>> {
         match self {
             Self::Unknown => None,
             Self::Listed(all) => all.iter().find(|(of, _)| *of == kind).map(|(_, chance)| Rc::clone(chance)),
             Self::Instant { arrivals, is_identity, are_dependent } => {
-                Some(Rc::new(arrivals.steps(kind.1, *is_identity, *are_dependent)))
+                Some(Rc::new(arrivals.steps(kind.1, *is_identity, are_dependent.filter(|_| has_intervals))))
             }
         }
     }

@@ -129,7 +129,7 @@ fn a_leader_that_is_restarted_counts_from_one_again() {
             (if row.version > Version::new(3) { Version::new(row.version.get() - 3) } else { row.version }, "k".into());
     }
     let copies = Copies::of(&run);
-    let places: Vec<_> = copies.writes.iter().map(|write| write.place.unwrap().place).collect();
+    let places: Vec<_> = copies.writes.iter().map(|write| write.place().unwrap().place).collect();
     assert_eq!(places, [0, 1, 2, 3, 4]);
     assert_eq!(copies.writes[3].arrivals().nth(0).unwrap(), Arrival::at(Micros::new(3_010_000)));
     assert_eq!(copies.writes[0].arrivals().nth(0).unwrap(), Arrival::at(Micros::new(10_000)));
@@ -291,7 +291,7 @@ fn versions_may_count_each_key_by_itself() {
         lost: BTreeMap::new(),
     };
     let mut run = (0..6).map(planned).fold(RunBuilder::new(1), RunBuilder::write).build();
-    let places = |run: &RunData| Copies::by_reads(run).writes.iter().map(|write| write.place).collect::<Vec<_>>();
+    let places = |run: &RunData| Copies::by_reads(run).writes.iter().map(|write| write.place()).collect::<Vec<_>>();
     let expected = places(&run);
     assert_eq!(expected.iter().map(|place| place.unwrap().overall).collect::<Vec<_>>(), [0, 1, 2, 3, 4, 5]);
     for row in &mut run.writes {
