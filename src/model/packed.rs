@@ -1,6 +1,6 @@
 //! A list of rows in a few bytes each, for the millions of copies of a long run.
 //!
-//! Neighbouring rows have similar numbers. A block of rows keeps the least value of each column, and of each field only the bytes by
+//! Neighbouring rows have similar numbers. A block of rows keeps the least value of each column, and of each field only the bits by
 //! which it exceeds that (frame-of-reference encoding). Any row can be read without the others.
 //!
 //! Unpacking is inlined and cannot panic, so the compiler leaves out the fields that a caller does not look at.
@@ -11,7 +11,7 @@ use std::ops::{Deref, DerefMut};
 use super::{Key, Keys, Micros, NodeId, ReplicationOutcome, TimeSpan, Version, WriteId};
 
 const BLOCK_ROWS: usize = 256;
-const WORD_BYTES: usize = size_of::<u64>();
+const WORD_BITS: usize = u64::BITS as usize;
 
 /// A value that consists of a fixed number of whole numbers.
 pub trait Pack: Copy {
@@ -107,47 +107,59 @@ pub struct Packed<T> {
 #[derive(Clone)]
 struct PackedBlock {
     columns: Box<[PackedColumn]>,
-    row_bytes: usize,
-    /// Row after row, then padding: each field is read as a whole word.
-    bytes: Box<[u8]>,
+    row_bits: usize,
+    /// Row after row, then padding: each field is read out of two words.
+    words: Box<[u64]>,
 }
 
 #[derive(Clone, Copy)]
 struct PackedColumn {
     least: u64,
-    /// Where in a row its field begins.
+    /// At which bit of a row its field begins.
     offset: usize,
-    /// Which bytes of the word at that place belong to the field.
+    /// As many ones as the field has bits.
     mask: u64,
 }
 
 impl PackedBlock {
     /// Packs the numbers of [`BLOCK_ROWS`] rows.
     fn new(numbers: &[u64]) -> Self {
-        let (width, mut row_bytes) = (numbers.len() / BLOCK_ROWS, 0);
+        let (width, mut row_bits) = (numbers.len() / BLOCK_ROWS, 0);
         let column = |index: usize| {
             let values = numbers[index..].iter().step_by(width);
             let (least, most) =
                 values.fold((u64::MAX, 0), |(least, most), value| (least.min(*value), most.max(*value)));
-            let (unused_bytes, offset) = ((most - least).leading_zeros() / 8, row_bytes);
-            row_bytes += WORD_BYTES - unused_bytes as usize;
-            PackedColumn { least, offset, mask: u64::MAX.unbounded_shr(8 * unused_bytes) }
+            let (unused_bits, offset) = ((most - least).leading_zeros(), row_bits);
+            row_bits += WORD_BITS - unused_bits as usize;
+            PackedColumn { least, offset, mask: u64::MAX.unbounded_shr(unused_bits) }
         };
         let columns: Box<[PackedColumn]> = (0..width).map(column).collect();
-        let mut bytes = vec![0; BLOCK_ROWS * row_bytes + WORD_BYTES];
+        let mut words = vec![0; BLOCK_ROWS * row_bits / WORD_BITS + 2];
         for (row, values) in numbers.chunks(width).enumerate() {
             for (column, value) in columns.iter().zip(values) {
-                let word = (value - column.least).to_le_bytes();
-                bytes[row * row_bytes + column.offset..][..WORD_BYTES].copy_from_slice(&word);
+                let bit = row * row_bits + column.offset;
+                let two = u128::from(value - column.least) << (bit % WORD_BITS);
+                words[bit / WORD_BITS] |= two as u64;
+                words[bit / WORD_BITS + 1] |= (two >> WORD_BITS) as u64;
             }
         }
-        Self { columns, row_bytes, bytes: bytes.into() }
+        Self { columns, row_bits, words: words.into() }
     }
 
     #[inline(always)]
-    fn field(&self, row: usize, column: &PackedColumn) -> u64 {
-        let word = self.bytes.get(row * self.row_bytes + column.offset..).and_then(<[u8]>::first_chunk);
-        column.least + (word.copied().map_or(0, u64::from_le_bytes) & column.mask)
+    fn field(&self, row: usize, column: usize) -> u64 {
+        // Plain indices, not `get`: tests run this without optimization, millions of times.
+        if column >= self.columns.len() {
+            return 0;
+        }
+        let PackedColumn { least, offset, mask } = self.columns[column];
+        let bit = row * self.row_bits + offset;
+        let (low, high) = (bit / WORD_BITS, bit / WORD_BITS + 1);
+        if low >= self.words.len() || high >= self.words.len() {
+            return 0;
+        }
+        let two = (self.words[high] as u128) << WORD_BITS | self.words[low] as u128;
+        least + ((two >> (bit % WORD_BITS)) as u64 & mask)
     }
 }
 
@@ -178,7 +190,7 @@ impl<T: Pack> Packed<T> {
         let mut read = 0;
         T::unpack(&self.keys, &mut || {
             read += 1;
-            block.columns.get(read - 1).map_or(0, |column| block.field(index % BLOCK_ROWS, column))
+            block.field(index % BLOCK_ROWS, read - 1)
         })
     }
 
@@ -300,9 +312,9 @@ mod tests {
     }
 
     #[test]
-    fn a_field_takes_only_the_bytes_in_which_neighbours_differ() {
+    fn a_field_takes_only_the_bits_in_which_neighbours_differ() {
         let row = |i: u64| Row { number: (1 << 40) + i, key: "k".into(), at_us: Some((100 * i).into()) };
         let packed: Packed<Row> = (0..600).map(row).collect();
-        assert_eq!(packed.blocks.iter().map(|block| block.row_bytes).collect::<Vec<_>>(), [3, 3]);
+        assert_eq!(packed.blocks.iter().map(|block| block.row_bits).collect::<Vec<_>>(), [8 + 15; 2]);
     }
 }
