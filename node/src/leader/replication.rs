@@ -184,11 +184,11 @@ impl Drop for TrackedCopy {
 /// Logs that a follower began to lose copies, or stopped doing so; at level debug each lost copy.
 fn log(url: &BaseUrl, failing: &AtomicBool, version: u64, outcome: Outcome, error: Option<TransportError>) {
     let fails = outcome != Outcome::Acked;
-    let reason = error.map_or_else(|| "timed out".to_owned(), |error| error.to_string());
+    let reason = || error.map_or_else(|| "timed out".to_owned(), |error| error.to_string());
     match (failing.swap(fails, Ordering::Relaxed), fails) {
-        (false, true) => warn!("replication to {url} fails: {reason}"),
+        (false, true) => warn!("replication to {url} fails: {}", reason()),
         (true, false) => info!("replication to {url} works again"),
-        (true, true) => debug!("write {version} to {url} is lost: {reason}"),
+        (true, true) => debug!("write {version} to {url} is lost: {}", reason()),
         (false, false) => {}
     }
 }
