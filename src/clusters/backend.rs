@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 use super::{Cluster, ClusterError, ClusterSpec, Tell};
+use crate::config::SwarmSettings;
 use crate::model::{ContainerSpec, NodeSpec};
 
 /// A kind of backends: an entry of the list.
@@ -97,6 +98,8 @@ pub struct BackendRequest<'a> {
     pub nodes: &'a [NodeSpec],
     /// How they run in containers. `None` if they cannot.
     pub containers: Option<&'a ContainerSpec>,
+    /// `None` for commands that talk to the nodes from this machine, which those of a swarm do not allow.
+    pub swarm: Option<&'a SwarmSettings>,
     /// Finds out whether this machine has what local processes of the system need; an error says what is missing and
     /// how to get it.
     pub presence: &'a dyn Fn() -> Result<(), String>,

@@ -58,7 +58,7 @@ pub fn predict_backend(choice: BackendChoice, hosting: &Hosting, there: &[Backen
     }
     let is_named = |(named, _): &&Entry| *named == choice;
     let named = BACKENDS.iter().any(|entry| is_named(&entry));
-    let is_asked_for = |entry: &&Entry| if named { is_named(entry) } else { entry.0.starts_nodes() };
+    let is_asked_for = |entry: &&Entry| if named { is_named(entry) } else { entry.0.is_automatic() };
     let mut wanted = BACKENDS.iter().filter(is_asked_for);
     let (_, kind) = wanted.find(|entry| is_possible(entry, hosting) && there.contains(&entry.0))?;
     Some(kind.title())
@@ -73,7 +73,7 @@ fn first_there(
     hosting: &Hosting,
     request: &BackendRequest<'_>,
 ) -> Result<Arc<dyn Backend>, ClusterError> {
-    let mut untried = backends.iter().filter(|(choice, _)| choice.starts_nodes());
+    let mut untried = backends.iter().filter(|(choice, _)| choice.is_automatic());
     // Why the one before was not taken.
     let mut passed_over = None;
     while let Some(entry) = untried.next() {
@@ -236,6 +236,7 @@ mod tests {
     fn taken(containers: &'static Candidate, processes: &'static Candidate, hosting: &Hosting) -> String {
         let never = CancellationToken::new();
         let request = BackendRequest {
+            swarm: None,
             system: "lab",
             nodes: &[],
             containers: None,

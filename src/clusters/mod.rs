@@ -11,8 +11,10 @@ mod owner;
 mod process;
 mod setup;
 mod sim;
+mod swarm;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::{PipeReader, PipeWriter};
 
 pub use backend::{Backend, BackendKind, BackendRequest, Cleared, DoctorLine, PlayCluster, REPLACE_ADVICE, Refusal};
 pub use compose::{
@@ -27,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::network::{ProxiedLink, link_between, proxied_links};
 use crate::config::{Experiment, ExperimentName};
-use crate::model::{Act, BackendFacts, Dialer, Endpoints, NodeId, NodeSpec, Quorum};
+use crate::model::{Act, BackendFacts, Dialer, Endpoints, NodeId, NodeSpec, Quorum, Zones};
 
 /// The leader's port in the cluster of `labctl up`; the followers' follow it.
 pub const FIRST_PLAY_PORT: u16 = 8080;
@@ -52,6 +54,9 @@ pub struct ClusterSpec {
     pub nodes: Vec<NodeSpec>,
     /// Links that lead through a proxy.
     pub links: Vec<ProxiedLink>,
+    pub zones: Zones,
+    /// The nodes that faults end with SIGKILL.
+    pub killed: BTreeSet<NodeId>,
 }
 
 impl ClusterSpec {
@@ -66,7 +71,14 @@ impl ClusterSpec {
         own_delays: bool,
     ) -> Self {
         let links = proxied_links(experiment, dialer, own_delays);
-        Self { experiment: name.clone(), quorum, nodes, links }
+        Self {
+            experiment: name.clone(),
+            quorum,
+            nodes,
+            links,
+            zones: experiment.network.zones.clone(),
+            killed: experiment.killed().collect(),
+        }
     }
 
     /// The followers, in order.
@@ -91,6 +103,15 @@ impl ClusterSpec {
     }
 }
 
+/// A `labctl drive` that runs on the network of the nodes.
+#[derive(Debug)]
+pub struct RemoteDriver {
+    pub input: PipeWriter,
+    pub output: PipeReader,
+    /// Where it reaches each proxy for orders, `HOST:PORT`, by the node of the link.
+    pub controls: BTreeMap<NodeId, String>,
+}
+
 /// One leader and its followers, started fresh for one run.
 ///
 /// Every method blocks (call it through `spawn_blocking`) and has a deadline of its own.
@@ -109,6 +130,11 @@ pub trait Cluster: Send {
     /// # Errors
     /// [`ClusterError`] where it could not be done; `Interrupted` once `cancel` is cancelled.
     fn inject(&mut self, node: NodeId, acts: &[Act], cancel: &CancellationToken) -> Result<Endpoints, ClusterError>;
+
+    /// Starts a driver of the load beside the nodes. `None` if this labctl reaches them itself.
+    fn remote_driver(&mut self) -> Result<Option<RemoteDriver>, ClusterError> {
+        Ok(None)
+    }
 
     /// Has the delays of the proxies begin now: the draws of their first slots hold from now on.
     fn start_epoch(&mut self) -> Result<(), ClusterError>;

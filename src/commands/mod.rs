@@ -71,6 +71,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Report(args) => report::report(&cli.paths, &args),
         Command::Aside(args) => aside::aside(&cli.paths, &args),
         Command::Up(args) => block_on(up::up(&cli.paths, &args))?,
+        Command::Drive => block_on(run::drive())?,
         Command::Down => block_on(up::down(&cli.paths))?,
         Command::Doctor => doctor::doctor(&cli.paths),
         Command::Explore(args) => block_on(explore::run(&cli.paths, &args))?,

@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::output::note;
 use crate::clusters::{Backend, BackendRequest, Cluster, ClusterError, Orphans, choose, end_orphans};
-use crate::config::{Experiment, FaultAction};
+use crate::config::{Experiment, FaultAction, SwarmSettings};
 use crate::data::LEADER;
 use crate::load::{Injector, RecordError};
 use crate::model::{Act, Endpoints, Hosting, NodeId, NodeSpec, RestartState, StopSignal, ignore_poison};
@@ -34,6 +34,7 @@ pub(super) async fn choose_backend(
     system: &dyn System,
     experiment: &Experiment,
     nodes: &[NodeSpec],
+    swarm: Option<SwarmSettings>,
     cancel: &CancellationToken,
 ) -> anyhow::Result<Arc<dyn Backend>> {
     let (hosting, nodes) = (system.hosting(experiment), nodes.to_vec());
@@ -48,6 +49,7 @@ pub(super) async fn choose_backend(
             system: experiment.system.name.as_str(),
             nodes: &nodes,
             containers,
+            swarm: swarm.as_ref(),
             presence: &|| check_presence(&experiment),
             tell: &|text| note!("{text}"),
             cancel: &cancel,

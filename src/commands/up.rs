@@ -38,7 +38,7 @@ pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     let (nodes, own_delays) = (system.nodes(experiment, args.quorum), system.capabilities().own_delays);
     let spec = ClusterSpec::new(name, &without_faults, args.quorum, nodes, system.dialer(), own_delays);
     replace_processes(paths, args.replace).await?;
-    let backend = nodes::choose_backend(system.as_ref(), experiment, &spec.nodes, &cancel).await?;
+    let backend = nodes::choose_backend(system.as_ref(), experiment, &spec.nodes, None, &cancel).await?;
     note!("backend {}", backend.describe());
     let PlayCluster { cluster, outlives_labctl } = backend.play(spec).map_err(anyhow::Error::msg)?;
     let _lock = if outlives_labctl { None } else { Some(Lock::take(&paths.data, UP_LOCK)?) };

@@ -14,7 +14,7 @@ use super::reads::{ProbeInterval, Reads};
 use super::setting::{Setting, choice, is_default, settings};
 use super::system::SystemConfig;
 use super::workload::Workload;
-use crate::model::{Followers, LinkOrder, Quorum};
+use crate::model::{Act, Followers, LinkOrder, NodeId, Quorum};
 
 /// The largest seed: TOML has no larger integers.
 pub const MAX_SEED: u64 = i64::MAX.cast_unsigned();
@@ -94,6 +94,11 @@ impl Experiment {
     /// After how long a follower is asked again which writes it has: as the file says, or else as fits the network.
     pub fn probe_interval(&self) -> ProbeInterval {
         self.reads.probe_ms.unwrap_or_else(|| ProbeInterval::fitting(&self.network.links(self.followers.get())))
+    }
+
+    /// The nodes that faults end with SIGKILL.
+    pub fn killed(&self) -> impl Iterator<Item = NodeId> {
+        self.faults.iter().filter(|fault| fault.kind.acts().contains(&Act::Kill)).map(|fault| fault.node)
     }
 
     /// Whether a fault ends the leader for good.

@@ -21,8 +21,8 @@ mod system_tables;
 mod workload;
 
 pub use crate::model::ExperimentName;
-pub use backend::BackendChoice;
 pub(crate) use backend::backends;
+pub use backend::{BackendChoice, SwarmSettings};
 pub use checks::refuse_values;
 pub use expect::{Expect, LeaderChecks, Successor, Survive};
 pub use experiment::{AfterLeaderDeath, Experiment, FollowersByQuorum, MAX_SEED};

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::{Experiment, ExperimentName};
 use crate::model::{
-    BackendFacts, Capabilities, Micros, NodeId, Quorum, Settling, SystemFacts, SystemName, TimeSpan, sha256,
+    BackendFacts, Capabilities, ClockFacts, Micros, NodeId, Quorum, Settling, SystemFacts, SystemName, TimeSpan, sha256,
 };
 
 /// The schema of the run directories that this labctl writes, and the newest that it reads.
@@ -102,6 +102,9 @@ pub struct Manifest {
     /// When another node became the leader during the run; left out of the file if none did.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leader_changes: Vec<LeaderChangeFacts>,
+    /// The clock of each node that has a trace; left out of the file if all ran on one machine.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub clocks: BTreeMap<NodeId, ClockFacts>,
 }
 
 impl Manifest {
@@ -121,6 +124,16 @@ impl Manifest {
     /// equal do not prove it: nodes send again after a while, queue, or hide what stands behind a gap.
     pub fn is_nothing_in_flight(&self) -> bool {
         self.settled && self.capabilities().settles == Settling::Reported
+    }
+
+    /// How far a time that a node recorded may be off.
+    pub fn clock_error(&self, node: NodeId) -> TimeSpan {
+        self.clocks.get(&node).map_or(TimeSpan::ZERO, |clock| clock.error_us)
+    }
+
+    /// The same of the node whose clock is known least. `None` on one machine.
+    pub fn greatest_clock_error(&self) -> Option<TimeSpan> {
+        self.clocks.values().map(|clock| clock.error_us).max()
     }
 
     /// When the last write was answered.

@@ -15,14 +15,16 @@ mod traces;
 use std::collections::BTreeMap;
 
 pub use faults::{Injector, NoFaults};
-pub use record::{await_ready, observe, record};
+pub use record::{await_ready, observe, record, record_across_machines};
+
+use serde::{Deserialize, Serialize};
 
 use crate::clusters::ClusterError;
 use crate::data::{
     ArrivalRow, FailoverRecord, FaultRow, Manifest, ReadRow, ReadingCost, ReplicationRow, RunData, Snapshot,
     Unreadable, WriteRow,
 };
-use crate::model::{Micros, NodeId, Packed, TimeSpan};
+use crate::model::{ClockFacts, Micros, NodeId, Packed, TimeSpan};
 use crate::systems::SessionError;
 
 /// Who wants to know how a run is getting on. Called from within the measurement: an
@@ -40,10 +42,13 @@ pub trait Progress: Send + Sync {
     fn settling(&self, in_flight: u64);
 }
 
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunRecord {
     pub writes: Vec<WriteRow>,
+    /// The traces are too long for one document, and are sent in parts.
+    #[serde(skip)]
     pub replication: Packed<ReplicationRow>,
+    #[serde(skip)]
     pub arrivals: Packed<ArrivalRow>,
     pub reads: Vec<ReadRow>,
     pub faults: Vec<FaultRow>,
@@ -76,6 +81,7 @@ pub struct RunRecord {
     pub is_settled: bool,
     /// Trace records that nodes had to forget.
     pub trace_dropped: u64,
+    pub clocks: BTreeMap<NodeId, ClockFacts>,
     /// A node that met a limit of its machine, and which.
     pub exhausted: Option<(String, String)>,
 }

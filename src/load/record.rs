@@ -1,6 +1,11 @@
 //! One run on a running cluster: warm up, load, settle, collect.
 
+use std::convert::Infallible;
+use std::future::pending;
 use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::join_all;
 
 use super::faults::{FaultRun, Injector};
 use super::plan::{Plan, run_token};
@@ -12,6 +17,9 @@ use crate::systems::{Clock, Session, SessionError};
 
 /// How often a node that does not answer yet is asked again.
 const READY_POLL: Duration = Duration::from_millis(20);
+
+/// How often clocks of other machines are compared during a run. Drift adds up to 125 µs to their error in between.
+const CLOCK_POLL: Duration = Duration::from_millis(500);
 
 /// Waits until every node answers and takes part in replication, and prepares the system for a run; all waiting is on `clock`.
 /// An error is the last answer of a node that never became healthy, or the first that waiting cannot mend.
@@ -44,6 +52,37 @@ pub async fn record<I: Injector>(
     progress: &dyn Progress,
 ) -> Result<RunRecord, RecordError> {
     let (mut recorded, start_us) = observe(session, experiment, injector, clock, progress).await?;
+    traces::collect(session, start_us, &mut recorded).await?;
+    Ok(recorded)
+}
+
+/// As [`record`], of nodes on several machines: compares their clocks with ours before, during and after the load.
+pub async fn record_across_machines<I: Injector>(
+    session: &dyn Session,
+    experiment: &Experiment,
+    injector: &I,
+    clock: &Clock,
+    progress: &dyn Progress,
+) -> Result<RunRecord, RecordError> {
+    let nodes = NodeId::all(experiment.followers);
+    for node in nodes.clone() {
+        session.compare_clock(node).await?;
+    }
+    // Each node has its own turns, so that one which a fault has silenced holds up no other.
+    let compare = async |(node, turn): (NodeId, u32)| {
+        clock.sleep(CLOCK_POLL * turn / (experiment.followers.get() + 1)).await;
+        loop {
+            let _ = session.compare_clock(node).await;
+            clock.sleep(CLOCK_POLL).await;
+        }
+    };
+    let (mut recorded, start_us) = tokio::select! {
+        observed = observe(session, experiment, injector, clock, progress) => observed?,
+        never = join_all(nodes.zip(1..).map(compare)).then(|_| pending::<Infallible>()) => match never {},
+    };
+    for node in recorded.settled.keys() {
+        session.compare_clock(*node).await?;
+    }
     traces::collect(session, start_us, &mut recorded).await?;
     Ok(recorded)
 }

@@ -56,6 +56,7 @@ pub(super) async fn collect(
     for node in nodes {
         let Some(trace) = session.trace(node, start_us).await? else { continue };
         recorded.trace_dropped += trace.dropped;
+        recorded.clocks.extend(trace.clock.map(|clock| (node, clock)));
         if node.is_leader() {
             recorded.replication = trace.copies;
         }

@@ -8,8 +8,9 @@ use serde_json::Value;
 use crate::data::Manifest;
 
 /// What a run's manifest says of the run alone, not of its conditions.
-const OF_THE_RUN: [&str; 15] = [
+const OF_THE_RUN: [&str; 16] = [
     "argv",
+    "clocks",
     "config_sha256",
     "finished",
     "held_before",

@@ -262,6 +262,7 @@ impl RunBuilder {
             jobs: None,
             gaps: Vec::new(),
             leader_changes: Vec::new(),
+            clocks: BTreeMap::new(),
             load_cost: None,
         }
     }

@@ -92,11 +92,13 @@ fn life(run: &RunData, copies: &Copies<'_>, exemplar: Exemplar, row: &WriteRow) 
     let leg = |(index, follower): (usize, NodeId)| {
         let sent = replications.iter().find(|leg| leg.follower == follower);
         let arrival = account.and_then(|write| write.arrivals().nth(index)).unwrap_or(Arrival::NEVER);
-        let arrived_us = arrival.earliest_us.filter(|_| arrival.is_exact());
+        let exact_us = arrival.earliest_us.filter(|_| arrival.is_exact());
+        let is_estimated = run.manifest.clocks.contains_key(&follower);
         let is_arrival = |row: &ArrivalRow| {
-            row.follower == follower && Some(row.version) == version && Some(row.at_us) == arrived_us
+            row.follower == follower && Some(row.version) == version && (is_estimated || Some(row.at_us) == exact_us)
         };
-        let applied = run.arrivals.iter().find(is_arrival).map(|row| row.applied);
+        let traced = run.arrivals.iter().find(is_arrival);
+        let (arrived_us, applied) = (exact_us.or(traced.map(|row| row.at_us)), traced.map(|row| row.applied));
         let since_start = |at_us: Micros| (at_us - start_us).as_ms();
         let ack_rank = rank(follower);
         FollowerLeg {

@@ -1,8 +1,10 @@
 //! What can be done to a node and to its links.
 
+use serde::{Deserialize, Serialize};
+
 /// One thing that is done to a node, or to the links that lead to it. Faults are made of these: every cluster does
 /// each of them, and so does the simulation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Act {
     /// End its program with SIGKILL. What it had sent and proxies still delay is dropped.
     Kill,

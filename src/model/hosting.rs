@@ -60,6 +60,24 @@ pub enum ContainerSpec {
     Project(ProjectSpec),
 }
 
+impl ContainerSpec {
+    /// The service of a node or proxy of this name.
+    pub fn service_of(&self, name: &str) -> String {
+        match (self, name.parse()) {
+            (Self::Project(project), Ok(node)) => project.service(node),
+            _ => name.to_owned(),
+        }
+    }
+
+    /// The port on which a node listens in its container, or the proxy in front of it.
+    pub fn port_of(&self, node: NodeId) -> u16 {
+        match self {
+            Self::Image(image) => image.port,
+            Self::Project(project) => project.port(node),
+        }
+    }
+}
+
 /// Where an image comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ImageSource {
@@ -130,7 +148,7 @@ impl ProjectSpec {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackendFacts {
-    /// `compose`, `process`, `sim`, or `running` if labctl did not start the nodes.
+    /// `compose`, `process`, `sim`, `swarm`, or `running` if labctl did not start the nodes.
     pub name: String,
     /// Why this one, if `auto` chose it.
     pub reason: Option<String>,
@@ -140,6 +158,9 @@ pub struct BackendFacts {
     pub compose: Option<String>,
     /// The node image's content digest.
     pub image: Option<String>,
+    /// The host name of the machine of each node; left out if all ran on one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub machines: BTreeMap<NodeId, String>,
 }
 
 /// The name of the backend whose nodes run in virtual time.
@@ -148,7 +169,14 @@ pub const VIRTUAL_TIME: &str = "sim";
 impl BackendFacts {
     /// A backend of which nothing is recorded but its name.
     pub fn named(name: &str) -> Self {
-        Self { name: name.to_owned(), reason: None, engine: None, compose: None, image: None }
+        Self {
+            name: name.to_owned(),
+            reason: None,
+            engine: None,
+            compose: None,
+            image: None,
+            machines: BTreeMap::new(),
+        }
     }
 
     pub fn is_virtual_time(&self) -> bool {

@@ -6,6 +6,7 @@
 
 mod accepted;
 mod act;
+mod clock;
 mod columns;
 mod hosting;
 mod key;
@@ -29,6 +30,7 @@ mod zones;
 pub use accepted::{Accepted, either, one_of};
 pub(crate) use accepted::{accepts, ranged_integer, ranged_number, refusal};
 pub use act::Act;
+pub use clock::{ClockExchange, ClockFacts, NodeClock};
 pub(crate) use columns::{Columns, Plain, csv_row};
 pub use hosting::{BackendFacts, ContainerSpec, Hosting, ImageSource, ImageSpec, ProjectSpec, RunsAs, VIRTUAL_TIME};
 pub use key::{Key, Keys};

@@ -6,6 +6,8 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use super::accepted::one_of;
 use super::node_id::NodeId;
 use super::text::{Place, Text};
@@ -58,7 +60,7 @@ pub enum Readiness {
 }
 
 /// Where the nodes of a running cluster are reached from labctl, each as `HOST:PORT`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Endpoints {
     /// The leader's, e.g. `127.0.0.1:8080`.
     pub leader: String,

@@ -42,6 +42,11 @@ impl Zones {
         self.0.get(zone).map(Vec::as_slice)
     }
 
+    /// The zone of a node. `None` without zones.
+    pub fn zone_of(&self, node: NodeId) -> Option<&str> {
+        self.0.iter().find(|(_, nodes)| nodes.contains(&node)).map(|(name, _)| name.as_str())
+    }
+
     /// How many followers fail with the leader. `None` without zones.
     pub fn followers_beside_leader(&self) -> Option<u32> {
         let nodes = self.0.values().find(|nodes| nodes.contains(&NodeId::Leader))?;

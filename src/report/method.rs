@@ -239,6 +239,7 @@ fn load(runs: &[RunReport]) -> Option<String> {
     };
     let machine = match (is_virtual(runs), workload.pacing) {
         (true, _) => "",
+        _ if config.backend.spans_machines() => "",
         (false, Pacing::Window | Pacing::Batch) => ", and comes from the machine the nodes run on",
         (false, Pacing::Open) => ", and they come from the machine the nodes run on",
     };
@@ -253,6 +254,13 @@ fn clock(runs: &[RunReport]) -> String {
                scheduling.";
     if runs.iter().any(|run| run.withheld(&[Need::Trace]).is_some()) {
         return own.to_owned();
+    }
+    if let Some(error) = runs.iter().filter_map(|run| run.manifest.greatest_clock_error()).max() {
+        return format!(
+            "{own} Each node has the clock of its own machine, which was compared with labctl's throughout the run: its times are \
+             off by at most {} ms. Lag, stale reads and losses are given from the least to the greatest that this allows.",
+            fixed(error.as_ms(), 3)
+        );
     }
     format!(
         "{own} A node's times are taken as they are if its clock reads between two readings of labctl's around one \

@@ -6,6 +6,7 @@ use crate::metrics::{
     Bounds, Counts, Interval, LagFigures, Loss, LossAtDeath, Need, NodeSurvival, Overhead, PredictedFigures,
     PredictedLagFigures, Quantile, StaleAtAck, Verdict,
 };
+use crate::model::TimeSpan;
 
 /// Something that is measured.
 #[derive(Debug, Clone, Copy)]
@@ -107,6 +108,9 @@ const METRICS: &[Metric] = &[
         })
     }),
     Metric::new("without_leader", "ms", |run| of(run.failover.as_ref().and_then(|of| of.leaderless_ms))),
+    Metric::new("clock_error", "ms", |run| of(run.manifest.greatest_clock_error().map(TimeSpan::as_ms))).by(|run| {
+        run.manifest.clocks.iter().map(|(node, clock)| (node.to_string(), of(Some(clock.error_us.as_ms())))).collect()
+    }),
 ];
 
 /// What half of the writes took at most.
@@ -285,6 +289,7 @@ fn lost(run: &RunReport, is_none: bool, successor: fn(&LossAtDeath) -> Loss) -> 
         return without(run, &[Need::Arrivals, Need::Received]);
     };
     let bounds = successor(&durability.loss).mean_writes;
+    let who = if run.is_outside { "readers" } else { "the traces" };
     // To one decimal: readers cannot tell more.
     let is_known = format!("{:.1}", bounds.lower) == format!("{:.1}", bounds.upper);
     MetricValue {
@@ -292,8 +297,7 @@ fn lost(run: &RunReport, is_none: bool, successor: fn(&LossAtDeath) -> Loss) -> 
         range: Some(Range::Bounds(bounds)),
         predicted: None,
         samples: Some(durability.acknowledged),
-        why_not: (!is_known)
-            .then(|| format!("readers only tell that it is {:.1} to {:.1}", bounds.lower, bounds.upper)),
+        why_not: (!is_known).then(|| format!("{who} only tell that it is {:.1} to {:.1}", bounds.lower, bounds.upper)),
     }
 }
 

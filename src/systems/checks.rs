@@ -9,7 +9,7 @@ use crate::config::{
     AfterLeaderDeath, BackendChoice, Experiment, FollowersByQuorum, Network, Probing, UnsupportedSettings,
 };
 use crate::model::{
-    Capabilities, CatchUp, Hosting, LinkOrder, QuorumControl, ReplicationOrder, RestartState, RunsAs, either,
+    Act, Capabilities, CatchUp, Hosting, LinkOrder, QuorumControl, ReplicationOrder, RestartState, RunsAs, either,
 };
 
 /// Reports every setting that the capabilities of `system` rule out.
@@ -31,6 +31,9 @@ pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &
     if experiment.reads.probe == Probing::On && !capabilities.reads {
         refuse("reads.probe", "on", "off", &format!("nodes of {name} cannot be read while the load runs"), unsupported);
     }
+    if backend.spans_machines() {
+        check_swarm_faults(system, experiment, unsupported);
+    }
     if capabilities.quorum == QuorumControl::Majority {
         check_majority(system, experiment, unsupported);
     }
@@ -44,6 +47,23 @@ pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &
                        1 again. Leave out until";
             unsupported.add(format!("fault[{index}].until"), why);
         }
+    }
+}
+
+/// Reports faults that a swarm cannot bring about.
+fn check_swarm_faults(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
+    for (index, fault) in experiment.faults.iter().enumerate() {
+        let (acts, is_durable) = (fault.kind.acts(), system.capabilities().restart == RestartState::Durable);
+        let why = if acts.contains(&Act::Freeze) {
+            "a swarm cannot pause a container; take kind = \"partition\""
+        } else if acts.contains(&Act::Stop) && experiment.killed().any(|node| node == fault.node) {
+            "a service of a swarm has one stop signal; either kill this node or stop it"
+        } else if fault.kind.ends_the_node() && fault.until.is_some() && is_durable {
+            "a swarm starts a node again in a new container, without its data; leave out until"
+        } else {
+            continue;
+        };
+        unsupported.add(format!("fault[{index}]"), format!("{why}, or use another backend"));
     }
 }
 

@@ -151,7 +151,7 @@ mod tests {
         assert_eq!(
             system_among(fake::FAKES, &experiment).unwrap_err().to_string(),
             "quorums: a chain acknowledges no write by itself; W must be at least 1; also backend: chain cannot run in \
-             virtual time; backend must be \"auto\", \"compose\" or \"process\", not \"sim\""
+             virtual time; backend must be \"auto\", \"compose\", \"process\" or \"swarm\", not \"sim\""
         );
     }
 

@@ -10,7 +10,8 @@ use futures_util::{FutureExt, TryFutureExt};
 use super::delays::Quiet;
 use super::explained::Explained;
 use crate::model::{
-    ArrivalRow, Endpoints, Key, Micros, NodeId, Packed, ReplicationRow, Role, StoreDump, Version, WriteId, WriteOutcome,
+    ArrivalRow, ClockFacts, Endpoints, Key, Micros, NodeId, Packed, ReplicationRow, Role, StoreDump, Version, WriteId,
+    WriteOutcome,
 };
 
 /// What a node answers, or why it does not.
@@ -78,6 +79,11 @@ pub trait Session: Send + Sync {
     /// Takes over what has ended of a node's trace, so that a load may be longer than the trace. [`trace`](Self::trace) returns it
     /// with the rest. Left as it is, there is nothing to take.
     fn take_trace(&self, _node: NodeId) -> SessionFuture<'_, ()> {
+        async { Ok(()) }.boxed()
+    }
+
+    /// Compares the clock of a node on another machine with ours, if its trace has times by that clock.
+    fn compare_clock(&self, _node: NodeId) -> SessionFuture<'_, ()> {
         async { Ok(()) }.boxed()
     }
 
@@ -299,6 +305,8 @@ pub struct Trace {
     pub copies: Packed<ReplicationRow>,
     /// Copies that arrived at the node, in their order.
     pub arrivals: Packed<ArrivalRow>,
+    /// How exact its times are. `None` unless its clock was compared, see [`Session::compare_clock`].
+    pub clock: Option<ClockFacts>,
     /// Records that it had to forget.
     pub dropped: u64,
     /// The limit of its machine that it met.

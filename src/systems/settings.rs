@@ -4,8 +4,8 @@ use clap::ValueEnum;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::config::{BackendChoice, Experiment, Fields, Problems, UnsupportedSettings, choice};
-use crate::model::{Accepted, ContainerSpec, Hosting, Storage, refusal};
+use crate::config::{Experiment, Fields, Problems, UnsupportedSettings, choice};
+use crate::model::{Accepted, ContainerSpec, Hosting, RunsAs, Storage, refusal};
 
 /// Reads a setting that may be left out.
 pub(crate) fn read_optional<T: Accepted + DeserializeOwned>(
@@ -77,11 +77,14 @@ impl StorageMedium {
 
     /// Reports containers that are to keep something in memory.
     pub(crate) fn check(self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
-        if self == Self::Tmpfs && experiment.backend == BackendChoice::Compose {
+        if self == Self::Tmpfs && experiment.backend.runs_as() == Some(RunsAs::Containers) {
             let why = "in a container nothing in memory outlives a server that is killed";
             unsupported.add(
                 "system.storage",
-                format!("{why}; storage must be \"disk\" or left out where backend is \"compose\", not \"tmpfs\""),
+                format!(
+                    "{why}; storage must be \"disk\" or left out where backend is \"{}\", not \"tmpfs\"",
+                    experiment.backend
+                ),
             );
         }
     }

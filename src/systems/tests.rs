@@ -67,8 +67,8 @@ fn what_the_capabilities_of_a_system_rule_out_is_told_with_its_place() {
     assert_eq!(
         problems(text),
         [
-            "4:11: experiment.a.backend: chain cannot run in virtual time; backend must be \"auto\", \"compose\" or \
-             \"process\", not \"sim\"",
+            "4:11: experiment.a.backend: chain cannot run in virtual time; backend must be \"auto\", \"compose\", \
+             \"process\" or \"swarm\", not \"sim\"",
             "5:15: experiment.a.quorums: a chain acknowledges no write by itself; W must be at least 1",
             "8:9: experiment.a.network.order: chain replicates one ordered log, so that a follower never has two writes to \
              choose from; order must be \"arrival\" or left out, not \"version\"",

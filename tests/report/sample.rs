@@ -220,7 +220,7 @@ fn manifest(name: &str, config: &Experiment, quorum: Quorum, (load_us, settle_us
         system: Some(LabNode.facts("0.1.0".to_owned())),
         config_sha256: "0f".repeat(32),
         seed: config.seed,
-        backend: BackendFacts { name: "sim".to_owned(), reason: None, engine: None, compose: None, image: None },
+        backend: BackendFacts::named("sim"),
         node_sha256: Some("a1".repeat(32)),
         git: Some(GitFacts { commit: "c0ffee".repeat(6) + "c0ff", dirty: false }),
         labctl_version: "0.1.0".to_owned(),
@@ -247,6 +247,7 @@ fn manifest(name: &str, config: &Experiment, quorum: Quorum, (load_us, settle_us
         jobs: None,
         gaps: Vec::new(),
         leader_changes: Vec::new(),
+        clocks: BTreeMap::new(),
         load_cost: None,
     }
 }

@@ -52,7 +52,7 @@ impl ComposeCluster {
         Some(format!(
             "nothing can be reached on port {} of its container; usually the program listens on 127.0.0.1 there and has to \
              listen on 0.0.0.0{other}",
-            self.port_of(node)
+            self.deployment.containers.port_of(node)
         ))
     }
 }

@@ -16,6 +16,7 @@ mod yaml;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
+use std::path::Path;
 use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -23,10 +24,11 @@ pub(super) use backend::ComposeKind;
 pub use deployment::{Deployment, built_images, remove_images};
 pub use inside::Inside;
 pub use own_image::{BuiltImage, OwnImage};
+pub(super) use project::control_port;
 pub use project::{ProjectLeft, projects_left};
 use tokio_util::sync::CancellationToken;
 
-use self::project::{Container, FOLDER_LABEL, LOOKS_AFTER_BREAK, OWNER_LABEL, Project, control_port};
+use self::project::{Container, FOLDER_LABEL, LOOKS_AFTER_BREAK, OWNER_LABEL, Project};
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
 use self::user_file::{JoinedNetwork, ResolvedFile};
 use self::user_run::{Additions, variables};
@@ -111,26 +113,16 @@ impl ComposeCluster {
         &self.project.name
     }
 
-    /// The service of a node or proxy of this name.
-    fn service_of(&self, name: &str) -> String {
-        match (&self.deployment.containers, name.parse()) {
-            (ContainerSpec::Project(project), Ok(node)) => project.service(node),
-            _ => name.to_owned(),
-        }
-    }
-
-    /// The port on which a node listens in its container, or the proxy in front of it.
-    fn port_of(&self, node: NodeId) -> u16 {
-        match &self.deployment.containers {
-            ContainerSpec::Image(image) => image.port,
-            ContainerSpec::Project(project) => project.port(node),
-        }
-    }
-
     /// Every node, and the proxies between them, by name.
     fn names(&self) -> Vec<String> {
         let nodes = std::iter::once(NodeId::Leader).chain(self.spec.followers()).map(|node| node.to_string());
         nodes.chain(self.spec.links.iter().map(ProxiedLink::name)).collect()
+    }
+
+    /// Writes the Compose file of the run, and starts nothing. The files that it names last as long as this value.
+    pub(super) fn write_file(&mut self, cancel: &CancellationToken) -> Result<&Path, ClusterError> {
+        self.prepared(cancel)?;
+        Ok(&self.project.file)
     }
 
     /// A call of Compose with all files and variables that the project needs.
@@ -174,7 +166,7 @@ impl ComposeCluster {
         let mut found: BTreeMap<_, _> = listed.into_iter().map(|one| (one.service.clone(), one)).collect();
         let mut running = BTreeMap::new();
         for node in self.names().into_iter().filter(|node| !self.faulty.contains(node)) {
-            let Some(container) = found.remove(&self.service_of(&node)) else {
+            let Some(container) = found.remove(&self.deployment.containers.service_of(&node)) else {
                 let reason = "the engine lists no container for it".to_owned();
                 return Err(ClusterError::Node { node, reason, log: String::new() });
             };
@@ -192,7 +184,9 @@ impl ComposeCluster {
     fn locate(&mut self, running: &BTreeMap<String, Container>) -> Result<Endpoints, ClusterError> {
         for node in self.spec.nodes.iter().map(|spec| spec.node) {
             let name = self.spec.name_for_clients(node);
-            if let Some(address) = running.get(&name).and_then(|one| one.addresses.get(&self.port_of(node))) {
+            if let Some(address) =
+                running.get(&name).and_then(|one| one.addresses.get(&self.deployment.containers.port_of(node)))
+            {
                 self.addresses.insert(name, address.to_string());
             }
         }
@@ -234,7 +228,7 @@ impl Cluster for ComposeCluster {
         self.containers = running.iter().map(|(name, one)| (name.clone(), one.id.clone())).collect();
         for link in &self.spec.links {
             let name = link.name();
-            let inside = control_port(self.port_of(link.to()));
+            let inside = control_port(self.deployment.containers.port_of(link.to()));
             let control = running.get(&name).and_then(|proxy| proxy.addresses.get(&inside).copied());
             let control = control.ok_or_else(|| ClusterError::of_node(&name, "it has no port for orders", b""))?;
             self.proxies.insert(link.node(), control);
@@ -302,6 +296,7 @@ impl Cluster for ComposeCluster {
             engine: Some(docker.engine.clone()),
             compose: Some(docker.compose.clone()),
             image: Some(self.deployment.image.clone()),
+            machines: BTreeMap::new(),
         }
     }
 }

@@ -32,7 +32,7 @@ const OTHER_CONTROL_PORT: u16 = 9900;
 
 /// The port on which every proxy takes orders, where nodes listen on `node_port`. Not one next to it: the
 /// engine would list the two as a range.
-pub(super) const fn control_port(node_port: u16) -> u16 {
+pub(in crate::clusters) const fn control_port(node_port: u16) -> u16 {
     if node_port.abs_diff(CONTROL_PORT) <= 1 { OTHER_CONTROL_PORT } else { CONTROL_PORT }
 }
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs::File;
-use std::io::{self, Read, Seek};
+use std::io::{self, PipeReader, PipeWriter, Read, Seek};
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::ExitStatus;
@@ -123,6 +123,17 @@ impl Call {
         self.run(&|_| {}, cancel).map(|printed| printed.stderr)
     }
 
+    /// Starts the program with pipes to its input and from its output. It has no deadline, and prints errors where labctl does.
+    pub(in crate::clusters) fn converse(&self) -> Result<(PipeWriter, PipeReader), ClusterError> {
+        let start = || {
+            let ((stdin, input), (output, stdout)) = (io::pipe()?, io::pipe()?);
+            // duct reaps a program whose handle was dropped.
+            self.command().stdin_file(stdin).stdout_file(stdout).start()?;
+            Ok((input, output))
+        };
+        start().map_err(|source| ClusterError::Spawn { command: self.line(), source })
+    }
+
     /// Runs the program to its end; anything but success is an error.
     fn run(&self, tell: &dyn Fn(Duration), cancel: &CancellationToken) -> Result<Printed, ClusterError> {
         if cancel.is_cancelled() {
@@ -152,10 +163,11 @@ impl Call {
 
     fn expression(&self, stdout: &File, stderr: &File) -> io::Result<duct::Expression> {
         let out = if self.merged { stderr } else { stdout };
+        Ok(self.command().stdout_file(out.try_clone()?).stderr_file(stderr.try_clone()?).stdin_null())
+    }
+
+    fn command(&self) -> duct::Expression {
         let expression = duct::cmd(&self.program, &self.args)
-            .stdout_file(out.try_clone()?)
-            .stderr_file(stderr.try_clone()?)
-            .stdin_null()
             .full_env(&self.env)
             .unchecked()
             // A second Ctrl-C of the terminal must not end the clean-up.
@@ -163,10 +175,10 @@ impl Call {
                 command.process_group(0);
                 Ok(())
             });
-        Ok(match &self.dir {
+        match &self.dir {
             Some(dir) => expression.dir(dir),
             None => expression,
-        })
+        }
     }
 
     /// Waits for the program's end, or ends it.

@@ -136,6 +136,9 @@ pub enum Command {
     /// Be a proxy (PROXY_TO, ... in the environment): a link with delays, which faults cut or slow
     #[command(hide = true)]
     Proxy,
+    /// Drive the load of one run, told on standard input; `run` does so in a container on a swarm
+    #[command(hide = true)]
+    Drive,
     /// Run jq filters on answers, told on standard input; `run` reads the answers of foreign systems so
     #[command(hide = true)]
     Filter,

@@ -101,7 +101,7 @@ impl Judge<'_> {
         let nodes = system.nodes(&experiment, quorum);
         let own_delays = system.capabilities().own_delays;
         let spec = ClusterSpec::new(&self.name, &experiment, quorum, nodes, system.dialer(), own_delays);
-        let backend = choose_backend(system.as_ref(), &experiment, &spec.nodes, self.cancel).await?;
+        let backend = choose_backend(system.as_ref(), &experiment, &spec.nodes, None, self.cancel).await?;
         note!("{} at W = {quorum}, backend {}", self.name, backend.name());
         let cluster = SharedCluster::new(backend.cluster(spec)?);
         let judged = match self.on_cluster(checks, system.as_ref(), &experiment, quorum, &cluster).await {

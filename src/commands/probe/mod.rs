@@ -31,7 +31,7 @@ pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
     let nodes = system.nodes(experiment, quorum);
     let (dialer, own_delays) = (system.dialer(), system.capabilities().own_delays);
     let spec = ClusterSpec::new(&name, experiment, quorum, nodes, dialer, own_delays);
-    let backend = choose_backend(system.as_ref(), experiment, &spec.nodes, &cancel).await?;
+    let backend = choose_backend(system.as_ref(), experiment, &spec.nodes, None, &cancel).await?;
     note!("backend {}", backend.describe());
     let cluster = SharedCluster::new(backend.cluster(spec)?);
     let starting = cancel.clone();

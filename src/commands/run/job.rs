@@ -13,7 +13,7 @@ use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run};
 use crate::commands::experiments::network_in_words;
 use crate::commands::nodes::SharedCluster;
 use crate::commands::output::note;
-use crate::config::{Config, Experiment, ExperimentName, MAX_SEED, SystemConfig};
+use crate::config::{Config, Experiment, ExperimentName, MAX_SEED, SwarmSettings, SystemConfig};
 use crate::data::{DataFolder, RunData, config_sha256};
 use crate::metrics::{Prediction, Summary};
 use crate::model::{Followers, Quorum, SystemName};
@@ -45,6 +45,7 @@ pub(super) struct Job {
     /// Where the runs of this round go.
     pub(super) data: DataFolder,
     pub(super) report: PathBuf,
+    pub(super) swarm: SwarmSettings,
     /// Nodes that the last run has left to the next one.
     pub(super) running: RunningNodes,
     /// Whether the next round uses them too.
@@ -101,6 +102,7 @@ impl Job {
             first_round,
             data,
             report,
+            swarm: config.swarm.clone(),
             // Drawn delays differ from round to round, and proxies draw them by the seed with which they start.
             shares_rounds: running.is_some() && has_constant_delays,
             running: running.unwrap_or_default(),

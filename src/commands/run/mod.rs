@@ -1,8 +1,10 @@
 //! `labctl run`.
 
 mod job;
+mod measure;
 mod progress;
 mod quorum;
+mod remote;
 mod turns;
 mod watch;
 
@@ -21,6 +23,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::job::{Job, RunningNodes};
 use self::progress::result_line;
+pub(super) use self::remote::drive;
 use self::turns::Turns;
 use super::output::{self, answer_table, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
@@ -156,14 +159,15 @@ async fn prepare(job: &Job, cancel: &CancellationToken) -> anyhow::Result<Arc<dy
     }
     let nodes = |quorum: &Quorum| job.system.nodes(&job.experiment.at(*quorum), *quorum);
     let nodes = job.quorums.first().map(nodes).unwrap_or_default();
-    let backend = nodes::choose_backend(job.system.as_ref(), &job.experiment, &nodes, cancel).await?;
+    let backend =
+        nodes::choose_backend(job.system.as_ref(), &job.experiment, &nodes, Some(job.swarm.clone()), cancel).await?;
     let (asked, cancel) = (Arc::clone(&backend), cancel.clone());
     let cleared = spawn_blocking(move || asked.remove_orphans(&cancel)).await.context("removing what is left")??;
     for name in cleared.removed {
         note!("removed {name}, which a labctl that was killed had left behind");
     }
     cleared.left_alone.iter().for_each(|project| note!("left alone {project}"));
-    if !backend.is_virtual_time() {
+    if !backend.is_virtual_time() && !job.experiment.backend.spans_machines() {
         let largest = job.quorums.iter().max().map_or_else(|| job.experiment.clone(), |most| job.experiment.at(*most));
         machine::check_open_files(job.system.as_ref(), &largest, backend.shares_limits())?;
         let quorum = job.quorums.iter().max().copied().unwrap_or_else(|| Quorum::constant(1));

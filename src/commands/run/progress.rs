@@ -12,7 +12,7 @@ use crate::commands::output::{bar_style, bars};
 use crate::data::{RunData, Unreadable, WriteOutcome, WriteRow};
 use crate::load::Progress;
 use crate::metrics::{NothingWritten, Summary, is_gone};
-use crate::model::{NodeId, Quorum, ignore_poison};
+use crate::model::{NodeId, Quorum, TimeSpan, ignore_poison};
 
 /// How often the bar is drawn.
 const REDRAW: Duration = Duration::from_millis(100);
@@ -97,6 +97,17 @@ impl Bar {
         *ignore_poison(self.state.stage.lock()) = stage;
     }
 
+    /// Counts a write that has ended.
+    pub(super) fn count(&self, outcome: WriteOutcome, latency_us: TimeSpan) {
+        self.state.done.fetch_add(1, Ordering::Relaxed);
+        if outcome == WriteOutcome::Ok {
+            let ms = usize::try_from(latency_us.get() / 1_000).unwrap_or(MAX_LATENCY_MS).min(MAX_LATENCY_MS);
+            if let Some(count) = self.state.by_latency_ms.get(ms) {
+                count.fetch_add(1, Ordering::Relaxed);
+            }
+        }
+    }
+
     pub(super) fn finish(&self) {
         if let Some((running, thread)) = ignore_poison(self.running.lock()).take() {
             drop(running);
@@ -112,13 +123,7 @@ impl Progress for Bar {
     }
 
     fn write_done(&self, row: &WriteRow) {
-        self.state.done.fetch_add(1, Ordering::Relaxed);
-        if row.outcome == WriteOutcome::Ok {
-            let ms = usize::try_from(row.latency_us.get() / 1_000).unwrap_or(MAX_LATENCY_MS).min(MAX_LATENCY_MS);
-            if let Some(count) = self.state.by_latency_ms.get(ms) {
-                count.fetch_add(1, Ordering::Relaxed);
-            }
-        }
+        self.count(row.outcome, row.latency_us);
     }
 
     fn settling(&self, in_flight: u64) {

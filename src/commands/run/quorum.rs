@@ -2,37 +2,28 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::Context;
 use jiff::Timestamp;
-use tokio::runtime::Builder;
-use tokio::task::{block_in_place, spawn_blocking};
-use tokio::time::timeout;
+use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::job::Job;
+use super::measure::{MeasuredRun, Measurement};
 use super::progress::Bar;
+use super::remote;
 use super::turns::{Turn, Turns};
-use super::watch::{Gaps, RunWatch};
-use crate::clusters::{Backend, ClusterError, ClusterSpec};
+use crate::clusters::{Backend, ClusterSpec};
 use crate::commands::machine::{self, LimitError};
-use crate::commands::nodes::{FaultInjector, SharedCluster, end_of_a_node, explain};
+use crate::commands::nodes::SharedCluster;
 use crate::commands::output::note;
 use crate::config::{Experiment, ExperimentName, Fault, FaultAction};
-use crate::data::{
-    BackendFacts, FaultRow, GapFacts, LeaderChangeFacts, LoadCost, Manifest, RunData, SCHEMA, command_line,
-    config_sha256,
-};
-use crate::load::{RunRecord, await_ready, record};
+use crate::data::{BackendFacts, FaultRow, Manifest, RunData, SCHEMA, command_line, config_sha256};
 use crate::metrics::{MACHINE_SATURATED, faults_left_out};
-use crate::model::{Endpoints, NodeId, Quorum, StopRequest, TimeSpan, ignore_poison};
+use crate::model::{NodeId, Quorum, TimeSpan, ignore_poison};
 use crate::sim::simulate_watched;
-use crate::systems::{Clock, LeaderChange, System, limits};
-
-/// How long a system may take to say something of itself at the end.
-const NOTES_LIMIT: Duration = Duration::from_secs(5);
+use crate::systems::{System, limits};
 
 /// Runs one quorum of an experiment, when its turn comes, and returns everything there is to keep of it. Whatever fails, the
 /// cluster is down by then.
@@ -134,18 +125,6 @@ fn cluster(job: &Job, quorum: Quorum, backend: &dyn Backend) -> anyhow::Result<S
     Ok(SharedCluster::new(backend.cluster(spec)?))
 }
 
-/// What a load brought, and when labctl could not measure.
-struct Loaded {
-    recorded: RunRecord,
-    cost: Option<LoadCost>,
-    gaps: Vec<GapFacts>,
-    leader_changes: Vec<LeaderChangeFacts>,
-    /// The version of the running server.
-    version: String,
-    /// What the system said of itself at the end.
-    notes: BTreeMap<String, String>,
-}
-
 async fn load(
     job: &Job,
     quorum: Quorum,
@@ -153,78 +132,21 @@ async fn load(
     turn: &Turn,
     cancel: &CancellationToken,
     bar: &Bar,
-) -> anyhow::Result<Loaded> {
+) -> anyhow::Result<Measurement> {
     let endpoints = cluster.up(cancel).await?;
-    on_one_thread(async {
-        tokio::select! {
-            biased;
-            () = cancel.cancelled() => Err(ClusterError::Interrupted.into()),
-            loaded = load_started(job, quorum, &endpoints, cluster, turn, cancel, bar) => match loaded {
-                Ok(loaded) => Ok(loaded),
-                Err(error) => Err(explain(error, cluster, cancel).await),
-            },
-        }
-    })
-}
-
-/// Drives a load on a separate runtime, on this thread alone: a write that is handed from one thread to another costs
-/// more than the write.
-fn on_one_thread<T>(load: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
-    block_in_place(|| {
-        let runtime = Builder::new_current_thread().enable_all().build().context("cannot start a runtime")?;
-        let done = runtime.block_on(load);
-        // A blocking call may still be under way with the cluster: the next one waits for it.
-        runtime.shutdown_background();
-        done
-    })
-}
-
-async fn load_started(
-    job: &Job,
-    quorum: Quorum,
-    endpoints: &Endpoints,
-    cluster: &SharedCluster,
-    turn: &Turn,
-    cancel: &CancellationToken,
-    bar: &Bar,
-) -> anyhow::Result<Loaded> {
-    let (system, experiment) = (job.system.as_ref(), &job.experiment.at(quorum));
-    let clock = Clock::monotonic();
-    let session = system.connect(endpoints, experiment, quorum, clock)?;
-    tokio::select! {
-        biased;
-        ready = await_ready(session.as_ref(), experiment.followers, &clock) => ready?,
-        ended = end_of_a_node(cluster, cancel) => return Err(ended.into()),
+    let run = MeasuredRun { name: job.name.clone(), experiment: job.experiment.at(quorum), quorum, endpoints };
+    let may_measure = async || {
+        bar.stage("waiting for its turn");
+        turn.may_measure().await;
+    };
+    match cluster.with(|cluster| cluster.remote_driver()).await? {
+        None => run.measure(job.system.as_ref(), cluster, may_measure(), cancel, bar),
+        Some(driver) => remote::measure(&run, driver, cluster, may_measure, cancel, bar).await,
     }
-    let version = session.version().await?;
-    bar.stage("waiting for its turn");
-    turn.may_measure().await;
-    let nodes = system.nodes(experiment, quorum);
-    let injector = FaultInjector {
-        cluster: cluster.clone(),
-        session: Arc::clone(&session),
-        cancel: cancel.clone(),
-        stop_signal: nodes.first().map_or_else(StopRequest::default, |node| node.lifecycle.stop).signal,
-        restart: system.capabilities().restart,
-    };
-    let (gaps, watch) = (Gaps::default(), RunWatch::new(bar, &job.name, quorum));
-    let recorded = tokio::select! {
-        recorded = record(session.as_ref(), experiment, &injector, &clock, &watch) => recorded?,
-        ended = watch.ended_node(cluster, cancel) => return Err(ended.into()),
-        never = gaps.watch(&clock) => match never {},
-    };
-    // They are worth having, but not waiting for.
-    let notes = timeout(NOTES_LIMIT, session.notes()).await.unwrap_or_default();
-    let changes = session.leader_changes().into_iter();
-    let change =
-        |change: LeaderChange| LeaderChangeFacts { at_us: change.at_us - recorded.start_us, leader: change.leader };
-    let cost = watch.cost();
-    let (gaps, leader_changes) = (gaps.since(recorded.start_us), changes.map(change).collect());
-    Ok(Loaded { gaps, cost, leader_changes, recorded, version, notes })
 }
 
 /// Says what may have made latencies longer, and what nodes held before the run.
-fn tell_disturbances(quorum: Quorum, loaded: &Loaded, turns: &Turns, concurrency: u32) {
+fn tell_disturbances(quorum: Quorum, loaded: &Measurement, turns: &Turns, concurrency: u32) {
     if !loaded.gaps.is_empty() {
         let length_us: TimeSpan = loaded.gaps.iter().map(|gap| gap.length_us).sum();
         note!(
@@ -260,7 +182,7 @@ fn manifest(
     job: &Job,
     quorum: Quorum,
     (node_sha256, backend): (Option<String>, BackendFacts),
-    loaded: &Loaded,
+    loaded: &Measurement,
     times: &Times,
     jobs: Option<NonZeroU32>,
 ) -> anyhow::Result<Manifest> {
@@ -278,7 +200,7 @@ fn manifest(
         git: machine::git(),
         labctl_version: env!("CARGO_PKG_VERSION").to_owned(),
         argv: command_line(),
-        host: Some(machine::facts()),
+        host: Some(loaded.host.clone()),
         started: Some(times.started.to_string()),
         finished: Some(times.finished.to_string()),
         load_us: recorded.load_us,
@@ -296,6 +218,7 @@ fn manifest(
         load_cost: loaded.cost,
         gaps: loaded.gaps.clone(),
         leader_changes: loaded.leader_changes.clone(),
+        clocks: recorded.clocks.clone(),
     })
 }
 

@@ -9,6 +9,7 @@ use serde::de::IgnoredAny;
 use toml::Spanned;
 use toml::de::DeTable;
 
+use super::backend::SwarmSettings;
 use super::experiment::Experiment;
 use super::marking::Marking;
 use super::problem::{ConfigError, Problem, Warning};
@@ -35,6 +36,7 @@ pub struct Config {
     pub systems: BTreeMap<SystemName, SystemConfig>,
     /// What `labctl conformance` gives for its checks.
     pub marking: Marking,
+    pub swarm: SwarmSettings,
     /// What cannot have the effect that it seems to have, in the order of the file.
     pub warnings: Vec<Warning>,
     /// How each file of measured delays was read, by the path of the setting that names it.
@@ -132,6 +134,7 @@ fn read_config(root: Spanned<DeTable<'_>>, kinds: &dyn SystemKinds, problems: &m
     let systems = SystemTables::read(&mut fields, kinds, problems);
     let experiments = read_experiments(&mut fields, &systems, problems);
     let marking = Marking::read(&mut fields, "conformance", Marking::default(), problems);
+    let swarm = SwarmSettings::read(&mut fields, "swarm", SwarmSettings::default(), problems);
     fields.finish(problems);
     let names: Vec<&str> = experiments.keys().map(ExperimentName::as_str).collect();
     if names.is_empty() {
@@ -144,7 +147,15 @@ fn read_config(root: Spanned<DeTable<'_>>, kinds: &dyn SystemKinds, problems: &m
     match default.value {
         Some(name) if experiments.contains_key(&name) => {
             let (warnings, measured) = (mem::take(&mut problems.warnings), mem::take(&mut problems.measured));
-            return Some(Config { default: name, experiments, systems: systems.tables, marking, warnings, measured });
+            return Some(Config {
+                default: name,
+                experiments,
+                systems: systems.tables,
+                marking,
+                swarm,
+                warnings,
+                measured,
+            });
         }
         Some(name) => problems.add(default.span, format!("default must be {accepted}, not `{name}`")),
         None if default.good => problems.add(0..0, format!("default is missing; it must be {accepted}")),

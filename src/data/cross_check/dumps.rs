@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use hashbrown::HashMap;
 
-use super::facts::{Contradiction, Facts, RunFile, TOLERANCE, lines};
+use super::facts::{Contradiction, Facts, RunFile, lines};
 use crate::data::StoreDump;
 use crate::model::{Micros, NodeId, Role, Version};
 
@@ -20,13 +20,13 @@ pub(super) fn check(facts: &Facts<'_>) -> Vec<Contradiction> {
     let manifest = &facts.run.manifest;
     let settled_us = manifest.settled_us();
     let at_last_ack = Window {
-        from_us: manifest.last_ack_us() - TOLERANCE,
-        until_us: settled_us + TOLERANCE,
+        from_us: manifest.last_ack_us() - facts.tolerance,
+        until_us: settled_us + facts.tolerance,
         file: RunFile::AtLastAck,
         settled: false,
     };
     let settled =
-        Window { from_us: settled_us - TOLERANCE, until_us: Micros::MAX, file: RunFile::Settled, settled: true };
+        Window { from_us: settled_us - facts.tolerance, until_us: Micros::MAX, file: RunFile::Settled, settled: true };
     let mut found = Vec::new();
     for (snapshot, window) in [(&facts.run.at_last_ack, at_last_ack), (&facts.run.settled, settled)] {
         for (&node, dump) in snapshot {

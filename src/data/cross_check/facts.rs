@@ -8,13 +8,14 @@ use serde::{Serialize, Serializer};
 use crate::data::{FaultEvent, Manifest, ReplicationRow, RunData, WriteRow};
 use crate::model::{Micros, NodeId, Pack, Packed, RowIndex, TimeSpan, Version, WriteId};
 
-/// How far two readings of one clock may be apart by rounding, in microseconds. All nodes of a
-/// run read the clock of one machine.
-pub(super) const TOLERANCE: TimeSpan = TimeSpan::new(1_000);
+/// How far two readings of one clock may be apart by rounding.
+const ROUNDING: TimeSpan = TimeSpan::new(1_000);
 
 /// A run and lookups into it.
 pub(super) struct Facts<'a> {
     pub(super) run: &'a RunData,
+    /// How far two nodes may disagree on the time of one moment.
+    pub(super) tolerance: TimeSpan,
     /// Writes by the leader's number, from the client's answer or else from the leader's trace.
     by_version: RowIndex,
     /// Writes by their number in the plan.
@@ -52,7 +53,10 @@ impl<'a> Facts<'a> {
     pub(super) fn of(run: &'a RunData) -> Self {
         let [by_version, traced_by_version, traced_by_number] = [run.writes.len(); 3].map(RowIndex::up_to);
         let (by_number, copies, unnumbered) = (run.writes_by_number(), CopyIndex::new(&run.manifest), Vec::new());
-        let mut facts = Self { run, by_version, by_number, unnumbered, copies, traced_by_version, traced_by_number };
+        let clock_error = run.manifest.greatest_clock_error().unwrap_or_default();
+        let tolerance = ROUNDING + clock_error + clock_error;
+        let mut facts =
+            Self { run, tolerance, by_version, by_number, unnumbered, copies, traced_by_version, traced_by_number };
         for (index, row) in run.replication.iter().enumerate() {
             facts.copies.insert(row.version, row.follower, index);
             facts.traced_by_version.insert(row.version.get(), index);
@@ -125,7 +129,7 @@ impl<'a> Facts<'a> {
     /// Whether a node lost its trace at `at_us` or later.
     pub(super) fn lost_trace_since(&self, node: NodeId, at_us: Micros) -> bool {
         let ends = |kind: FaultEvent| kind.ends_the_node() || kind == FaultEvent::Restart;
-        self.run.faults.iter().any(|row| row.node == node && ends(row.kind) && row.ended_us >= at_us - TOLERANCE)
+        self.run.faults.iter().any(|row| row.node == node && ends(row.kind) && row.ended_us >= at_us - self.tolerance)
     }
 
     /// The key of the write with this number.

@@ -2,7 +2,7 @@
 
 use hashbrown::HashMap;
 
-use super::facts::{Contradiction, CopyIndex, Facts, RunFile, TOLERANCE, lines};
+use super::facts::{Contradiction, CopyIndex, Facts, RunFile, lines};
 use crate::data::{ArrivalRow, ReplicationOutcome, ReplicationRow, at_once};
 use crate::model::{CatchUp, Key, Micros, NodeId, ReplicationOrder, Version};
 
@@ -42,7 +42,7 @@ fn copy(facts: &Facts<'_>, row: &ReplicationRow, arrived: &CopyIndex) -> Option<
         return Some(format!("is of write {}, which is not in writes.csv", row.write));
     };
     if let Some(sent_us) = row.sent_us
-        && sent_us < write.start_us - TOLERANCE
+        && sent_us < write.start_us - facts.tolerance
     {
         return Some(format!("left at {sent_us} us, before its client asked at {} us", write.start_us));
     }
@@ -62,7 +62,7 @@ fn copy(facts: &Facts<'_>, row: &ReplicationRow, arrived: &CopyIndex) -> Option<
         return None;
     }
     match arrived.get(row.version, row.follower).map(|index| facts.run.arrivals.at(index).at_us) {
-        Some(at_us) if at_us > acked_us + TOLERANCE => {
+        Some(at_us) if at_us > acked_us + facts.tolerance => {
             Some(format!("was acknowledged at {acked_us} us, before it arrived at {at_us} us by arrivals.csv"))
         }
         None if manifest.trace_dropped == 0 => {
@@ -118,7 +118,7 @@ fn against_leader(facts: &Facts<'_>, row: &ArrivalRow) -> Option<String> {
     }
     let copy = facts.copy(row.version, row.follower)?;
     match copy.sent_us {
-        Some(sent_us) if row.at_us < sent_us - TOLERANCE => {
+        Some(sent_us) if row.at_us < sent_us - facts.tolerance => {
             Some(format!("arrived at {} us, before it left at {sent_us} us by replication.csv", row.at_us))
         }
         None => Some("arrived, and by replication.csv it was never sent".to_owned()),

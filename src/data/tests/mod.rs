@@ -55,6 +55,7 @@ fn run() -> RunData {
             config_sha256: "00".to_owned(),
             seed: 42,
             backend: BackendFacts {
+                machines: BTreeMap::new(),
                 name: "process".to_owned(),
                 reason: None,
                 engine: None,
@@ -82,6 +83,7 @@ fn run() -> RunData {
             jobs: None,
             gaps: Vec::new(),
             leader_changes: Vec::new(),
+            clocks: BTreeMap::new(),
             load_cost: None,
         },
         writes: (0..100).map(write).collect(),

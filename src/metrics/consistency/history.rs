@@ -89,7 +89,7 @@ impl<'a> History<'a> {
                 seen_from_outside: false,
             });
         }
-        let arrived_later = newer.at_us >= moment_us;
+        let arrived_later = newer.at_us + self.run.manifest.clock_error(cell.follower) >= moment_us;
         arrived_later.then_some(Cause::Lagging { version: Some(newest), arrived_us: Some(newer.at_us) })
     }
 
@@ -102,7 +102,7 @@ impl<'a> History<'a> {
             ReplicationOutcome::Pending => Some(lagging),
             ReplicationOutcome::Acked => {
                 let acked_us = acked_us?;
-                if acked_us >= moment_us {
+                if acked_us + self.run.manifest.clock_error(NodeId::Leader) >= moment_us {
                     return Some(lagging);
                 }
                 let restarted_us = self.restarted_after(follower, acked_us)?;

@@ -2,10 +2,11 @@
 
 use hashbrown::HashMap;
 
+use super::clocks::CountedAcks;
 use super::events::{Event, EventStream, in_order};
 use super::write::{Arrival, PlaceInOrder, WriteCopies};
 use crate::data::{FaultEvent, FaultRow, ReplicationOutcome, ReplicationRow, RunData, WriteRow};
-use crate::model::{CatchUp, Micros, NodeId, Packed, RowIndex, WriteId, pack_fields};
+use crate::model::{CatchUp, Micros, NodeId, Packed, RowIndex, TimeSpan, WriteId, pack_fields};
 
 /// From one start of a follower, empty, to its next death.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,6 +70,10 @@ pub(super) struct TracedFollower<'a> {
     first_us: Vec<Option<Micros>>,
     /// From when on a catch-up may have brought it writes; `None` if never.
     catch_up_us: Option<Micros>,
+    /// How far the times of its own trace may be off, and those of the leader's.
+    error: TimeSpan,
+    leader_error: TimeSpan,
+    counted: &'a CountedAcks,
 }
 
 /// A follower applied the write of this index.
@@ -99,7 +104,13 @@ impl TracedEvents {
 
 impl<'a> TracedFollower<'a> {
     /// `arrived` has the index of the write for each row of arrivals, and `writes` is how many there are.
-    pub(super) fn of(run: &'a RunData, node: NodeId, arrived: &Packed<usize>, writes: usize) -> Self {
+    pub(super) fn of(
+        run: &'a RunData,
+        node: NodeId,
+        arrived: &Packed<usize>,
+        writes: usize,
+        counted: &'a CountedAcks,
+    ) -> Self {
         let (mut applied, mut first_us) = (Packed::default(), vec![None::<Micros>; writes]);
         for (index, row) in run.arrivals.iter().enumerate().filter(|(_, row)| row.follower == node) {
             let write = arrived.at(index);
@@ -110,7 +121,18 @@ impl<'a> TracedFollower<'a> {
         for (index, row) in run.replication.iter().enumerate().filter(|(_, row)| row.follower == node) {
             replications.insert(row.write.get(), index);
         }
-        let mut record = Self { lives: Lives::of(run, node), run, catch_up_us: None, replications, applied, first_us };
+        let [error, leader_error] = [node, NodeId::Leader].map(|node| run.manifest.clock_error(node));
+        let mut record = Self {
+            lives: Lives::of(run, node),
+            run,
+            catch_up_us: None,
+            replications,
+            applied,
+            first_us,
+            error,
+            leader_error,
+            counted,
+        };
         record.catch_up_us = record.catch_up(run);
         let has_trace = record.has_trace(run, node);
         if let Some(last) = record.lives.all.last_mut() {
@@ -155,11 +177,11 @@ impl<'a> TracedFollower<'a> {
     /// When it may and must have acknowledged a write: sent, and acknowledged.
     fn acked(&self, row: &WriteRow) -> Option<(Micros, Micros)> {
         let replication = self.replication(row)?;
-        let acked_us = replication.acked_us?;
+        let acked_us = replication.acked_us? + self.leader_error;
         // A node that is down takes up nothing: what came back after its death had left it before.
         let gone_us = self.lives.all.iter().map(|life| life.gone_us).filter(|gone_us| *gone_us < acked_us).max();
         let acked_us = gone_us.filter(|_| self.lives.at(acked_us).is_none()).unwrap_or(acked_us);
-        Some((replication.sent_us.unwrap_or(row.start_us).min(acked_us), acked_us))
+        Some((replication.sent_us.map_or(row.start_us, |sent_us| sent_us - self.leader_error).min(acked_us), acked_us))
     }
 
     /// When a write arrived, if the trace of the life in which it was acknowledged holds its arrival.
@@ -176,7 +198,10 @@ impl<'a> TracedFollower<'a> {
         let started_us = row.start_us;
         let own_us = match self.replication(row) {
             Some(replication) if replication.acked_us.is_some() => None,
-            Some(replication) => replication.sent_us.filter(|sent_us| *sent_us >= life.from_us),
+            Some(replication) => replication
+                .sent_us
+                .filter(|sent_us| *sent_us + self.leader_error >= life.from_us)
+                .map(|sent_us| (sent_us - self.leader_error).max(life.from_us)),
             None => Some(started_us.max(life.from_us)),
         };
         let caught_up_us = self.catch_up_us.map(|from_us| from_us.max(started_us).max(life.from_us));
@@ -185,11 +210,15 @@ impl<'a> TracedFollower<'a> {
 
     /// When a write first arrived here.
     pub(super) fn arrival(&self, write: usize, row: &WriteRow) -> Arrival {
+        let traced = |at_us: Micros| match self.error {
+            TimeSpan::ZERO => Arrival::at(at_us),
+            error => Arrival::between(at_us - error, self.latest_us(write, row, at_us)),
+        };
         let proven = match (self.acked(row), self.first_us[write]) {
             (Some((sent_us, acked_us)), _) => {
-                self.traced_ack(write, acked_us).map_or(Arrival::between(sent_us, acked_us), Arrival::at)
+                self.traced_ack(write, acked_us).map_or(Arrival::between(sent_us, acked_us), traced)
             }
-            (None, Some(at_us)) => Arrival::at(at_us),
+            (None, Some(at_us)) => traced(at_us),
             (None, None) => Arrival::NEVER,
         };
         let unproven_us = self.lives.all.iter().filter_map(|life| self.unproven_us(row, life)).min();
@@ -201,9 +230,32 @@ impl<'a> TracedFollower<'a> {
         }
     }
 
+    /// The latest moment of an arrival that it recorded by the clock of another machine.
+    fn latest_us(&self, write: usize, row: &WriteRow, at_us: Micros) -> Micros {
+        let is_first = Some(at_us) <= self.first_us[write];
+        self.counted.latest_us(row, self.replication(row).filter(|_| is_first), at_us, self.error)
+    }
+
+    /// What it applied by the clock of another machine: the order is known, and each moment between two ends.
+    fn blurred_events(&self, follower: usize, writes: &[WriteCopies<'_>]) -> Vec<(Micros, Event)> {
+        let (mut events, mut latest_us) = (Vec::new(), Micros::MAX);
+        for Applied { write, at_us } in self.applied.iter().rev() {
+            let Some(PlaceInOrder { key, place, .. }) = writes[write].place() else { continue };
+            latest_us = latest_us.min(self.latest_us(write, writes[write].row, at_us));
+            events.push((latest_us, Event::Shown { follower, key, least: place + 1, most: place + 1 }));
+            events.push((at_us - self.error, Event::MayArrive { follower, key, place, latest_us }));
+        }
+        events.reverse();
+        events
+    }
+
     /// What changed at this follower, which has this index.
-    pub(super) fn into_events(self, follower: usize, writes: &[WriteCopies<'_>]) -> TracedEvents {
+    pub(super) fn into_events(mut self, follower: usize, writes: &[WriteCopies<'_>]) -> TracedEvents {
         let mut events = Vec::new();
+        if self.error > TimeSpan::ZERO {
+            events = self.blurred_events(follower, writes);
+            self.applied.clear();
+        }
         for (index, write) in writes.iter().enumerate() {
             let Some(PlaceInOrder { key, place, .. }) = write.place() else { continue };
             if let Some((sent_us, acked_us)) = self.acked(write.row)

@@ -1,7 +1,8 @@
 //! The account of where each copy of each write was when, from a run's files alone. Lag, staleness,
 //! durability and loss are all computed from it.
 //!
-//! What proves an arrival, where there are traces: the follower's trace, exactly; or else the leader's record of the
+//! What proves an arrival, where there are traces: the follower's trace, exactly or within the error of its clock; or
+//! else the leader's record of the
 //! acknowledgement, which bounds it (after the copy was sent, before the acknowledgement was back).
 //! A kill or a stop empties its node, and takes the trace of that life with it. A life whose
 //! trace was fetched received exactly the copies in that trace. A life whose trace is lost may have
@@ -14,6 +15,7 @@ use std::sync::LazyLock;
 
 use hashbrown::HashMap;
 
+use self::clocks::CountedAcks;
 use self::events::in_order;
 pub(crate) use self::events::{AtAck, CountOverTime, Event, Tally, merged};
 pub use self::lives::is_gone;
@@ -29,6 +31,7 @@ use super::early::EarlyFollower;
 use crate::data::{ArrivalRow, RunData, WriteRow};
 use crate::model::{Key, Micros, NodeId, Packed, ReplicationOrder, RowIndex, Version, WriteId};
 
+mod clocks;
 mod events;
 mod lives;
 mod observations;
@@ -108,8 +111,9 @@ impl<'a> Copies<'a> {
         let mut by_key = by_version(&writes, &terms);
         let arrived = writes_of_arrivals(run, &terms, &mut writes, &mut by_key);
         let of_key = place(&mut writes, by_key);
+        let counted = CountedAcks::from_run(run);
         let follower = |(index, node)| {
-            let follower = TracedFollower::of(run, node, &arrived, writes.len());
+            let follower = TracedFollower::of(run, node, &arrived, writes.len(), &counted);
             let arrivals = writes.iter().enumerate().map(|(index, write)| follower.arrival(index, write.row));
             (arrivals.collect::<Packed<Arrival>>(), follower.into_events(index, &writes))
         };

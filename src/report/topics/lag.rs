@@ -42,12 +42,20 @@ pub(super) const OUTSIDE: Topic = Topic {
 fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let lags: Vec<&Lag> = report.runs.iter().filter_map(|run| run.lag()).collect();
     let is_outside = report.runs.iter().any(|run| run.is_outside);
-    let statistics: Vec<Statistics> = lags.iter().map(|lag| statistics(lag, is_outside)).collect();
+    let clock_error = report.runs.iter().filter_map(|run| run.manifest.greatest_clock_error()).max();
+    let blur_ms = 2.0 * clock_error.unwrap_or_default().as_ms();
+    let statistics: Vec<Statistics> = lags.iter().map(|lag| statistics(lag, is_outside, blur_ms)).collect();
     let reading = format!(
         "Lag is the time from a write's acknowledgement until the last follower has received it. A write that some \
          follower never received counts as later than all others; what cannot be said exactly is {} here and \
          bounded in the table. {}",
-        if is_outside { "drawn in the middle of the time in which readers saw it" } else { "left out" },
+        if is_outside {
+            "drawn in the middle of the time in which readers saw it"
+        } else if clock_error.is_some() {
+            "drawn in the middle of what the clocks allow, or left out,"
+        } else {
+            "left out"
+        },
         reading(&statistics)
     );
     let subtitle =
@@ -85,13 +93,15 @@ fn lag_finding(runs: &[RunReport]) -> String {
     }
 }
 
-/// What can be drawn: not what lost traces only bound. What readers saw is drawn in the middle of its band.
-fn statistics(lag: &Lag, is_outside: bool) -> Statistics {
+/// What can be drawn: not what lost traces only bound. What readers saw is drawn in the middle of its band, and so is what clocks of
+/// several machines blur by up to `blur_ms`.
+fn statistics(lag: &Lag, is_outside: bool, blur_ms: f64) -> Statistics {
     let measured = |of: &LagFigures| estimates(of.mean, [of.median, of.p95, of.p99]);
     let (earliest, latest) = (measured(&lag.figures), measured(lag.at_latest.as_ref().unwrap_or(&lag.figures)));
     let drawn = |i: usize| -> Estimate {
         let ((lower, earliest), (upper, latest)) = (earliest[i]?, latest[i]?);
-        if !is_outside {
+        let is_blurred = blur_ms > 0.0 && upper - lower <= blur_ms + VISIBLE_MS;
+        if !is_outside && !is_blurred {
             return (upper - lower <= VISIBLE_MS).then_some((lower, earliest));
         }
         // An interval that the data do not give leaves the band.
@@ -121,7 +131,7 @@ fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_outside: bool) -> Tabl
     let (from, bounded) = if is_outside {
         ("as seen from outside", "A figure is given from its least to its greatest by what readers saw.")
     } else {
-        ("from the traces", "If a trace is lost, a figure is given from its least to its greatest.")
+        ("from the traces", "A figure that they only bound is given from its least to its greatest.")
     };
     Table::new(format!(
         "Lag in ms of all acknowledged writes, {from} and predicted. Never: writes that some follower never \

@@ -92,6 +92,7 @@ fn same_delays(report: &Report) -> String {
 fn conditions(manifest: &Manifest) -> Table {
     let backend = &manifest.backend;
     let git = manifest.git.as_ref();
+    let machines: Vec<String> = backend.machines.iter().map(|(node, machine)| format!("{node} on {machine}")).collect();
     let rows = [
         ("experiment", Some(manifest.experiment.to_string())),
         ("seed", Some(manifest.seed.to_string())),
@@ -99,6 +100,7 @@ fn conditions(manifest: &Manifest) -> Table {
         ("why this backend", backend.reason.clone()),
         ("Docker Engine", backend.engine.clone()),
         ("Docker Compose", backend.compose.clone()),
+        ("machines", Some(machines.join(", ")).filter(|text| !text.is_empty())),
         ("node image", backend.image.clone()),
         ("system", manifest.system.as_ref().map(|system| labels::system(&system.name, &system.version))),
         ("node SHA-256", manifest.node_sha256.clone()),

@@ -88,7 +88,7 @@ fn figure(runs: &[RunReport], page: &mut Page<'_>) -> Result<Block, ReportError>
         )
     } else {
         (
-            "No read was made: solid lines are computed from the run's trace, two for a W of which a lost trace only bounds \
+            "No read was made: solid lines are computed from the run's trace, two for a W of which the trace only bounds \
              the chance.",
             "Solid: from the trace.",
         )
@@ -227,7 +227,8 @@ pub(crate) fn after(
 /// A figure at the earliest, and at the latest if that is another.
 fn up_to(earliest: String, latest: Option<String>) -> String {
     match latest {
-        Some(latest) if latest != earliest => format!("{earliest} to {latest}"),
+        // What a time is at least has no upper end.
+        Some(latest) if latest != earliest && !earliest.starts_with(AT_LEAST) => format!("{earliest} to {latest}"),
         _ => earliest,
     }
 }
@@ -240,9 +241,11 @@ fn predicted_after(of: Option<&Visibility>, p: fn(&Visibility) -> Option<Visible
     ends.map_or(time.clone(), |(lower, upper)| format!("{time} ({lower} to {upper})"))
 }
 
+const AT_LEAST: &str = "at least";
+
 /// A time, or what it is at least.
 fn time_of(after: VisibleAfter) -> String {
-    let at_least = maybe(after.interval_ms.lower, |lower| format!("at least {}", fixed(lower, 1)));
+    let at_least = maybe(after.interval_ms.lower, |lower| format!("{AT_LEAST} {}", fixed(lower, 1)));
     after.ms.map_or(at_least, |ms| fixed(ms, 1))
 }
 
@@ -285,7 +288,7 @@ fn numbers(runs: &[RunReport]) -> Table {
     let bounded = if runs.iter().any(|run| run.is_outside) {
         "from the earliest to the latest that readers allow"
     } else {
-        "with 95 % intervals; without them where a lost trace only bounds the time, or writes depend on each other"
+        "with 95 % intervals; without them where the trace only bounds the time, or writes depend on each other"
     };
     Table::new(format!(
         "From how many ms after the acknowledgement on so many reads would return the write, {bounded}."

@@ -47,6 +47,12 @@ impl SystemKind for AdapterKind {
     fn configure(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Arc<dyn System>> {
         let settings: AdapterSettings = unsupported.settings_of(&experiment.system)?;
         check(&settings, experiment, unsupported);
+        if experiment.backend.spans_machines() {
+            unsupported.add(
+                "backend",
+                "an adapter runs on this machine, where it reaches no node of a swarm; take another backend",
+            );
+        }
         Some(Arc::new(Adapter { name: experiment.system.name.clone(), settings }))
     }
 

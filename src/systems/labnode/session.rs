@@ -105,6 +105,10 @@ impl<C: Client> Session for LabSession<C> {
         self.settle_limits
     }
 
+    fn compare_clock(&self, node: NodeId) -> SessionFuture<'_, ()> {
+        self.taken.compare_clock(&self.client, node, &self.clock).boxed()
+    }
+
     fn take_trace(&self, node: NodeId) -> SessionFuture<'_, ()> {
         self.taken.take(&self.client, node).boxed()
     }

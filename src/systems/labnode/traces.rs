@@ -1,6 +1,7 @@
 //! The nodes' traces: taken in parts, since a long load makes more records than a node keeps, and converted to times from the
 //! run's start. What cannot be right is refused.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
@@ -9,7 +10,8 @@ use labnode::wire::{FollowerRecord, Health, LeaderRecord, TraceDump, TraceQuery}
 
 use super::client::{Client, unanswered};
 use crate::model::{
-    ArrivalRow, Followers, Keys, Micros, NodeId, ReplicationRow, TIME_LIMIT, Version, WriteId, ignore_poison,
+    ArrivalRow, ClockExchange, ClockFacts, Followers, Keys, Micros, NodeClock, NodeId, ReplicationRow, TIME_LIMIT,
+    Version, WriteId, ignore_poison,
 };
 use crate::systems::session::{SessionError, Trace};
 
@@ -17,6 +19,9 @@ use crate::systems::session::{SessionError, Trace};
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 #[path = "traces_tests.rs"]
 mod tests;
+
+/// How often in a row a clock is read: the first exchange wakes the node, and the fastest one counts.
+const EXCHANGES: usize = 4;
 
 /// What has been taken of the traces of a cluster's nodes.
 #[derive(Debug, Default)]
@@ -28,6 +33,8 @@ struct TakenTrace {
     /// The number of the first record that was not taken.
     next: u64,
     trace: Trace,
+    /// Empty if the node runs on this machine.
+    exchanges: Vec<ClockExchange>,
 }
 
 impl TakenTrace {
@@ -67,10 +74,28 @@ impl TakenTraces {
         self.fetch(client, node, true).await
     }
 
+    pub(super) async fn compare_clock<C: Client>(
+        &self,
+        client: &C,
+        node: NodeId,
+        clock: &Clock,
+    ) -> Result<(), SessionError> {
+        for _ in 0..EXCHANGES {
+            let asked_us = clock.now_us().into();
+            let theirs_us = client.health(node).await?.now_us.into();
+            let exchange = ClockExchange { asked_us, theirs_us, answered_us: clock.now_us().into() };
+            self.with(node, |taken| taken.exchanges.push(exchange));
+        }
+        Ok(())
+    }
+
     /// Takes the rest of a node's trace, and returns all of it.
     async fn whole<C: Client>(&self, client: &C, node: NodeId) -> Result<Trace, SessionError> {
         self.fetch(client, node, false).await?;
-        Ok(self.with(node, std::mem::take).trace)
+        Ok(self.with(node, |taken| {
+            taken.next = 0;
+            std::mem::take(&mut taken.trace)
+        }))
     }
 
     async fn fetch<C: Client>(&self, client: &C, node: NodeId, ended: bool) -> Result<(), SessionError> {
@@ -112,7 +137,11 @@ impl Timeline<'_> {
     ) -> Result<Trace, SessionError> {
         let trace = taken.whole(client, node).await?;
         let (offset_us, exhausted) = self.clock_and_limit(client, node).await?;
-        let converted = self.convert(Trace { exhausted, ..trace }, |at_us| at_us - offset_us);
+        let trace = Trace { exhausted, ..trace };
+        let converted = match taken.with(node, |taken| taken.exchanges.clone()).as_slice() {
+            [] => self.convert(trace, |at_us| at_us - offset_us),
+            exchanges => self.convert_by_estimate(trace, exchanges),
+        };
         converted.map_err(|reason| malformed(node, "/debug/trace", &reason))
     }
 
@@ -134,6 +163,21 @@ impl Timeline<'_> {
         let ahead = i64::try_from(theirs).map(|theirs| Micros::new(theirs) - ours);
         let offset_us = ahead.map_err(|_| malformed(node, "/health", &format!("its clock reads {theirs} us")))?;
         Ok((offset_us, exhausted))
+    }
+
+    /// Converts the trace of a node on another machine, and notes the greatest error of its times.
+    fn convert_by_estimate(&self, trace: Trace, exchanges: &[ClockExchange]) -> Result<Trace, String> {
+        let estimate = NodeClock::estimate(exchanges).zip(exchanges.first());
+        let (clock, first) =
+            estimate.ok_or("its clock jumped during the run, as that of a machine that was suspended")?;
+        let at_first = clock.at(first.theirs_us);
+        let most_us = Cell::new(at_first.error_us);
+        let trace = self.convert(trace, |at_us| {
+            let ClockFacts { offset_us, error_us } = clock.at(at_us);
+            most_us.set(most_us.get().max(error_us));
+            at_us - offset_us
+        })?;
+        Ok(Trace { clock: Some(ClockFacts { error_us: most_us.get(), ..at_first }), ..trace })
     }
 
     /// Counts the times of a trace from the run's start, and sorts its copies. `to_ours` converts a reading of the node's clock.

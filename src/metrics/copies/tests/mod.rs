@@ -11,6 +11,7 @@ use crate::metrics::lag::Lag;
 use crate::metrics::staleness::Staleness;
 use crate::model::{CatchUp, NodeId, TimeSpan, Version, WriteId};
 
+mod clocks;
 mod shown_later;
 
 fn fault(node: &str, kind: FaultEvent, begun_us: i64, ended_us: i64) -> FaultRow {
@@ -131,8 +132,8 @@ fn a_leader_that_is_restarted_counts_from_one_again() {
     let copies = Copies::of(&run);
     let places: Vec<_> = copies.writes.iter().map(|write| write.place().unwrap().place).collect();
     assert_eq!(places, [0, 1, 2, 3, 4]);
-    assert_eq!(copies.writes[3].arrivals().nth(0).unwrap(), Arrival::at(Micros::new(3_010_000)));
-    assert_eq!(copies.writes[0].arrivals().nth(0).unwrap(), Arrival::at(Micros::new(10_000)));
+    assert_eq!(copies.writes[3].arrivals().next().unwrap(), Arrival::at(Micros::new(3_010_000)));
+    assert_eq!(copies.writes[0].arrivals().next().unwrap(), Arrival::at(Micros::new(10_000)));
 }
 
 #[test]

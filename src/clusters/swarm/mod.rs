@@ -1,0 +1,98 @@
+//! The nodes as services of a Docker Swarm, on several machines: one stack a run.
+//!
+//! A swarm would publish ports on all interfaces of all machines, so nothing is published. The load is driven from a container on the
+//! stack's own network, which talks with this labctl through the engine.
+
+mod cluster;
+mod images;
+mod machines;
+mod stack;
+mod stack_file;
+
+use std::env::consts::OS;
+use std::sync::Arc;
+
+use tokio_util::sync::CancellationToken;
+
+use self::cluster::{NAME, Swarm, SwarmCluster};
+use self::machines::{Machines, manager_id};
+use super::{
+    Backend, BackendKind, BackendRequest, Cleared, Cluster, ClusterError, ClusterSpec, Deployment, Docker, OwnImage,
+    PlayCluster, Programs, Refusal, Tell,
+};
+
+const ONLY_RUN: &str = "backend swarm publishes no port, so only `labctl run` reaches its nodes; add --backend compose";
+
+#[derive(Debug)]
+pub(super) struct SwarmKind;
+
+impl BackendKind for SwarmKind {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn title(&self) -> &'static str {
+        "Docker Swarm"
+    }
+
+    fn reason_for_auto(&self) -> &'static str {
+        "it was named"
+    }
+
+    fn prepare(&self, request: &BackendRequest<'_>, _: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
+        let BackendRequest { nodes, tell, cancel, .. } = *request;
+        let refuse = |why: &str| ClusterError::Setup(why.to_owned());
+        let (settings, containers) = request.swarm.zip(request.containers).ok_or_else(|| refuse(ONLY_RUN))?;
+        if OS != "linux" {
+            return Err(refuse(
+                "backend swarm needs a labctl for Linux: run it on a manager, or in its container image",
+            )
+            .into());
+        }
+        let docker = Docker::new(Programs::default(), cancel).map_err(ClusterError::from)?;
+        let no_manager =
+            "this Docker engine manages no swarm: run `docker swarm init`, or set DOCKER_HOST to a manager";
+        let manager = manager_id(&docker, cancel)?.ok_or_else(|| refuse(no_manager))?;
+        let machines = Machines::find(&docker, &manager, settings, cancel)?;
+        images::check_route(&docker, settings, &machines, &manager, cancel)?;
+        let deployment = Deployment::prepare(docker, containers.clone(), nodes, OwnImage::default(), tell, cancel)?;
+        let own_image = deployment.own_image.get(&deployment.docker, tell, cancel)?.id;
+        let ids = deployment.user_images.values().chain([&deployment.image, &own_image]).collect();
+        let images = images::distribute(&deployment.docker, settings, &ids, tell, cancel)?;
+        // The client reads the files of a stack, not the engine: their paths stay those that labctl sees.
+        Ok(Arc::new(Swarm { deployment: Deployment { inside: None, ..deployment }, machines, images, own_image }))
+    }
+
+    fn remove_all(&self, _: Tell, cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
+        // The Compose backend says so if there is no engine.
+        let docker = Docker::new(Programs::default(), cancel).ok();
+        let manager = docker.filter(|docker| manager_id(docker, cancel).is_ok_and(|id| id.is_some()));
+        manager.map_or_else(|| Ok(Cleared::default()), |docker| stack::remove_orphans(&docker, cancel))
+    }
+}
+
+impl Backend for Swarm {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn describe(&self) -> String {
+        format!("{NAME}: Docker Engine {}, on {}", self.deployment.docker.facts().engine, self.machines.names())
+    }
+
+    fn cluster(&self, spec: ClusterSpec) -> Result<Box<dyn Cluster>, ClusterError> {
+        Ok(Box::new(SwarmCluster::new(self, spec)?))
+    }
+
+    fn play(&self, _: ClusterSpec) -> Result<PlayCluster, String> {
+        Err(ONLY_RUN.to_owned())
+    }
+
+    fn remove_orphans(&self, cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
+        stack::remove_orphans(&self.deployment.docker, cancel)
+    }
+
+    fn node_sha256(&self) -> Option<String> {
+        self.deployment.node_sha256()
+    }
+}

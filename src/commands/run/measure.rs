@@ -1,0 +1,132 @@
+//! Measures one run on nodes that have started.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use serde::{Deserialize, Serialize};
+use tokio::runtime::Builder;
+use tokio::task::block_in_place;
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use super::watch::{Gaps, RunWatch};
+use crate::clusters::ClusterError;
+use crate::commands::machine::{self};
+use crate::commands::nodes::{FaultInjector, SharedCluster, end_of_a_node, explain};
+use crate::config::{Experiment, ExperimentName};
+use crate::data::{GapFacts, HostFacts, LeaderChangeFacts, LoadCost};
+use crate::load::{Progress, RunRecord, await_ready, record, record_across_machines};
+use crate::model::{Endpoints, Quorum, StopRequest};
+use crate::systems::{Clock, LeaderChange, System};
+
+/// How long a system may take to say something of itself at the end.
+const NOTES_LIMIT: Duration = Duration::from_secs(5);
+
+/// A run, and where its nodes are.
+#[derive(Serialize, Deserialize)]
+pub(super) struct MeasuredRun {
+    pub(super) name: ExperimentName,
+    pub(super) experiment: Experiment,
+    pub(super) quorum: Quorum,
+    pub(super) endpoints: Endpoints,
+}
+
+/// What a load brought, and when labctl could not measure.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Measurement {
+    /// The machine that drove the load.
+    pub(super) host: HostFacts,
+    pub(super) recorded: RunRecord,
+    pub(super) cost: Option<LoadCost>,
+    pub(super) gaps: Vec<GapFacts>,
+    pub(super) leader_changes: Vec<LeaderChangeFacts>,
+    /// The version of the running server.
+    pub(super) version: String,
+    /// What the system said of itself at the end.
+    pub(super) notes: BTreeMap<String, String>,
+}
+
+impl MeasuredRun {
+    /// Waits for the nodes and then for `may_measure`, and records the run. Blocks.
+    pub(super) fn measure(
+        &self,
+        system: &dyn System,
+        cluster: &SharedCluster,
+        may_measure: impl Future<Output = ()>,
+        cancel: &CancellationToken,
+        progress: &dyn Progress,
+    ) -> anyhow::Result<Measurement> {
+        on_one_thread(async {
+            tokio::select! {
+                biased;
+                () = cancel.cancelled() => Err(ClusterError::Interrupted.into()),
+                measured = self.load(system, cluster, may_measure, cancel, progress) => match measured {
+                    Ok(measured) => Ok(measured),
+                    Err(error) => Err(explain(error, cluster, cancel).await),
+                },
+            }
+        })
+    }
+
+    async fn load(
+        &self,
+        system: &dyn System,
+        cluster: &SharedCluster,
+        may_measure: impl Future<Output = ()>,
+        cancel: &CancellationToken,
+        progress: &dyn Progress,
+    ) -> anyhow::Result<Measurement> {
+        let Self { ref name, ref experiment, quorum, ref endpoints } = *self;
+        let clock = Clock::monotonic();
+        let session = system.connect(endpoints, experiment, quorum, clock)?;
+        tokio::select! {
+            biased;
+            ready = await_ready(session.as_ref(), experiment.followers, &clock) => ready?,
+            ended = end_of_a_node(cluster, cancel) => return Err(ended.into()),
+        }
+        let version = session.version().await?;
+        may_measure.await;
+        let nodes = system.nodes(experiment, quorum);
+        let injector = FaultInjector {
+            cluster: cluster.clone(),
+            session: Arc::clone(&session),
+            cancel: cancel.clone(),
+            stop_signal: nodes.first().map_or_else(StopRequest::default, |node| node.lifecycle.stop).signal,
+            restart: system.capabilities().restart,
+        };
+        let (gaps, watch) = (Gaps::default(), RunWatch::new(progress, name, quorum));
+        let recording = async {
+            match experiment.backend.spans_machines() {
+                true => record_across_machines(session.as_ref(), experiment, &injector, &clock, &watch).await,
+                false => record(session.as_ref(), experiment, &injector, &clock, &watch).await,
+            }
+        };
+        let recorded = tokio::select! {
+            recorded = recording => recorded?,
+            ended = watch.ended_node(cluster, cancel) => return Err(ended.into()),
+            never = gaps.watch(&clock) => match never {},
+        };
+        // They are worth having, but not waiting for.
+        let notes = timeout(NOTES_LIMIT, session.notes()).await.unwrap_or_default();
+        let changes = session.leader_changes().into_iter();
+        let change =
+            |change: LeaderChange| LeaderChangeFacts { at_us: change.at_us - recorded.start_us, leader: change.leader };
+        let cost = watch.cost();
+        let (gaps, leader_changes) = (gaps.since(recorded.start_us), changes.map(change).collect());
+        Ok(Measurement { host: machine::facts(), gaps, cost, leader_changes, recorded, version, notes })
+    }
+}
+
+/// Drives a load on a separate runtime, on this thread alone: a write that is handed from one thread to another costs
+/// more than the write.
+fn on_one_thread<T>(load: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
+    block_in_place(|| {
+        let runtime = Builder::new_current_thread().enable_all().build().context("cannot start a runtime")?;
+        let done = runtime.block_on(load);
+        // A blocking call may still be under way with the cluster: the next one waits for it.
+        runtime.shutdown_background();
+        done
+    })
+}

@@ -1,0 +1,280 @@
+//! A load that is driven from a container beside the nodes: `labctl drive`, and the labctl that has started it.
+//!
+//! Both are the same program, and exchange lines of JSON. The driver gets its run, then sends [`Message`]s. A request is answered by
+//! an empty line once it is done; if it fails, the run is over. The driver ends when its input does, so it outlives no labctl.
+
+use std::collections::BTreeMap;
+use std::io::{self, BufRead as _, BufReader, Write as _};
+use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::sync::{Arc, Mutex, mpsc};
+use std::time::{Duration, Instant};
+use std::{mem, process, thread};
+
+use anyhow::Context as _;
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
+use tokio_util::sync::CancellationToken;
+
+use super::measure::{MeasuredRun, Measurement};
+use super::progress::Bar;
+use crate::clusters::network::{Proxies, ProxyError};
+use crate::clusters::{Cluster, ClusterError, RemoteDriver};
+use crate::commands::cli::Exit;
+use crate::commands::nodes::{SharedCluster, check_nodes};
+use crate::commands::{exit, machine};
+use crate::config::Experiment;
+use crate::data::{ArrivalRow, ReplicationRow, WriteOutcome, WriteRow};
+use crate::load::Progress;
+use crate::model::{Act, BackendFacts, Endpoints, NodeId, Packed, ProxyOrder, TimeSpan, ignore_poison};
+use crate::systems::{limits, system_of};
+
+/// How often the driver says how far it is.
+const HEARTBEAT: Duration = Duration::from_secs(1);
+/// After this long without a message it is given up.
+const SILENCE_LIMIT: Duration = Duration::from_mins(2);
+/// How long the name of a container on another machine may take to become known.
+const NAME_LIMIT: Duration = Duration::from_secs(30);
+
+/// What the driver says.
+#[derive(Serialize, Deserialize)]
+enum Message {
+    /// Requests: to wait for the run's turn, to look whether the nodes run, to end or start one.
+    MayMeasure,
+    Check,
+    Inject(NodeId, Act),
+    /// The writes that have ended since the last such message.
+    Progress(Vec<(WriteOutcome, TimeSpan)>),
+    Copy(ReplicationRow),
+    Arrival(ArrivalRow),
+    Done(Box<Measurement>),
+    Failed {
+        node: Option<String>,
+        reason: String,
+    },
+}
+
+/// Has a driver measure a run, and does for it what needs the engine.
+pub(super) async fn measure(
+    run: &MeasuredRun,
+    driver: RemoteDriver,
+    cluster: &SharedCluster,
+    may_measure: impl AsyncFn(),
+    cancel: &CancellationToken,
+    bar: &Bar,
+) -> anyhow::Result<Measurement> {
+    let RemoteDriver { mut input, output, controls } = driver;
+    let (sender, mut messages) = tokio::sync::mpsc::channel(1_024);
+    thread::Builder::new().spawn(move || {
+        BufReader::new(output).lines().map_while(Result::ok).try_for_each(|line| sender.blocking_send(line))
+    })?;
+    let lost = |how: &str| ClusterError::Setup(format!("the container that drives the load {how}"));
+    // If the driver has ended, so has its output, which says it below.
+    let _ = writeln!(input, "{}", serde_json::to_string(&(run, controls))?);
+    let (mut replication, mut arrivals) = (Packed::default(), Packed::default());
+    let serve = async {
+        loop {
+            let line =
+                tokio::time::timeout(SILENCE_LIMIT, messages.recv()).await.map_err(|_| lost("does not answer"))?;
+            let line = line.ok_or_else(|| lost("has ended before the run"))?;
+            let message = serde_json::from_str(&line).map_err(|error| lost(&format!("was cut off: {error}")))?;
+            let is_request = matches!(message, Message::MayMeasure | Message::Check | Message::Inject(..));
+            match message {
+                Message::MayMeasure => {
+                    may_measure().await;
+                    bar.load_begins();
+                }
+                Message::Check => check_nodes(cluster, cancel).await.map_or(Ok(()), Err)?,
+                Message::Inject(node, act) => {
+                    let cancel = cancel.clone();
+                    cluster.with(move |cluster| cluster.inject(node, &[act], &cancel)).await?;
+                }
+                Message::Progress(writes) => writes.into_iter().for_each(|(outcome, took)| bar.count(outcome, took)),
+                Message::Copy(row) => replication.push(row),
+                Message::Arrival(row) => arrivals.push(row),
+                Message::Done(mut done) => {
+                    (done.recorded.replication, done.recorded.arrivals) = (replication, arrivals);
+                    return Ok(*done);
+                }
+                Message::Failed { node: None, reason } => return Err(ClusterError::Setup(reason)),
+                Message::Failed { node: Some(node), reason } => {
+                    let log = cluster.with(|cluster| cluster.logs()).await.remove(&node).unwrap_or_default();
+                    return Err(ClusterError::of_node(&node, reason, &log));
+                }
+            }
+            if is_request {
+                let _ = writeln!(input);
+            }
+        }
+    };
+    Ok(cancel.run_until_cancelled(serve).await.unwrap_or(Err(ClusterError::Interrupted))?)
+}
+
+/// `labctl drive`.
+pub(crate) async fn drive() -> anyhow::Result<Exit> {
+    let line = io::stdin().lines().next().context("`labctl drive` is started by `labctl run`")??;
+    let (run, controls): (MeasuredRun, BTreeMap<NodeId, String>) = serde_json::from_str(&line)?;
+    let caller = Caller::listen();
+    machine::raise_open_files();
+    match measure_here(&run, &controls, &caller) {
+        Ok(mut done) => {
+            let recorded = &mut done.recorded;
+            recorded.exhausted =
+                limits::met().map(|what| ("labctl".to_owned(), what.to_owned())).or(recorded.exhausted.take());
+            send(recorded.replication.iter().map(Message::Copy).chain(recorded.arrivals.iter().map(Message::Arrival)));
+            send([Message::Done(Box::new(done))]);
+        }
+        Err(error) => send([match error.downcast_ref() {
+            Some(ClusterError::Node { node, reason, .. }) => {
+                Message::Failed { node: Some(node.clone()), reason: reason.clone() }
+            }
+            _ => Message::Failed { node: None, reason: exit::message(&error) },
+        }]),
+    }
+    std::future::pending().await
+}
+
+fn measure_here(
+    run: &MeasuredRun,
+    controls: &BTreeMap<NodeId, String>,
+    caller: &Arc<Caller>,
+) -> anyhow::Result<Measurement> {
+    let mut proxies = Proxies::default();
+    for (node, control) in controls {
+        proxies.insert(*node, resolve(control)?);
+    }
+    let cluster = DrivenCluster { caller: Arc::clone(caller), proxies, endpoints: run.endpoints.clone() };
+    let system = system_of(&Experiment { quorums: vec![run.quorum], ..run.experiment.clone() })?;
+    let asked = Arc::clone(caller);
+    let may_measure = async { drop(spawn_blocking(move || asked.request(Message::MayMeasure)).await) };
+    run.measure(
+        system.as_ref(),
+        &SharedCluster::new(Box::new(cluster)),
+        may_measure,
+        &CancellationToken::new(),
+        caller.as_ref(),
+    )
+}
+
+fn resolve(address: &str) -> anyhow::Result<SocketAddr> {
+    let begun = Instant::now();
+    while begun.elapsed() < NAME_LIMIT {
+        if let Some(found) = address.to_socket_addrs().into_iter().flatten().next() {
+            return Ok(found);
+        }
+        thread::sleep(Duration::from_millis(100));
+    }
+    anyhow::bail!("{address} is not known on the swarm's network; are ports 7946 and 4789 open between the machines?")
+}
+
+fn send(messages: impl IntoIterator<Item = Message>) {
+    let mut output = io::BufWriter::new(io::stdout().lock());
+    let sent = messages.into_iter().try_for_each(|message| writeln!(output, "{}", serde_json::to_string(&message)?));
+    if sent.and_then(|()| output.flush()).is_err() {
+        process::exit(Exit::Machine as i32);
+    }
+}
+
+/// The labctl that has started this driver.
+struct Caller {
+    answers: Mutex<mpsc::Receiver<()>>,
+    untold: Mutex<Vec<(WriteOutcome, TimeSpan)>>,
+}
+
+impl Caller {
+    fn listen() -> Arc<Self> {
+        let (sender, answers) = mpsc::channel();
+        thread::spawn(move || {
+            let _ = io::stdin().lines().map_while(Result::ok).try_for_each(|_| sender.send(()));
+            process::exit(0);
+        });
+        let caller = Arc::new(Self { answers: Mutex::new(answers), untold: Mutex::default() });
+        let told = Arc::clone(&caller);
+        thread::spawn(move || {
+            loop {
+                thread::sleep(HEARTBEAT);
+                let writes = mem::take(&mut *ignore_poison(told.untold.lock()));
+                send([Message::Progress(writes)]);
+            }
+        });
+        caller
+    }
+
+    /// Blocks until the request is done.
+    fn request(&self, request: Message) {
+        let answers = ignore_poison(self.answers.lock());
+        send([request]);
+        let _ = answers.recv();
+    }
+}
+
+impl Progress for Caller {
+    fn write_done(&self, row: &WriteRow) {
+        ignore_poison(self.untold.lock()).push((row.outcome, row.latency_us));
+    }
+
+    fn settling(&self, _: u64) {}
+}
+
+/// The cluster as the driver has it: it reaches the proxies, and asks its caller for the rest.
+struct DrivenCluster {
+    caller: Arc<Caller>,
+    proxies: Proxies,
+    endpoints: Endpoints,
+}
+
+impl DrivenCluster {
+    fn carry_out(&mut self, node: NodeId, act: Act) -> Result<(), ProxyError> {
+        // A swarm takes seconds to end a container. Meanwhile nothing that a killed node has sent may arrive.
+        if act == Act::Kill {
+            self.proxies.hold(node)?;
+        }
+        if matches!(act, Act::Kill | Act::Stop | Act::Start | Act::Freeze | Act::Thaw) {
+            self.caller.request(Message::Inject(node, act));
+        }
+        match act {
+            Act::Kill | Act::Stop => self.proxies.drop_held(node),
+            Act::Cut => self.proxies.order(node, ProxyOrder::Cut),
+            Act::Mute => self.proxies.order(node, ProxyOrder::Mute),
+            Act::Slow { added_ms } => self.proxies.order(node, ProxyOrder::Slow { added_ms }),
+            Act::Pass => self.proxies.order(node, ProxyOrder::Pass),
+            // As on local processes, a hidden node is one that the load does not ask.
+            Act::Start | Act::Freeze | Act::Thaw | Act::Hide | Act::Show => Ok(()),
+        }
+    }
+}
+
+fn proxy_error(error: ProxyError) -> ClusterError {
+    ClusterError::of_node(&error.proxy, error.to_string(), b"")
+}
+
+impl Cluster for DrivenCluster {
+    fn up(&mut self, _: &CancellationToken) -> Result<Endpoints, ClusterError> {
+        Ok(self.endpoints.clone())
+    }
+
+    fn inject(&mut self, node: NodeId, acts: &[Act], _: &CancellationToken) -> Result<Endpoints, ClusterError> {
+        acts.iter().try_for_each(|act| self.carry_out(node, *act)).map_err(proxy_error)?;
+        Ok(self.endpoints.clone())
+    }
+
+    fn start_epoch(&mut self) -> Result<(), ClusterError> {
+        self.proxies.order_all(ProxyOrder::Epoch).map_err(proxy_error)
+    }
+
+    fn check(&mut self, _: &CancellationToken) -> Result<(), ClusterError> {
+        self.caller.request(Message::Check);
+        Ok(())
+    }
+
+    fn logs(&mut self) -> BTreeMap<String, Vec<u8>> {
+        BTreeMap::new()
+    }
+
+    fn down(&mut self) -> Result<(), ClusterError> {
+        Ok(())
+    }
+
+    fn facts(&self) -> BackendFacts {
+        BackendFacts::named("drive")
+    }
+}
