@@ -1,6 +1,7 @@
-//! What was measured of each run, as rows: `metrics.csv`. The answer is a query of them.
+//! What was measured of each run, as rows: `metrics.csv`. The answer, the limits, `summary.csv`, and the plots of latency,
+//! overhead, losses and wrong copies against W are queries of them.
 
-use super::model::{Report, RunReport};
+use super::model::RunReport;
 use super::number::fixed;
 use crate::metrics::{
     Bounds, Counts, Interval, LagFigures, Loss, LossAtDeath, Need, NodeSurvival, Overhead, PredictedFigures,
@@ -11,11 +12,11 @@ use crate::model::TimeSpan;
 /// Something that is measured.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Metric {
-    name: &'static str,
-    unit: &'static str,
+    pub(super) name: &'static str,
+    pub(super) unit: &'static str,
     value_of: fn(&RunReport) -> MetricValue,
     /// Its values by node, or by the number of followers that are read. `None` if it has only one.
-    parts_of: Option<PartsOf>,
+    pub(super) parts_of: Option<PartsOf>,
 }
 
 /// What a run says of each part of a metric, by its name.
@@ -50,16 +51,13 @@ pub(super) const ABOUT: &str = "about ";
 pub(super) const NONE_LOST: &str = "none";
 
 /// Every metric, in the order of the rows. A new one is a line here.
-const METRICS: &[Metric] = &[
-    Metric::new("acknowledged", "writes", |run| count(run.latency.n)),
-    Metric::new("failed", "writes", |run| count(run.latency.failed)),
-    Metric::new("unanswered", "writes", |run| count(run.latency.unknown)),
-    Metric::new("latency_mean", "ms", |run| {
-        let mean = run.latency.mean.map(|mean| (mean.value_ms, mean.interval_ms));
-        latency(run, mean, |by_theory| by_theory.mean_ms)
-    }),
+pub(super) const METRICS: &[Metric] = &[
+    ACKNOWLEDGED,
+    FAILED,
+    UNANSWERED,
+    MEAN,
     MEDIAN,
-    Metric::new("latency_p95", "ms", |run| quantile(run, run.latency.p95, |by_theory| by_theory.p95_ms)),
+    P95,
     P99,
     Metric::new("rate", "writes/s", |run| of(run.load.map(|load| load.rate_per_s))),
     Metric::new("in_flight", "writes", |run| of(run.load.map(|load| load.in_flight))),
@@ -68,16 +66,13 @@ const METRICS: &[Metric] = &[
         of(run.load.and_then(|load| Some(load.driver?.cpu_us_per_write)))
     }),
     Metric::new("machine_busy", "%", |run| of(run.load.and_then(|load| Some(100.0 * load.driver?.machine_busy?)))),
-    Metric::new("overhead_median", "ms", |run| overhead(run, |of| of.p50)),
-    Metric::new("overhead_p95", "ms", |run| overhead(run, |of| of.p95)),
-    Metric::new("overhead_p99", "ms", |run| overhead(run, |of| of.p99)),
+    OVERHEAD_MEDIAN,
+    OVERHEAD_P95,
+    OVERHEAD_P99,
     LOST,
     LOST_RANDOM,
     Metric::new("lost_by_all_followers", "writes", |run| lost(run, run.loses_nothing, |of| of.union)),
-    Metric::new("behind_at_last_ack", "copies", |run| {
-        let expected = run.expected.as_ref().map(|model| model.behind_at_last_ack.mean);
-        copies(run, run.summary.behind_at_last_ack, expected)
-    }),
+    BEHIND,
     WRONG,
     Metric::new("last_follower_mean", "ms", |run| {
         lag(run, |of| of.mean.map(|mean| (mean.value_ms, mean.interval_ms)), |by_theory| by_theory.mean_ms)
@@ -108,11 +103,33 @@ const METRICS: &[Metric] = &[
         })
     }),
     Metric::new("without_leader", "ms", |run| of(run.failover.as_ref().and_then(|of| of.leaderless_ms))),
+    WALL,
+    IN_GAPS,
     Metric::new("clock_error", "ms", |run| of(run.manifest.greatest_clock_error().map(TimeSpan::as_ms))).by(|run| {
         run.manifest.clocks.iter().map(|(node, clock)| (node.to_string(), of(Some(clock.error_us.as_ms())))).collect()
     }),
 ];
 
+pub(super) const ACKNOWLEDGED: Metric = Metric::new("acknowledged", "writes", |run| count(run.latency.n));
+pub(super) const FAILED: Metric = Metric::new("failed", "writes", |run| count(run.latency.failed));
+pub(super) const UNANSWERED: Metric = Metric::new("unanswered", "writes", |run| count(run.latency.unknown));
+pub(super) const MEAN: Metric = Metric::new("latency_mean", "ms", |run| {
+    let mean = run.latency.mean.map(|mean| (mean.value_ms, mean.interval_ms));
+    latency(run, mean, |by_theory| by_theory.mean_ms)
+});
+pub(super) const P95: Metric =
+    Metric::new("latency_p95", "ms", |run| quantile(run, run.latency.p95, |by_theory| by_theory.p95_ms));
+pub(super) const OVERHEAD_MEDIAN: Metric = Metric::new("overhead_median", "ms", |run| overhead(run, |of| of.p50));
+pub(super) const OVERHEAD_P95: Metric = Metric::new("overhead_p95", "ms", |run| overhead(run, |of| of.p95));
+pub(super) const OVERHEAD_P99: Metric = Metric::new("overhead_p99", "ms", |run| overhead(run, |of| of.p99));
+pub(super) const BEHIND: Metric = Metric::new("behind_at_last_ack", "copies", |run| {
+    let expected = run.expected.as_ref().map(|model| model.behind_at_last_ack.mean);
+    copies(run, run.summary.behind_at_last_ack, expected)
+});
+/// The whole run, with the start and the end of its nodes.
+pub(super) const WALL: Metric = Metric::new("wall", "s", |run| of(Some(run.summary.wall_s)));
+/// Writes that were under way while labctl or its machine stood still.
+pub(super) const IN_GAPS: Metric = Metric::new("writes_in_gaps", "writes", |run| count(run.summary.writes_in_gaps));
 /// What half of the writes took at most.
 pub(super) const MEDIAN: Metric =
     Metric::new("latency_median", "ms", |run| quantile(run, run.latency.median, |by_theory| by_theory.median_ms));
@@ -156,6 +173,14 @@ impl Metric {
 }
 
 impl MetricValue {
+    /// The value with its 95 % interval. `None` of one that the data only bound.
+    pub(super) fn estimate(&self) -> Option<(f64, Interval)> {
+        match self.range? {
+            Range::Interval(ends) => Some((self.value?, ends)),
+            Range::Bounds(_) => None,
+        }
+    }
+
     /// The value, or the middle of what the data allow if that is as close as anybody has to know.
     pub(super) fn about(&self) -> Option<f64> {
         let middle = || match self.range? {
@@ -221,7 +246,7 @@ fn without(run: &RunReport, needs: &[Need]) -> MetricValue {
 
 fn overhead(run: &RunReport, quantile: fn(&Overhead) -> Option<Quantile>) -> MetricValue {
     let figures = &run.overhead.figures;
-    let Some(of) = quantile(figures).filter(|_| run.withheld(&[Need::Delays]).is_none()) else {
+    let Some(of) = quantile(figures) else {
         return without(run, &[Need::Delays]);
     };
     let range = Some(Range::Interval(of.interval_ms));
@@ -310,44 +335,4 @@ fn copies(run: &RunReport, number: Option<u64>, predicted: Option<f64>) -> Metri
         samples: Some(run.consistency.settled.total.pairs()),
         why_not: (number.is_none() || is_unknown).then(|| "not every copy could be compared".to_owned()),
     }
-}
-
-/// `metrics.csv`: a row a run, metric and part, those of further rounds last. What does not apply to a run has none.
-pub(super) fn csv(report: &Report) -> String {
-    let mut text = "experiment,round,w,part,metric,unit,value,low,high,range,predicted,samples,why_not\n".to_owned();
-    for run in report.runs.iter().chain(&report.rounds) {
-        for metric in METRICS {
-            let parts = metric.parts_of.map(|parts_of| parts_of(run)).unwrap_or_default();
-            let rows = std::iter::once((String::new(), metric.measure(run))).chain(parts);
-            for (part, value) in rows.filter(|(_, value)| *value != MetricValue::default()) {
-                text.push_str(&row(report, run, metric, part, value));
-            }
-        }
-    }
-    text
-}
-
-fn row(report: &Report, run: &RunReport, metric: &Metric, part: String, of: MetricValue) -> String {
-    let number = |value: Option<f64>| value.map(|value| format!("{value:.5}")).unwrap_or_default();
-    let (low, high, kind) = match of.range {
-        Some(Range::Interval(ends)) => (ends.lower, ends.upper, "interval"),
-        Some(Range::Bounds(ends)) => (Some(ends.lower), Some(ends.upper), "bounds"),
-        None => (None, None, ""),
-    };
-    let fields = [
-        report.experiment.to_string(),
-        run.round.to_string(),
-        run.quorum.to_string(),
-        part,
-        metric.name.to_owned(),
-        metric.unit.to_owned(),
-        number(of.value),
-        number(low),
-        number(high),
-        kind.to_owned(),
-        number(of.predicted),
-        of.samples.map(|samples| samples.to_string()).unwrap_or_default(),
-        of.why_not.map(|why| format!("\"{}\"", why.replace('"', "\"\""))).unwrap_or_default(),
-    ];
-    fields.join(",") + "\n"
 }

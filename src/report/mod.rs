@@ -13,6 +13,7 @@ pub(crate) mod files;
 mod headline;
 pub(crate) mod labels;
 mod method;
+mod metric_files;
 mod metrics;
 mod model;
 pub(crate) mod number;

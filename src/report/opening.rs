@@ -6,12 +6,10 @@ use super::charts::Hue;
 use super::charts::against_quorum::{Chart, Line, Measured, NARROW};
 use super::document::{Opening, Table};
 use super::figures::{Figures, Legend, whiskers};
-use super::metrics::{
-    ABOUT, LOST, LOST_RANDOM, MEDIAN, Metric, MetricValue, NONE_LOST, P99, Range, WRONG, lost_in_words,
-};
+use super::metrics::{ABOUT, LOST, LOST_RANDOM, MEDIAN, Metric, MetricValue, NONE_LOST, P99, WRONG, lost_in_words};
 use super::model::{Report, RunReport};
 use super::number::{count, fixed, grouped, interval, listed, maybe, ms};
-use crate::metrics::{FailoverFigures, Interval, in_three_digits, quantile_ranks};
+use crate::metrics::{FailoverFigures, in_three_digits, quantile_ranks};
 use crate::model::StoreWords;
 
 /// Follows a time that too few writes bound from below alone.
@@ -181,19 +179,11 @@ fn sentence(report: &Report) -> String {
 /// Whether writes took longer at the higher W than chance explains. `None` if latency is not known.
 fn is_slower(first: &RunReport, last: &RunReport) -> Option<bool> {
     let ends = |run: &RunReport| {
-        let median = MEDIAN.measure(run);
-        let (ms, ends) = (median.value?, interval_of(&median)?);
+        let (ms, ends) = MEDIAN.measure(run).estimate()?;
         Some((ends.lower.unwrap_or(ms), ends.upper.unwrap_or(ms)))
     };
     let ((_, most), (least, _)) = (ends(first)?, ends(last)?);
     Some(least > most)
-}
-
-const fn interval_of(of: &MetricValue) -> Option<Interval> {
-    match of.range {
-        Some(Range::Interval(ends)) => Some(ends),
-        _ => None,
-    }
 }
 
 /// `findings` are the sentences of all topics.
@@ -208,7 +198,7 @@ pub(super) fn opening(
     let line = |(name, hue, metric): &(&str, Hue, Metric)| {
         let values = || report.runs.iter().map(|run| (run.quorum, metric.measure(run)));
         let point = |(quorum, of): (u32, MetricValue)| {
-            Some(Measured { quorum, value: of.value?, interval: interval_of(&of).and_then(whiskers) })
+            of.estimate().map(|(value, ends)| Measured { quorum, value, interval: whiskers(ends) })
         };
         Line {
             name: (*name).to_owned(),
@@ -223,7 +213,7 @@ pub(super) fn opening(
     let cells = |run: &RunReport| {
         let cells = LINES.iter().flat_map(|(_, _, metric)| {
             let of = metric.measure(run);
-            [maybe(of.value, ms), maybe(interval_of(&of), |ends| interval(ends, ms)), maybe(of.predicted, ms)]
+            [maybe(of.value, ms), maybe(of.estimate(), |(_, ends)| interval(ends, ms)), maybe(of.predicted, ms)]
         });
         std::iter::once(run.quorum.to_string()).chain(cells).collect()
     };

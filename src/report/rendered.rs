@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 use super::answer::Answer;
 use super::figures::Figures;
 use super::headline::Headline;
-use super::metrics::{self, LOST};
+use super::metric_files::{metrics_csv, summary_csv};
+use super::metrics::{LOST, MEDIAN, Metric, P99};
 use super::model::{Report, ReportedRuns, RunReport};
 use super::topics::TOPICS;
 use super::{ReportError, files, page, summary};
 use crate::config::{Experiment, ExperimentName};
 use crate::data::RunData;
-use crate::metrics::{JudgedQuorums, Latency, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge};
+use crate::metrics::{JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge};
 
 /// A report whose text is there and whose PNG files are yet to be drawn.
 #[derive(Debug)]
@@ -90,9 +91,9 @@ pub fn render_analysed(runs: ReportedRuns, extras: Extras<'_>) -> Result<Rendere
     Ok(Rendered {
         html: page::html(&document)?,
         markdown: page::markdown(&document)?,
-        csv: summary::csv(report.runs.iter().map(|run| &run.summary)),
+        csv: summary_csv(&report),
         json: summary::json(&headline, &report)?,
-        metrics: metrics::csv(&report),
+        metrics: metrics_csv(&report),
         answer,
         figures,
     })
@@ -150,27 +151,27 @@ fn judged(report: &Report, today: &Experiment) -> JudgedQuorums {
 
 fn facts(report: &Report, run: &RunReport, today: &Experiment, leader: LimitVerdict) -> LimitFacts {
     let latency = &run.latency;
-    let times = |quantile: fn(&Latency) -> Option<Quantile>| {
-        let time = |run: &RunReport| Some(RoundTime { quantile: quantile(&run.latency)?, writes: Some(run.latency.n) });
-        let first = time(run).ok_or_else(|| match latency.cut_off {
-            0 => "no write was acknowledged".to_owned(),
-            _ => "a fault cut off slow writes".to_owned(),
-        })?;
+    let times = |metric: Metric, p: f64| {
+        let time = |run: &RunReport| {
+            let row = metric.measure(run);
+            let (value_ms, interval_ms) = row.estimate().ok_or(row.why_not.unwrap_or_default())?;
+            Ok::<_, String>(RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: row.samples })
+        };
         // With the same seed a round repeats the delays of the first, and says nothing of others.
         let is_another = |round: &RunReport| {
             let followers = run.followers();
             round.manifest.seed != run.manifest.seed || run.manifest.config.network.has_constant_delays(followers)
         };
         let further = report.rounds.iter().filter(|round| round.quorum == run.quorum && is_another(round));
-        Ok(std::iter::once(first).chain(further.filter_map(time)).collect())
+        Ok(std::iter::once(time(run)?).chain(further.flat_map(time)).collect())
     };
     let not_acknowledged = latency.failed + latency.unknown;
     let all = latency.n + not_acknowledged;
     LimitFacts {
         quorum: run.quorum,
         followers: run.followers(),
-        median: times(|of| of.median),
-        p99: times(|of| of.p99),
+        median: times(MEDIAN, 0.5),
+        p99: times(P99, 0.99),
         unanswered: if run.faults.is_some() || all == 0 { 0.0 } else { not_acknowledged as f64 / all as f64 },
         none_lost_from: report.none_lost_from(run),
         lost: LOST.measure(run).value,

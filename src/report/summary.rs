@@ -1,4 +1,4 @@
-//! `summary.json`, what the report says as sentences and numbers, and `summary.csv`, a line a quorum.
+//! `summary.json`, what the report says as sentences and numbers.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -10,7 +10,6 @@ use super::headline::Headline;
 use super::model::Report;
 #[cfg(test)]
 use super::schema;
-use crate::metrics::Summary;
 
 /// Version of `summary.json`.
 pub const SCHEMA: u32 = 3;
@@ -102,53 +101,6 @@ fn rounded(value: f64) -> f64 {
     format!("{value:.digits$e}").parse().map_or(value, |rounded: f64| if rounded == 0.0 { 0.0 } else { rounded })
 }
 
-/// A column of `summary.csv`, and what stands in it.
-type CsvField = (&'static str, fn(&Summary) -> String);
-
-/// The columns of `summary.csv`, in order. A figure that the data cannot give is an empty field. No field needs quoting: all are
-/// numbers.
-const COLUMNS: [CsvField; 18] = [
-    ("quorum", |line| line.quorum.to_string()),
-    ("n", |line| line.n.to_string()),
-    ("failed", |line| line.failed.to_string()),
-    ("unknown", |line| line.unknown.to_string()),
-    ("mean_ms", |line| measured(line.mean_ms)),
-    ("median_ms", |line| measured(line.median_ms)),
-    ("p95_ms", |line| measured(line.p95_ms)),
-    ("p99_ms", |line| measured(line.p99_ms)),
-    ("predicted_mean_ms", |line| other(line.predicted_mean_ms)),
-    ("predicted_median_ms", |line| other(line.predicted_median_ms)),
-    ("predicted_p95_ms", |line| other(line.predicted_p95_ms)),
-    ("predicted_p99_ms", |line| other(line.predicted_p99_ms)),
-    ("overhead_p50_ms", |line| measured(line.overhead_p50_ms)),
-    ("overhead_p99_ms", |line| measured(line.overhead_p99_ms)),
-    ("behind_at_last_ack", |line| whole(line.behind_at_last_ack)),
-    ("diverged", |line| whole(line.diverged)),
-    ("wall_s", |line| other(Some(line.wall_s))),
-    ("writes_in_gaps", |line| line.writes_in_gaps.to_string()),
-];
-
-/// Latencies are whole microseconds, so that a mean or a percentile of 100 of them has at most five decimals: nothing is left to
-/// round, and a recomputation from `writes.csv` gives the same digits in whatever order it sums.
-fn measured(ms: Option<f64>) -> String {
-    ms.map(|ms| format!("{ms:.5}")).unwrap_or_default()
-}
-
-/// Predicted latencies in milliseconds, and seconds.
-fn other(value: Option<f64>) -> String {
-    value.map(|value| format!("{value:.3}")).unwrap_or_default()
-}
-
-fn whole(value: Option<u64>) -> String {
-    value.map(|value| value.to_string()).unwrap_or_default()
-}
-
-/// The text of `summary.csv`, one line a quorum.
-pub(super) fn csv<'a>(lines: impl Iterator<Item = &'a Summary>) -> String {
-    let fields = lines.map(|line| COLUMNS.map(|(_, field)| field(line)).join(","));
-    std::iter::once(COLUMNS.map(|(name, _)| name).join(",")).chain(fields).map(|line| line + "\n").collect()
-}
-
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
@@ -164,35 +116,5 @@ mod tests {
         let parsed: serde_json::Value = serde_json::from_str(&text).unwrap();
         assert_eq!(parsed, json!([0.3, 166.70412, 1e-300, 0.0, 12_345_678_901_u64, null, "0.30000000000000004"]));
         assert!(text.ends_with("]\n"));
-    }
-
-    #[test]
-    fn the_columns_are_those_of_the_contract_and_gaps_are_empty() {
-        let line = Summary {
-            quorum: 3,
-            n: 2,
-            failed: 1,
-            unknown: 0,
-            mean_ms: Some(500.12345),
-            median_ms: Some(500.0),
-            p95_ms: None,
-            p99_ms: None,
-            predicted_mean_ms: Some(500.0),
-            predicted_median_ms: Some(500.0),
-            predicted_p95_ms: Some(810.744_24),
-            predicted_p99_ms: None,
-            overhead_p50_ms: Some(1.25),
-            overhead_p99_ms: None,
-            behind_at_last_ack: Some(20),
-            diverged: None,
-            wall_s: 6.1,
-            writes_in_gaps: 4,
-        };
-        assert_eq!(
-            csv([&line].into_iter()),
-            "quorum,n,failed,unknown,mean_ms,median_ms,p95_ms,p99_ms,predicted_mean_ms,predicted_median_ms,\
-             predicted_p95_ms,predicted_p99_ms,overhead_p50_ms,overhead_p99_ms,behind_at_last_ack,diverged,wall_s,writes_in_gaps\n\
-             3,2,1,0,500.12345,500.00000,,,500.000,500.000,810.744,,1.25000,,20,,6.100,4\n"
-        );
     }
 }

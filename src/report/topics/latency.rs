@@ -5,6 +5,7 @@ use super::statistics::{
 };
 use crate::metrics::{CostPerAck, Need, NotPredicted, Paired};
 use crate::report::document::{Block, Table};
+use crate::report::metrics::MEAN;
 use crate::report::model::{Report, RunReport};
 use crate::report::number::{capitalized, count, grouped, interval, listed, maybe, ms};
 use crate::report::several_runs::{first_and_last, quorums_where};
@@ -19,7 +20,7 @@ pub(super) const TOPIC: Topic = Topic {
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
-    let statistics: Vec<Statistics> = runs.iter().map(|run| Statistics::from_latency(&run.latency)).collect();
+    let statistics: Vec<Statistics> = runs.iter().map(Statistics::from_latency).collect();
     let subtitle = format!("{} a quorum. {}", writes_a_quorum(runs), short_reading(&statistics));
     let reading = reading(&statistics) + &unpredicted(runs) + &spared(runs);
     let chart = chart(&statistics, "Write latency, ms");
@@ -35,7 +36,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
 
 /// What latency does with W.
 fn finding(runs: &[RunReport]) -> String {
-    match first_and_last(runs, |run| Some(ms(run.latency.mean?.value_ms))).as_slice() {
+    match first_and_last(runs, |run| Some(ms(MEAN.measure(run).value?))).as_slice() {
         [] if runs.iter().any(|run| run.latency.cut_off > 0) => {
             "A fault cut off writes under way, so there is no latency to show".to_owned()
         }
@@ -59,8 +60,8 @@ fn answer(report: &Report) -> Option<String> {
 
 fn means(runs: &[RunReport]) -> Option<String> {
     // Without injected delays there is nothing to predict.
-    let predicted = |run: &RunReport| run.latency.predicted.map(|p| ms(p.mean_ms)).filter(|_| run.has_delays());
-    let mean = |run: &RunReport| Some((waiting(run), ms(run.latency.mean?.value_ms), predicted(run)));
+    let predicted = |run: &RunReport| MEAN.measure(run).predicted.map(ms).filter(|_| run.has_delays());
+    let mean = |run: &RunReport| Some((waiting(run), ms(MEAN.measure(run).value?), predicted(run)));
     match first_and_last(runs, mean).as_slice() {
         [] if runs.iter().any(|run| run.latency.n > 0) => None,
         [] => Some("No write was acknowledged.".to_owned()),

@@ -1,11 +1,12 @@
 //! What the software itself cost a write, whether writes started when they were to, and what driving them took.
 
-use crate::metrics::{DriverCost, LATE_MS, Need, OpenLoop, Overhead, Quantile};
+use crate::metrics::{DriverCost, LATE_MS, Need, OpenLoop};
 use crate::report::charts::Hue;
 use crate::report::charts::rows::{self, Strip};
 use crate::report::document::{Block, Table};
 use crate::report::method::queueing;
-use crate::report::model::{OverheadReport, Report, RunReport};
+use crate::report::metrics::{Metric, OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99};
+use crate::report::model::{Report, RunReport};
 use crate::report::number::{capitalized, count, fixed, grouped, interval, listed, maybe, percent, range, short_ms};
 use crate::report::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
 
@@ -27,7 +28,7 @@ pub(super) const LOAD: Topic = Topic {
 
 fn overhead(report: &Report, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
-    let strips: Vec<Strip<'_>> = runs.iter().map(|run| strip(&run.overhead)).collect();
+    let strips: Vec<Strip<'_>> = runs.iter().map(strip).collect();
     let reading = format!(
         "The time the software added to a write is its latency less the W-th smallest of the delays drawn for \
          it, so chance in the delays does not enter. Each tick is a write; the disc is the median, the ring p99.{}",
@@ -40,13 +41,13 @@ fn overhead(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 /// Every write's overhead at one W.
-fn strip(OverheadReport { figures, values_ms }: &OverheadReport) -> Strip<'_> {
+fn strip(run: &RunReport) -> Strip<'_> {
     Strip {
-        name: format!("W = {}", figures.quorum),
-        hue: Hue::of_quorum(figures.quorum),
-        values: values_ms,
-        disc: figures.p50.map(|quantile| (quantile.value_ms, "p50")),
-        ring: figures.p99.map(|quantile| (quantile.value_ms, "p99")),
+        name: format!("W = {}", run.quorum),
+        hue: Hue::of_quorum(run.quorum),
+        values: &run.overhead.values_ms,
+        disc: OVERHEAD_MEDIAN.measure(run).value.map(|ms| (ms, "p50")),
+        ring: OVERHEAD_P99.measure(run).value.map(|ms| (ms, "p99")),
     }
 }
 
@@ -56,16 +57,16 @@ fn spared(runs: &[RunReport]) -> &'static str {
 }
 
 /// A quantile of the overhead at each W that has one.
-fn quantiles(runs: &[RunReport], of: fn(&Overhead) -> Option<Quantile>) -> impl Iterator<Item = f64> + Clone {
-    runs.iter().filter_map(move |run| Some(of(&run.overhead.figures)?.value_ms))
+fn quantiles(runs: &[RunReport], metric: Metric) -> impl Iterator<Item = f64> + Clone {
+    runs.iter().filter_map(move |run| metric.measure(run).value)
 }
 
 /// What the software cost.
 fn added(runs: &[RunReport]) -> String {
-    if quantiles(runs, |of| of.p50).any(|median| median < -ROUNDING_MS) {
+    if quantiles(runs, OVERHEAD_MEDIAN).any(|median| median < -ROUNDING_MS) {
         return "Writes were answered sooner than their own delays allow".to_owned();
     }
-    match (range(quantiles(runs, |of| of.p50), short_ms), range(quantiles(runs, |of| of.p99), short_ms)) {
+    match (range(quantiles(runs, OVERHEAD_MEDIAN), short_ms), range(quantiles(runs, OVERHEAD_P99), short_ms)) {
         (Some(p50), Some(p99)) => format!(
             "Half of the writes{} took at most {p50} ms longer than their own delays, 99 % at most {p99} ms",
             spared(runs)
@@ -82,7 +83,7 @@ fn answer(runs: &[RunReport]) -> Option<String> {
         let alone = || "No delay was injected, so all of the latency is the software's own cost.".to_owned();
         return Some(queueing(runs).unwrap_or_else(alone));
     }
-    let medians = quantiles(runs, |of| of.p50);
+    let medians = quantiles(runs, OVERHEAD_MEDIAN);
     // Whoever answers sooner than its delays allow does not wait for them.
     let waits = medians.clone().all(|median| median > -ROUNDING_MS);
     let range = range(medians, short_ms).filter(|_| waits)?;
@@ -106,12 +107,13 @@ fn warm_up(runs: &[RunReport]) -> String {
 }
 
 fn overhead_table(runs: &[RunReport]) -> Table {
-    let quantile =
-        |q: Option<Quantile>| maybe(q, |q| format!("{} ({})", short_ms(q.value_ms), interval(q.interval_ms, short_ms)));
+    let cell = |(value, ends)| format!("{} ({})", short_ms(value), interval(ends, short_ms));
     let row = |run: &RunReport| {
         let o = &run.overhead.figures;
         let mut row = vec![o.quorum.to_string(), grouped(o.n)];
-        row.extend([o.p50, o.p95, o.p99].map(quantile));
+        row.extend(
+            [OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99].map(|metric| maybe(metric.measure(run).estimate(), cell)),
+        );
         row.push(maybe(o.max_ms, short_ms));
         row
     };

@@ -6,6 +6,7 @@ use crate::report::charts::Hue;
 use crate::report::charts::against_quorum::{Chart, Line, Measured};
 use crate::report::charts::copies::{Crossing, CrossingCopy};
 use crate::report::document::Table;
+use crate::report::metrics::WRONG;
 use crate::report::model::{Report, RunReport};
 use crate::report::number::{fixed, grouped, maybe, ms};
 use crate::report::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
@@ -62,7 +63,7 @@ fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
 fn constant_rate(report: &Report, page: &mut Page<'_>) -> Blocks {
     let Some(SteadyLoad { wrong, .. }) = report.steady else { return Ok(Vec::new()) };
     let measured =
-        |run: &RunReport| Some(Measured { quorum: run.quorum, value: run.summary.diverged? as f64, interval: None });
+        |run: &RunReport| Some(Measured { quorum: run.quorum, value: WRONG.measure(run).value?, interval: None });
     let line =
         |name: &str, hue, measured, predicted| Line { name: name.to_owned(), hue: Some(hue), measured, predicted };
     let series = vec![

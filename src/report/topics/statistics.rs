@@ -1,10 +1,12 @@
 //! The four statistics that latency and lag are told by: mean, median, p95 and p99.
 
-use crate::metrics::{Interval, Latency, Mean, MonteCarlo, PredictedFigures, Quantile, RunSpread};
+use crate::metrics::{Interval, Mean, MonteCarlo, PredictedFigures, Quantile, RunSpread};
 use crate::report::charts::Hue;
 use crate::report::charts::against_quorum::{Chart, Line, Measured};
 use crate::report::document::Table;
 use crate::report::figures::whiskers;
+use crate::report::metrics::{MEAN, MEDIAN, P95, P99};
+use crate::report::model::RunReport;
 use crate::report::number::{count, fixed, grouped, interval, listed, maybe, ms};
 
 /// What the predictions rest on.
@@ -51,8 +53,8 @@ impl Statistics {
         Self { quorum, n, measured, predicted, is_dependent }
     }
 
-    pub(super) fn from_latency(of: &Latency) -> Self {
-        let measured = estimates(of.mean, [of.median, of.p95, of.p99]);
+    pub(super) fn from_latency(run: &RunReport) -> Self {
+        let (of, measured) = (&run.latency, [MEAN, MEDIAN, P95, P99].map(|metric| metric.measure(run).estimate()));
         Self::new(of.quorum, of.n, measured, of.predicted, of.dependence.is_dependent)
     }
 }

@@ -44,7 +44,7 @@ pub(super) const TIMELINES: Topic = Topic {
 
 fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
     let steps = "Solid steps are the share of acknowledged writes answered within a time";
-    let statistics: Vec<Statistics> = report.runs.iter().map(|run| Statistics::from_latency(&run.latency)).collect();
+    let statistics: Vec<Statistics> = report.runs.iter().map(Statistics::from_latency).collect();
     let is_predicted = report.runs.iter().any(|run| !run.distribution.predicted.is_empty());
     let (reading, subtitle) = match method(&statistics).filter(|_| is_predicted) {
         Some(method) => (
