@@ -150,6 +150,10 @@ impl Cluster for SwarmCluster {
                     })?;
                 }
                 Act::Start if !has_data => {
+                    // While the ended task is listed the swarm counts it as the replica, and never makes another.
+                    wait(CHANGE_LIMIT, || {
+                        Ok(self.stack.tasks(cancel)?.get(&service).map(|_| format!("{node} is still being removed")))
+                    })?;
                     self.stack.scale(&service, 1)?;
                     self.await_started([(service.clone(), Vec::new())].into(), cancel)?;
                     self.ended.remove(&node.to_string());

@@ -73,9 +73,9 @@ impl Stack {
         self.change(&["service", "scale", "--detach", &format!("{}={replicas}", self.scoped(service))]).map(drop)
     }
 
-    /// The task of each service that has one, without those that were removed on purpose and have ended.
+    /// The task of each service that has one.
     pub(super) fn tasks(&self, cancel: &CancellationToken) -> Result<BTreeMap<String, SwarmTask>, ClusterError> {
-        let format = "{{.Name}}|{{.DesiredState}}|{{.CurrentState}}|{{.Error}}";
+        let format = "{{.Name}}|{{.CurrentState}}|{{.Error}}";
         let told = match self
             .docker
             .question()
@@ -86,11 +86,11 @@ impl Stack {
             told => told?,
         };
         let task = |line: &str| {
-            let [name, desired, state, error] = line.splitn(4, '|').collect::<Vec<_>>()[..] else { return None };
+            let [name, state, error] = line.splitn(3, '|').collect::<Vec<_>>()[..] else { return None };
             let service = name.rsplit(&self.scoped("")).next()?.rsplit_once('.')?.0;
             let task =
                 SwarmTask { state: state.split(' ').next()?.to_lowercase(), error: error.trim_matches('"').to_owned() };
-            (desired != "Remove" || !task.has_ended()).then(|| (service.to_owned(), task))
+            Some((service.to_owned(), task))
         };
         // The newest task of a service is listed first.
         Ok(told.lines().rev().filter_map(task).collect())
