@@ -171,6 +171,31 @@ impl EtcdSession {
         }
     }
 
+    /// Waits until all that the leader sends passes the proxy. It reaches a follower directly, without the delay, until that has
+    /// connected to it. A linearizable read at a follower tells: it waits for a heartbeat of the leader, and then for its answer.
+    async fn await_delayed_links(&self) -> Result<(), SessionError> {
+        let deadline = self.now() + TimeSpan::from(self.ready_limit());
+        let is_delayed = async |node| {
+            let begun = self.now();
+            self.knows_committed(node).await && self.now().since(begun) >= (2 * self.timing.delay).into()
+        };
+        let waits = NodeId::followers(self.followers).map(async |node| {
+            // Twice, since a busy machine may make one read slow.
+            while !(is_delayed(node).await && is_delayed(node).await) {
+                if self.left(deadline).is_none() {
+                    return Err(SessionError::new(
+                        node,
+                        format!("POST {RANGE}"),
+                        "it does not hear the leader through the proxy",
+                    ));
+                }
+                self.clock.sleep(RETRY_DELAY).await;
+            }
+            Ok(())
+        });
+        join_all(waits).await.into_iter().collect()
+    }
+
     /// What members that answer still have to apply.
     async fn pending(&self) -> PendingCopies {
         let deadline = self.now() + TimeSpan::from(STATUS_LIMIT);
@@ -195,11 +220,11 @@ impl EtcdSession {
         }
     }
 
-    /// Whether a leader knows what is committed.
-    async fn knows_committed(&self, leader: NodeId) -> bool {
+    /// Whether a member knows what is committed.
+    async fn knows_committed(&self, node: NodeId) -> bool {
         let nothing = RangeRequest { key: Bytes(vec![0]), range_end: None, limit: 1, revision: 0, serializable: false };
         let limit = STATUS_LIMIT + self.timing.delay * 2;
-        let known = self.gateway.ask::<RangeAnswer>(leader, RANGE, &nothing, limit).await.is_ok();
+        let known = self.gateway.ask::<RangeAnswer>(node, RANGE, &nothing, limit).await.is_ok();
         if !known {
             self.leadership.doubt();
         }
@@ -252,7 +277,11 @@ impl Session for EtcdSession {
     }
 
     fn prepare(&self) -> SessionFuture<'_, ()> {
-        self.hand_over().boxed()
+        async {
+            self.hand_over().await?;
+            self.await_delayed_links().await
+        }
+        .boxed()
     }
 
     fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
