@@ -114,7 +114,8 @@ impl MeasuredRun {
         let change =
             |change: LeaderChange| LeaderChangeFacts { at_us: change.at_us - recorded.start_us, leader: change.leader };
         let cost = watch.cost();
-        let (gaps, leader_changes) = (gaps.since(recorded.start_us), changes.map(change).collect());
+        let settled_us = recorded.start_us + recorded.load_us + recorded.settle_us;
+        let (gaps, leader_changes) = (gaps.during(recorded.start_us, settled_us), changes.map(change).collect());
         Ok(Measurement { host: machine::facts(), gaps, cost, leader_changes, recorded, version, notes })
     }
 }

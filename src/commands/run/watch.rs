@@ -215,10 +215,10 @@ impl Gaps {
         }
     }
 
-    /// The gaps since the run's start; times from then.
-    pub(super) fn since(&self, start_us: Micros) -> Vec<GapFacts> {
+    /// The gaps of a run, with times from its start. Collecting long traces after its end disturbs nothing.
+    pub(super) fn during(&self, start_us: Micros, end_us: Micros) -> Vec<GapFacts> {
         let seen = ignore_poison(self.seen.lock());
-        let during = seen.iter().filter(|gap| gap.start_us + gap.length_us >= start_us);
+        let during = seen.iter().filter(|gap| gap.start_us + gap.length_us >= start_us && gap.start_us <= end_us);
         during.map(|gap| GapFacts { start_us: gap.start_us - start_us, ..*gap }).collect()
     }
 }
@@ -282,7 +282,9 @@ mod tests {
         let gap = |start_us| GapFacts { start_us, length_us: TimeSpan::new(200_000), kind: GapKind::Stalled };
         let gaps =
             Gaps { seen: Mutex::new(vec![gap(Micros::ZERO), gap(Micros::new(900_000)), gap(Micros::new(2_000_000))]) };
-        let found: Vec<i64> = gaps.since(Micros::new(1_000_000)).iter().map(|gap| gap.start_us.get()).collect();
+        let found: Vec<i64> =
+            gaps.during(Micros::new(1_000_000), Micros::MAX).iter().map(|gap| gap.start_us.get()).collect();
         assert_eq!(found, [-100_000, 1_000_000]);
+        assert_eq!(gaps.during(Micros::new(1_000_000), Micros::new(1_500_000)).len(), 1, "one is after the run");
     }
 }
