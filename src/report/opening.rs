@@ -143,10 +143,11 @@ fn sentence(report: &Report) -> String {
     }
     let wrong = report.runs.iter().filter_map(|run| WRONG.measure(run).value).fold(0.0, f64::max);
     if first.quorum == last.quorum {
-        let median = MEDIAN.measure(first).value.map_or_else(|| UNKNOWN.to_owned(), in_three_digits);
+        let median = MEDIAN.measure(first).value.map(in_three_digits);
+        let takes = median.map_or_else(|| format!("latency is {UNKNOWN}"), |ms| format!("a write takes {ms} (median)"));
         let copies =
             if wrong > 0.0 { format!(" {} copies ended wrong.", grouped(wrong as u64)) } else { String::new() };
-        return format!("At W = {} a write takes {median} (median).{copies}", first.quorum);
+        return format!("At W = {} {takes}.{copies}", first.quorum);
     }
     let loses = |run: &RunReport| lost(run).number.parse::<f64>().ok();
     let is_safer = matches!((loses(first), loses(last)), (Some(first), Some(last)) if first > last);
