@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::config::{Experiment, Fault};
-use crate::model::{Dialer, Distribution, LinkDelays, NodeId};
+use crate::config::{BackendChoice, Experiment, Fault};
+use crate::model::{Act, Dialer, Distribution, LinkDelays, NodeId};
 
 /// A link that leads through a proxy. Where nodes connect [both ways](Dialer::Both), all links between the leader and its
 /// followers are one: the leader has one address for all of them.
@@ -114,7 +114,7 @@ pub fn proxied_links(experiment: &Experiment, dialer: Dialer, own_delays: bool) 
         }];
     }
     let mut delays: BTreeMap<NodeId, LinkDelays> = NodeId::followers(followers).zip(links).collect();
-    let is_disturbed = |node: NodeId| experiment.faults.iter().any(|fault| works_on(fault, node));
+    let is_disturbed = |node: NodeId| experiment.faults.iter().any(|fault| works_on(fault, node, experiment.backend));
     let link = |node| match delays.remove(&node) {
         None if !is_disturbed(node) => None,
         delays => Some(ProxiedLink { node, dialer, delays, seed, coherence_ms: coherence_ms.clone() }),
@@ -127,9 +127,10 @@ pub fn link_between(links: &[ProxiedLink], from: Option<NodeId>, to: NodeId) -> 
     links.iter().find(|link| link.leads(from, to))
 }
 
-/// Whether a fault cuts or slows the link of a node.
-fn works_on(fault: &Fault, node: NodeId) -> bool {
-    fault.kind.works_on_links() && (fault.node.is_leader() || fault.node == node)
+/// Whether a fault cuts or slows the link of a node. A swarm takes seconds to kill a node, which is cut off meanwhile.
+fn works_on(fault: &Fault, node: NodeId, backend: BackendChoice) -> bool {
+    let is_slow_kill = backend.spans_machines() && fault.kind.acts().contains(&Act::Kill);
+    (fault.kind.works_on_links() || is_slow_kill) && (fault.node.is_leader() || fault.node == node)
 }
 
 #[cfg(test)]
@@ -174,6 +175,13 @@ mod tests {
         assert_eq!(links(vec![fault("f1", FaultKind::Kill(Kill {}))]), [""; 0]);
         assert_eq!(links(vec![fault("f2", FaultKind::Slow(Slow { delay_ms: 9 })), cut("f2")]), ["link-f2"]);
         assert_eq!(links(vec![cut("leader")]), ["link-leader", "link-f1", "link-f2", "link-f3"]);
+    }
+
+    #[test]
+    fn on_a_swarm_a_node_that_is_killed_has_a_proxy_too() {
+        let kill = experiment(Network::default(), vec![fault("f1", FaultKind::Kill(Kill {}))]);
+        let on_swarm = Experiment { backend: BackendChoice::Swarm, ..kill };
+        assert_eq!(names(&proxied_links(&on_swarm, Dialer::Leader, true)), ["link-f1"]);
     }
 
     #[test]
