@@ -26,7 +26,7 @@ impl CountedAcks {
     /// The latest moment of the first arrival of a copy, which its follower recorded at `at_us`, give or take `error`.
     ///
     /// A copy whose acknowledgement the leader counted arrived before the client had its answer. That needs no clock; without it
-    /// nobody could tell whether the W-th follower has a write at its acknowledgement. If the clocks rule it out, they count.
+    /// the W-th follower would never be known to have a write at its acknowledgement. Clocks that rule it out take precedence.
     pub(super) fn latest_us(
         &self,
         write: &WriteRow,

@@ -62,6 +62,6 @@ proptest! {
         prop_assert!(contains(bounded.held_by_fewer, exact.held_by_fewer));
         prop_assert!(nearly_contains(bounded.loss.union.mean_writes, exact.loss.union.mean_writes));
         prop_assert!(nearly_contains(bounded.loss.most_advanced.mean_writes, exact.loss.most_advanced.mean_writes));
-        prop_assert_eq!((bounded.overwritten_copies, bounded.breach), (exact.overwritten_copies, None));
+        prop_assert_eq!((bounded.overwritten_copies, bounded.breach), (exact.overwritten_copies, exact.breach));
     }
 }
