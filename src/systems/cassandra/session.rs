@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicI64, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use futures_util::future::{BoxFuture, try_join_all};
@@ -46,12 +46,10 @@ struct Statements {
     greet: String,
 }
 
-/// The runs that this labctl has made: several may use the same nodes.
-static RUNS: AtomicU32 = AtomicU32::new(0);
-
 impl Statements {
     fn new() -> Self {
-        let keyspace = format!("labctl_{}", RUNS.fetch_add(1, Ordering::Relaxed) + 1);
+        // Several runs may use the same nodes, and on a swarm each is driven by another process.
+        let keyspace = format!("labctl_{}", UNIX_EPOCH.elapsed().unwrap_or_default().as_micros());
         Self {
             write: format!("INSERT INTO {keyspace}.store (key, value) VALUES (?, ?)"),
             read: format!("SELECT value, WRITETIME(value) FROM {keyspace}.store WHERE key = ?"),
