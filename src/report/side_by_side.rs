@@ -295,7 +295,8 @@ pub(super) fn throughput(all: &[Throughput]) -> Option<Noted> {
     };
     let table = Table::new(
         "Acknowledged writes a second without delays, each round and their median, what that is of the fastest system at the \
-         same W under the same load, and the median latency in ms.",
+         same W under the same load, and the median latency in ms. A system that injects no delays itself replicates through \
+         labctl's proxies even here, which slows it; the lab's node does not.",
     )
     .numbers(&["W"])
     .text(&["system"])
