@@ -58,7 +58,6 @@ impl ReportFiles {
 pub struct Extras<'a> {
     /// What a reader must know first: sentences without a full stop, such as on runs that were left out.
     pub notes: &'a [String],
-
     /// From which W on a system other than the lab's promises that the leader's death loses nothing acknowledged, if the most
     /// advanced follower takes its place.
     pub none_lost_from: Option<u32>,

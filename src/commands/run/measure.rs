@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::watch::{Gaps, RunWatch};
 use crate::clusters::ClusterError;
-use crate::commands::machine::{self};
+use crate::commands::machine;
 use crate::commands::nodes::{FaultInjector, SharedCluster, end_of_a_node, explain};
 use crate::config::{Experiment, ExperimentName};
 use crate::data::{GapFacts, HostFacts, LeaderChangeFacts, LoadCost};

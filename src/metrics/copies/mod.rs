@@ -2,8 +2,7 @@
 //! durability and loss are all computed from it.
 //!
 //! What proves an arrival, where there are traces: the follower's trace, exactly or within the error of its clock; or
-//! else the leader's record of the
-//! acknowledgement, which bounds it (after the copy was sent, before the acknowledgement was back).
+//! else the leader's record of the acknowledgement, which puts it between the sending and that.
 //! A kill or a stop empties its node, and takes the trace of that life with it. A life whose
 //! trace was fetched received exactly the copies in that trace. A life whose trace is lost may have
 //! received any copy that was sent to it and not acknowledged.
