@@ -20,11 +20,11 @@ WORKDIR /labctl
 COPY Cargo.toml Cargo.lock ./
 COPY .cargo .cargo
 COPY node node
-# labnode needs labctl's manifest, for the workspace's versions, but not its source.
-RUN mkdir src \
-    && echo 'fn main() {}' > src/main.rs \
-    && touch src/lib.rs \
-    && cargo build --release --locked --package labnode \
+# Cargo reads every manifest of the workspace and checks that its targets exist, but compiles only labnode.
+COPY benches benches
+COPY crates crates
+COPY src src
+RUN cargo build --release --locked --package labnode \
     && mv target/*/release/labnode /labnode
 
 FROM scratch AS source

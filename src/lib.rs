@@ -1,21 +1,21 @@
-//! labctl: what does a write quorum buy, and what does it cost?
+//! labctl measures how the write quorum affects latency, consistency and durability.
 //!
-//! `docs/architecture.md` says what each module holds, and which may use which.
-#![allow(
-    missing_docs,
-    reason = "nobody outside this project uses the crate, and a comment that repeats a name says nothing"
-)]
+//! This crate is the command-line interface: [`commands`] parses the arguments, calls the libraries under `crates/` and prints
+//! the results. It also re-exports those libraries. `docs/architecture.md` describes how they fit together.
 
-pub mod clusters;
 pub mod commands;
-pub mod config;
-pub mod conformance;
-pub mod data;
-pub mod explore;
-pub mod load;
-pub mod metrics;
-pub mod model;
-pub mod programs;
-pub mod report;
-pub mod sim;
-pub mod systems;
+
+pub use labctl_clusters as clusters;
+pub use labctl_core::{data, model, programs};
+pub use labctl_explore as explore;
+pub use labctl_metrics as metrics;
+pub use labctl_report as report;
+pub use labctl_run::{conformance, load, sim, systems};
+
+/// The validated contents of `experiments.toml`, and the readers of other input files.
+pub mod config {
+    pub use labctl_advice::round_trips::{
+        MeasuredHost, RoundTimes, RoundTrips, RoundTripsProblem, read_round_trips, region_round_trips,
+    };
+    pub use labctl_core::config::*;
+}

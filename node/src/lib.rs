@@ -5,6 +5,7 @@
 //! acknowledgements as the write quorum says. How followers are reached is a
 //! [transport], and all time comes from one [clock], so the same code
 //! runs over HTTP in six processes and in virtual time inside one thread.
+#![warn(missing_docs)]
 
 #[cfg(target_os = "linux")]
 mod alarm;

@@ -84,7 +84,10 @@ async fn explore_part(args: &Explore, shard: Shard, points: Vec<Point>) -> anyho
     // Others may write their parts into the same folder.
     let _lock = Lock::take(&args.out, &format!(".{}", part_file(shard, ".lock")))?;
     let conditions = points.iter().map(PointConditions::of).collect::<Result<Vec<_>, _>>()?;
-    PartFacts::of(&conditions)?.write(&args.out, shard)?;
+    // Shards can be merged only if the same commit produced them, and only this crate knows the commit.
+    let mut facts = PartFacts::of(&conditions)?;
+    env!("LABCTL_VERSION").clone_into(&mut facts.labctl_version);
+    facts.write(&args.out, shard)?;
     let own: Vec<Point> =
         points.into_iter().enumerate().filter_map(|(index, point)| shard.has(index).then_some(point)).collect();
     let cancel = signals::cancel_on_signal(Activity::new("stopping the simulations"))?;

@@ -1,14 +1,11 @@
 //! Every command that reads runs, of a system that keeps no trace.
 
 use labctl::data::{DataFolder, FaultEvent, FaultRow, RunData};
-use labctl::model::{Capabilities, NodeId, QuorumControl, RestartState, SystemFacts};
+use labctl::model::NodeId;
 use serde_json::Value;
 
-use self::without_trace::without_trace;
 use crate::lab::{Lab, SMALL};
-
-#[path = "../support/without_trace.rs"]
-mod without_trace;
+use labctl::data::without_trace;
 
 /// The lab's runs in `data`, and in `store` the same of a system without a trace.
 fn lab() -> Lab {

@@ -10,8 +10,7 @@ use labctl::data::{
     Snapshot, StoreDump, WriteOutcome, WriteRow,
 };
 use labctl::model::{
-    Capabilities, Followers, Key, Micros, NodeId, Quorum, QuorumControl, ReplicationOrder, RestartState, SystemFacts,
-    TimeSpan, Version, WriteId, as_uniform_ms, uniform_ms,
+    Followers, Key, Micros, NodeId, Quorum, ReplicationOrder, TimeSpan, Version, WriteId, as_uniform_ms, uniform_ms,
 };
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
@@ -19,10 +18,7 @@ use labnode::wire::Role;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 
-#[path = "../support/without_trace.rs"]
-mod without_trace;
-
-pub(crate) use without_trace::without_trace;
+pub(crate) use labctl::data::without_trace;
 
 /// What a request costs beyond the injected delay, in microseconds, at least and at most.
 const COST_US: std::ops::Range<u64> = 400..1800;

@@ -1,0 +1,3 @@
+//! Recommends a write quorum from measured round-trip times.
+
+pub mod round_trips;

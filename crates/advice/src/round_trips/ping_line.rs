@@ -1,0 +1,173 @@
+//! One line of ping's output. Every system and language has its own words, so a line is understood by its signs: a
+//! number with a unit behind `=` or `<` is a time, and `TTL` or a sequence number beside it makes it an answer.
+
+use std::net::IpAddr;
+
+use super::text::leading_number;
+use labctl_core::config::delays_file::Unit;
+
+/// What a line tells.
+pub(super) enum PingLine<'a> {
+    Blank,
+    // Begins the probes of a host.
+    Begin { name: &'a str, address: Option<&'a str>, is_windows: bool },
+    // `is_marked`: a remark in brackets follows, such as `(DUP!)`. Of `time<1ms`, `ms` is 1.
+    Answer { from: Option<Sender<'a>>, sequence: Option<u16>, ms: f64, is_marked: bool },
+    // A probe that got no answer, or none yet.
+    Unanswered { sequence: u16 },
+    // Begins the summary of a host.
+    Summary { name: &'a str },
+    Counts { sent: u32, received: u32 },
+    Extremes { least: f64, greatest: f64 },
+    Other,
+}
+
+/// Who answered.
+#[derive(Clone, Copy)]
+pub(super) struct Sender<'a> {
+    pub(super) name: &'a str,
+    pub(super) address: &'a str,
+}
+
+pub(super) fn understand(line: &str) -> PingLine<'_> {
+    let line = line.trim().trim_start_matches("^C");
+    if line.is_empty() {
+        return PingLine::Blank;
+    }
+    // Most lines of other files have no such sign.
+    if !line.contains(['=', '<', '%', ':', '-', '(', '\u{ff1a}']) && !line.contains("seq") {
+        return PingLine::Other;
+    }
+    if let Some(begin) = unix_header(line) {
+        return begin;
+    }
+    if let Some(name) = line.split_once("--- ").and_then(|(_, rest)| rest.trim_end().strip_suffix("---")) {
+        return PingLine::Summary { name: name.split_whitespace().next().unwrap_or_default() };
+    }
+    let sequence = sequence(line);
+    let fields = fields(line);
+    let times: Vec<&Field> = fields.iter().filter(|field| !field.unit.is_empty() && !field.is_sequence()).collect();
+    if let [_, _, _, ..] = times.as_slice() {
+        let least = times.iter().map(|time| time.ms()).fold(f64::INFINITY, f64::min);
+        return PingLine::Extremes { least, greatest: times.iter().map(|time| time.ms()).fold(0.0, f64::max) };
+    }
+    if let Some(time) = times.last() {
+        let from = sender(line);
+        // Windows prints nothing but the time for IPv6.
+        let stands_alone = from.is_some() && line.rsplit(": ").next().is_some_and(|last| last.starts_with(time.key));
+        if sequence.is_some() || stands_alone || fields.iter().any(|field| field.key.eq_ignore_ascii_case("ttl")) {
+            return PingLine::Answer { from, sequence, ms: time.ms(), is_marked: time.after.starts_with('(') };
+        }
+    }
+    if let Some(sequence) = sequence {
+        return PingLine::Unanswered { sequence };
+    }
+    extremes(line).or_else(|| counts(line)).or_else(|| windows_header(line)).unwrap_or(PingLine::Other)
+}
+
+/// A value behind `=` or `<`.
+struct Field<'a> {
+    key: &'a str,
+    value: f64,
+    unit: &'a str,
+    after: &'a str,
+}
+
+impl Field<'_> {
+    fn is_sequence(&self) -> bool {
+        self.key.ends_with("seq")
+    }
+
+    /// Words that are no unit here are the language's word for milliseconds: ping prints nothing else.
+    fn ms(&self) -> f64 {
+        Unit::named(&self.unit.to_lowercase()).map_or(self.value, |unit| unit.to_ms(self.value))
+    }
+}
+
+fn fields(line: &str) -> Vec<Field<'_>> {
+    let field = |(at, _): (usize, &str)| {
+        let (value, rest) = leading_number(line[at + 1..].trim_start())?;
+        let rest = rest.trim_start();
+        // A text in a console's own code page has replacement characters where its letters were.
+        let after = rest.trim_start_matches(|c: char| c.is_alphabetic() || c == char::REPLACEMENT_CHARACTER);
+        let word = &rest[..rest.len() - after.len()];
+        // A word before a sign is the next key.
+        let is_key = after.trim_start().starts_with(['=', '<']);
+        let key = line[..at].trim_end().rsplit(|c: char| c.is_whitespace() || c == ':').next()?;
+        Some(Field { key, value, unit: if is_key { "" } else { word }, after: after.trim_start() })
+    };
+    line.match_indices(['=', '<']).filter_map(field).collect()
+}
+
+/// The number behind `icmp_seq=`, `icmp_seq ` or `seq=`.
+fn sequence(line: &str) -> Option<u16> {
+    line.match_indices("seq").find_map(|(at, seq)| {
+        let rest = line[at + seq.len()..].strip_prefix(['=', ' '])?;
+        let digits = rest.len() - rest.trim_start_matches(|c: char| c.is_ascii_digit()).len();
+        rest[..digits].parse().ok()
+    })
+}
+
+/// `PING db2 (10.0.2.7) 56(84) bytes of data.`, `PING db2 (10.0.2.7): 56 data bytes`, and
+/// `PING6(56=40+8+8 bytes) fe80::1 --> fe80::2`.
+fn unix_header(line: &str) -> Option<PingLine<'_>> {
+    if let Some((_, rest)) = line.split_once("PING6(") {
+        let name = rest.split_once("--> ")?.1.trim();
+        return Some(PingLine::Begin { name, address: Some(name), is_windows: false });
+    }
+    let (name, rest) = line.split_once("PING ")?.1.split_once('(')?;
+    Some(PingLine::Begin { name: name.trim(), address: Some(address(rest)?), is_windows: false })
+}
+
+/// `Pinging db2 [10.0.2.7] with 32 bytes of data:`. `Ping statistics for 10.0.2.7:` has no number beside the address.
+fn windows_header(line: &str) -> Option<PingLine<'_>> {
+    let Sender { name, address } = sender(line.strip_suffix([':', '\u{ff1a}'])?)?;
+    let has_size = line.split_whitespace().any(|word| leading_number(word).is_some() && !word.contains(address));
+    Some(if has_size {
+        PingLine::Begin { name, address: Some(address), is_windows: true }
+    } else {
+        PingLine::Summary { name: address }
+    })
+}
+
+/// The first address of a line.
+fn address(line: &str) -> Option<&str> {
+    let words = line.split(|c: char| !c.is_ascii_hexdigit() && !matches!(c, '.' | ':'));
+    words.map(|word| word.trim_end_matches(['.', ':'])).find(|word| word.parse::<IpAddr>().is_ok())
+}
+
+/// The first address of a line with the name before it, if it stands in brackets: `db2 (10.0.2.7)`, `db2 [10.0.2.7]`.
+fn sender(line: &str) -> Option<Sender<'_>> {
+    let address = address(line)?;
+    let (before, after) = line.split_once(address)?;
+    let name = before.strip_suffix(['(', '[']).filter(|_| after.starts_with([')', ']']));
+    let name = name.and_then(|before| before.split_whitespace().last()).map(|name| name.trim_start_matches('('));
+    Some(Sender { name: name.unwrap_or(address), address })
+}
+
+/// `rtt min/avg/max/mdev = 1.790/1.842/2.310/0.120 ms`. The average is no quantile.
+fn extremes(line: &str) -> Option<PingLine<'_>> {
+    let (least, rest) = leading_number(line.split_once('=')?.1.trim_start())?;
+    let (_, rest) = leading_number(rest.strip_prefix('/')?)?;
+    let (greatest, _) = leading_number(rest.strip_prefix('/')?)?;
+    // `5/5 packets, 0% loss, min/avg/ewma/max = ...` is the answer to a signal, while ping goes on.
+    (!line.contains('%')).then_some(PingLine::Extremes { least, greatest })
+}
+
+/// `300 packets transmitted, 298 received, 0.666667% packet loss` and `Sent = 4, Received = 3, Lost = 1 (25% loss)`.
+/// The order is the same in all languages, and a third number confirms the first two.
+fn counts(line: &str) -> Option<PingLine<'_>> {
+    let is_part = |c: char| c.is_ascii_digit() || c == '.';
+    let numbers: Vec<&str> = line.split(|c| !is_part(c)).filter(|word| !word.is_empty()).collect();
+    let [sent, received, others @ ..] = numbers.as_slice() else { return None };
+    let (sent, received) = (sent.parse::<u32>().ok()?, received.parse::<u32>().ok()?);
+    let lost = sent.checked_sub(received)?;
+    let percent = 100.0 * f64::from(lost) / f64::from(sent.max(1));
+    let is_percent = |word: &&str| word.parse::<f64>().is_ok_and(|number| (number - percent).abs() <= 1.0);
+    let is_confirmed = if line.matches('=').count() == 3 {
+        others.first().and_then(|word| word.parse().ok()) == Some(lost)
+    } else {
+        line.contains(['%', '\u{ff05}']) && others.iter().any(is_percent)
+    };
+    (sent > 0 && is_confirmed).then_some(PingLine::Counts { sent, received })
+}

@@ -1,0 +1,253 @@
+//! Round trips that Prometheus has collected: the answer to a query, and histograms as programs expose them.
+
+use std::collections::{BTreeMap, HashMap};
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use super::document::{JsonDocument, MsOfSeconds};
+use super::host::{MeasuredHost, MeasuredHosts, RoundTrips, RoundTripsProblem, plausible, refuse, whole};
+use super::text::numbered;
+use labctl_core::config::delays_file::Unit;
+
+/// Reads metrics as programs expose them. `None` if there is no histogram in the text.
+pub(super) fn read(text: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+    let (mut histograms, mut other) = (Histograms::default(), None);
+    for (number, line) in numbered(text) {
+        let name = line.split('{').next().unwrap_or_default();
+        let is_bucket = name.ends_with("_bucket") && line.contains("le=\"");
+        if is_bucket && !is_round_trip(name) {
+            other = other.or(Some((number, name.trim_end_matches("_bucket"))));
+        } else if is_bucket || name == "smokeping_requests_total" {
+            let message = "not as Prometheus writes a metric; save the program's output unchanged";
+            let (_, labels, value) = sample(line).ok_or_else(|| RoundTripsProblem::new(number, message))?;
+            histograms.add(labels, value, number)?;
+        }
+    }
+    match other {
+        _ if !histograms.is_empty() => histograms.into_round_trips(),
+        Some((line, name)) => refuse(line, no_round_trips_in(Some(name))),
+        None => Ok(None),
+    }
+}
+
+/// Reads the answer to a query. `None` if no document is one.
+pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+    let is_answer = |document: &&JsonDocument| document.has_any(&["status"]) && document.has_any(&["data", "error"]);
+    let (mut hosts, mut histograms) = (MeasuredHosts::default(), Histograms::default());
+    let mut answers = documents.iter().filter(is_answer).peekable();
+    if answers.peek().is_none() {
+        return Ok(None);
+    }
+    for document in answers {
+        let Answer::<Described> { data, error } = document.read("Prometheus")?;
+        if let Some(error) = error {
+            return refuse(document.line, format!("Prometheus has refused the query: {error}"));
+        }
+        let series = data.map(|data| data.result).unwrap_or_default();
+        if series.iter().any(|series| series.metric.contains_key("le")) {
+            add_buckets(document, &mut histograms)?;
+        } else {
+            add_samples(document, &mut hosts)?;
+        }
+    }
+    if !histograms.is_empty() {
+        return histograms.into_round_trips();
+    }
+    hosts.into_round_trips("Prometheus query", Vec::new()).map(Some).ok_or_else(|| {
+        let message = format!("the answer to the query is empty; {QUERY}");
+        RoundTripsProblem::new(documents.first().map_or(1, |document| document.line), message)
+    })
+}
+
+const QUERY: &str = "ask for `probe_icmp_duration_seconds{phase=\"rtt\"}` over a range";
+
+#[derive(Deserialize)]
+struct Answer<T> {
+    data: Option<Data<T>>,
+    error: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Data<T> {
+    result: Vec<T>,
+}
+
+/// A series without its values, which have another meaning in a histogram.
+#[derive(Deserialize)]
+struct Described {
+    metric: Labels,
+}
+
+#[derive(Deserialize)]
+struct Series<V> {
+    metric: Labels,
+    /// Over a range.
+    #[serde(default = "Vec::new")]
+    values: Vec<(IgnoredAny, V)>,
+    /// At one moment.
+    value: Option<(IgnoredAny, V)>,
+}
+
+/// Adds counts of a histogram, which only grow: the last is that of all.
+fn add_buckets(document: &JsonDocument, histograms: &mut Histograms) -> Result<(), RoundTripsProblem> {
+    let answer: Answer<Series<String>> = document.read("Prometheus")?;
+    for series in answer.data.into_iter().flat_map(|data| data.result) {
+        if let Some(name) = series.metric.get("__name__").filter(|name| !is_round_trip(name)) {
+            return refuse(document.line, no_round_trips_in(Some(name.trim_end_matches("_bucket"))));
+        }
+        let last = series.values.last().or(series.value.as_ref()).and_then(|(_, value)| value.parse().ok());
+        let count = last
+            .ok_or_else(|| RoundTripsProblem::new(document.line, "each bucket of the histogram must have a count"))?;
+        histograms.add(series.metric, count, document.line)?;
+    }
+    Ok(())
+}
+
+fn add_samples(document: &JsonDocument, hosts: &mut MeasuredHosts) -> Result<(), RoundTripsProblem> {
+    let answer: Answer<Series<MsOfSeconds>> = document.read("Prometheus")?;
+    for series in answer.data.into_iter().flat_map(|data| data.result) {
+        let name = series.metric.get("__name__").map(String::as_str);
+        match series.metric.get("phase").map(String::as_str) {
+            Some("rtt") if name.is_none_or(|name| name == "probe_icmp_duration_seconds") => {}
+            Some("resolve" | "setup") => continue,
+            _ => return refuse(document.line, no_round_trips_in(name)),
+        }
+        let host = host_of(&series.metric, document.line)?;
+        for (_, MsOfSeconds(ms)) in series.values.into_iter().chain(series.value) {
+            // blackbox_exporter writes 0 for a probe without an answer.
+            hosts.add_probe(host, Some(ms).filter(|ms| *ms > 0.0), document.line)?;
+        }
+    }
+    Ok(())
+}
+
+/// Whether a histogram holds the times of messages and their answers, with no other work in them.
+fn is_round_trip(name: &str) -> bool {
+    ["rtt", "round_trip", "smokeping_response"].iter().any(|word| name.contains(word))
+}
+
+fn no_round_trips_in(name: Option<&str>) -> String {
+    let reason = match name {
+        Some("probe_duration_seconds") => "`probe_duration_seconds` has the lookup of the host's name in it".to_owned(),
+        Some(name) => format!("`{name}` is not known to hold round trips"),
+        None => "the answer to the query does not name its metric".to_owned(),
+    };
+    format!("{reason}; {QUERY}, or for all buckets of `smokeping_response_duration_seconds`")
+}
+
+/// The labels of a series, by name.
+type Labels = BTreeMap<String, String>;
+
+/// A sample as programs expose it: the metric's name, its labels and its value.
+fn sample(line: &str) -> Option<(&str, Labels, f64)> {
+    let (name, mut rest) = line.split_once('{')?;
+    let mut labels = Labels::new();
+    while !rest.starts_with('}') {
+        let (label, after) = rest.split_once("=\"")?;
+        let mut is_escaped = false;
+        let end = after.find(|c| {
+            let is_end = c == '"' && !is_escaped;
+            is_escaped = c == '\\' && !is_escaped;
+            is_end
+        })?;
+        labels.insert(label.trim().to_owned(), after[..end].to_owned());
+        rest = after[end + 1..].trim_start_matches([',', ' ']);
+    }
+    Some((name, labels, rest[1..].split_whitespace().next()?.parse().ok()?))
+}
+
+/// The label that names the other end.
+fn host_of(labels: &Labels, line: usize) -> Result<&str, RoundTripsProblem> {
+    const NAMES: [&str; 5] = ["host", "To", "target", "instance", "ip"];
+    let name = NAMES.iter().find_map(|name| labels.get(*name));
+    name.map(String::as_str).ok_or_else(|| {
+        RoundTripsProblem::new(line, format!("a series must name its host in one of the labels {}", NAMES.join(", ")))
+    })
+}
+
+/// The histograms of a file, one for each host.
+#[derive(Default)]
+struct Histograms {
+    /// In the order of the file.
+    histograms: Vec<Histogram>,
+    places: HashMap<String, usize>,
+}
+
+/// A host may have several series, such as one for each of its addresses. They are added up. Of one series, the last
+/// sample counts, because counts only grow.
+struct Histogram {
+    host: String,
+    line: usize,
+    /// By the upper bound, as bits: those of positive numbers have the numbers' order.
+    buckets: BTreeMap<u64, BTreeMap<Labels, f64>>,
+    requests: BTreeMap<Labels, f64>,
+}
+
+impl Histograms {
+    fn is_empty(&self) -> bool {
+        self.histograms.iter().all(|histogram| histogram.buckets.is_empty())
+    }
+
+    /// Adds a bucket, or the number of requests if there is no label `le`.
+    fn add(&mut self, labels: Labels, count: f64, line: usize) -> Result<(), RoundTripsProblem> {
+        let host = host_of(&labels, line)?;
+        let place = *self.places.entry(host.to_owned()).or_insert(self.histograms.len());
+        if place == self.histograms.len() {
+            let (buckets, requests) = (BTreeMap::new(), BTreeMap::new());
+            self.histograms.push(Histogram { host: host.to_owned(), line, buckets, requests });
+        }
+        let histogram = &mut self.histograms[place];
+        let series = match labels.get("le").map(|bound| bound.parse::<f64>()) {
+            Some(Ok(bound)) if bound >= 0.0 => histogram.buckets.entry(bound.abs().to_bits()).or_default(),
+            Some(_) => return refuse(line, "the label `le` must be a number of seconds, or +Inf"),
+            None => &mut histogram.requests,
+        };
+        series.insert(labels, count);
+        Ok(())
+    }
+
+    fn into_round_trips(self) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+        let mut hosts = MeasuredHosts::default();
+        for histogram in self.histograms.iter().filter(|histogram| !histogram.buckets.is_empty()) {
+            hosts.add(histogram.to_host()?, histogram.line)?;
+        }
+        Ok(hosts.into_round_trips("Prometheus histogram", Vec::new()))
+    }
+}
+
+impl Histogram {
+    fn to_host(&self) -> Result<MeasuredHost, RoundTripsProblem> {
+        let problem =
+            |message: &str| RoundTripsProblem::new(self.line, format!("the histogram of `{}` {message}", self.host));
+        let mut quantiles: Vec<(f64, f64)> = Vec::new();
+        let total = match self.buckets.last_key_value() {
+            Some((bound, series)) if *bound == f64::INFINITY.to_bits() => series.values().sum::<f64>(),
+            _ => return Err(problem("has no bucket with le=\"+Inf\"; save all of its buckets")),
+        };
+        if total == 0.0 {
+            return Ok(MeasuredHost::with_each(&self.host, Vec::new(), self.lost(total)));
+        }
+        let mut before = 0.0;
+        for (bound, series) in &self.buckets {
+            let count = series.values().sum::<f64>();
+            if !count.is_finite() || count < before {
+                return Err(problem("must have counts that grow with `le`; save all of its buckets at one time"));
+            }
+            let ms = Unit::Seconds.to_ms(f64::from_bits(*bound));
+            if count == 0.0 {
+                // Nothing is as short as this.
+                quantiles = vec![(0.0, ms)];
+            } else if count > before && ms.is_finite() {
+                quantiles.push((count / total, plausible(ms, self.line)?));
+            }
+            before = count;
+        }
+        let host = MeasuredHost::with_quantiles(&self.host, quantiles);
+        Ok(MeasuredHost { answered: whole(total), lost: self.lost(total), has_counts: true, ..host })
+    }
+
+    fn lost(&self, answered: f64) -> u64 {
+        whole(self.requests.values().sum::<f64>() - answered)
+    }
+}

@@ -1,0 +1,167 @@
+//! Docker Compose as a backend.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio_util::sync::CancellationToken;
+
+use super::deployment::{Deployment, current_folder};
+use super::orphans::{self, Keep};
+use super::own_image::OwnImage;
+use super::{ComposeCluster, NAME};
+use crate::backend::{Backend, BackendKind, BackendRequest, Cleared, DoctorLine, PlayCluster, Refusal};
+use crate::docker::{Docker, Programs, Unavailable, engine_variables, probe};
+use crate::{Cluster, ClusterError, ClusterSpec, Tell};
+use labctl_core::model::{ContainerSpec, ImageSource};
+
+/// How long the client may take to say which engine it asks.
+const CONTEXT_LIMIT: Duration = Duration::from_secs(5);
+
+/// Docker Compose in the list of backends.
+#[derive(Debug)]
+pub(crate) struct ComposeKind;
+
+impl BackendKind for ComposeKind {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn title(&self) -> &'static str {
+        "Docker Compose"
+    }
+
+    fn reason_for_auto(&self) -> &'static str {
+        "a Docker engine answers"
+    }
+
+    fn examine(&self) -> Result<Vec<DoctorLine>, ClusterError> {
+        let found = |what, detail| DoctorLine { what, detail, advice: None };
+        let used = engine_variables().into_iter().map(|variable| found("docker", format!("used: {variable}")));
+        let docker = match probe(&Programs::default(), &CancellationToken::new()) {
+            Ok(facts) => {
+                let program = if facts.plugin { "docker compose" } else { "docker-compose" };
+                let compose = format!("{} ({program})", facts.compose);
+                vec![found("docker", format!("engine {}", facts.engine)), found("compose", compose)]
+            }
+            // That says nothing about Docker.
+            Err(Unavailable::Unasked(error)) => return Err(error),
+            Err(unavailable) => {
+                let advice = Some(unavailable.advice());
+                vec![DoctorLine { what: "docker", detail: unavailable.to_string(), advice }]
+            }
+        };
+        Ok(used.chain(docker).collect())
+    }
+
+    fn prepare(&self, request: &BackendRequest<'_>, reason: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
+        let BackendRequest { nodes, tell, cancel, .. } = *request;
+        let containers = request.containers.cloned();
+        let containers =
+            containers.ok_or_else(|| ClusterError::Setup("nothing says how the nodes run in containers".to_owned()))?;
+        tell_engine_variables(tell);
+        let docker = Docker::new(Programs::default(), cancel).map_err(|unavailable| match unavailable {
+            Unavailable::Unasked(error) => error.into(),
+            unavailable => Refusal::NotHere { found: unavailable.to_string(), error: unavailable.into() },
+        })?;
+        if let Some(engine) = far_engine(&docker, cancel) {
+            let found = format!("the Docker engine is on another machine ({engine}), where labctl reaches no node");
+            let advice =
+                "run labctl there, or choose an engine of this machine (`docker context use`, DOCKER_HOST)".to_owned();
+            return Err(ClusterError::Unusable { found, advice }.into());
+        }
+        let deployment = Deployment::prepare(docker, containers, nodes, OwnImage::default(), tell, cancel)?;
+        Ok(Arc::new(Deployment { reason, ..deployment }))
+    }
+
+    fn remove_all(&self, tell: Tell, cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
+        tell_engine_variables(tell);
+        match Docker::new(Programs::default(), cancel) {
+            Ok(docker) => orphans::remove(&docker, &current_folder()?, Keep::Nothing, cancel),
+            // Any other trouble may hide containers that run.
+            Err(unavailable @ (Unavailable::NoClient(_) | Unavailable::NoEngine(_))) => {
+                let not_looked = Some(format!("no containers were looked for: {unavailable}"));
+                Ok(Cleared { not_looked, ..Cleared::default() })
+            }
+            Err(unavailable) => Err(unavailable.into()),
+        }
+    }
+}
+
+/// Where the engine is, if that is another machine.
+fn far_engine(docker: &Docker, cancel: &CancellationToken) -> Option<String> {
+    let question = ["context", "inspect", "--format", "{{.Endpoints.docker.Host}}"];
+    // A client that does not know contexts has none.
+    docker.client(CONTEXT_LIMIT).args(question).read(cancel).ok().filter(|engine| is_far(engine))
+}
+
+/// Whether an address such as `ssh://me@server` or `unix:///var/run/docker.sock` leads to another machine.
+fn is_far(engine: &str) -> bool {
+    let Some((scheme, place)) = engine.split_once("://") else { return false };
+    let host = place.rsplit('@').next().unwrap_or(place);
+    let is_here = ["localhost", "127.", "[::1]"].iter().any(|name| host.starts_with(name));
+    ["tcp", "ssh", "http", "https"].contains(&scheme) && !is_here
+}
+
+/// Says which variables of the user's environment lead to the engine.
+fn tell_engine_variables(tell: Tell) {
+    engine_variables().iter().for_each(|variable| tell(&format!("used: {variable}")));
+}
+
+impl Backend for Deployment {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn describe(&self) -> String {
+        let facts = self.docker.facts();
+        format!("{NAME}: Docker Engine {}, Compose {}", facts.engine, facts.compose)
+    }
+
+    fn cluster(&self, spec: ClusterSpec) -> Result<Box<dyn Cluster>, ClusterError> {
+        Ok(Box::new(ComposeCluster::new(self, spec)))
+    }
+
+    fn play(&self, spec: ClusterSpec) -> Result<PlayCluster, String> {
+        Ok(PlayCluster { cluster: Box::new(ComposeCluster::play(self, spec)), outlives_labctl: true })
+    }
+
+    fn make_room(&self, replace: bool, tell: Tell, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        orphans::replace(&self.docker, &self.folder, replace, tell, cancel)
+    }
+
+    fn remove_orphans(&self, cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
+        orphans::remove(&self.docker, &self.folder, Keep::ClusterToPlayWith, cancel)
+    }
+
+    fn only_one_at_a_time(&self) -> Option<&'static str> {
+        // A user's file may give a service a name or a port of the machine.
+        matches!(self.containers, ContainerSpec::Project(_)).then_some("the nodes are services of one Compose file")
+    }
+
+    fn node_sha256(&self) -> Option<String> {
+        // Somebody else's image is none of a program of this machine.
+        let is_lab = matches!(&self.containers, ContainerSpec::Image(image) if image.source == ImageSource::Labctl);
+        self.own_image.program_sha256().filter(|_| is_lab)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_far;
+
+    #[test]
+    fn an_engine_behind_a_network_is_on_another_machine() {
+        for engine in ["ssh://me@server", "tcp://docker:2375", "tcp://192.168.49.2:2376"] {
+            assert!(is_far(engine), "{engine}");
+        }
+        for engine in [
+            "unix:///var/run/docker.sock",
+            "npipe:////./pipe/docker_engine",
+            "tcp://127.0.0.1:1",
+            "ssh://me@localhost",
+            "",
+        ] {
+            assert!(!is_far(engine), "{engine}");
+        }
+    }
+}

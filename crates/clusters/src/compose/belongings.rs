@@ -1,0 +1,274 @@
+//! What a user's Compose file shares with the machine: volumes and networks that exist apart from it, and folders.
+//!
+//! Compose treats a volume or a network with a `name:` as the project's own, even if it existed before, and `down --volumes` removes
+//! it. So each run gets new ones, unless the user asks for theirs. Those count as `external`, which Compose never removes.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use serde_json::{Map, Value, json};
+use tokio_util::sync::CancellationToken;
+
+use crate::ClusterError;
+use crate::docker::Docker;
+use labctl_core::model::ProjectSpec;
+
+/// What of the user's a Compose file names.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Belongings {
+    /// Volumes and networks in whose place each run has new ones.
+    replaced: Vec<String>,
+    /// Volumes to which runs write because the user asks for that, by their names on the engine.
+    volumes: BTreeSet<String>,
+    /// Files and folders to which services may write.
+    written: BTreeSet<String>,
+    /// What services only read.
+    read: BTreeSet<String>,
+}
+
+impl Belongings {
+    /// Changes a file that Compose has resolved as the project `name`, so that runs leave alone what is the user's.
+    ///
+    /// # Errors
+    /// What is wrong with a volume or network that the user wants to keep.
+    pub(super) fn separate(
+        content: &mut Map<String, Value>,
+        name: &str,
+        project: &ProjectSpec,
+    ) -> Result<Self, String> {
+        let mut found = Self::default();
+        for (section, kind, kept) in
+            [("volumes", "volume", &project.keep_volumes), ("networks", "network", &project.keep_networks)]
+        {
+            let mut entries =
+                content.remove(section).and_then(|entries| entries.as_object().cloned()).unwrap_or_default();
+            if let Some(unused) = kept.iter().find(|key| !entries.contains_key(*key)) {
+                return Err(format!("keep_{section} names {unused}, and no service uses a {kind} of that name"));
+            }
+            for (key, entry) in &mut entries {
+                let own = name_of_users(entry, &format!("{name}_{key}"));
+                if kept.contains(key) {
+                    let own = own.ok_or_else(|| {
+                        format!(
+                            "keep_{section} names {key}, which has no name: there; add that of your {kind}, which `docker {kind} \
+                             ls` lists"
+                        )
+                    })?;
+                    *entry = json!({ "external": true, "name": own });
+                    found.volumes.extend((kind == "volume").then_some(own));
+                } else if let Some(own) = own.or_else(|| place_of_data(entry)) {
+                    if is_external(entry) {
+                        free_addresses(content, key);
+                    }
+                    *entry = renewed(entry, kind);
+                    found.replaced.push(format!("{kind} {key} ({own})"));
+                }
+            }
+            content.insert(section.to_owned(), Value::Object(entries));
+        }
+        let services = content.get_mut("services").and_then(Value::as_object_mut);
+        for service in services.into_iter().flat_map(Map::values_mut) {
+            found.add_mounts(service);
+        }
+        Ok(found)
+    }
+
+    /// Notes what a service mounts, and has it only read the volumes of a container that is not of the file.
+    fn add_mounts(&mut self, service: &mut Value) {
+        for (source, is_read_only) in service["volumes"].as_array().into_iter().flatten().filter_map(folder_mount) {
+            if is_read_only { &mut self.read } else { &mut self.written }.insert(source.to_owned());
+        }
+        for source in service.get_mut("volumes_from").and_then(Value::as_array_mut).into_iter().flatten() {
+            let container = source.as_str().and_then(|source| source.strip_prefix("container:")?.split(':').next());
+            if let Some(container) = container.map(str::to_owned) {
+                *source = json!(format!("container:{container}:ro"));
+                self.read.insert(format!("the volumes of the container {container}"));
+            }
+        }
+        self.read.retain(|source| !self.written.contains(source));
+    }
+
+    /// What the user should know before the first run.
+    ///
+    /// # Errors
+    /// When a container uses a volume to which runs are to write: two servers would write to the same files.
+    pub(super) fn told(
+        &self,
+        docker: &Docker,
+        project: &ProjectSpec,
+        cancel: &CancellationToken,
+    ) -> Result<Vec<String>, ClusterError> {
+        let users_of = |source: &str| {
+            let call = docker.question().args(["ps", "--format", "{{.Names}}", "--filter"]);
+            let users = call.args([format!("volume={source}")]).read(cancel)?;
+            Ok::<_, ClusterError>(users.lines().collect::<Vec<_>>().join(", "))
+        };
+        let (file, setting) = (project.file.file_name().unwrap_or_default().to_string_lossy(), &project.setting);
+        let mut written = Vec::new();
+        for volume in &self.volumes {
+            let users = users_of(volume)?;
+            if !users.is_empty() {
+                return Err(ClusterError::Setup(format!(
+                    "the volume {volume}, which keep_volumes of {setting} has runs write to, is in use by the container \
+                     {users}: stop that first"
+                )));
+            }
+            written.push(format!("the volume {volume}"));
+        }
+        let folder = std::path::absolute(&project.file).unwrap_or_default();
+        let shown = |source: &String| match Path::new(source).strip_prefix(folder.parent().unwrap_or(&folder)) {
+            Ok(inside) => format!("./{}", inside.display()),
+            Err(_) => source.clone(),
+        };
+        for source in &self.written {
+            let users = users_of(source)?;
+            let also = if users.is_empty() { users } else { format!(" (as does the container {users})") };
+            written.push(shown(source) + &also);
+        }
+        let read: Vec<String> = self.read.iter().map(shown).collect();
+        let uses = [("write to", written), ("read", read)].into_iter().filter(|(_, what)| !what.is_empty());
+        let uses: Vec<String> = uses.map(|(verb, what)| format!("{verb} {}", what.join(", "))).collect();
+        let used = (!uses.is_empty()).then(|| format!("as {file} says, runs {}", uses.join("; and ")));
+        let replaced = (!self.replaced.is_empty()).then(|| {
+            format!(
+                "each run has new ones in place of yours, which stay as they are: {}; keep_volumes and keep_networks of \
+                 {setting} name those that runs are to use",
+                self.replaced.join(", ")
+            )
+        });
+        Ok(used.into_iter().chain(replaced).collect())
+    }
+}
+
+/// The name on the engine of a volume or network that exists apart from the project. `None` if it is the project's, which
+/// then calls it `in_project`.
+fn name_of_users(entry: &Value, in_project: &str) -> Option<String> {
+    entry["name"].as_str().filter(|name| *name != in_project).map(str::to_owned)
+}
+
+/// Where a volume has its data, if that is not with the engine.
+fn place_of_data(entry: &Value) -> Option<String> {
+    entry["driver_opts"]["device"].as_str().filter(|_| !is_in_memory(entry)).map(str::to_owned)
+}
+
+fn is_external(entry: &Value) -> bool {
+    entry["external"] == json!(true)
+}
+
+fn is_in_memory(entry: &Value) -> bool {
+    entry["driver_opts"]["type"] == json!("tmpfs")
+}
+
+/// A new volume or network in place of one of the user's. What the file says of an external one is not how it was made, and
+/// options of a volume may lead to the user's data.
+fn renewed(entry: &Value, kind: &str) -> Value {
+    let keeps = |key: &str| if kind == "volume" { key == "driver_opts" && is_in_memory(entry) } else { key != "name" };
+    let entries = entry.as_object().into_iter().flatten().filter(|(key, _)| !is_external(entry) && keeps(key));
+    Value::Object(entries.map(|(key, value)| (key.clone(), value.clone())).collect())
+}
+
+/// Takes the fixed addresses on a network away, which has other ones now.
+fn free_addresses(content: &mut Map<String, Value>, network: &str) {
+    let services = content.get_mut("services").and_then(Value::as_object_mut);
+    for service in services.into_iter().flat_map(Map::values_mut) {
+        let joined = service.get_mut("networks").and_then(|networks| networks.get_mut(network)?.as_object_mut());
+        if let Some(joined) = joined {
+            joined.retain(|key, _| !["ipv4_address", "ipv6_address", "link_local_ips"].contains(&key.as_str()));
+        }
+    }
+}
+
+/// The file or folder of this machine that a service mounts, and whether it only reads it. `None` if a volume is mounted.
+fn folder_mount(mount: &Value) -> Option<(&str, bool)> {
+    if let Some(text) = mount.as_str() {
+        // As docker-compose 1.x prints it: `/source:/target:ro`.
+        let (source, target) = text.split_once(':')?;
+        let mode = target.split_once(':').map_or("", |(_, mode)| mode);
+        return source.starts_with('/').then(|| (source, mode.split(',').any(|option| option == "ro")));
+    }
+    let is_folder = mount["type"] == json!("bind");
+    is_folder.then(|| Some((mount["source"].as_str()?, mount["read_only"] == json!(true))))?
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    fn keeping(volumes: &[&str]) -> ProjectSpec {
+        ProjectSpec {
+            file: "/home/me/compose.yml".into(),
+            services: BTreeMap::new(),
+            ports: BTreeMap::new(),
+            keep_volumes: volumes.iter().map(|name| (*name).to_owned()).collect(),
+            keep_networks: BTreeSet::new(),
+            setting: "compose".to_owned(),
+        }
+    }
+
+    /// A file as Compose 2 prints it for the project `p`, and mounts as docker-compose 1.x does.
+    fn file() -> Map<String, Value> {
+        let volumes = json!({
+            "own": { "name": "p_own" }, "named": { "name": "company-data" },
+            "external": { "name": "real", "external": true, "driver_opts": { "x": "y" } },
+            "disk": { "name": "p_disk", "driver_opts": { "type": "nfs", "device": "server:/data" } },
+            "memory": { "name": "fast", "driver_opts": { "type": "tmpfs", "device": "tmpfs" } },
+        });
+        let networks = json!({
+            "lab": { "name": "company-net", "ipam": { "config": [{ "subnet": "10.0.0.0/24" }] } },
+            "web": { "name": "web", "external": true }, "default": { "name": "p_default" },
+        });
+        let joined =
+            json!({ "lab": { "ipv4_address": "10.0.0.9" }, "web": { "ipv4_address": "10.1.0.9", "aliases": ["x"] } });
+        let services = json!({ "a": {
+            "networks": joined,
+            "volumes": [
+                { "type": "volume", "source": "named", "target": "/a" }, { "type": "bind", "source": "/srv", "target": "/b" },
+                { "type": "bind", "source": "/etc/x", "target": "/c", "read_only": true },
+                "/old:/d:rw", "/old/read:/e:ro,z", "named:/f:rw", "/anonymous",
+            ],
+            "volumes_from": ["container:db:rw", "b:ro"],
+        } });
+        let content = json!({ "services": services, "volumes": volumes, "networks": networks });
+        content.as_object().unwrap().clone()
+    }
+
+    #[test]
+    fn a_run_has_new_volumes_and_networks_in_place_of_those_that_exist_apart_from_it() {
+        let mut content = file();
+        let found = Belongings::separate(&mut content, "p", &keeping(&["external"])).unwrap();
+        let volumes = json!({
+            "own": { "name": "p_own" }, "named": {}, "external": { "name": "real", "external": true }, "disk": {},
+            "memory": { "driver_opts": { "type": "tmpfs", "device": "tmpfs" } },
+        });
+        assert_eq!(content["volumes"], volumes);
+        let subnet = json!({ "ipam": { "config": [{ "subnet": "10.0.0.0/24" }] } });
+        assert_eq!(content["networks"], json!({ "lab": subnet, "web": {}, "default": { "name": "p_default" } }));
+        let joined = json!({ "lab": { "ipv4_address": "10.0.0.9" }, "web": { "aliases": ["x"] } });
+        assert_eq!(content["services"]["a"]["networks"], joined);
+        assert_eq!(content["services"]["a"]["volumes_from"], json!(["container:db:ro", "b:ro"]));
+        let replaced = [
+            "volume disk (server:/data)",
+            "volume memory (fast)",
+            "volume named (company-data)",
+            "network lab (company-net)",
+            "network web (web)",
+        ];
+        assert_eq!(found.replaced, replaced);
+        assert_eq!(Vec::from_iter(found.volumes), ["real"]);
+        assert_eq!(Vec::from_iter(found.written), ["/old", "/srv"]);
+        assert_eq!(Vec::from_iter(found.read), ["/etc/x", "/old/read", "the volumes of the container db"]);
+    }
+
+    #[test]
+    fn a_volume_to_keep_must_be_one_of_the_engine() {
+        let refused = |name| Belongings::separate(&mut file(), "p", &keeping(&[name])).unwrap_err();
+        assert_eq!(refused("nmaed"), "keep_volumes names nmaed, and no service uses a volume of that name");
+        assert_eq!(
+            refused("own"),
+            "keep_volumes names own, which has no name: there; add that of your volume, which `docker volume ls` lists"
+        );
+    }
+}

@@ -1,0 +1,86 @@
+//! What is behind a service that does not start, or a node that runs and does not answer.
+
+use std::io::{ErrorKind, Read};
+use std::net::{SocketAddr, TcpStream};
+use std::time::Duration;
+
+use serde_json::Value;
+use tokio_util::sync::CancellationToken;
+
+use super::ComposeCluster;
+use crate::ClusterError;
+use labctl_core::model::{ContainerSpec, NodeId};
+
+/// How soon the engine closes a connection to a port on which nothing listens.
+const CLOSED_WITHIN: Duration = Duration::from_secs(1);
+
+impl ComposeCluster {
+    /// Why services did not come up: of a health check for which others wait, Compose tells neither the service nor what the
+    /// check said.
+    pub(super) fn failed_start(&self, error: ClusterError) -> ClusterError {
+        let may_be_health = match &error {
+            ClusterError::Failed { stderr, .. } => stderr.contains("unhealthy"),
+            ClusterError::Deadline { .. } => true,
+            _ => false,
+        };
+        if may_be_health { self.failed_check().unwrap_or(error) } else { error }
+    }
+
+    /// The service whose health check does not pass. `None` if there is none, or the engine does not tell.
+    fn failed_check(&self) -> Option<ClusterError> {
+        let never = CancellationToken::new();
+        let containers = self.project.containers(&never).ok()?;
+        containers.into_iter().find_map(|container| {
+            let question = "[{{json .State.Health}}, {{json .Config.Healthcheck}}]";
+            let call = self.project.docker.question();
+            let told = call.args(["inspect", "--format", question, &container.id]).read(&never).ok()?;
+            failed(&container.service, &serde_json::from_str(&told).ok()?)
+        })
+    }
+
+    /// Why a node does not answer though its container runs: no program listens on its port.
+    pub(super) fn closed_port(&self, node: NodeId) -> Option<String> {
+        let address = self.addresses.get(&self.spec.name_for_clients(node))?;
+        let address: SocketAddr = address.parse().ok()?;
+        if !is_closed(address) {
+            return None;
+        }
+        let other = match &self.deployment.containers {
+            ContainerSpec::Project(project) => format!(", or listens on another port than {} says", project.setting),
+            ContainerSpec::Image(_) => String::new(),
+        };
+        Some(format!(
+            "nothing can be reached on port {} of its container; usually the program listens on 127.0.0.1 there and has to \
+             listen on 0.0.0.0{other}",
+            self.deployment.containers.port_of(node)
+        ))
+    }
+}
+
+/// What is wrong with a service, by the state of its health check and the check itself.
+fn failed(service: &str, told: &Value) -> Option<ClusterError> {
+    let (health, check) = (&told[0], &told[1]["Test"]);
+    if !["starting", "unhealthy"].contains(&health["Status"].as_str()?) {
+        return None;
+    }
+    // `CMD` or `CMD-SHELL` comes first.
+    let words: Vec<&str> = check.as_array()?.iter().skip(1).filter_map(Value::as_str).collect();
+    let last = health["Log"].as_array().and_then(|log| log.last());
+    let ended = last.map_or("it has not ended yet".to_owned(), |last| format!("exit code {}", last["ExitCode"]));
+    let reason =
+        format!("its health check does not pass, and other services wait for that: `{}` ({ended})", words.join(" "));
+    let said = last.and_then(|last| last["Output"].as_str()).unwrap_or_default();
+    Some(ClusterError::of_node(service, reason, said.as_bytes()))
+}
+
+/// Whether a port that the engine publishes leads nowhere: the engine takes the connection and closes it at once.
+fn is_closed(address: SocketAddr) -> bool {
+    let asked = TcpStream::connect_timeout(&address, CLOSED_WITHIN).and_then(|mut stream| {
+        stream.set_read_timeout(Some(CLOSED_WITHIN))?;
+        stream.read(&mut [0])
+    });
+    match asked {
+        Ok(read) => read == 0,
+        Err(error) => [ErrorKind::ConnectionRefused, ErrorKind::ConnectionReset].contains(&error.kind()),
+    }
+}

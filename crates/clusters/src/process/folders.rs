@@ -1,0 +1,155 @@
+//! The folders of a cluster's nodes, and the user who runs them where labctl itself is root.
+
+use std::env;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
+use std::path::{Path, PathBuf};
+
+use rustix::process::geteuid;
+
+use crate::ClusterError;
+use crate::folder::{MEMORY, OwnedFolder};
+use labctl_core::model::{NodeProgram, NodeSpec, NodeUser, RunAs, Storage};
+
+/// The file that lists the users of a machine (passwd(5)).
+const USERS: &str = "/etc/passwd";
+/// What the durable folder of a node on disk is called, in its own folder.
+const STORAGE: &str = "storage";
+
+/// The folders of all nodes of a cluster. They are there until this is dropped, also while a node is down.
+#[derive(Debug, Default)]
+pub(super) struct NodeFolders {
+    /// Holds each node's own folder.
+    disk: Option<OwnedFolder>,
+    /// Holds durable folders in memory.
+    memory: Option<OwnedFolder>,
+}
+
+/// The folders of one node.
+#[derive(Debug, Default)]
+pub(super) struct NodeFolder {
+    /// Its own. Empty if it runs labctl itself, and needs none.
+    pub(super) own: PathBuf,
+    /// Its durable one. Empty if it has none.
+    pub(super) storage: PathBuf,
+}
+
+impl NodeFolders {
+    /// Makes the folders of a node, or finds them if it has been started before. They belong to `user`, if one is given.
+    pub(super) fn make(&mut self, spec: &NodeSpec, user: Option<RunAs>) -> Result<NodeFolder, ClusterError> {
+        if spec.program == NodeProgram::Labctl {
+            return Ok(NodeFolder::default());
+        }
+        let name = spec.node.to_string();
+        let own = below(&mut self.disk, &env::temp_dir(), &name, user)?;
+        let storage = match spec.lifecycle.storage {
+            None => PathBuf::new(),
+            Some(Storage::Disk) => made(own.join(STORAGE), user)?,
+            Some(Storage::Memory) => below(&mut self.memory, Path::new(MEMORY), &name, user)?,
+        };
+        Ok(NodeFolder { own, storage })
+    }
+}
+
+/// The folder of this name in one of labctl's, which is made in `place` if it is not there.
+fn below(
+    all: &mut Option<OwnedFolder>,
+    place: &Path,
+    name: &str,
+    user: Option<RunAs>,
+) -> Result<PathBuf, ClusterError> {
+    let folder = all.take().map_or_else(|| OwnedFolder::new_in(place), Ok).map_err(ClusterError::temporary)?;
+    let folder = all.insert(folder);
+    if user.is_some() {
+        // The user may pass through, and see nothing.
+        fs::set_permissions(folder.path(), Permissions::from_mode(0o711)).map_err(ClusterError::temporary)?;
+    }
+    made(folder.path().join(name), user)
+}
+
+/// A folder that is there, and belongs to `user`, if one is given.
+fn made(folder: PathBuf, user: Option<RunAs>) -> Result<PathBuf, ClusterError> {
+    fs::create_dir_all(&folder).map_err(ClusterError::temporary)?;
+    user.map_or(Ok(()), |user| give(&folder, user))?;
+    Ok(folder)
+}
+
+/// The user who has to run a node. `None` if it is the one who runs labctl.
+pub(super) fn find_user(wanted: &NodeUser) -> Result<Option<RunAs>, ClusterError> {
+    let (own, name) = (geteuid(), &wanted.name);
+    if !own.is_root() && !wanted.is_required {
+        return Ok(None);
+    }
+    let users = fs::read_to_string(USERS).unwrap_or_default();
+    let found = users.lines().find_map(|line| user(line, name));
+    match found {
+        Some(user) if user.uid == own.as_raw() => Ok(None),
+        Some(user) if own.is_root() => Ok(Some(user)),
+        Some(_) => Err(ClusterError::Setup(format!(
+            "labctl may not start nodes as the user {name} (run_as): run labctl as root or as {name}, or leave run_as out"
+        ))),
+        None => Err(ClusterError::Setup(format!(
+            "the nodes do not run as root, and {USERS} lists no user {name}: name another one by run_as, or run labctl as \
+             another user than root"
+        ))),
+    }
+}
+
+/// Gives a folder to a user.
+fn give(folder: &Path, user: RunAs) -> Result<(), ClusterError> {
+    if let Some(closed) = folder.ancestors().skip(1).find(|above| !may_enter(user, above)) {
+        return Err(ClusterError::Setup(format!(
+            "the user {user} (UID:GID), who is to run the nodes, may not enter {}: set TMPDIR to a folder that everybody \
+             may enter",
+            closed.display()
+        )));
+    }
+    chown(folder, Some(user.uid), Some(user.gid)).map_err(ClusterError::temporary)
+}
+
+fn may_enter(user: RunAs, folder: &Path) -> bool {
+    folder.metadata().is_ok_and(|meta| {
+        let right = match (meta.uid() == user.uid, meta.gid() == user.gid) {
+            (true, _) => 0o100,
+            (false, true) => 0o010,
+            (false, false) => 0o001,
+        };
+        meta.mode() & right != 0
+    })
+}
+
+/// The user of a line of the list, `name:x:101:104:...`, if it is of this name.
+fn user(line: &str, name: &str) -> Option<RunAs> {
+    let mut fields = line.split(':');
+    let is_of_name = fields.next() == Some(name);
+    let (uid, gid) = (fields.nth(1)?.parse().ok()?, fields.next()?.parse().ok()?);
+    is_of_name.then_some(RunAs { uid, gid })
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_user_is_found_by_name() {
+        let line = "postgres:x:101:104:PostgreSQL administrator,,,:/var/lib/postgresql:/bin/bash";
+        let postgres = user(line, "postgres").unwrap();
+        assert_eq!(postgres, RunAs { uid: 101, gid: 104 });
+        assert_eq!(postgres.to_string().parse(), Ok(postgres));
+        assert_eq!(user(line, "post"), None);
+        assert!("postgres".parse::<RunAs>().is_err());
+    }
+
+    #[test]
+    fn whether_a_user_may_enter_a_folder_is_told_by_its_rights() {
+        let folder = tempfile::tempdir().unwrap();
+        let meta = folder.path().metadata().unwrap();
+        let (owner, group) = (RunAs { uid: meta.uid(), gid: meta.gid() }, RunAs { uid: 65_533, gid: meta.gid() });
+        let other = RunAs { uid: 65_533, gid: 65_533 };
+        for (mode, expected) in [(0o700, [true, false, false]), (0o611, [false, true, true]), (0o751, [true; 3])] {
+            fs::set_permissions(folder.path(), Permissions::from_mode(mode)).unwrap();
+            assert_eq!([owner, group, other].map(|user| may_enter(user, folder.path())), expected, "{mode:o}");
+        }
+    }
+}

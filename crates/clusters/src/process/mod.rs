@@ -1,0 +1,376 @@
+//! Nodes as child processes of labctl on free loopback ports.
+//!
+//! A child holds the read end of a pipe whose other end only labctl has, and exits when that
+//! closes, so not even `kill -9` of labctl leaves one behind.
+
+mod backend;
+mod child;
+mod family;
+mod folders;
+mod listener;
+mod log;
+mod orphans;
+mod protocol;
+mod running;
+mod session;
+mod supervised;
+mod supervisor;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+pub(super) use backend::ProcessKind;
+pub use orphans::{Orphans, end_orphans};
+pub use protocol::Supervision;
+pub use session::supervise_session;
+pub use supervisor::supervise;
+use tokio_util::sync::CancellationToken;
+
+use self::child::{Program, Supervisor, passed_on};
+use self::folders::{NodeFolder, NodeFolders, find_user};
+use self::running::Running;
+use super::network::{self, ProxiedLink, Proxies, ProxyError};
+use super::setup::{StepWriter, shell_arguments};
+use super::{Cluster, ClusterError, ClusterSpec, port_after};
+use labctl_core::model::{
+    Act, BackendFacts, Endpoints, NodeId, NodeProgram, NodeSpec, Place, ProxyOrder, Readiness, Text,
+};
+use labctl_core::programs::find_program;
+
+/// The name of this backend in files and messages.
+const NAME: &str = "process";
+
+/// How long a proxy may take to end after SIGTERM before it is killed.
+const STOP_LIMIT: Duration = Duration::from_secs(2);
+
+/// How often a cluster is started whose free ports other programs take before it does.
+const TRIES: u32 = 5;
+
+/// A cluster of local processes.
+#[derive(Debug)]
+pub struct ProcessCluster {
+    spec: ClusterSpec,
+    /// labctl itself.
+    labctl: PathBuf,
+    /// Nodes and proxies, by name.
+    running: BTreeMap<String, Running>,
+    proxies: Proxies,
+    folders: NodeFolders,
+    facts: BackendFacts,
+    /// The leader's port, the followers' following it; free ones without.
+    first_port: Option<u16>,
+}
+
+impl ProcessCluster {
+    /// A cluster of these nodes; `labctl` is the program of those that run labctl itself, and of
+    /// proxies. Nothing is started yet.
+    pub fn new(spec: ClusterSpec, labctl: &Path, reason: Option<String>) -> Self {
+        let facts = BackendFacts { reason, ..BackendFacts::named(NAME) };
+        let labctl = labctl.to_owned();
+        Self {
+            spec,
+            labctl,
+            running: BTreeMap::new(),
+            proxies: Proxies::default(),
+            folders: NodeFolders::default(),
+            facts,
+            first_port: None,
+        }
+    }
+
+    /// The same on fixed ports: the leader's, and the followers' following it.
+    #[must_use]
+    pub fn on_ports(mut self, leader: u16) -> Self {
+        self.first_port = Some(leader);
+        self
+    }
+
+    /// Where a node or proxy listens, if that is known.
+    fn address(&self, name: &str) -> Option<SocketAddr> {
+        self.running.get(name)?.address
+    }
+
+    /// Where other nodes reach a node without a proxy.
+    fn peer_address(&self, node: NodeId) -> Option<SocketAddr> {
+        let running = self.running.get(&node.to_string())?;
+        running.peer_address.or(running.address)
+    }
+
+    /// Where one node reaches another.
+    fn address_seen_from(&self, from: NodeId, to: NodeId) -> Option<SocketAddr> {
+        match self.spec.proxied_link(from, to) {
+            Some(link) => self.address(&link.name()),
+            None => self.peer_address(to),
+        }
+    }
+
+    /// A text of a node with every place filled in.
+    fn fill(&self, spec: &NodeSpec, text: &Text, folder: &NodeFolder) -> String {
+        let own = self.running.get(&spec.node.to_string());
+        let port = |address: Option<SocketAddr>| address.map_or(0, |address| address.port()).to_string();
+        text.fill(|place| match place {
+            Place::Host | Place::DirectHostOf(_) => "127.0.0.1".to_owned(),
+            Place::HostOf(node) => {
+                let address = self.address_seen_from(spec.node, node);
+                address.map_or_else(|| "127.0.0.1".to_owned(), |address| address.ip().to_string())
+            }
+            Place::Port => port(own.and_then(|own| own.address)),
+            Place::PeerPort => port(own.and_then(|own| own.peer_address)),
+            Place::Folder => folder.own.display().to_string(),
+            Place::Storage => folder.storage.display().to_string(),
+            Place::PortOf(node) => port(self.address_seen_from(spec.node, node)),
+            Place::DirectPortOf(node) => port(self.address(&node.to_string())),
+        })
+    }
+
+    /// The program of a node.
+    fn node(&mut self, spec: &NodeSpec) -> Result<Program, ClusterError> {
+        let lifecycle = &spec.lifecycle;
+        let user = lifecycle.user.as_ref().map_or(Ok(None), find_user)?;
+        let folder = self.folders.make(spec, user)?;
+        for (name, text) in &spec.files {
+            fs::write(folder.own.join(name), self.fill(spec, text, &folder)).map_err(ClusterError::temporary)?;
+        }
+        if let Some(start_in) = spec.start_in.as_deref().filter(|start_in| !start_in.is_dir()) {
+            let start_in = std::path::absolute(start_in).unwrap_or_else(|_| start_in.to_owned());
+            let reason = format!("there is no folder {}, in which it starts", start_in.display());
+            return Err(ClusterError::of_node(&spec.node.to_string(), reason, b""));
+        }
+        let mut variables = passed_on(&spec.program);
+        let own = spec.environment.iter().map(|(name, text)| (name.into(), self.fill(spec, text, &folder).into()));
+        variables.extend(own);
+        let mut path = match &spec.program {
+            NodeProgram::Labctl => self.labctl.clone(),
+            NodeProgram::Executable(program) => find_program(program, spec.start_in.as_deref())?,
+        };
+        let mut arguments: Vec<String> = spec.arguments.iter().map(|text| self.fill(spec, text, &folder)).collect();
+        if !lifecycle.setup.is_empty() {
+            arguments.insert(0, path.display().to_string());
+            arguments = self.prepared(spec, &folder, arguments);
+            path = find_program(Path::new("sh"), None)?;
+        }
+        let supervisor = (spec.program != NodeProgram::Labctl).then(|| Supervisor {
+            labctl: self.labctl.clone(),
+            start_in: spec.start_in.clone().unwrap_or_else(|| folder.own.clone()),
+            folder: folder.own,
+            supervision: Supervision { user, stop_signal: lifecycle.stop.signal },
+        });
+        let (readiness, start_limit) = (spec.readiness.clone(), spec.start_limit);
+        Ok(Program { path, arguments, variables, readiness, start_limit, supervisor })
+    }
+
+    /// The arguments with which a shell prepares a node, and then becomes `program`.
+    fn prepared(&self, spec: &NodeSpec, folder: &NodeFolder, program: Vec<String>) -> Vec<String> {
+        let writer = StepWriter {
+            program: &|path| path.display().to_string(),
+            fill: &|text| self.fill(spec, text, folder),
+            folder: &folder.own.display().to_string(),
+            storage: &folder.storage.display().to_string(),
+        };
+        shell_arguments(&spec.lifecycle.setup, &writer, program)
+    }
+
+    /// The program of a proxy in front of the node at `target`.
+    fn proxy(&self, link: &ProxiedLink, target: SocketAddr) -> Program {
+        let anywhere = "127.0.0.1:0";
+        let beside = format!("127.0.0.2:{}", target.port());
+        let listen = if link.has_port_of_node() { &beside } else { anywhere };
+        let variables = link.environment(&target.to_string(), listen, anywhere);
+        Program {
+            path: self.labctl.clone(),
+            arguments: vec![network::PROXY_COMMAND.to_owned()],
+            variables: variables.into_iter().map(|(name, value)| (name.into(), value.into())).collect(),
+            readiness: Readiness::Announces(network::LISTENING.to_owned()),
+            start_limit: network::PROXY_START_LIMIT,
+            supervisor: None,
+        }
+    }
+
+    /// Starts a node, and waits until it listens.
+    fn start_node(&mut self, spec: &NodeSpec, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        let program = self.node(spec)?;
+        self.find(&spec.node.to_string())?.start(&program, cancel)
+    }
+
+    /// Starts every proxy that is not there yet and whose node's address is known.
+    fn start_proxies(&mut self, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        for link in self.spec.links.clone() {
+            let name = link.name();
+            let target =
+                if link.is_for_clients() { self.address(&link.to().to_string()) } else { self.peer_address(link.to()) };
+            let Some(target) = target.filter(|_| !self.running.contains_key(&name)) else { continue };
+            let program = self.proxy(&link, target);
+            // Kept even where it does not start, so that its log can be read.
+            self.running.insert(name.clone(), Running::new(name.clone(), None)?);
+            let proxy = self.find(&name)?;
+            proxy.start(&program, cancel)?;
+            let control = proxy.control()?;
+            self.proxies.insert(link.node(), control);
+        }
+        Ok(())
+    }
+
+    /// Starts every node and proxy; the ports of all that are told one are chosen first, so that they may
+    /// name each other.
+    fn start_all(&mut self, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        let nodes = self.spec.nodes.clone();
+        for spec in &nodes {
+            let name = spec.node.to_string();
+            let fixed = self.first_port.map(|first| ([127, 0, 0, 1], port_after(first, spec.node)).into());
+            let mut node = Running::new(name.clone(), fixed)?;
+            if spec.readiness == Readiness::Accepts && fixed.is_none() {
+                node.address = Some(node.reserve_port()?);
+            }
+            if spec.has_peer_port() {
+                node.peer_address = Some(node.reserve_port()?);
+            }
+            self.running.insert(name, node);
+        }
+        self.start_proxies(cancel)?;
+        if nodes.iter().all(|spec| spec.lifecycle.starts_beside_others) {
+            return self.start_together(&nodes, cancel);
+        }
+        for spec in &nodes {
+            self.start_node(spec, cancel)?;
+            self.start_proxies(cancel)?;
+        }
+        Ok(())
+    }
+
+    /// Starts all nodes at once, and then waits for each.
+    fn start_together(&mut self, nodes: &[NodeSpec], cancel: &CancellationToken) -> Result<(), ClusterError> {
+        let mut programs = Vec::new();
+        for spec in nodes {
+            let program = self.node(spec)?;
+            self.find(&spec.node.to_string())?.spawn(&program)?;
+            programs.push(program);
+        }
+        nodes
+            .iter()
+            .zip(&programs)
+            .try_for_each(|(spec, program)| self.find(&spec.node.to_string())?.await_listening(program, cancel))
+    }
+
+    /// Where clients reach the nodes.
+    fn endpoints(&self) -> Endpoints {
+        let address = |node: NodeId| {
+            let address = self.address(&self.spec.name_for_clients(node));
+            address.map(|address| address.to_string()).unwrap_or_default()
+        };
+        Endpoints { leader: address(NodeId::Leader), followers: self.spec.followers().map(address).collect() }
+    }
+
+    fn find(&mut self, name: &str) -> Result<&mut Running, ClusterError> {
+        self.running.get_mut(name).ok_or_else(|| ClusterError::Setup(format!("there is no process {name}")))
+    }
+
+    fn spec_of(&self, node: NodeId) -> Result<&NodeSpec, ClusterError> {
+        let spec = self.spec.nodes.iter().find(|spec| spec.node == node);
+        spec.ok_or_else(|| ClusterError::Setup(format!("there is no node {node}")))
+    }
+
+    /// Does one thing to a node or to its links.
+    fn carry_out(&mut self, node: NodeId, act: Act, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        let name = &*node.to_string();
+        match act {
+            Act::Kill => {
+                self.proxies.hold(node).map_err(|error| self.proxy_error(error))?;
+                self.find(name)?.kill()?;
+                self.proxies.drop_held(node).map_err(|error| self.proxy_error(error))
+            }
+            Act::Stop => {
+                let limit = self.spec_of(node)?.lifecycle.stop.limit;
+                self.find(name)?.stop(Instant::now() + limit)?;
+                self.order(node, ProxyOrder::Drop)
+            }
+            // It listens where it did before.
+            Act::Start => {
+                let spec = self.spec_of(node)?.clone();
+                self.start_node(&spec, cancel)
+            }
+            Act::Freeze => self.find(name)?.pause(),
+            Act::Thaw => self.find(name)?.resume(),
+            Act::Cut => self.order(node, ProxyOrder::Cut),
+            Act::Mute => self.order(node, ProxyOrder::Mute),
+            Act::Slow { added_ms } => self.order(node, ProxyOrder::Slow { added_ms }),
+            Act::Pass => self.order(node, ProxyOrder::Pass),
+            // labctl is the only client, and asks no node that is hidden.
+            Act::Hide | Act::Show => Ok(()),
+        }
+    }
+
+    /// Gives an order to the proxies of the links of a node.
+    fn order(&mut self, node: NodeId, order: ProxyOrder) -> Result<(), ClusterError> {
+        let done = self.proxies.order(node, order);
+        done.map_err(|error| self.proxy_error(error))
+    }
+
+    /// Why a proxy did not do what it was told.
+    fn proxy_error(&self, error: ProxyError) -> ClusterError {
+        let log = self.running.get(&error.proxy).and_then(Running::log).unwrap_or_default();
+        ClusterError::of_node(&error.proxy, error.to_string(), &log)
+    }
+}
+
+impl Cluster for ProcessCluster {
+    fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
+        let mut tries = 1;
+        loop {
+            match self.start_all(cancel) {
+                // Some other program was quicker. What had been started was told the port.
+                Err(ClusterError::PortTaken { .. }) if self.first_port.is_none() && tries < TRIES => {
+                    self.down()?;
+                    tries += 1;
+                }
+                started => return started.map(|()| self.endpoints()),
+            }
+        }
+    }
+
+    fn inject(&mut self, node: NodeId, acts: &[Act], cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
+        acts.iter().try_for_each(|act| self.carry_out(node, *act, cancel))?;
+        Ok(self.endpoints())
+    }
+
+    fn start_epoch(&mut self) -> Result<(), ClusterError> {
+        self.proxies.order_all(ProxyOrder::Epoch).map_err(|error| self.proxy_error(error))
+    }
+
+    fn check(&mut self, _: &CancellationToken) -> Result<(), ClusterError> {
+        self.running.values_mut().try_for_each(Running::check)
+    }
+
+    fn logs(&mut self) -> BTreeMap<String, Vec<u8>> {
+        self.running.iter().filter_map(|(name, one)| Some((name.clone(), one.log()?))).collect()
+    }
+
+    fn down(&mut self) -> Result<(), ClusterError> {
+        self.running.values_mut().for_each(Running::ask_to_end);
+        let limits = self.spec.nodes.iter().map(|spec| spec.lifecycle.stop.limit);
+        let deadline = Instant::now() + limits.fold(STOP_LIMIT, Duration::max);
+        let mut left = Vec::new();
+        for mut one in std::mem::take(&mut self.running).into_values() {
+            if let Err(error) = one.end(deadline) {
+                left.push(error.to_string());
+            }
+        }
+        self.proxies = Proxies::default();
+        self.folders = NodeFolders::default();
+        if left.is_empty() { Ok(()) } else { Err(ClusterError::Setup(format!("cannot stop {}", left.join(", ")))) }
+    }
+
+    fn facts(&self) -> BackendFacts {
+        self.facts.clone()
+    }
+}
+
+impl Drop for ProcessCluster {
+    fn drop(&mut self) {
+        if let Err(error) = self.down() {
+            tracing::warn!("{error}");
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! A stack on the swarm: its tasks, their logs, and its removal, also after a labctl that was killed.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use tokio_util::sync::CancellationToken;
+
+use crate::{Cleared, ClusterError, Docker, Fate, Owner};
+
+/// Says which labctl a stack is of. Its network has it, which is made first and removed last.
+pub(super) const OWNER_LABEL: &str = "labctl.swarm.owner";
+const STACK_LABEL: &str = "com.docker.stack.namespace";
+/// How long the swarm may take to accept a stack, to end a task, or to remove a network.
+pub(super) const CHANGE_LIMIT: Duration = Duration::from_secs(90);
+const POLL: Duration = Duration::from_millis(250);
+
+#[derive(Debug)]
+pub(super) struct Stack {
+    pub(super) docker: Docker,
+    pub(super) name: String,
+}
+
+/// The container of a service, as the manager knows it.
+#[derive(Debug)]
+pub(super) struct SwarmTask {
+    /// Such as `pending`, `running` or `failed`.
+    pub(super) state: String,
+    pub(super) error: String,
+}
+
+impl SwarmTask {
+    pub(super) fn has_ended(&self) -> bool {
+        ["complete", "failed", "orphaned", "rejected", "shutdown"].contains(&self.state.as_str())
+    }
+}
+
+/// Asks again and again what is still missing, until nothing is.
+pub(super) fn wait(
+    limit: Duration,
+    mut missing: impl FnMut() -> Result<Option<String>, ClusterError>,
+) -> Result<(), ClusterError> {
+    let begun = Instant::now();
+    while let Some(what) = missing()? {
+        if begun.elapsed() > limit {
+            let advice = "`docker node ls` says whether all machines are ready";
+            return Err(ClusterError::Setup(format!("{what} after {} s; {advice}", limit.as_secs())));
+        }
+        thread::sleep(POLL);
+    }
+    Ok(())
+}
+
+impl Stack {
+    /// The swarm's name of a service or network of this stack.
+    pub(super) fn scoped(&self, name: &str) -> String {
+        format!("{}_{name}", self.name)
+    }
+
+    /// A call that is never interrupted: what it has begun would appear after the stack's removal.
+    fn change(&self, words: &[&str]) -> Result<String, ClusterError> {
+        self.docker.client(CHANGE_LIMIT).args(words).read(&CancellationToken::new())
+    }
+
+    pub(super) fn deploy(&self, file: &Path) -> Result<(), ClusterError> {
+        let file = file.to_string_lossy();
+        self.change(&["stack", "deploy", "--resolve-image=never", "--with-registry-auth", "-c", &file, &self.name])
+            .map(drop)
+    }
+
+    pub(super) fn scale(&self, service: &str, replicas: u32) -> Result<(), ClusterError> {
+        self.change(&["service", "scale", "--detach", &format!("{}={replicas}", self.scoped(service))]).map(drop)
+    }
+
+    /// The task of each service that has one.
+    pub(super) fn tasks(&self, cancel: &CancellationToken) -> Result<BTreeMap<String, SwarmTask>, ClusterError> {
+        let format = "{{.Name}}|{{.CurrentState}}|{{.Error}}";
+        let told = match self
+            .docker
+            .question()
+            .args(["stack", "ps", "--no-trunc", "--format", format, &self.name])
+            .read(cancel)
+        {
+            Err(ClusterError::Failed { stderr, .. }) if stderr.contains("nothing found") => String::new(),
+            told => told?,
+        };
+        let task = |line: &str| {
+            let [name, state, error] = line.splitn(3, '|').collect::<Vec<_>>()[..] else { return None };
+            let service = name.rsplit(&self.scoped("")).next()?.rsplit_once('.')?.0;
+            let task =
+                SwarmTask { state: state.split(' ').next()?.to_lowercase(), error: error.trim_matches('"').to_owned() };
+            Some((service.to_owned(), task))
+        };
+        // The newest task of a service is listed first.
+        Ok(told.lines().rev().filter_map(task).collect())
+    }
+
+    pub(super) fn log(&self, service: &str) -> Vec<u8> {
+        let call = self.docker.question().args(["service", "logs", "--raw", &self.scoped(service)]).merged();
+        call.printed(&CancellationToken::new())
+            .unwrap_or_else(|error| format!("labctl: the log cannot be had: {error}\n").into())
+    }
+
+    /// The ids of its services, containers on this engine, configs or networks.
+    fn list(&self, kind: &str) -> Result<String, ClusterError> {
+        self.change(&[kind, "ls", "--quiet", "--filter", &format!("label={}", self.label())])
+    }
+
+    pub(super) fn label(&self) -> String {
+        format!("{STACK_LABEL}={}", self.name)
+    }
+
+    /// Removes all of it. `docker stack rm` would return while its containers still run.
+    pub(super) fn remove(&self) -> Result<(), ClusterError> {
+        let remove_all = |kind: &str, options: &[&str]| {
+            wait(CHANGE_LIMIT, || {
+                let ids = self.list(kind)?;
+                if ids.is_empty() {
+                    return Ok(None);
+                }
+                let refusal = self.change(&[&[kind, "rm"], options, &Vec::from_iter(ids.lines())].concat()).err();
+                Ok(refusal.map(|error| format!("{error}\n{} is still there", self.name)))
+            })
+        };
+        remove_all("service", &[])?;
+        wait(CHANGE_LIMIT, || {
+            let is_running = self.tasks(&CancellationToken::new())?.values().any(|task| !task.has_ended());
+            Ok(is_running.then(|| format!("containers of {} still run", self.name)))
+        })?;
+        remove_all("container", &["--force"])?;
+        remove_all("config", &[])?;
+        remove_all("network", &[])
+    }
+}
+
+/// Removes the stacks of labctls that are known not to run any more.
+pub(super) fn remove_orphans(docker: &Docker, cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
+    let format = [STACK_LABEL, OWNER_LABEL].map(|label| format!("{{{{.Label \"{label}\"}}}}")).join(" ");
+    let filter = format!("label={OWNER_LABEL}");
+    let told = docker.question().args(["network", "ls", "--filter", &filter, "--format", &format]).read(cancel)?;
+    let mut cleared = Cleared::default();
+    for (name, owner) in told.lines().filter_map(|line| line.split_once(' ')) {
+        match Owner::from(owner).fate() {
+            Fate::Running => {}
+            Fate::Gone => {
+                Stack { docker: docker.clone(), name: name.to_owned() }.remove()?;
+                cleared.removed.push(name.to_owned());
+            }
+            Fate::Unknown => cleared.left_alone.push(format!(
+                "{name}: it was started on another machine or in another container; `docker stack rm {name}` removes it"
+            )),
+        }
+    }
+    Ok(cleared)
+}

@@ -1,0 +1,211 @@
+//! A delay in `experiments.toml`: a table with its `kind` and parameters. That of a write may also be `min_delay_ms` and `max_delay_ms`,
+//! as in the original lab.
+
+use std::ops::Range;
+use std::path::PathBuf;
+
+use serde::de::IntoDeserializer;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use toml::Spanned;
+use toml::de::DeValue;
+
+use super::delays_file;
+use super::reader::{Fields, Problems};
+use super::setting::Setting;
+use crate::model::{
+    Accepted, Distribution, FAMILIES, Family, Millis, Number, Parameters, Part, accepts, as_uniform_ms, one_of,
+    quantiles_of, ranged_integer, uniform_ms,
+};
+
+impl Setting for Option<Distribution> {
+    fn read(fields: &mut Fields<'_>, key: &'static str, default: Self, problems: &mut Problems<'_>) -> Self {
+        let Some(value) = fields.take(key) else {
+            return default;
+        };
+        let path = format!("{}{key}", fields.path);
+        if !matches!(value.get_ref(), DeValue::Table(_)) {
+            let example = "{ kind = \"lognormal\", median_ms = 5, sigma = 0.5 }";
+            problems.refuse(value.span(), &path, &format!("a table such as {example}"));
+            return default;
+        }
+        let table = fields.nested(value, format!("{path}."), problems);
+        read_table(table, problems)
+    }
+}
+
+/// Reads a table. Its keys depend on its kind, so that of an unknown kind the others are not judged.
+fn read_table(mut fields: Fields<'_>, problems: &mut Problems<'_>) -> Option<Distribution> {
+    let kinds = one_of(&FAMILIES.iter().map(|family| family.name).collect::<Vec<_>>());
+    fields.require("kind", &kinds, problems);
+    let kind = fields.parsed("kind", &kinds, problems, |value| Family::named(value.get_ref().as_str()?).ok());
+    let extra = Millis::read(&mut fields, "extra_ms", Millis::ZERO, problems);
+    let distribution = read_parameters(&mut fields, kind?.value, problems);
+    fields.finish(problems);
+    Some(distribution?.plus(extra))
+}
+
+fn read_parameters(fields: &mut Fields<'_>, family: &Family, problems: &mut Problems<'_>) -> Option<Distribution> {
+    match &family.parameters {
+        Parameters::Numbers { numbers, new, .. } => {
+            let values: Vec<_> = numbers.iter().map(|number| read_number(fields, number, problems)).collect();
+            let values = values.into_iter().collect::<Option<Vec<f64>>>()?;
+            reported(new(&values), fields.span.clone(), &fields.path, problems)
+        }
+        Parameters::Quantiles(new) => read_quantiles(fields, *new, problems),
+        Parameters::Parts(new) => read_parts(fields, *new, problems),
+    }
+}
+
+fn read_number(fields: &mut Fields<'_>, number: &Number, problems: &mut Problems<'_>) -> Option<f64> {
+    let accepted = number.accepted();
+    fields.require(number.key, &accepted, problems);
+    let parse = |value: Spanned<DeValue<'_>>| number.check(f64::deserialize(value.into_deserializer()).ok()?).ok();
+    Some(fields.parsed(number.key, &accepted, problems, parse)?.value)
+}
+
+/// The value. `None` if there is a message instead, which is reported.
+fn reported<T>(result: Result<T, String>, span: Range<usize>, path: &str, problems: &mut Problems<'_>) -> Option<T> {
+    result.map_err(|message| problems.add(span, format!("{}: {message}", path.trim_end_matches('.')))).ok()
+}
+
+/// `quantiles_ms`, the form of an empirical distribution in manifests.
+#[derive(Deserialize)]
+struct Quantiles(Vec<Millis>);
+
+accepts!(Quantiles: format!("a list in brackets, each value {}", Millis::accepted()));
+
+/// Reads the quantiles that a manifest records, or a file of measured delays.
+fn read_quantiles(
+    fields: &mut Fields<'_>,
+    new: fn(Vec<Millis>) -> Result<Distribution, String>,
+    problems: &mut Problems<'_>,
+) -> Option<Distribution> {
+    let table = fields.optional::<Quantiles>("quantiles_ms", problems);
+    let file = fields.optional::<PathBuf>("file", problems);
+    if let Some(Quantiles(quantiles)) = table.value {
+        if file.value.is_some() {
+            problems.add(
+                file.span,
+                format!("{}file and quantiles_ms exclude each other; leave out one of them", fields.path),
+            );
+        }
+        return reported(new(quantiles), table.span, &format!("{}quantiles_ms", fields.path), problems);
+    }
+    if file.value.is_none() && file.good && table.good {
+        fields.require("file", &PathBuf::accepted(), problems);
+    }
+    let name = file.value?;
+    let path = format!("{}file", fields.path);
+    let measured =
+        (problems.read_file)(&name).map_err(|error| format!("{}: {error}", name.display())).and_then(|content| {
+            delays_file::read(&content).map_err(|(line, message)| format!("{}:{line}: {message}", name.display()))
+        });
+    let measured = reported(measured, file.span.clone(), &path, problems)?;
+    problems.measured.insert(path.clone(), format!("{}: {measured}", name.display()));
+    let too_few = |_| format!("{}: must have at least two delays", name.display());
+    let distribution = quantiles_of(measured.delays).and_then(|sample| new(sample).map_err(too_few));
+    reported(distribution, file.span, &path, problems)
+}
+
+/// What `parts` must be.
+const PARTS: &str = "a list of tables, each with a weight and a distribution";
+
+fn read_parts(
+    fields: &mut Fields<'_>,
+    new: fn(Vec<Part>) -> Result<Distribution, String>,
+    problems: &mut Problems<'_>,
+) -> Option<Distribution> {
+    let path = format!("{}parts", fields.path);
+    fields.require("parts", PARTS, problems);
+    let list = fields.take("parts")?;
+    let span = list.span();
+    let DeValue::Array(tables) = list.into_inner() else {
+        problems.add(span, format!("{path} must be {PARTS}"));
+        return None;
+    };
+    let read: Vec<Option<Part>> =
+        tables.into_iter().map(|table| read_part(fields, table, format!("{path}."), problems)).collect();
+    let parts = read.into_iter().collect::<Option<Vec<_>>>()?;
+    reported(new(parts), span, &path, problems)
+}
+
+fn read_part<'i>(
+    fields: &Fields<'i>,
+    table: Spanned<DeValue<'i>>,
+    path: String,
+    problems: &mut Problems<'_>,
+) -> Option<Part> {
+    let mut fields = fields.nested(table, path, problems);
+    let weight = read_number(&mut fields, &Part::WEIGHT, problems);
+    let distribution = read_table(fields, problems);
+    Part::new(weight?, distribution?).ok()
+}
+
+ranged_integer!(
+    /// A bound of a uniform delay, in milliseconds.
+    #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+    WholeMillis(u32), "a delay in milliseconds", 0..=3_600_000
+);
+
+#[expect(clippy::expect_used, reason = "these bounds are sound")]
+pub(super) fn lab_delay() -> Distribution {
+    uniform_ms(0, 1000).expect("0 does not exceed 1000")
+}
+
+/// The delay of a write, in either form.
+impl Setting for Distribution {
+    fn read(fields: &mut Fields<'_>, key: &'static str, lab: Self, problems: &mut Problems<'_>) -> Self {
+        let bound = ["min_delay_ms", "max_delay_ms"].into_iter().find_map(|key| fields.table.get(key));
+        let bound = bound.map(toml::Spanned::span);
+        let (lab_min, lab_max) = as_uniform_ms(&lab).unwrap_or_default();
+        let min = fields.optional::<WholeMillis>("min_delay_ms", problems);
+        let max = fields.optional::<WholeMillis>("max_delay_ms", problems);
+        let is_distribution = fields.table.contains_key(key);
+        let distribution = Option::<Distribution>::read(fields, key, None, problems);
+        if is_distribution {
+            if let Some(span) = bound {
+                let message = "delay replaces min_delay_ms and max_delay_ms; leave out one or the other";
+                problems.add(span, format!("{}{message}", fields.path));
+            }
+            return distribution.unwrap_or(lab);
+        }
+        let [min_ms, max_ms] =
+            [(&min, lab_min), (&max, lab_max)].map(|(bound, lab)| bound.value.map_or(lab, WholeMillis::get));
+        uniform_ms(min_ms, max_ms).unwrap_or_else(|message| {
+            if min.good && max.good {
+                problems.add(max.span, format!("{}{message}", fields.path));
+            }
+            lab
+        })
+    }
+}
+
+/// The form in manifests. A uniform delay in whole milliseconds is written as its two bounds:
+/// that was the only form once, and the SHA-256 of an old configuration must stay the same.
+#[derive(Serialize, Deserialize)]
+struct Raw {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    min_delay_ms: Option<u32>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    max_delay_ms: Option<u32>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    delay: Option<Distribution>,
+}
+
+pub(super) fn serialize<S: Serializer>(delay: &Distribution, serializer: S) -> Result<S::Ok, S::Error> {
+    let raw = match as_uniform_ms(delay) {
+        Some((min, max)) => Raw { min_delay_ms: Some(min), max_delay_ms: Some(max), delay: None },
+        None => Raw { min_delay_ms: None, max_delay_ms: None, delay: Some(delay.clone()) },
+    };
+    raw.serialize(serializer)
+}
+
+pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Distribution, D::Error> {
+    let Raw { min_delay_ms, max_delay_ms, delay } = Raw::deserialize(deserializer)?;
+    match (delay, min_delay_ms, max_delay_ms) {
+        (Some(delay), None, None) => Ok(delay),
+        (None, Some(min), Some(max)) => uniform_ms(min, max),
+        _ => Err("a network has either delay, or min_delay_ms and max_delay_ms".to_owned()),
+    }
+    .map_err(serde::de::Error::custom)
+}

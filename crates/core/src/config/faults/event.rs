@@ -1,0 +1,121 @@
+//! What `faults.csv` calls the beginnings and ends of faults.
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::one_of;
+
+/// What was done to a node on purpose: a fault began, or one ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", try_from = "String")]
+pub enum FaultEvent {
+    Kill,
+    Stop,
+    Pause,
+    Partition,
+    Slow,
+    Mute,
+    /// The node was started again, empty; ended when it answered.
+    Restart,
+    /// The node was thawed.
+    Resume,
+    /// The node was cut off or slow, and is no more.
+    Heal,
+}
+
+impl FaultEvent {
+    /// The beginnings of all kinds, in the order in which messages name them.
+    const BEGINNINGS: [Self; 6] = [Self::Kill, Self::Stop, Self::Pause, Self::Partition, Self::Slow, Self::Mute];
+    const ENDS: [Self; 3] = [Self::Restart, Self::Resume, Self::Heal];
+
+    /// The beginning of a fault, by the name of its kind.
+    pub(super) fn beginning(kind: &str) -> Result<Self, String> {
+        let event = Self::BEGINNINGS.into_iter().find(|event| event.name() == kind);
+        event.ok_or_else(|| format!("the kind of a fault must be {}, not `{kind}`", Self::kinds()))
+    }
+
+    /// The names of all kinds, in words that follow "must be".
+    pub(super) fn kinds() -> String {
+        one_of(&Self::BEGINNINGS.map(Self::name))
+    }
+
+    /// Its name in files.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Kill => "kill",
+            Self::Stop => "stop",
+            Self::Pause => "pause",
+            Self::Partition => "partition",
+            Self::Slow => "slow",
+            Self::Mute => "mute",
+            Self::Restart => "restart",
+            Self::Resume => "resume",
+            Self::Heal => "heal",
+        }
+    }
+
+    /// What ends the fault that begins so. `None` if this ends one.
+    pub const fn ended_by(self) -> Option<Self> {
+        match self {
+            Self::Kill | Self::Stop => Some(Self::Restart),
+            Self::Pause => Some(Self::Resume),
+            Self::Partition | Self::Slow | Self::Mute => Some(Self::Heal),
+            Self::Restart | Self::Resume | Self::Heal => None,
+        }
+    }
+
+    /// Whether the node dies of it.
+    pub fn ends_the_node(self) -> bool {
+        self.ended_by() == Some(Self::Restart)
+    }
+
+    /// Whether clients get no answer from the node while the fault lasts that begins so, with this detail in
+    /// `faults.csv`.
+    pub fn hides_the_node(self, detail: Option<&str>) -> bool {
+        match self {
+            Self::Kill | Self::Stop | Self::Pause => true,
+            Self::Partition => detail == Some("from all"),
+            Self::Slow | Self::Mute | Self::Restart | Self::Resume | Self::Heal => false,
+        }
+    }
+}
+
+impl fmt::Display for FaultEvent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+impl FromStr for FaultEvent {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<Self, String> {
+        let mut all = Self::BEGINNINGS.into_iter().chain(Self::ENDS);
+        all.find(|event| event.name() == name).ok_or_else(|| format!("`{name}` is not done to nodes"))
+    }
+}
+
+impl TryFrom<String> for FaultEvent {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Self, String> {
+        name.parse()
+    }
+}
+
+#[cfg(feature = "schema")]
+impl schemars::JsonSchema for FaultEvent {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "FaultEvent".into()
+    }
+
+    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        schemars::json_schema!({
+            "description": "What was done to a node on purpose: the kind of the fault that began, or `restart`, `resume` \
+                            or `heal`, which end one.",
+            "type": "string"
+        })
+    }
+}

@@ -1,0 +1,227 @@
+//! Reads `[[experiment.NAME.fault]]`, each problem with its place.
+
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IntoDeserializer};
+use toml::Spanned;
+use toml::de::DeValue;
+
+use super::event::FaultEvent;
+use super::kinds::{CutFrom, FaultKind};
+use super::moment::{Elapsed, Trigger};
+use super::{Fault, Slow};
+use crate::config::reader::{Fields, Located, Problems, Size};
+use crate::config::setting::Setting;
+use crate::model::{Accepted, NodeId, one_of, ranged_integer};
+
+ranged_integer!(
+    /// What a slow link adds, in milliseconds.
+    #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+    AddedMillis(u32), "an added delay in milliseconds", 1..=3_600_000
+);
+
+/// The faults of an experiment, in the order of the file. A wrong one is reported and left out.
+impl Setting for Vec<Fault> {
+    fn read(fields: &mut Fields<'_>, key: &'static str, default: Self, problems: &mut Problems<'_>) -> Self {
+        let Some(list) = fields.take(key) else {
+            return default;
+        };
+        let (span, path) = (list.span(), format!("{}{key}", fields.path));
+        let DeValue::Array(tables) = list.into_inner() else {
+            problems.add(span, format!("{path} must be a list of tables, [[{path}]]"));
+            return default;
+        };
+        let mut faults: Vec<Located<Fault>> = Vec::new();
+        for table in tables {
+            let mut table = fields.nested(table, format!("{path}."), problems);
+            let own = format!("{path}[{}]", faults.len());
+            let read = read_fault(&own, &mut table, problems);
+            let span = table.span.clone();
+            table.finish(problems);
+            for value in read {
+                problems.record(format!("{path}[{}]", faults.len()), span.clone());
+                faults.push(Located { value, span: span.clone(), good: true });
+            }
+        }
+        check_together(&faults, &path, problems);
+        faults.into_iter().map(|fault| fault.value).collect()
+    }
+}
+
+/// Reads a fault, and remembers under `own` where its values stand. That of a zone is done to several nodes.
+fn read_fault(own: &str, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> Vec<Fault> {
+    let size = fields.size;
+    let node = (!fields.has("zone")).then(|| ("node", node_names(size)));
+    let needed = [Some(("at", moments(size))), node, Some(("kind", FaultEvent::kinds()))];
+    for (key, accepted) in needed.into_iter().flatten() {
+        fields.require(key, &accepted, problems);
+    }
+    let at = read_trigger(fields, "at", problems);
+    let until = read_trigger(fields, "until", problems);
+    let node = fields.parsed("node", &node_names(size), problems, |value| {
+        value.get_ref().as_str()?.parse::<NodeId>().ok().filter(|node| node.is_in(size.followers))
+    });
+    let zone = fields.take("zone");
+    let kind = read_kind(fields, problems);
+    if let (Some(at), Some(until)) = (&at, &until)
+        && !may_follow(at.value, until.value)
+    {
+        let message = format!("{}until must be later than at ({}), not {}", fields.path, at.value, until.value);
+        problems.add(until.span.clone(), message);
+    }
+    let (Some(at), Some(kind)) = (at, kind) else { return Vec::new() };
+    let fault = |node| Fault { at: at.value, node, kind, until: until.as_ref().map(|until| until.value) };
+    if let Some(zone) = zone {
+        if let Some(node) = node {
+            let message = "node and zone exclude each other; leave out one of them";
+            problems.add(node.span, format!("{}{message}", fields.path));
+        }
+        return read_zone(&zone, &kind, size, &fields.path, problems).into_iter().map(fault).collect();
+    }
+    let Some(node) = node else { return Vec::new() };
+    problems.record(format!("{own}.node"), node.span.clone());
+    if let Some(until) = &until {
+        problems.record(format!("{own}.until"), until.span.clone());
+    }
+    if let Some(refusal) = kind.refusal_of_leader().filter(|_| node.value.is_leader()) {
+        problems.add(node.span.clone(), format!("{}node{refusal}", fields.path));
+    }
+    vec![fault(node.value)]
+}
+
+/// Reads `kind`, and the keys that only one kind has.
+fn read_kind(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<FaultKind> {
+    let parse = |value: Spanned<DeValue<'_>>| FaultEvent::beginning(value.get_ref().as_str()?).ok();
+    let kind = fields.parsed("kind", &FaultEvent::kinds(), problems, parse);
+    let chosen = kind.as_ref().map(|kind| kind.value);
+    let from = read_key_of::<CutFrom>(FaultEvent::Partition, "from", chosen, fields, problems);
+    let delay = read_key_of::<AddedMillis>(FaultEvent::Slow, "delay_ms", chosen, fields, problems);
+    let kind = kind?;
+    if kind.value == FaultEvent::Slow && delay.value.is_none() && delay.good {
+        let (path, accepted) = (&fields.path, AddedMillis::accepted());
+        let message = format!("{path}kind = \"slow\" needs delay_ms, the milliseconds it adds: {accepted}");
+        problems.add(kind.span, message);
+    }
+    FaultKind::new(kind.value, from.value.or(Some(CutFrom::Leader)), delay.value.map(AddedMillis::get)).ok()
+}
+
+/// The value of a key that only faults beginning with `owner` have; of another kind it is reported.
+fn read_key_of<T: Accepted + DeserializeOwned>(
+    owner: FaultEvent,
+    key: &'static str,
+    chosen: Option<FaultEvent>,
+    fields: &mut Fields<'_>,
+    problems: &mut Problems<'_>,
+) -> Located<Option<T>> {
+    // Where the kind is wrong, the key's value may be as well.
+    if chosen.is_none_or(|chosen| chosen == owner) {
+        return fields.optional(key, problems);
+    }
+    if let Some(value) = fields.take(key) {
+        let message = format!("{}{key} is for kind = \"{owner}\" alone; leave it out", fields.path);
+        problems.add(value.span(), message);
+    }
+    Located { value: None, span: fields.span.clone(), good: true }
+}
+
+/// The nodes that a fault of a whole zone is done to: all in it, or, of a fault of links, those whose links to the leader leave it.
+fn read_zone(
+    zone: &Spanned<DeValue<'_>>,
+    kind: &FaultKind,
+    size: Size,
+    path: &str,
+    problems: &mut Problems<'_>,
+) -> Vec<NodeId> {
+    let Some(nodes) = zone.get_ref().as_str().and_then(|zone| problems.zones.nodes(zone)).map(<[NodeId]>::to_vec)
+    else {
+        if problems.is_wrong(&path.replace("fault.", "network.zones")) {
+            return Vec::new();
+        }
+        let accepted = match problems.zones.names().as_slice() {
+            [] => "a zone of network.zones, of which there are none".to_owned(),
+            names => one_of(names),
+        };
+        problems.refuse(zone.span(), &format!("{path}zone"), &accepted);
+        return Vec::new();
+    };
+    let has_leader = nodes.contains(&NodeId::Leader);
+    if kind.works_on_links() && has_leader {
+        return NodeId::followers(size.followers).filter(|node| !nodes.contains(node)).collect();
+    }
+    nodes
+}
+
+/// What `at` and `until` must be.
+fn moments(size: Size) -> String {
+    let last = size.writes - 1;
+    format!("the number of a write from 0 to {last}, or a time up to an hour such as \"3.5s\" or \"250ms\"")
+}
+
+/// What `node` must be.
+fn node_names(size: Size) -> String {
+    format!("\"leader\" or a follower, \"f1\" to \"f{}\"", size.followers)
+}
+
+/// A write's number that the load has, or a time.
+fn read_trigger(fields: &mut Fields<'_>, key: &'static str, problems: &mut Problems<'_>) -> Option<Located<Trigger>> {
+    let size = fields.size;
+    fields.parsed(key, &moments(size), problems, |value| match value.get_ref() {
+        DeValue::String(text) => text.parse::<Elapsed>().ok().map(Trigger::After),
+        DeValue::Integer(_) => {
+            let write = u64::deserialize(value.into_deserializer()).ok();
+            write.filter(|write| *write < u64::from(size.writes)).map(Trigger::Write)
+        }
+        _ => None,
+    })
+}
+
+/// Whether `until` is, or may be, after `at`: a write and a time cannot be compared.
+fn may_follow(at: Trigger, until: Trigger) -> bool {
+    match (at, until) {
+        (Trigger::Write(at), Trigger::Write(until)) => at < until,
+        (Trigger::After(at), Trigger::After(until)) => at < until,
+        _ => !until.is_before_load(),
+    }
+}
+
+/// Reports faults that may overlap: one must end before the other begins.
+fn check_together(faults: &[Located<Fault>], path: &str, problems: &mut Problems<'_>) {
+    for (index, fault) in faults.iter().enumerate() {
+        let (later, span) = (&fault.value, &fault.span);
+        for earlier in faults[..index].iter().map(|fault| &fault.value) {
+            if let (FaultKind::Slow(Slow { delay_ms: one }), FaultKind::Slow(other)) = (earlier.kind, later.kind)
+                && earlier.node == later.node
+                && one != other.delay_ms
+            {
+                let message = format!("{path}.delay_ms must be the same ({one}) in every slow fault of {}", later.node);
+                problems.add(span.clone(), message);
+            }
+            if concern_the_same(earlier, later) && !are_apart(earlier, later) {
+                let message = format!(
+                    "{path}: `{later}` may overlap `{earlier}`. One must end before the other begins, both with write \
+                     numbers or both with times"
+                );
+                problems.add(span.clone(), message);
+            }
+        }
+    }
+}
+
+/// Whether both are done to one node itself, or both to one link.
+fn concern_the_same(a: &Fault, b: &Fault) -> bool {
+    let on_node = |fault: &Fault| fault.kind.hides_the_node();
+    let on_link = |fault: &Fault| fault.kind.works_on_links();
+    let same_node = a.node == b.node;
+    let all_links = |fault: &Fault| fault.node.is_leader() && fault.kind.works_on_links();
+    (same_node && on_node(a) && on_node(b)) || (on_link(a) && on_link(b) && (same_node || all_links(a) || all_links(b)))
+}
+
+fn are_apart(a: &Fault, b: &Fault) -> bool {
+    let before = |first: &Fault, second: &Fault| {
+        first.until.is_some_and(|until| match (until, second.at) {
+            (Trigger::Write(until), Trigger::Write(at)) => until <= at,
+            (Trigger::After(until), Trigger::After(at)) => until <= at,
+            _ => false,
+        })
+    };
+    before(a, b) || before(b, a)
+}

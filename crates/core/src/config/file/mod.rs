@@ -1,0 +1,220 @@
+//! A whole `experiments.toml`, with every problem in one go.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::mem;
+use std::path::Path;
+
+use serde::de::IgnoredAny;
+use toml::Spanned;
+use toml::de::DeTable;
+
+use super::backend::SwarmSettings;
+use super::experiment::Experiment;
+use super::marking::Marking;
+use super::problem::{ConfigError, Problem, Warning};
+use super::reader::{Fields, Problems, ReadFile, Size};
+use super::saved_text::{refuse_pointer, utf_16};
+use super::setting::Setting as _;
+use super::system::SystemConfig;
+use super::system_tables::{SystemKinds, SystemTables};
+use super::workload::{Workload, WriteCount};
+use super::{checks, saved_text};
+use crate::model::{ExperimentName, Followers, LinkOrder, SystemName};
+
+/// The newest `schema` of `experiments.toml` that this labctl reads.
+pub const SCHEMA: i64 = 1;
+
+/// A whole `experiments.toml`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Config {
+    /// What `labctl run all` runs; one of `experiments`.
+    pub default: ExperimentName,
+    /// Every experiment by its name.
+    pub experiments: BTreeMap<ExperimentName, Experiment>,
+    /// Every table `[system.NAME]` by its name, also those that no experiment uses.
+    pub systems: BTreeMap<SystemName, SystemConfig>,
+    /// What `labctl conformance` gives for its checks.
+    pub marking: Marking,
+    pub swarm: SwarmSettings,
+    /// What cannot have the effect that it seems to have, in the order of the file.
+    pub warnings: Vec<Warning>,
+    /// How each file of measured delays was read, by the path of the setting that names it.
+    pub measured: BTreeMap<String, String>,
+}
+
+impl Config {
+    /// Reads and validates `path`; `kinds` are the systems that an experiment can measure.
+    ///
+    /// # Errors
+    /// [`ConfigError`] names the file and, for every problem in it, line, column and text.
+    pub fn read(path: &Path, kinds: &dyn SystemKinds) -> Result<Self, ConfigError> {
+        let bytes = fs::read(path).map_err(|source| ConfigError::Read { path: path.into(), source })?;
+        Self::from_bytes(bytes, path, kinds)
+    }
+
+    /// The same of the content of a file that is, or would be, at `path`.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn from_bytes(bytes: Vec<u8>, path: &Path, kinds: &dyn SystemKinds) -> Result<Self, ConfigError> {
+        let invalid = |problems| ConfigError::Invalid { path: path.into(), problems };
+        let text = text(bytes).map_err(|problem| invalid(vec![problem]))?;
+        let folder = path.parent().unwrap_or(Path::new(""));
+        let mut config = parse(&text, &|name| fs::read(folder.join(name)), kinds).map_err(invalid)?;
+        let measured = config.experiments.values_mut().map(|experiment| &mut experiment.system);
+        config.systems.values_mut().chain(measured).for_each(|system| system.settings.set_file(path));
+        Ok(config)
+    }
+}
+
+/// The text of a file, which TOML wants in UTF-8.
+fn text(content: Vec<u8>) -> Result<String, Problem> {
+    if let Some(refusal) = refuse_pointer(&content) {
+        return Err(Problem::at(&String::from_utf8_lossy(&content), 0..0, refusal));
+    }
+    if let Some(units) = utf_16(&content) {
+        let text = String::from_utf16_lossy(&units);
+        return Err(Problem::at(&text, 0..0, "the file must be UTF-8 text, and this is UTF-16; save it as UTF-8"));
+    }
+    String::from_utf8(content).map_err(|error| {
+        let (at, text) = (error.utf8_error().valid_up_to(), String::from_utf8_lossy(error.as_bytes()).into_owned());
+        Problem::at(&text, at..at, "the file must be UTF-8 text, and from here on it is not")
+    })
+}
+
+/// What is wrong where TOML cannot be read. Its parser knows no characters that only look like those it expects.
+fn syntax_problem(input: &str, error: &toml::de::Error) -> Problem {
+    let span = error.span().unwrap_or(0..0);
+    let line_start = input[..input.floor_char_boundary(span.start)].rfind('\n').map_or(0, |newline| newline + 1);
+    let line = input[line_start..].lines().next().unwrap_or_default();
+    if let Some((at, message)) = saved_text::lookalike_in(line) {
+        return Problem::at(input, line_start + at..line_start + at + 1, message);
+    }
+    if line.starts_with("```") {
+        return Problem::at(
+            input,
+            line_start..line_start + line.len(),
+            "this line is of Markdown, around the file; delete it",
+        );
+    }
+    Problem::at(input, span, error.message().replace('\n', ", "))
+}
+
+/// Parses the text of an `experiments.toml`. Files that it names are read with `read_file`; `kinds` are the systems that
+/// an experiment can measure.
+///
+/// # Errors
+/// Every problem of the file, in its order; the list is never empty.
+pub fn parse(input: &str, read_file: ReadFile<'_>, kinds: &dyn SystemKinds) -> Result<Config, Vec<Problem>> {
+    let root = DeTable::parse(input).map_err(|error| vec![syntax_problem(input, &error)])?;
+    let mut problems = Problems::new(input, read_file);
+    let config = read_config(root, kinds, &mut problems);
+    problems.found.sort_by_key(|problem| (problem.line, problem.column));
+    match config {
+        Some(mut config) if problems.found.is_empty() => {
+            config.warnings.sort_by_key(|warning| (warning.problem.line, warning.problem.column));
+            Ok(config)
+        }
+        _ => Err(problems.found),
+    }
+}
+
+fn read_config(root: Spanned<DeTable<'_>>, kinds: &dyn SystemKinds, problems: &mut Problems<'_>) -> Option<Config> {
+    let span = root.span();
+    let mut fields = Fields::new(root.into_inner(), span, String::new(), Experiment::default().size());
+    let schema = fields.located("schema", SCHEMA, problems);
+    if schema.good && schema.value != SCHEMA {
+        problems.add(
+            schema.span,
+            format!("schema must be {SCHEMA}, not {}; a newer file needs a newer labctl", schema.value),
+        );
+    }
+    let default = fields.optional::<ExperimentName>("default", problems);
+    let systems = SystemTables::read(&mut fields, kinds, problems);
+    let experiments = read_experiments(&mut fields, &systems, problems);
+    let marking = Marking::read(&mut fields, "conformance", Marking::default(), problems);
+    let swarm = SwarmSettings::read(&mut fields, "swarm", SwarmSettings::default(), problems);
+    fields.finish(problems);
+    let names: Vec<&str> = experiments.keys().map(ExperimentName::as_str).collect();
+    if names.is_empty() {
+        if problems.found.is_empty() {
+            problems.add(0..0, "the file has no experiment; start one with [experiment.NAME]");
+        }
+        return None;
+    }
+    let accepted = format!("an experiment of this file ({})", names.join(", "));
+    match default.value {
+        Some(name) if experiments.contains_key(&name) => {
+            let (warnings, measured) = (mem::take(&mut problems.warnings), mem::take(&mut problems.measured));
+            return Some(Config {
+                default: name,
+                experiments,
+                systems: systems.tables,
+                marking,
+                swarm,
+                warnings,
+                measured,
+            });
+        }
+        Some(name) => problems.add(default.span, format!("default must be {accepted}, not `{name}`")),
+        None if default.good => problems.add(0..0, format!("default is missing; it must be {accepted}")),
+        None => {}
+    }
+    None
+}
+
+fn read_experiments(
+    fields: &mut Fields<'_>,
+    systems: &SystemTables<'_>,
+    problems: &mut Problems<'_>,
+) -> BTreeMap<ExperimentName, Experiment> {
+    let mut experiments = BTreeMap::new();
+    let mut tables = fields.table("experiment", problems);
+    for (key, value) in mem::take(&mut tables.table) {
+        match ExperimentName::try_from(key.get_ref().to_string()) {
+            Ok(name) => {
+                let mut table = tables.nested(value, format!("experiment.{name}."), problems);
+                let experiment = read_experiment(&name, &mut table, systems, problems);
+                experiments.insert(name, experiment);
+                table.finish(problems);
+            }
+            Err(message) => problems.add(key.span(), message),
+        }
+    }
+    experiments
+}
+
+fn read_experiment(
+    name: &ExperimentName,
+    fields: &mut Fields<'_>,
+    systems: &SystemTables<'_>,
+    problems: &mut Problems<'_>,
+) -> Experiment {
+    let Size { followers, writes } = fields.size;
+    // A size that is wrong is one mistake: nothing is refused for lying beyond the default in its place.
+    let is_given = |keys: &[&str]| fields.peek::<IgnoredAny>(keys).is_some();
+    let most_followers = if is_given(&["followers"]) { Followers::constant(Followers::MAX) } else { followers };
+    let most_writes = if is_given(&["workload", "writes"]) { WriteCount::MAX } else { writes };
+    fields.size = Size {
+        followers: fields.peek(&["followers"]).unwrap_or(most_followers),
+        writes: fields.peek(&["workload", "writes"]).map_or(most_writes, WriteCount::get),
+    };
+    let system = systems.choose(fields, problems);
+    let mut default = Experiment { system: system.clone().unwrap_or_default(), ..Experiment::default() };
+    if systems.has_followers_by_quorum(&default.system) && !fields.has("followers") {
+        default = default.with_followers_by_quorum(fields.peek(&["quorums"]));
+        fields.size.followers = default.followers;
+    }
+    default.workload = Workload::with_pacing(fields.peek(&["workload", "pacing"]));
+    let mut experiment = Experiment::read_from(fields, default, problems);
+    checks::check(&fields.path, &experiment, problems);
+    experiment.workload = experiment.workload.resolved();
+    let capabilities = system.and_then(|_| systems.check(&fields.path, &experiment, problems));
+    checks::warn(name, &fields.path, &experiment, capabilities, problems);
+    // A system that delays each copy itself, by its own variables, lets them overtake as the lab's node does.
+    if experiment.system != SystemConfig::default() && capabilities.is_some_and(|known| known.own_delays) {
+        experiment.network.link.get_or_insert(LinkOrder::Independent);
+    }
+    experiment
+}

@@ -1,0 +1,43 @@
+//! `experiments.toml` as checked types, one file a table. `setting.rs` says how a setting is declared.
+
+mod backend;
+mod checks;
+mod delay;
+pub mod delays_file;
+mod expect;
+mod experiment;
+mod faults;
+mod file;
+mod marking;
+mod network;
+mod problem;
+mod reader;
+mod reads;
+pub mod saved_text;
+mod setting;
+mod system;
+mod system_tables;
+mod workload;
+
+pub use crate::model::ExperimentName;
+pub use backend::backends;
+pub use backend::{BackendChoice, SwarmSettings};
+pub use checks::refuse_values;
+pub use expect::{Expect, LeaderChecks, Successor, Survive};
+pub use experiment::{AfterLeaderDeath, Experiment, FollowersByQuorum, MAX_SEED};
+pub use faults::{
+    CutFrom, Elapsed, Fault, FaultAction, FaultEvent, FaultKind, Kill, Partition, Pause, Slow, Stop, Trigger,
+};
+pub use file::{Config, SCHEMA, parse};
+pub use marking::{CheckName, Marking};
+pub use network::{Coherence, FollowerNetwork, Network, Timeout};
+pub use problem::{ConfigError, Problem, Warning};
+pub use reader::{Fields, Problems};
+pub use reads::{ProbeInterval, Probing, Reads};
+pub use saved_text::refuse_pointer;
+pub use setting::{Setting, choice, is_default, settings};
+pub use system::{SystemConfig, SystemSettings};
+pub use system_tables::{
+    ConfigurableKind, SystemKinds, UnsupportedSetting, UnsupportedSettings, default_experiment, default_settings,
+};
+pub use workload::{Arrivals, Concurrency, KeyCount, KeyOrder, Pacing, Rate, Workload, WriteCount, ZipfExponent};

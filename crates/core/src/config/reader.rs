@@ -1,0 +1,291 @@
+//! Takes the tables of an `experiments.toml` apart, and keeps every problem it meets.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::ops::Range;
+use std::path::Path;
+
+use serde::de::{DeserializeOwned, IntoDeserializer};
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use super::problem::{Problem, Warning};
+use super::saved_text;
+use crate::model::{Accepted, ExperimentName, Followers, Zones};
+
+/// Reads a file that an `experiments.toml` names, relative to it.
+pub(super) type ReadFile<'a> = &'a dyn Fn(&Path) -> io::Result<Vec<u8>>;
+
+/// The problems of a file found so far, and where each of its values stands.
+pub struct Problems<'i> {
+    input: &'i str,
+    pub(super) read_file: ReadFile<'i>,
+    pub(super) found: Vec<Problem>,
+    pub(super) warnings: Vec<Warning>,
+    /// How each file of measured delays was read, by the path of the setting that names it.
+    pub(super) measured: BTreeMap<String, String>,
+    /// The zones of the experiment that is being read.
+    pub(super) zones: Zones,
+    /// Paths of settings that have a wrong value, and so another one in its place.
+    wrong: BTreeSet<String>,
+    /// By path, such as `experiment.a.quorums[0]`.
+    places: BTreeMap<String, Range<usize>>,
+}
+
+impl<'i> Problems<'i> {
+    pub(super) fn new(input: &'i str, read_file: ReadFile<'i>) -> Self {
+        Self {
+            input,
+            read_file,
+            found: Vec::new(),
+            warnings: Vec::new(),
+            measured: BTreeMap::new(),
+            zones: Zones::default(),
+            wrong: BTreeSet::new(),
+            places: BTreeMap::new(),
+        }
+    }
+
+    pub fn add(&mut self, span: Range<usize>, message: impl Into<String>) {
+        let value = self.text_at(&span);
+        let told = if value.contains('\n') { String::new() } else { saved_text::invisible_in(value) };
+        self.found.push(Problem::at(self.input, span, message.into() + &told));
+    }
+
+    /// Adds that `name` must be something else than the text at `span`.
+    pub(super) fn refuse(&mut self, span: Range<usize>, name: &str, accepted: &str) {
+        let shown = self.shown(&span);
+        self.add(span, format!("{name} must be {accepted}, not {shown}"));
+    }
+
+    /// Remembers that the value at `path` is wrong: what would follow from the one in its place is no problem of the file.
+    pub(super) fn mark_wrong(&mut self, path: String) {
+        self.wrong.insert(path);
+    }
+
+    pub(super) fn is_wrong(&self, path: &str) -> bool {
+        self.wrong.contains(path)
+    }
+
+    pub fn add_at(&mut self, path: &str, message: impl Into<String>) {
+        self.add(self.place(path), message);
+    }
+
+    pub(super) fn warn_at(&mut self, path: &str, experiment: &ExperimentName, message: String) {
+        let problem = Problem::at(self.input, self.place(path), message);
+        self.warnings.push(Warning { experiment: experiment.clone(), problem });
+    }
+
+    pub fn record(&mut self, path: String, span: Range<usize>) {
+        self.places.insert(path, span);
+    }
+
+    /// Where each value below a path stands, as `line:column` by the rest of its path.
+    pub(super) fn places_below(&self, path: &str) -> BTreeMap<String, String> {
+        let below = self.places.iter().filter_map(|(place, span)| Some((place.strip_prefix(path)?, span)));
+        let located = below.map(|(key, span)| {
+            let Problem { line, column, .. } = Problem::at(self.input, span.clone(), "");
+            (key.to_owned(), format!("{line}:{column}"))
+        });
+        located.collect()
+    }
+
+    /// Where the value at `path` stands, or if the file does not have it, the table that could.
+    fn place(&self, path: &str) -> Range<usize> {
+        let mut path = path;
+        loop {
+            if let Some(span) = self.places.get(path) {
+                return span.clone();
+            }
+            match path.rfind(['.', '[']) {
+                Some(end) => path = &path[..end],
+                None => return 0..0,
+            }
+        }
+    }
+
+    pub fn text_at(&self, span: &Range<usize>) -> &str {
+        self.input.get(span.clone()).unwrap_or_default()
+    }
+
+    /// The first line of the text at `span`, up to 40 characters.
+    pub fn shown(&self, span: &Range<usize>) -> String {
+        let text = self.text_at(span);
+        let line = text.lines().next().unwrap_or_default();
+        let clipped: String = line.chars().take(40).collect();
+        if clipped.len() < text.trim_end().len() { clipped + "..." } else { clipped }
+    }
+}
+
+/// A key as messages name it: without the numbers of list items.
+pub(super) fn without_indexes(key: &str) -> String {
+    key.split_inclusive(']').filter_map(|part| part.split('[').next()).collect()
+}
+
+/// The size of an experiment, which other settings must fit. Known before they are read.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Size {
+    pub(super) followers: Followers,
+    /// Number of writes.
+    pub(super) writes: u32,
+}
+
+/// A value and where it stands.
+pub struct Located<T> {
+    pub value: T,
+    pub span: Range<usize>,
+    /// Whether the value is the file's own, or absent there, and not a replacement for a wrong one.
+    pub good: bool,
+}
+
+/// A table that is being read: keys that are left at the end are unknown.
+pub struct Fields<'i> {
+    pub table: DeTable<'i>,
+    pub span: Range<usize>,
+    /// The keys that lead here, each followed by a dot.
+    pub path: String,
+    pub(super) size: Size,
+    known: Vec<&'static str>,
+}
+
+impl<'i> Fields<'i> {
+    pub(super) fn new(table: DeTable<'i>, span: Range<usize>, path: String, size: Size) -> Self {
+        Self { table, span, path, size, known: Vec::new() }
+    }
+
+    /// Removes a key and returns its value.
+    pub fn take(&mut self, key: &'static str) -> Option<Spanned<DeValue<'i>>> {
+        self.known.push(key);
+        self.table.remove(key)
+    }
+
+    /// Removes a key and returns its value and place, or `default` if the key is absent. A wrong
+    /// value is reported and replaced by `default`, so that the rest can still be checked.
+    pub fn located<T: Accepted + DeserializeOwned>(
+        &mut self,
+        key: &'static str,
+        default: T,
+        problems: &mut Problems<'_>,
+    ) -> Located<T> {
+        let Located { value, span, good } = self.optional(key, problems);
+        Located { value: value.unwrap_or(default), span, good }
+    }
+
+    /// Like [`Self::located`], without a default.
+    pub fn optional<T: Accepted + DeserializeOwned>(
+        &mut self,
+        key: &'static str,
+        problems: &mut Problems<'_>,
+    ) -> Located<Option<T>> {
+        let Some(value) = self.take(key) else {
+            return Located { value: None, span: self.span.clone(), good: true };
+        };
+        let span = value.span();
+        match T::deserialize(value.into_deserializer()) {
+            Ok(value) => {
+                problems.record(format!("{}{key}", self.path), span.clone());
+                Located { value: Some(value), span, good: true }
+            }
+            Err(error) => {
+                let at = error.span().filter(|at| !at.is_empty()).unwrap_or_else(|| span.clone());
+                let path = format!("{}{key}", self.path);
+                problems.refuse(at, &path, &T::accepted());
+                problems.mark_wrong(path);
+                Located { value: None, span, good: false }
+            }
+        }
+    }
+
+    /// Removes a key and returns what `parse` makes of its value, which must be `accepted`: if `parse` makes nothing of it, that is
+    /// reported.
+    pub(super) fn parsed<T>(
+        &mut self,
+        key: &'static str,
+        accepted: &str,
+        problems: &mut Problems<'_>,
+        parse: impl FnOnce(Spanned<DeValue<'i>>) -> Option<T>,
+    ) -> Option<Located<T>> {
+        let value = self.take(key)?;
+        let span = value.span();
+        let path = format!("{}{key}", self.path);
+        let Some(value) = parse(value) else {
+            problems.refuse(span, &path, accepted);
+            problems.mark_wrong(path);
+            return None;
+        };
+        problems.record(path, span.clone());
+        Some(Located { value, span, good: true })
+    }
+
+    /// The value of a key that must be there.
+    pub fn required<T: Accepted + DeserializeOwned>(
+        &mut self,
+        key: &'static str,
+        problems: &mut Problems<'_>,
+    ) -> Option<T> {
+        self.require(key, &T::accepted(), problems);
+        self.optional(key, problems).value
+    }
+
+    /// Reports a key that is missing.
+    pub fn require(&self, key: &str, accepted: &str, problems: &mut Problems<'_>) {
+        if !self.table.contains_key(key) {
+            problems.add(self.span.clone(), format!("{}{key} is missing; it must be {accepted}", self.path));
+        }
+    }
+
+    /// Whether a key is there that was not read yet.
+    pub(super) fn has(&self, key: &str) -> bool {
+        self.table.contains_key(key)
+    }
+
+    /// The value of a key, left in its place. `None` if it is absent or wrong.
+    pub(super) fn peek<T: DeserializeOwned>(&self, keys: &[&str]) -> Option<T> {
+        let (last, tables) = keys.split_last()?;
+        let table = tables.iter().try_fold(&self.table, |table, key| table.get(*key)?.get_ref().as_table())?;
+        T::deserialize(table.get(*last)?.clone().into_deserializer()).ok()
+    }
+
+    /// Removes a table; an empty one if it is absent or not a table.
+    pub fn table(&mut self, key: &'static str, problems: &mut Problems<'_>) -> Self {
+        let path = format!("{}{key}.", self.path);
+        match self.take(key) {
+            Some(value) => self.nested(value, path, problems),
+            // What the table lacks is reported where it could be.
+            None => Self::new(DeTable::new(), self.span.clone(), path, self.size),
+        }
+    }
+
+    /// A value of this table as a table; an empty one if it is not a table.
+    pub fn nested(&self, value: Spanned<DeValue<'i>>, path: String, problems: &mut Problems<'_>) -> Self {
+        let (span, name) = (value.span(), path.trim_end_matches('.'));
+        problems.record(name.to_owned(), span.clone());
+        let table = match value.into_inner() {
+            DeValue::Table(table) => table,
+            _ => {
+                problems.refuse(span.clone(), name, &format!("a table, [{name}]"));
+                DeTable::new()
+            }
+        };
+        Self::new(table, span, path, self.size)
+    }
+
+    /// Reports the keys that are left.
+    pub fn finish(self, problems: &mut Problems<'_>) {
+        for key in self.table.keys() {
+            let name: &str = key.get_ref();
+            let near = self
+                .known
+                .iter()
+                // Of two equally near ones, the one whose beginning or end was forgotten.
+                .map(|known| (strsim::damerau_levenshtein(known, name), !known.contains(name), *known))
+                .min()
+                .filter(|(distance, _, known)| *distance <= known.len().max(name.len()) / 3);
+            let hint = match near {
+                Some((_, _, known)) => format!("did you mean `{known}`?"),
+                None => format!("the keys here are {}", self.known.join(", ")),
+            };
+            problems.add(key.span(), format!("unknown key `{}{name}`; {hint}", self.path));
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! The text of a file, as editors, spreadsheets and tools for large files save it: its encoding, and characters that are invisible or
+//! look like others. Word processors, chats and web pages put those into text.
+
+/// What is wrong with a file that is only a pointer to its content. `None` if it is none.
+pub fn refuse_pointer(content: &[u8]) -> Option<&'static str> {
+    // The first line of every pointer, by Git LFS's specification.
+    let is_pointer = content.starts_with(b"version https://git-lfs.github.com/spec/");
+    is_pointer.then_some("a Git LFS pointer stands in the place of this file; `git lfs pull` fetches the file itself")
+}
+
+/// The text of a file in UTF-8 or UTF-16, with `\n` at the end of each line and without a byte-order mark.
+///
+/// # Errors
+/// If it is neither; the line from which on it is not, and what to do.
+pub fn decode(content: &[u8]) -> Result<String, (usize, &'static str)> {
+    let text = match utf_16(content) {
+        Some(units) => String::from_utf16(&units).map_err(|_| (1, "not the text that it seems to be, UTF-16"))?,
+        None => {
+            let text = str::from_utf8(content).map_err(|error| {
+                let before = &content[..error.valid_up_to()];
+                (before.iter().filter(|byte| **byte == b'\n').count() + 1, "not UTF-8; save the file as UTF-8")
+            })?;
+            text.strip_prefix('\u{feff}').unwrap_or(text).to_owned()
+        }
+    };
+    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
+}
+
+/// The units of UTF-16, behind the mark if there is one. `None` if it is another encoding: a text of numbers has no
+/// zero byte, unless each character has two bytes.
+pub(super) fn utf_16(content: &[u8]) -> Option<Vec<u16>> {
+    let (unit, content): (fn([u8; 2]) -> u16, _) = match content {
+        [0xff, 0xfe, rest @ ..] => (u16::from_le_bytes, rest),
+        [0xfe, 0xff, rest @ ..] => (u16::from_be_bytes, rest),
+        [1..=255, 0, ..] => (u16::from_le_bytes, content),
+        [0, 1..=255, ..] => (u16::from_be_bytes, content),
+        _ => return None,
+    };
+    Some(content.chunks(2).map(|pair| unit([pair[0], pair.get(1).copied().unwrap_or_default()])).collect())
+}
+
+/// The cells of a line, without their quotes.
+pub fn cells<'a>(line: &'a str, separators: &[char]) -> Vec<&'a str> {
+    let mut is_quoted = false;
+    let separates = |c: char| {
+        is_quoted ^= c == '"';
+        !is_quoted && separators.contains(&c)
+    };
+    line.split(separates).map(|cell| cell.trim().trim_matches('"').trim()).collect()
+}
+
+/// The same without the empty ones at the end of the line.
+pub fn filled_cells<'a>(line: &'a str, separators: &[char]) -> Vec<&'a str> {
+    let mut cells = cells(line, separators);
+    while cells.last().is_some_and(|cell| cell.is_empty()) {
+        cells.pop();
+    }
+    cells
+}
+
+/// Whether a character has no picture of its own.
+pub(super) fn is_invisible(c: char) -> bool {
+    matches!(
+        c,
+        '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}'
+    )
+}
+
+/// What is to be in the place of a character that TOML takes only within quotes. `None` if it looks like no other.
+fn remedy(c: char) -> Option<&'static str> {
+    Some(match c {
+        c if is_invisible(c) => "nobody sees it; delete it",
+        '\u{a0}' | '\u{1680}' | '\u{2000}'..='\u{200a}' | '\u{202f}' | '\u{205f}' | '\u{3000}' => {
+            "it looks like a blank; type a plain one"
+        }
+        '\u{201c}'..='\u{201f}' | '\u{ab}' | '\u{bb}' | '\u{2033}' => "write \" for it, the plain quote",
+        '\u{2018}'..='\u{201b}' | '\u{b4}' | '\u{2032}' => "write ' for it, the plain quote",
+        '\u{2010}'..='\u{2015}' | '\u{2212}' => "write - for it, the plain sign",
+        _ => return None,
+    })
+}
+
+/// The first character of a line that stands outside quotes and comments and looks like another: its place in bytes, and
+/// what to do about it.
+pub(super) fn lookalike_in(line: &str) -> Option<(usize, String)> {
+    let (mut quote, mut is_escaped) = (None, false);
+    for (at, c) in line.char_indices() {
+        match quote {
+            Some('"') if is_escaped => is_escaped = false,
+            Some('"') if c == '\\' => is_escaped = true,
+            Some(open) => quote = Some(open).filter(|open| *open != c),
+            None if matches!(c, '"' | '\'') => quote = Some(c),
+            None if c == '#' => return None,
+            None => {
+                if let Some(remedy) = remedy(c) {
+                    return Some((at, format!("U+{:04X} stands here: {remedy}", u32::from(c))));
+                }
+            }
+        }
+    }
+    None
+}
+
+/// Says of a value which invisible character it has. Empty if it has none.
+pub(super) fn invisible_in(value: &str) -> String {
+    let found = value.chars().find(|c| is_invisible(*c));
+    found.map_or_else(String::new, |c| format!(" (U+{:04X} stands in it, which nobody sees)", u32::from(c)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_looks_like_another_character_is_found_outside_quotes_and_comments() {
+        for (line, at, what) in [
+            ("seed = 3\u{200b}", 8, "U+200B stands here: nobody sees it; delete it"),
+            ("seed\u{a0}= 3", 4, "U+00A0 stands here: it looks like a blank"),
+            ("a = \"\\\"\u{201c}\" \u{2014}", 12, "U+2014 stands here: write - for it"),
+            ("a = \u{201c}b\u{201d}", 4, "U+201C stands here: write \" for it"),
+            ("a = \u{2018}b\u{2019}", 4, "write ' for it"),
+        ] {
+            let found = lookalike_in(line);
+            assert!(found.as_ref().is_some_and(|(place, told)| *place == at && told.contains(what)), "{found:?}");
+        }
+        for line in ["a = '\u{200b}'", "a = 1 # \u{201c}b\u{201d}", "gr\u{f6}\u{df}e = 1", ""] {
+            assert_eq!(lookalike_in(line), None, "{line}");
+        }
+    }
+}

@@ -1,0 +1,252 @@
+//! `[system.NAME]`: systems under test that differ from their kind's defaults. `config` does not know the kinds: its caller passes
+//! their list in.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::io;
+
+use serde::de::DeserializeOwned;
+use toml::de::DeTable;
+
+use super::experiment::Experiment;
+use super::reader::{Fields, Problems, without_indexes};
+use super::system::{SystemConfig, SystemSettings};
+use crate::model::{Capabilities, SystemName, one_of};
+
+/// The kinds of systems that can be measured.
+pub trait SystemKinds {
+    /// The names of all kinds.
+    fn names(&self) -> Vec<&'static str>;
+
+    /// Reads the settings of a table `[system.NAME]` of this kind, all but unknown keys, and
+    /// reports what is wrong with them. An unknown kind has no settings.
+    fn read_settings(&self, kind: &str, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> SystemSettings;
+
+    /// Whether the number of followers follows from each quorum where an experiment of this kind leaves it out.
+    fn has_followers_by_quorum(&self, kind: &str) -> bool;
+
+    /// Reports the settings of an experiment that its system cannot take. Returns what the system
+    /// lets be seen and done, or `None` if it cannot be configured.
+    fn check(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Capabilities>;
+}
+
+/// One entry of [`SystemKinds`]. The systems are defined in another crate, which implements this trait.
+pub trait ConfigurableKind {
+    /// The value of `kind` in `[system.NAME]`.
+    fn kind_name(&self) -> &'static str;
+
+    /// See [`SystemKinds::read_settings`].
+    fn read_table(&self, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> SystemSettings;
+
+    /// See [`SystemKinds::has_followers_by_quorum`].
+    fn derives_followers(&self) -> bool;
+
+    /// See [`SystemKinds::check`].
+    fn validate(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Capabilities>;
+}
+
+impl<K: ConfigurableKind + ?Sized> SystemKinds for &[&K] {
+    fn names(&self) -> Vec<&'static str> {
+        self.iter().map(|kind| kind.kind_name()).collect()
+    }
+
+    fn read_settings(&self, name: &str, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> SystemSettings {
+        let kind = self.iter().find(|kind| kind.kind_name() == name);
+        kind.map_or_else(SystemSettings::default, |kind| kind.read_table(fields, problems))
+    }
+
+    fn has_followers_by_quorum(&self, name: &str) -> bool {
+        self.iter().any(|kind| kind.kind_name() == name && kind.derives_followers())
+    }
+
+    fn check(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Capabilities> {
+        self.iter().find(|kind| kind.kind_name() == experiment.system.kind.as_str())?.validate(experiment, unsupported)
+    }
+}
+
+/// The settings of an experiment that its system cannot take.
+#[derive(Debug, Default)]
+pub struct UnsupportedSettings(Vec<UnsupportedSetting>);
+
+/// A setting that the system cannot take.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnsupportedSetting {
+    /// Its key below the experiment, e.g. `network.order`, `quorums[0]` or `fault[1].until`, or
+    /// below the system's table, e.g. `system.program`.
+    pub key: String,
+    /// Why not, and what would be accepted.
+    pub message: String,
+}
+
+impl UnsupportedSettings {
+    /// Reports a key of the experiment (`network.order`, `fault[1].until`) or, after `system.`,
+    /// of the system's table (`system.program`).
+    pub fn add(&mut self, key: impl Into<String>, message: impl Into<String>) {
+        self.0.push(UnsupportedSetting { key: key.into(), message: message.into() });
+    }
+
+    /// The settings of a system as its kind's own type. `None` if they are not those of its kind,
+    /// which is reported: only a program that made them itself can meet that.
+    pub fn settings_of<T: DeserializeOwned>(&mut self, system: &SystemConfig) -> Option<T> {
+        system.settings.parse().map_err(|error| self.add("system", error.to_string())).ok()
+    }
+
+    /// All that were reported, in their order.
+    pub fn into_vec(self) -> Vec<UnsupportedSetting> {
+        self.0
+    }
+}
+
+impl fmt::Display for UnsupportedSetting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", without_indexes(&self.key), self.message)
+    }
+}
+
+/// The systems of a file: its tables, and the kinds that need none.
+pub(super) struct SystemTables<'k> {
+    kinds: &'k dyn SystemKinds,
+    pub(super) tables: BTreeMap<SystemName, SystemConfig>,
+    /// Names of tables that are wrong: experiments of them are not blamed for that.
+    unusable: Vec<String>,
+}
+
+impl<'k> SystemTables<'k> {
+    /// Reads every table, also those that no experiment uses.
+    pub(super) fn read(fields: &mut Fields<'_>, kinds: &'k dyn SystemKinds, problems: &mut Problems<'_>) -> Self {
+        let mut systems = Self { kinds, tables: BTreeMap::new(), unusable: Vec::new() };
+        let mut tables = fields.table("system", problems);
+        for (key, value) in std::mem::take(&mut tables.table) {
+            let name = key.get_ref().to_string();
+            let checked = SystemName::try_from(name.clone()).map_err(|message| problems.add(key.span(), message)).ok();
+            let system = checked.and_then(|name| {
+                let table = tables.nested(value, format!("system.{name}."), problems);
+                read_system(name, table, kinds, problems)
+            });
+            match system {
+                Some(system) => drop(systems.tables.insert(system.name.clone(), system)),
+                None => systems.unusable.push(name),
+            }
+        }
+        systems
+    }
+
+    /// The system that an experiment says, or the lab's node if it says none. `None` if there is
+    /// no such system, which is reported.
+    pub(super) fn choose(&self, experiment: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<SystemConfig> {
+        let (kinds, default) = (self.kinds.names(), SystemConfig::default());
+        let Some(value) = experiment.take("system") else {
+            return Some(self.tables.get(&default.name).cloned().unwrap_or(default));
+        };
+        let span = value.span();
+        let name = value.get_ref().as_str().unwrap_or_default();
+        let tables = self.tables.keys().map(SystemName::as_str);
+        let mut accepted: Vec<&str> = tables.chain(kinds.iter().copied()).collect();
+        accepted.sort_unstable();
+        accepted.dedup();
+        problems.record(format!("{}system", experiment.path), span.clone());
+        if self.unusable.iter().any(|unusable| unusable == name) {
+            return None;
+        }
+        if !accepted.contains(&name) {
+            problems.refuse(span, &format!("{}system", experiment.path), &one_of(&accepted));
+            return None;
+        }
+        let name = SystemName::try_from(name.to_owned()).ok()?;
+        if let Some(table) = self.tables.get(&name) {
+            return Some(table.clone());
+        }
+        // A kind with its defaults. If it needs a table, that is reported here.
+        let mut empty = Fields::new(DeTable::new(), span, format!("system.{name}."), experiment.size);
+        let settings = sound(problems, |problems| self.kinds.read_settings(name.as_str(), &mut empty, problems))?;
+        Some(SystemConfig { name: name.clone(), kind: name, settings })
+    }
+
+    /// Whether experiments of a system may leave the number of followers out: it then follows from each quorum.
+    pub(super) fn has_followers_by_quorum(&self, system: &SystemConfig) -> bool {
+        self.kinds.has_followers_by_quorum(system.kind.as_str())
+    }
+
+    /// Reports the settings that an experiment's system cannot take. `path` leads to the experiment.
+    /// Returns what the system lets be seen and done, or `None` if it cannot be configured.
+    pub(super) fn check(
+        &self,
+        path: &str,
+        experiment: &Experiment,
+        problems: &mut Problems<'_>,
+    ) -> Option<Capabilities> {
+        let mut unsupported = UnsupportedSettings::default();
+        let capabilities = self.kinds.check(experiment, &mut unsupported);
+        let name = &experiment.system.name;
+        for setting in unsupported.into_vec() {
+            let key = match setting.key.strip_prefix("system.") {
+                Some(key) if self.tables.contains_key(name) => format!("system.{name}.{key}"),
+                _ => format!("{path}{}", setting.key),
+            };
+            problems.add_at(&key, format!("{}: {}", without_indexes(&key), setting.message));
+        }
+        capabilities
+    }
+}
+
+/// Reads a table. `None` if something in it is wrong, which is reported.
+fn read_system(
+    name: SystemName,
+    mut table: Fields<'_>,
+    kinds: &dyn SystemKinds,
+    problems: &mut Problems<'_>,
+) -> Option<SystemConfig> {
+    // The other keys depend on it.
+    let kind = kind_of(&name, &mut table, &kinds.names(), problems)?;
+    let mut settings = sound(problems, |problems| {
+        let settings = kinds.read_settings(kind.as_str(), &mut table, problems);
+        table.finish(problems);
+        settings
+    })?;
+    settings.set_places(problems.places_below(&format!("system.{name}.")));
+    Some(SystemConfig { name, kind, settings })
+}
+
+/// The kind of a table; its name is one, or it says one.
+fn kind_of(
+    name: &SystemName,
+    table: &mut Fields<'_>,
+    kinds: &[&str],
+    problems: &mut Problems<'_>,
+) -> Option<SystemName> {
+    let own = kinds.contains(&name.as_str()).then(|| name.clone());
+    let accepted = match &own {
+        Some(own) => format!("\"{own}\", the kind of which the table has the name; give another kind another name"),
+        None => one_of(kinds),
+    };
+    let is_given = table.has("kind");
+    if own.is_none() {
+        table.require("kind", &accepted, problems);
+    }
+    let given = table.parsed("kind", &accepted, problems, |value| {
+        let kind = value.get_ref().as_str().filter(|kind| kinds.contains(kind))?;
+        SystemName::try_from(kind.to_owned()).ok().filter(|kind| own.as_ref().is_none_or(|own| own == kind))
+    });
+    if is_given { given.map(|kind| kind.value) } else { own }
+}
+
+/// What `read` makes of a part of a file. `None` if it reported a problem.
+fn sound<'i, T>(problems: &mut Problems<'i>, read: impl FnOnce(&mut Problems<'i>) -> T) -> Option<T> {
+    let before = problems.found.len();
+    let value = read(problems);
+    (problems.found.len() == before).then_some(value)
+}
+
+/// An experiment of a system, with the defaults of its kind.
+pub fn default_experiment(system: SystemConfig, kinds: &dyn SystemKinds) -> Experiment {
+    let by_quorum = kinds.has_followers_by_quorum(system.kind.as_str());
+    let default = Experiment { system, ..Experiment::default() };
+    if by_quorum { default.with_followers_by_quorum(None) } else { default }
+}
+
+/// The settings of a kind without a table. `None` if it needs one.
+pub fn default_settings(kind: &str, kinds: &dyn SystemKinds) -> Option<SystemSettings> {
+    let mut problems = Problems::new("", &|_| Err(io::ErrorKind::NotFound.into()));
+    let mut empty = Fields::new(DeTable::new(), 0..0, String::new(), Experiment::default().size());
+    sound(&mut problems, |problems| kinds.read_settings(kind, &mut empty, problems))
+}

@@ -1,0 +1,185 @@
+//! `[experiment.NAME.workload]`: the load.
+
+use clap::ValueEnum;
+use rand::RngExt;
+use rand_distr::{Distribution as _, Exp, Zipf};
+use serde::{Deserialize, Serialize};
+
+use super::setting::{choice, is_default, settings};
+use crate::model::{Micros, named_stream, ranged_integer, ranged_number};
+
+settings! {
+    /// The writes of a run.
+    #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+    #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+    pub struct Workload {
+        /// Number of writes.
+        writes: WriteCount = WriteCount::constant(100), words "{} writes";
+        /// Most writes in flight at a time.
+        concurrency: Concurrency = Concurrency::constant(10), words "{} at a time";
+        /// Number of keys.
+        keys: KeyCount = KeyCount::constant(10), words "{} keys";
+        /// When the next write starts.
+        pacing: Pacing = Pacing::Window, words "{} pacing";
+        /// Length of each written value: it begins with the write's number and is filled up. 0: no filling.
+        #[serde(default, skip_serializing_if = "is_default")]
+        value_bytes: ValueBytes = ValueBytes::default(), words_if_changed "values of {} bytes";
+        /// Which key each write sets.
+        #[serde(default, skip_serializing_if = "is_default")]
+        key_order: KeyOrder = KeyOrder::Rotation, words_if_changed "keys by {}";
+        /// How much more often the first keys are written, if `key_order` is `zipf`.
+        #[serde(default, skip_serializing_if = "is_default")]
+        zipf_exponent: Option<ZipfExponent> = None, words_if_given "Zipf exponent {}";
+        /// How many writes are to start in a second, if pacing is `open`.
+        #[serde(default, skip_serializing_if = "is_default")]
+        rate_per_s: Option<Rate> = None, words_if_given "{} writes a second";
+        /// How far apart they are to start.
+        #[serde(default, skip_serializing_if = "is_default")]
+        arrivals: Option<Arrivals> = None, words_if_given "{} arrivals";
+    }
+}
+
+ranged_integer!(
+    /// Number of writes of a run.
+    #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+    WriteCount(u32), "the number of writes", 1..=10_000_000
+);
+ranged_integer!(
+    /// Most writes in flight at a time.
+    #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+    Concurrency(u32), "the concurrency", 1..=10_000
+);
+ranged_integer!(
+    /// Number of keys.
+    #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+    KeyCount(u32), "the number of keys", 1..=1_000_000
+);
+ranged_integer!(
+    /// Length of each written value in bytes, or 0 for the shortest.
+    #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+    #[derive(Default)]
+    ValueBytes(u32), "the length of a value in bytes", 0..=65_536
+);
+
+ranged_integer!(
+    /// How many writes are to start in a second.
+    #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+    Rate(u32), "the rate", 1..=1_000_000
+);
+ranged_number!(
+    /// The exponent of Zipf's law. At 0.99, with 1,000 keys, one write in eight sets k0.
+    ZipfExponent, "an exponent", "a number", 0.01..=10.0
+);
+
+impl Default for ZipfExponent {
+    /// The one of YCSB: B. F. Cooper et al., "Benchmarking cloud serving systems with YCSB", SoCC 2010.
+    fn default() -> Self {
+        Self(0.99)
+    }
+}
+
+/// When the next write starts.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Pacing {
+    /// As soon as one ends
+    Window,
+    /// In batches: a batch starts when all of the one before have ended
+    Batch,
+    /// At its time, `rate_per_s` in a second, whether or not those before have ended
+    Open,
+}
+
+choice!(Pacing);
+
+/// How far apart the writes of an open loop start.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Arrivals {
+    /// As those of many clients that know nothing of each other: a Poisson process
+    #[default]
+    Poisson,
+    /// At equal distances
+    Constant,
+}
+
+choice!(Arrivals);
+
+/// Which key each write sets.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum KeyOrder {
+    /// Write i sets key k(i mod keys)
+    #[default]
+    Rotation,
+    /// Each key is as likely as every other
+    Random,
+    /// Key k(i) is drawn with a chance proportional to 1 / (i + 1) ^ `zipf_exponent`
+    Zipf,
+}
+
+choice!(KeyOrder);
+
+/// The concurrency of an open loop that leaves it out: far more than are in flight while a system keeps up.
+const OPEN_CONCURRENCY: Concurrency = Concurrency::constant(1_000);
+
+impl Workload {
+    /// The defaults of a workload with this pacing.
+    pub(super) fn with_pacing(pacing: Option<Pacing>) -> Self {
+        let default = Self::default();
+        match pacing {
+            Some(Pacing::Open) => Self { concurrency: OPEN_CONCURRENCY, ..default },
+            _ => default,
+        }
+    }
+
+    /// The same with what only its pacing and its order of keys have, where that was left out.
+    pub(super) fn resolved(self) -> Self {
+        let arrivals = || (self.pacing == Pacing::Open).then(Arrivals::default);
+        let exponent = || (self.key_order == KeyOrder::Zipf).then(ZipfExponent::default);
+        Self { arrivals: self.arrivals.or_else(arrivals), zipf_exponent: self.zipf_exponent.or_else(exponent), ..self }
+    }
+
+    /// When each write is to start, by write: microseconds from the start of the load, in ascending order. The same at
+    /// every quorum, and of the seed if arrivals are random. `None` of a closed loop, where writes start as others end.
+    pub fn intended_starts(&self, seed: u64) -> Option<Vec<Micros>> {
+        let rate = f64::from(self.rate_per_s.filter(|_| self.pacing == Pacing::Open)?.get());
+        // A rate is above 0, as the distribution asks.
+        let gaps_s = Exp::new(rate).ok().filter(|_| self.arrivals.unwrap_or_default() == Arrivals::Poisson);
+        let mut rng = named_stream(seed, "load: arrivals");
+        let mut at_s = 0.0;
+        let start = |write: u32| {
+            match gaps_s {
+                Some(gaps_s) => at_s += gaps_s.sample(&mut rng),
+                None => at_s = f64::from(write) / rate,
+            }
+            Micros::new((at_s * 1e6).round() as i64)
+        };
+        Some((0..self.writes.get()).map(start).collect())
+    }
+
+    /// The number of the key that each write sets, by write: below `keys`. The same at every quorum; of the seed if
+    /// keys are drawn.
+    pub fn key_numbers(&self, seed: u64) -> Vec<u32> {
+        let (writes, keys) = (self.writes.get(), self.keys.get());
+        let mut rng = named_stream(seed, "load: keys");
+        match self.key_order {
+            KeyOrder::Rotation => (0..writes).map(|write| write % keys).collect(),
+            KeyOrder::Random => (0..writes).map(|_| rng.random_range(0..keys)).collect(),
+            KeyOrder::Zipf => {
+                let exponent = self.zipf_exponent.unwrap_or_default();
+                // The bounds of both settings are within those of the distribution.
+                let ranks = Zipf::new(f64::from(keys), exponent.0).ok();
+                // Ranks are whole numbers from 1 to `keys`.
+                let mut draw = || ranks.map_or(0, |ranks| ranks.sample(&mut rng) as u32 - 1);
+                (0..writes).map(|_| draw()).collect()
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

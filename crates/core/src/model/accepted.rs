@@ -1,0 +1,146 @@
+//! What a type accepts, in the words of error messages, and numbers that accept one range.
+
+use std::fmt;
+
+/// A type whose values are written in files and on the command line.
+pub trait Accepted {
+    /// The accepted values, in words that follow "must be", such as `a whole number from 1 to 99`.
+    fn accepted() -> String;
+}
+
+/// Says what a type accepts.
+#[macro_export]
+macro_rules! accepts {
+    ($name:ty: $values:expr) => {
+        impl $crate::model::Accepted for $name {
+            fn accepted() -> String {
+                $values.into()
+            }
+        }
+    };
+}
+pub use accepts;
+
+/// The message that refuses a value; `what` says what it should have been.
+pub fn refusal<T: Accepted>(what: &str, value: impl fmt::Display) -> String {
+    format!("{what} must be {}, not {value}", T::accepted())
+}
+
+/// A list of words for a sentence: `one of "a", "b" or "c"`.
+pub fn one_of(words: &[impl AsRef<str>]) -> String {
+    format!("{}{}", if words.len() > 2 { "one of " } else { "" }, either(words))
+}
+
+/// The same, shorter: `"a", "b" or "c"`.
+pub fn either(words: &[impl AsRef<str>]) -> String {
+    let quoted: Vec<String> = words.iter().map(|word| format!("\"{}\"", word.as_ref())).collect();
+    match quoted.as_slice() {
+        [most @ .., last] if !most.is_empty() => format!("{} or {last}", most.join(", ")),
+        all => all.concat(),
+    }
+}
+
+/// Declares an integer type that accepts one inclusive range, in TOML, JSON and on the command
+/// line.
+#[macro_export]
+macro_rules! ranged_integer {
+    ($(#[$doc:meta])* $name:ident($inner:ty), $what:literal, $min:literal..=$max:literal) => {
+        $(#[$doc])*
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
+        #[serde(try_from = "i64", into = "i64")]
+        pub struct $name($inner);
+
+        impl $name {
+            pub const MIN: $inner = $min;
+            pub const MAX: $inner = $max;
+
+            /// The value with this number, for constants in the code.
+            ///
+            /// # Panics
+            /// When the number is out of range.
+            pub const fn constant(number: $inner) -> Self {
+                assert!($min <= number as i64 && number as i64 <= $max);
+                Self(number)
+            }
+
+            pub const fn get(self) -> $inner {
+                self.0
+            }
+        }
+
+        $crate::model::accepts!($name: format!("a whole number from {} to {}", Self::MIN, Self::MAX));
+
+        impl TryFrom<i64> for $name {
+            type Error = String;
+
+            fn try_from(value: i64) -> Result<Self, String> {
+                let inner = <$inner>::try_from(value).ok().filter(|inner| (Self::MIN..=Self::MAX).contains(inner));
+                inner.map(Self).ok_or_else(|| $crate::model::refusal::<Self>($what, value))
+            }
+        }
+
+        impl From<$name> for i64 {
+            fn from(value: $name) -> Self {
+                Self::from(value.0)
+            }
+        }
+
+        impl std::str::FromStr for $name {
+            type Err = String;
+
+            fn from_str(text: &str) -> Result<Self, String> {
+                let number = text.parse::<i64>();
+                let refuse = |_| $crate::model::refusal::<Self>($what, format_args!("`{text}`"));
+                number.map_err(refuse).and_then(Self::try_from)
+            }
+        }
+
+        impl std::fmt::Display for $name {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                std::fmt::Display::fmt(&self.0, f)
+            }
+        }
+    };
+}
+pub use ranged_integer;
+
+/// Declares a type of numbers with fractions that accepts one inclusive range, in TOML and JSON. `$what` names the value,
+/// `$number` what is accepted, as in `a number of seconds`.
+macro_rules! ranged_number {
+    ($(#[$doc:meta])* $name:ident, $what:literal, $number:literal, $min:literal..=$max:literal) => {
+        $(#[$doc])*
+        #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+        #[derive(Debug, Clone, Copy, PartialEq, PartialOrd, serde::Serialize, serde::Deserialize)]
+        #[serde(try_from = "f64", into = "f64")]
+        pub struct $name(f64);
+
+        impl $name {
+            pub const MIN: Self = Self($min);
+            pub const MAX: Self = Self($max);
+        }
+
+        $crate::model::accepts!($name: format!("{} from {} to {}", $number, Self::MIN, Self::MAX));
+
+        impl TryFrom<f64> for $name {
+            type Error = String;
+
+            fn try_from(value: f64) -> Result<Self, String> {
+                let is_accepted = (Self::MIN.0..=Self::MAX.0).contains(&value);
+                if is_accepted { Ok(Self(value)) } else { Err($crate::model::refusal::<Self>($what, value)) }
+            }
+        }
+
+        impl From<$name> for f64 {
+            fn from(value: $name) -> Self {
+                value.0
+            }
+        }
+
+        impl std::fmt::Display for $name {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                std::fmt::Display::fmt(&self.0, f)
+            }
+        }
+    };
+}
+pub(crate) use ranged_number;

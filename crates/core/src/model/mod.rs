@@ -1,0 +1,77 @@
+//! The words that every other module uses, each defined once: node names, quorums, write
+//! numbers, versions, times, orders and delays. Pure values, no I/O.
+//!
+//! Delays and orders are defined in the crate `labnode`, because its nodes apply them, and
+//! re-exported here; no other module outside `system/labnode` and `sim` names that crate.
+
+mod accepted;
+mod act;
+mod clock;
+mod columns;
+mod hosting;
+mod key;
+mod names;
+mod node_id;
+mod node_spec;
+mod numbers;
+mod packed;
+mod replication;
+mod row_index;
+#[cfg(feature = "schema")]
+pub mod schema;
+mod shard;
+mod store;
+mod system;
+mod text;
+mod time;
+mod trace;
+mod zones;
+
+pub(crate) use accepted::ranged_number;
+pub use accepted::{Accepted, either, one_of};
+pub use accepted::{accepts, ranged_integer, refusal};
+pub use act::Act;
+pub use clock::{ClockExchange, ClockFacts, NodeClock};
+pub(crate) use columns::{Columns, Plain, csv_row};
+pub use hosting::{BackendFacts, ContainerSpec, Hosting, ImageSource, ImageSpec, ProjectSpec, RunsAs, VIRTUAL_TIME};
+pub use key::{Key, Keys};
+pub use labnode::poison::ignore_poison;
+pub use names::{ExperimentName, SystemName};
+pub use node_id::NodeId;
+pub use node_spec::{
+    Endpoints, Lifecycle, NodeProgram, NodeSpec, NodeUser, Readiness, RunAs, SetupStep, StopRequest, StopSignal,
+    Storage,
+};
+pub use numbers::{Followers, Quorum, ReadQuorum, Version, WriteId};
+pub use packed::pack_fields;
+pub use packed::{Pack, Packed};
+pub use replication::{
+    CatchUp, Delays, Distribution, FAMILIES, Family, LinkDelays, LinkOrder, Millis, Number, OrderedDirection,
+    OrderedLink, Parameters, Part, ProxyOrder, ReadOutcome, ReplicationOrder, ReplicationOutcome, Role, StoreDump,
+    Uniform, WriteOutcome, as_uniform_ms, named_stream, quantiles_of, uniform_ms,
+};
+pub use row_index::RowIndex;
+pub use shard::Shard;
+pub use store::{AskedQuorum, STORES, Store, StoreWords};
+pub use system::yes;
+pub use system::{
+    Capabilities, Dialer, FailoverFacts, FailoverKind, QuorumControl, RestartState, Settling, SystemFacts,
+};
+pub use text::{Place, Text};
+pub use time::{Micros, TIME_LIMIT, TimeSpan};
+pub use trace::{ArrivalRow, ReplicationRow};
+pub use zones::Zones;
+
+/// SHA-256 in hexadecimal.
+pub fn sha256(bytes: &[u8]) -> String {
+    use sha2::Digest as _;
+    sha2::Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn sha256_has_its_known_value() {
+        assert_eq!(super::sha256(b"abc"), "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
+    }
+}

@@ -1,0 +1,321 @@
+//! A list of rows in a few bytes each, for the millions of copies of a long run.
+//!
+//! Neighbouring rows have similar numbers. A block of rows keeps the least value of each column, and of each field only the bits by
+//! which it exceeds that (frame-of-reference encoding). Any row can be read without the others.
+//!
+//! Unpacking is inlined and cannot panic, so the compiler leaves out the fields that a caller does not look at.
+
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+
+use super::{Key, Keys, Micros, NodeId, ReplicationOutcome, TimeSpan, Version, WriteId};
+
+const BLOCK_ROWS: usize = 256;
+const WORD_BITS: usize = u64::BITS as usize;
+
+/// A value that consists of a fixed number of whole numbers.
+pub trait Pack: Copy {
+    fn pack(self, keys: &mut Keys, numbers: &mut Vec<u64>);
+    fn unpack(keys: &Keys, next: &mut impl FnMut() -> u64) -> Self;
+}
+
+/// Implements [`Pack`] for a struct with these fields.
+#[macro_export]
+macro_rules! pack_fields {
+    ($row:ty: $($field:ident),+) => {
+        impl $crate::model::Pack for $row {
+            fn pack(self, keys: &mut $crate::model::Keys, numbers: &mut Vec<u64>) {
+                $($crate::model::Pack::pack(self.$field, keys, numbers);)+
+            }
+
+            #[inline(always)]
+            fn unpack(keys: &$crate::model::Keys, next: &mut impl FnMut() -> u64) -> Self {
+                Self { $($field: $crate::model::Pack::unpack(keys, next)),+ }
+            }
+        }
+    };
+}
+pub use pack_fields;
+
+/// Implements [`Pack`] for types of one number: the way there, and back.
+macro_rules! pack_number {
+    ($($type:ty: |$value:ident| $there:expr, |$number:ident| $back:expr;)+) => {
+        $(impl Pack for $type {
+            fn pack(self, _: &mut Keys, numbers: &mut Vec<u64>) {
+                let $value = self;
+                numbers.push($there);
+            }
+
+            #[inline(always)]
+            fn unpack(_: &Keys, next: &mut impl FnMut() -> u64) -> Self {
+                let $number = next();
+                $back
+            }
+        })+
+    };
+}
+
+pack_number! {
+    u64: |value| value, |number| number;
+    usize: |value| value as u64, |number| number as usize;
+    bool: |value| value.into(), |number| number != 0;
+    WriteId: |write| write.get(), |number| Self::new(number);
+    Version: |version| version.get(), |number| Self::new(number);
+    TimeSpan: |span| span.get(), |number| Self::new(number);
+    Micros: |time| time.get().cast_unsigned(), |number| Self::new(number.cast_signed());
+    NodeId: |node| node.follower_index().map_or(0, |index| index as u64 + 1),
+        |number| number.checked_sub(1).map_or(Self::Leader, |index| Self::Follower(index as u32));
+    ReplicationOutcome: |outcome| match outcome {
+        Self::Acked => 0,
+        Self::Timeout => 1,
+        Self::Failed => 2,
+        Self::Pending => 3,
+    }, |number| [Self::Acked, Self::Timeout, Self::Failed, Self::Pending][number as usize % 4];
+}
+
+impl Pack for Key {
+    fn pack(self, keys: &mut Keys, numbers: &mut Vec<u64>) {
+        numbers.push(keys.number(&self) as u64);
+    }
+
+    #[inline(always)]
+    fn unpack(keys: &Keys, next: &mut impl FnMut() -> u64) -> Self {
+        keys.by_number(next() as usize)
+    }
+}
+
+impl<T: Pack + Default> Pack for Option<T> {
+    fn pack(self, keys: &mut Keys, numbers: &mut Vec<u64>) {
+        self.is_some().pack(keys, numbers);
+        self.unwrap_or_default().pack(keys, numbers);
+    }
+
+    #[inline(always)]
+    fn unpack(keys: &Keys, next: &mut impl FnMut() -> u64) -> Self {
+        bool::unpack(keys, next).then_some(T::unpack(keys, next))
+    }
+}
+
+/// Rows that are added at the end and read by value.
+#[derive(Clone)]
+pub struct Packed<T> {
+    blocks: Vec<PackedBlock>,
+    /// The last rows, too few for a block.
+    rest: Vec<T>,
+    keys: Keys,
+}
+
+#[derive(Clone)]
+struct PackedBlock {
+    columns: Box<[PackedColumn]>,
+    row_bits: usize,
+    /// Row after row, then padding: each field is read out of two words.
+    words: Box<[u64]>,
+}
+
+#[derive(Clone, Copy)]
+struct PackedColumn {
+    least: u64,
+    /// At which bit of a row its field begins.
+    offset: usize,
+    /// As many ones as the field has bits.
+    mask: u64,
+}
+
+impl PackedBlock {
+    /// Packs the numbers of [`BLOCK_ROWS`] rows.
+    fn new(numbers: &[u64]) -> Self {
+        let (width, mut row_bits) = (numbers.len() / BLOCK_ROWS, 0);
+        let column = |index: usize| {
+            let values = numbers[index..].iter().step_by(width);
+            let (least, most) =
+                values.fold((u64::MAX, 0), |(least, most), value| (least.min(*value), most.max(*value)));
+            let (unused_bits, offset) = ((most - least).leading_zeros(), row_bits);
+            row_bits += WORD_BITS - unused_bits as usize;
+            PackedColumn { least, offset, mask: u64::MAX.unbounded_shr(unused_bits) }
+        };
+        let columns: Box<[PackedColumn]> = (0..width).map(column).collect();
+        let mut words = vec![0; BLOCK_ROWS * row_bits / WORD_BITS + 2];
+        for (row, values) in numbers.chunks(width).enumerate() {
+            for (column, value) in columns.iter().zip(values) {
+                let bit = row * row_bits + column.offset;
+                let two = u128::from(value - column.least) << (bit % WORD_BITS);
+                words[bit / WORD_BITS] |= two as u64;
+                words[bit / WORD_BITS + 1] |= (two >> WORD_BITS) as u64;
+            }
+        }
+        Self { columns, row_bits, words: words.into() }
+    }
+
+    #[inline(always)]
+    fn field(&self, row: usize, column: usize) -> u64 {
+        // Plain indices, not `get`: tests run this without optimization, millions of times.
+        if column >= self.columns.len() {
+            return 0;
+        }
+        let PackedColumn { least, offset, mask } = self.columns[column];
+        let bit = row * self.row_bits + offset;
+        let (low, high) = (bit / WORD_BITS, bit / WORD_BITS + 1);
+        if low >= self.words.len() || high >= self.words.len() {
+            return 0;
+        }
+        let two = (self.words[high] as u128) << WORD_BITS | self.words[low] as u128;
+        least + ((two >> (bit % WORD_BITS)) as u64 & mask)
+    }
+}
+
+impl<T: Pack> Packed<T> {
+    pub fn len(&self) -> usize {
+        self.blocks.len() * BLOCK_ROWS + self.rest.len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    pub fn push(&mut self, row: T) {
+        self.rest.push(row);
+        if self.rest.len() == BLOCK_ROWS {
+            let mut numbers = Vec::new();
+            self.rest.drain(..).for_each(|row| row.pack(&mut self.keys, &mut numbers));
+            self.blocks.push(PackedBlock::new(&numbers));
+        }
+    }
+
+    /// The row at an index. Panics beyond the end, as a slice does.
+    #[inline(always)]
+    pub fn at(&self, index: usize) -> T {
+        let Some(block) = self.blocks.get(index / BLOCK_ROWS) else {
+            return self.rest[index - self.blocks.len() * BLOCK_ROWS];
+        };
+        let mut read = 0;
+        T::unpack(&self.keys, &mut || {
+            read += 1;
+            block.field(index % BLOCK_ROWS, read - 1)
+        })
+    }
+
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = T> + ExactSizeIterator + Clone {
+        (0..self.len()).map(
+            #[inline(always)]
+            |index| self.at(index),
+        )
+    }
+
+    /// The rows in the order of a key; those with equal keys keep theirs. Quick if they are sorted already.
+    pub fn sorted_by_key<K: Ord>(&self, key: impl Fn(T) -> K) -> impl Iterator<Item = T> {
+        let mut order: Vec<u32> = Vec::new();
+        if !self.iter().is_sorted_by_key(&key) {
+            order.extend((0..).take(self.len()));
+            order.sort_by_key(|index| key(self.at(*index as usize)));
+        }
+        (0..self.len()).map(move |place| self.at(order.get(place).map_or(place, |index| *index as usize)))
+    }
+
+    pub fn clear(&mut self) {
+        *self = Self::default();
+    }
+
+    /// The rows as a vector to change, which is packed again when it is dropped.
+    pub fn edit(&mut self) -> impl DerefMut<Target = Vec<T>> {
+        Unpacked { rows: self.iter().collect(), packed: self }
+    }
+}
+
+impl<T> Default for Packed<T> {
+    fn default() -> Self {
+        Self { blocks: Vec::new(), rest: Vec::new(), keys: Keys::default() }
+    }
+}
+
+impl<T: Pack> Extend<T> for Packed<T> {
+    fn extend<I: IntoIterator<Item = T>>(&mut self, rows: I) {
+        rows.into_iter().for_each(|row| self.push(row));
+    }
+}
+
+impl<T: Pack> FromIterator<T> for Packed<T> {
+    fn from_iter<I: IntoIterator<Item = T>>(rows: I) -> Self {
+        let mut packed = Self::default();
+        packed.extend(rows);
+        packed
+    }
+}
+
+impl<T: Pack + PartialEq> PartialEq for Packed<T> {
+    fn eq(&self, other: &Self) -> bool {
+        self.iter().eq(other.iter())
+    }
+}
+
+impl<T: Pack + fmt::Debug> fmt::Debug for Packed<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.iter()).finish()
+    }
+}
+
+struct Unpacked<'a, T: Pack> {
+    rows: Vec<T>,
+    packed: &'a mut Packed<T>,
+}
+
+impl<T: Pack> Deref for Unpacked<'_, T> {
+    type Target = Vec<T>;
+
+    fn deref(&self) -> &Vec<T> {
+        &self.rows
+    }
+}
+
+impl<T: Pack> DerefMut for Unpacked<'_, T> {
+    fn deref_mut(&mut self) -> &mut Vec<T> {
+        &mut self.rows
+    }
+}
+
+impl<T: Pack> Drop for Unpacked<'_, T> {
+    fn drop(&mut self) {
+        *self.packed = self.rows.drain(..).collect();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[derive(Debug, Clone, Copy, PartialEq)]
+    struct Row {
+        number: u64,
+        key: Key,
+        at_us: Option<Micros>,
+    }
+    pack_fields!(Row: number, key, at_us);
+
+    proptest! {
+        #[test]
+        fn rows_of_every_width_come_back_as_they_were(
+            values in prop::collection::vec(any::<(u64, u8, Option<i64>)>(), 0..600),
+            shift in 0..64_u32,
+        ) {
+            let row = |(number, key, at_us): (u64, u8, Option<i64>)| Row {
+                number: number >> shift,
+                key: key.to_string().into(),
+                at_us: at_us.map(|us| Micros::new(us >> shift)),
+            };
+            let mut rows: Vec<Row> = values.into_iter().map(row).collect();
+            let packed: Packed<Row> = rows.iter().copied().collect();
+            prop_assert_eq!(&packed.iter().collect::<Vec<Row>>(), &rows);
+            rows.sort_by_key(|row| row.key);
+            prop_assert_eq!(packed.sorted_by_key(|row| row.key).collect::<Vec<Row>>(), rows);
+        }
+    }
+
+    #[test]
+    fn a_field_takes_only_the_bits_in_which_neighbours_differ() {
+        let row = |i: u64| Row { number: (1 << 40) + i, key: "k".into(), at_us: Some((100 * i).into()) };
+        let packed: Packed<Row> = (0..600).map(row).collect();
+        assert_eq!(packed.blocks.iter().map(|block| block.row_bits).collect::<Vec<_>>(), [8 + 15; 2]);
+    }
+}

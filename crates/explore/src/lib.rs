@@ -1,0 +1,114 @@
+//! Many simulated runs over a grid of conditions: what a write quorum costs and buys, averaged
+//! over the chance in the delays.
+//!
+//! `grid` lists the points, `figures` simulates the runs of a point and sums them up, `results` keeps them, `parts` puts together what
+//! several machines have made, `report` shows all. Here runs are spread over threads; points are handed on in order.
+
+mod figures;
+mod grid;
+mod parts;
+mod replay;
+mod report;
+mod results;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, mpsc};
+use std::thread;
+
+pub use figures::{PointFigures, Predicted, RunOutcome};
+pub use grid::{Grid, Point};
+pub use parts::{MergeError, PartFacts, merged, part_file};
+pub use report::write_exploration;
+pub use results::{NAME, PointConditions, PointRow, ResultsFile};
+use tokio_util::sync::CancellationToken;
+use tracing::subscriber::{NoSubscriber, with_default};
+
+use labctl_core::model::ignore_poison;
+use labctl_run::sim::SimError;
+
+/// The points to simulate, and how.
+pub struct Work<'a> {
+    /// The points, in the order in which they are handed on.
+    pub points: &'a [Point],
+    /// How many runs at a time.
+    pub threads: usize,
+    /// Stops it.
+    pub cancel: &'a CancellationToken,
+    /// Called after every run with its point, from any thread.
+    pub run_done: &'a (dyn Fn(&Point) + Sync),
+}
+
+/// The index of a run's point, the run's number, and its outcome.
+type Done = (usize, u64, Result<RunOutcome, SimError>);
+
+/// Simulates every run of every point, and hands the runs of each point to `finished`, ordered by
+/// number. The result does not depend on the number of threads.
+///
+/// # Errors
+/// The first failure of a run or of `finished`; [`SimError::Interrupted`] once cancelled.
+/// Points that were handed on before are complete.
+pub fn explore<E: From<SimError>>(
+    work: &Work<'_>,
+    mut finished: impl FnMut(&Point, Vec<RunOutcome>) -> Result<(), E>,
+) -> Result<(), E> {
+    let stop = work.cancel.child_token();
+    let runs = work.points.iter().enumerate().flat_map(|(index, point)| (0..point.seeds).map(move |run| (index, run)));
+    let runs = Mutex::new(runs);
+    let (sender, done) = mpsc::sync_channel::<Done>(work.threads.max(1) * 4);
+    thread::scope(|scope| {
+        // On every return the threads stop: dropping the guard ends their runs, dropping the
+        // receiver ends their sends.
+        let _stop_threads = stop.clone().drop_guard();
+        let done = done;
+        for _ in 0..work.threads.max(1) {
+            let (sender, stop, runs) = (sender.clone(), &stop, &runs);
+            scope.spawn(move || with_default(NoSubscriber::new(), || simulate_runs(work, runs, stop, &sender)));
+        }
+        drop(sender);
+        collect(work, done, &mut finished)
+    })
+}
+
+/// Simulates one run after the other until there are no more, one fails, or the receiver is gone. `runs` are the indices of
+/// their points, and their numbers.
+fn simulate_runs(
+    work: &Work<'_>,
+    runs: &Mutex<impl Iterator<Item = (usize, u64)>>,
+    stop: &CancellationToken,
+    sender: &mpsc::SyncSender<Done>,
+) {
+    let next = || ignore_poison(runs.lock()).next();
+    while let Some((index, number)) = next() {
+        let point = &work.points[index];
+        let outcome = RunOutcome::simulate(point, number, stop);
+        (work.run_done)(point);
+        let failed = outcome.is_err();
+        if sender.send((index, number, outcome)).is_err() || failed {
+            return;
+        }
+    }
+}
+
+/// Gathers the runs of each point and hands points on in order.
+fn collect<E: From<SimError>>(
+    work: &Work<'_>,
+    done: mpsc::Receiver<Done>,
+    finished: &mut impl FnMut(&Point, Vec<RunOutcome>) -> Result<(), E>,
+) -> Result<(), E> {
+    let mut waiting: BTreeMap<usize, BTreeMap<u64, RunOutcome>> = BTreeMap::new();
+    let mut points = work.points.iter().enumerate();
+    let mut current = points.next();
+    for (index, number, outcome) in done {
+        waiting.entry(index).or_default().insert(number, outcome?);
+        while let Some((index, point)) = current {
+            if waiting.get(&index).map_or(0, BTreeMap::len) as u64 != point.seeds {
+                break;
+            }
+            finished(point, waiting.remove(&index).unwrap_or_default().into_values().collect())?;
+            current = points.next();
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,259 @@
+//! The results, `points.csv`: one line for each point with its conditions and its figures, written as soon as its runs are done.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::figures::{PointFigures, Predicted, RunOutcome};
+use super::grid::Point;
+use labctl_core::config::{KeyOrder, Pacing, Rate};
+use labctl_core::data::DataError;
+use labctl_core::model::{LinkOrder, ReplicationOrder, as_uniform_ms};
+use labctl_metrics::{PredictedLag, Prediction, predicted_visible_ms};
+
+/// The file's name in its folder, unless it has a part of the points.
+pub const NAME: &str = "points.csv";
+
+/// A point and its figures. Fields are in the order of the columns.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct PointRow {
+    /// The point's conditions.
+    pub conditions: PointConditions,
+    /// The figures of its runs.
+    pub figures: PointFigures,
+}
+
+/// A point's conditions: a column each.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct PointConditions {
+    /// The experiment that was varied.
+    pub experiment: String,
+    /// N.
+    pub followers: u32,
+    /// W.
+    pub quorum: u32,
+    /// The shortest injected delay, of a uniform one in whole milliseconds.
+    pub min_delay_ms: Option<u32>,
+    /// The longest.
+    pub max_delay_ms: Option<u32>,
+    /// Its distribution, as `--delay` takes it; in words if followers have delays of their own.
+    pub delay: String,
+    /// The distribution for acknowledgements. `None` if they take no time.
+    pub ack_delay: Option<String>,
+    /// What followers do with older writes.
+    pub order: ReplicationOrder,
+    /// Whether links keep copies in order. Files from before ordered links do not say.
+    #[serde(default)]
+    pub link: LinkOrder,
+    /// Writes per run.
+    pub writes: u32,
+    /// Number of keys.
+    pub keys: u32,
+    /// Writes at a time.
+    pub concurrency: u32,
+    /// When the next write starts.
+    pub pacing: Pacing,
+    /// Which key each write sets. Files from before it was a choice do not say.
+    #[serde(default)]
+    pub key_order: KeyOrder,
+    /// How many writes start in a second in an open loop.
+    #[serde(default)]
+    pub rate_per_s: Option<u32>,
+    /// The first run's seed; the others follow it.
+    pub seed: u64,
+    /// How many runs.
+    pub seeds: u64,
+    /// SHA-256 of the whole configuration, hexadecimal.
+    pub config_sha256: String,
+}
+
+impl PointConditions {
+    /// The columns of a point.
+    pub fn of(point: &Point) -> serde_json::Result<Self> {
+        let experiment = &point.experiment;
+        let (network, workload) = (&experiment.network, &experiment.workload);
+        // Those of all followers are no value of `--delay`, and say so in words.
+        let is_common = network.follower.is_empty();
+        let range = as_uniform_ms(&network.delay).filter(|_| is_common);
+        let delay = if is_common { network.delay.to_string() } else { network.delays_in_words(experiment.followers) };
+        Ok(Self {
+            experiment: point.name.to_string(),
+            followers: experiment.followers.get(),
+            quorum: point.quorum.get(),
+            min_delay_ms: range.map(|(min, _)| min),
+            max_delay_ms: range.map(|(_, max)| max),
+            delay,
+            ack_delay: network.ack_delay.as_ref().filter(|_| is_common).map(ToString::to_string),
+            order: network.order,
+            link: experiment.link_order(),
+            writes: workload.writes.get(),
+            keys: workload.keys.get(),
+            concurrency: workload.concurrency.get(),
+            pacing: workload.pacing,
+            key_order: workload.key_order,
+            rate_per_s: workload.rate_per_s.map(Rate::get),
+            seed: experiment.seed,
+            seeds: point.seeds,
+            config_sha256: point.sha256()?,
+        })
+    }
+
+    /// The injected delays in words.
+    pub fn delays_in_words(&self) -> String {
+        let write = match (self.min_delay_ms, self.max_delay_ms) {
+            (Some(_), Some(0)) => "no delay".to_owned(),
+            (Some(min), Some(max)) => format!("{min} to {max} ms"),
+            _ => self.delay.clone(),
+        };
+        match &self.ack_delay {
+            Some(ack) => format!("{write}, back {ack}"),
+            None => write,
+        }
+    }
+}
+
+impl PointRow {
+    /// The first line of the file: the names of all fields, in order.
+    pub(super) const HEADER: &str = "experiment,followers,quorum,min_delay_ms,max_delay_ms,delay,ack_delay,order,link,writes,\
+         keys,concurrency,pacing,key_order,rate_per_s,seed,seeds,config_sha256,ok,failed,unknown,\
+         unsettled_runs,mean_ms,mean_se_ms,median_ms,p95_ms,p99_ms,predicted_mean_ms,pairs,\
+         behind,diverged,diverged_se,diverged_runs,stale_at_ack,predicted_stale_at_ack,t99_ms,\
+         t999_ms,predicted_t99_ms,lag_mean_ms,lag_p99_ms,crash_loses_chance,crash_loses,\
+         failover_loses";
+
+    /// The row of a point, from its runs in the order of their numbers.
+    pub fn of(point: &Point, runs: &[RunOutcome]) -> serde_json::Result<Self> {
+        let experiment = &point.experiment;
+        let predicted = Predicted {
+            mean_ms: Prediction::new(experiment, point.quorum).ok().map(|prediction| prediction.mean_ms()),
+            stale_at_ack: PredictedLag::new(experiment, point.quorum).behind,
+            t99_ms: predicted_visible_ms(experiment, point.quorum, 0.99),
+        };
+        let figures = PointFigures::from_runs(runs, predicted);
+        Ok(Self { conditions: PointConditions::of(point)?, figures })
+    }
+}
+
+/// The results in a folder. Lines are only ever appended.
+#[derive(Debug)]
+pub struct ResultsFile {
+    path: PathBuf,
+    file: File,
+    rows: Vec<PointRow>,
+}
+
+impl ResultsFile {
+    /// The rows of a file. None if it is not there.
+    ///
+    /// # Errors
+    /// If it cannot be read, or does not hold results of `explore`.
+    pub fn read(path: &Path) -> Result<Vec<PointRow>, DataError> {
+        let bytes = match fs::read(path) {
+            Ok(bytes) => bytes,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            Err(source) => return Err(DataError::Io { path: path.to_owned(), action: "read", source }),
+        };
+        let text = String::from_utf8_lossy(&bytes);
+        let whole = text.rfind('\n').map_or(0, |end| end + 1);
+        Ok(parse(path, &text[..whole])?.0)
+    }
+
+    /// Opens the results of this name in `folder`, or creates the file. A last line without its end, as a power
+    /// failure leaves it, is dropped. A file from before links could be ordered gets the column that it
+    /// lacks.
+    ///
+    /// # Errors
+    /// If the file cannot be read or written, or does not hold results of `explore`.
+    pub fn open(folder: &Path, name: &str) -> Result<Self, DataError> {
+        let path = folder.join(name);
+        let io = |action| {
+            let path = path.clone();
+            move |source| DataError::Io { path, action, source }
+        };
+        fs::create_dir_all(folder).map_err(io("make its folder"))?;
+        let text = match fs::read(&path) {
+            Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
+            Err(error) => return Err(io("read")(error)),
+        };
+        let whole = text.rfind('\n').map_or(0, |end| end + 1);
+        let (rows, is_current) = parse(&path, &text[..whole])?;
+        if !is_current {
+            return Self::replace(path.clone(), rows).map_err(io("write"));
+        }
+        let mut file = OpenOptions::new().append(true).create(true).open(&path).map_err(io("write"))?;
+        if whole < text.len() {
+            file.set_len(whole as u64).map_err(io("write"))?;
+        }
+        if whole == 0 {
+            file.write_all(format!("{}\n", PointRow::HEADER).as_bytes()).map_err(io("write"))?;
+        }
+        Ok(Self { path, file, rows })
+    }
+
+    /// Writes a file of these rows in the place of the one that there is, whole or not at all.
+    fn replace(path: PathBuf, rows: Vec<PointRow>) -> io::Result<Self> {
+        let mut text = format!("{}\n", PointRow::HEADER).into_bytes();
+        for row in &rows {
+            text.extend(line(row)?);
+        }
+        let beside = path.with_extension("csv.new");
+        fs::write(&beside, &text)?;
+        File::open(&beside)?.sync_all()?;
+        fs::rename(&beside, &path)?;
+        let file = OpenOptions::new().append(true).open(&path)?;
+        Ok(Self { path, file, rows })
+    }
+
+    /// The file's path.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// The row of the point with exactly these conditions.
+    pub fn find(&self, conditions: &PointConditions) -> Option<&PointRow> {
+        self.rows.iter().find(|row| row.conditions == *conditions)
+    }
+
+    /// Appends a row in a single write.
+    pub fn append(&mut self, row: PointRow) -> Result<(), DataError> {
+        let written = line(&row).and_then(|line| self.file.write_all(&line));
+        written.map_err(|source| DataError::Io { path: self.path.clone(), action: "write", source })?;
+        self.rows.push(row);
+        Ok(())
+    }
+}
+
+/// A row as a line of the file.
+fn line(row: &PointRow) -> io::Result<Vec<u8>> {
+    let mut csv = csv::WriterBuilder::new().has_headers(false).from_writer(Vec::new());
+    csv.serialize(row).map_err(io::Error::other)?;
+    csv.into_inner().map_err(|error| io::Error::other(error.to_string()))
+}
+
+/// The rows, and whether they have all columns.
+fn parse(path: &Path, text: &str) -> Result<(Vec<PointRow>, bool), DataError> {
+    let invalid = |line: u64, message: String| DataError::Invalid { path: path.to_owned(), line, message };
+    let mut csv = csv::Reader::from_reader(text.as_bytes());
+    let headers = csv.headers().map_err(|error| invalid(1, error.to_string()))?.clone();
+    let columns = || PointRow::HEADER.split(',');
+    let is_current = text.is_empty() || headers.iter().eq(columns());
+    if !is_current && !headers.iter().eq(columns().filter(|column| *column != "link")) {
+        let message = "these are not results of this labctl's `explore`; choose another folder with --out";
+        return Err(invalid(1, message.to_owned()));
+    }
+    let row = |record: &csv::StringRecord| {
+        let conditions: PointConditions = record.deserialize(Some(&headers))?;
+        let figures: PointFigures = record.deserialize(Some(&headers))?;
+        Ok(PointRow { conditions, figures })
+    };
+    let read = csv.records().map(|record| {
+        let record = record?;
+        row(&record)
+    });
+    // The header is the first line, and no field has a line break.
+    let located = (2..).zip(read).map(|(line, row)| row.map_err(|error: csv::Error| invalid(line, error.to_string())));
+    Ok((located.collect::<Result<_, _>>()?, is_current))
+}

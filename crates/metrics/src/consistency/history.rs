@@ -1,0 +1,153 @@
+//! A run's writes, replications, arrivals and reads, indexed for looking up why single pairs do not match.
+
+use hashbrown::{HashMap, HashSet};
+
+use super::cell::{Cause, Cell};
+use crate::copies::WrittenValues;
+use crate::early::EarlyFollower;
+use labctl_core::data::{ArrivalRow, FaultEvent, ReadRow, ReplicationOutcome, ReplicationRow, RunData, WriteRow};
+use labctl_core::model::{Micros, NodeId, RestartState, Version, WriteId};
+
+/// Lookups only: nothing iterates over the maps, so their order reaches no output. Of copies it has those of writes that some node
+/// held at the two moments, which are few among those of a long run.
+pub(super) struct History<'a> {
+    run: &'a RunData,
+    /// The writes of what the nodes held at both moments.
+    writes: WrittenValues<'a>,
+    /// The version of each write the leader's trace knows.
+    versions: HashMap<WriteId, Version>,
+    /// By follower and version.
+    replications: HashMap<(NodeId, Version), ReplicationRow>,
+    /// By follower, key and version: the place in the order of arrival, and the last arrival.
+    arrivals: HashMap<(NodeId, &'a str, Version), (usize, ArrivalRow)>,
+    /// By follower and key: what was read, in its order, of followers that show no write sooner than their links allow.
+    reads: HashMap<(NodeId, &'a str), Vec<&'a ReadRow>>,
+}
+
+impl<'a> History<'a> {
+    pub(super) fn new(run: &'a RunData) -> Self {
+        let early = EarlyFollower::all(run);
+        let mut reads: HashMap<_, Vec<&ReadRow>> = HashMap::new();
+        for row in run.reads.iter().filter(|row| early.iter().all(|of| of.follower != row.node)) {
+            reads.entry((row.node, row.key.as_str())).or_default().push(row);
+        }
+        let dumps = || run.at_last_ack.values().chain(run.settled.values());
+        let writes = WrittenValues::of(run, dumps());
+        let held = dumps().flat_map(|dump| &dump.store).filter_map(|(key, value)| writes.find(key, value));
+        let held: HashMap<WriteId, Option<Version>> = held.map(|row| (row.write, row.version)).collect();
+        let traced = run.replication.iter().filter(|row| held.contains_key(&row.write));
+        let versions: HashMap<WriteId, Version> = traced.map(|row| (row.write, row.version)).collect();
+        let numbered = dumps().flat_map(|dump| dump.versions.values()).map(|version| Version::new(*version));
+        let known: HashSet<Version> =
+            held.values().flatten().chain(versions.values()).copied().chain(numbered).collect();
+        let copies = run.replication.iter().filter(|row| known.contains(&row.version));
+        let arrivals = run.arrivals.iter().enumerate().filter(|(_, row)| known.contains(&row.version));
+        Self {
+            replications: copies.map(|row| ((row.follower, row.version), row)).collect(),
+            arrivals: arrivals
+                .map(|(index, row)| ((row.follower, row.key.as_str(), row.version), (index, row)))
+                .collect(),
+            run,
+            writes,
+            versions,
+            reads,
+        }
+    }
+
+    /// The write of this value to this key, if some client made it.
+    pub(super) fn write(&self, key: &str, value: &str) -> Option<&'a WriteRow> {
+        self.writes.find(key, value)
+    }
+
+    /// The leader's number of a write, from its answer or else its trace.
+    pub(super) fn version_of(&self, row: &WriteRow) -> Option<Version> {
+        row.version.or_else(|| self.versions.get(&row.write).copied())
+    }
+
+    /// Why a follower did not hold at a moment what its leader held; `None` if neither a trace nor a reader says.
+    pub(super) fn cause(&self, cell: &Cell, moment_us: Micros) -> Option<Cause> {
+        self.traced_cause(cell, moment_us).or_else(|| self.seen_cause(cell, moment_us))
+    }
+
+    fn traced_cause(&self, cell: &Cell, moment_us: Micros) -> Option<Cause> {
+        let newest = cell.leader_version?;
+        let arrival = |version: Version| self.arrivals.get(&(cell.follower, cell.key.as_str(), version)).copied();
+        let Some((newest_index, newer)) = arrival(newest) else {
+            return self.cause_without_arrival(self.replications.get(&(cell.follower, newest))?, moment_us);
+        };
+        if let Some((own_index, older)) = cell.follower_version.and_then(arrival)
+            && own_index > newest_index
+            && older.applied
+            && newer.applied
+        {
+            return Some(Cause::Overtaken {
+                older_version: Some(older.version),
+                newer_version: Some(newest),
+                older_at_us: older.at_us,
+                newer_at_us: newer.at_us,
+                gap_us: older.at_us - newer.at_us,
+                seen_from_outside: false,
+            });
+        }
+        let arrived_later = newer.at_us + self.run.manifest.clock_error(cell.follower) >= moment_us;
+        arrived_later.then_some(Cause::Lagging { version: Some(newest), arrived_us: Some(newer.at_us) })
+    }
+
+    /// The cause where no arrival of the leader's version was recorded.
+    fn cause_without_arrival(&self, replication: &ReplicationRow, moment_us: Micros) -> Option<Cause> {
+        let ReplicationRow { version, outcome, follower, acked_us, .. } = *replication;
+        let lagging = Cause::Lagging { version: Some(version), arrived_us: None };
+        match outcome {
+            ReplicationOutcome::Timeout | ReplicationOutcome::Failed => Some(Cause::Lost { version, outcome }),
+            ReplicationOutcome::Pending => Some(lagging),
+            ReplicationOutcome::Acked => {
+                let acked_us = acked_us?;
+                if acked_us + self.run.manifest.clock_error(NodeId::Leader) >= moment_us {
+                    return Some(lagging);
+                }
+                let restarted_us = self.restarted_after(follower, acked_us)?;
+                Some(Cause::Erased { version: Some(version), acked_us, restarted_us, seen_from_outside: false })
+            }
+        }
+    }
+
+    /// The cause where readers saw the follower with what the leader holds, before it held something else, or nothing.
+    fn seen_cause(&self, cell: &Cell, moment_us: Micros) -> Option<Cause> {
+        // What a leader holds that was started again need not be the newest.
+        if self.restarted_after(NodeId::Leader, Micros::MIN).is_some() {
+            return None;
+        }
+        let reads = self.reads.get(&(cell.follower, cell.key.as_str()))?;
+        let with = |write: WriteId| reads.iter().filter(move |row| row.write == Some(write));
+        let mut with_newest = with(cell.leader_write?).filter(|row| row.end() <= moment_us);
+        let first = with_newest.next()?;
+        let (first_us, last_asked_us) = (first.end(), with_newest.next_back().unwrap_or(first).start_us);
+        if self.may_have_died_after(cell.follower, first_us) {
+            let is_emptied = self.run.manifest.capabilities().restart == RestartState::Empty;
+            let restarted_us = self.restarted_after(cell.follower, first_us).filter(|_| is_emptied)?;
+            let (version, acked_us) = (cell.leader_version, first_us);
+            return Some(Cause::Erased { version, acked_us, restarted_us, seen_from_outside: true });
+        }
+        let older_us = with(cell.follower_write?).map(|row| row.end()).find(|end_us| *end_us > last_asked_us);
+        let older_at_us = older_us.unwrap_or(moment_us).min(moment_us);
+        Some(Cause::Overtaken {
+            older_version: cell.follower_version,
+            newer_version: cell.leader_version,
+            older_at_us,
+            newer_at_us: first_us,
+            gap_us: older_at_us - first_us,
+            seen_from_outside: true,
+        })
+    }
+
+    /// When a node was back after its first restart since `at_us`; a restart leaves it empty.
+    fn restarted_after(&self, node: NodeId, at_us: Micros) -> Option<Micros> {
+        let restarts = self.run.faults.iter().filter(|row| row.kind == FaultEvent::Restart && row.node == node);
+        restarts.map(|row| row.ended_us).find(|ended_us| *ended_us >= at_us)
+    }
+
+    fn may_have_died_after(&self, follower: NodeId, at_us: Micros) -> bool {
+        let ends = |kind: FaultEvent| kind.ends_the_node() || kind == FaultEvent::Restart;
+        self.run.faults.iter().any(|row| row.node == follower && ends(row.kind) && row.ended_us >= at_us)
+    }
+}

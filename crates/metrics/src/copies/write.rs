@@ -1,0 +1,154 @@
+//! One write: when its copies arrived, its place in the leader's order, and which write a value comes from.
+
+use std::rc::Rc;
+
+use hashbrown::HashMap;
+
+use labctl_core::data::{RunData, StoreDump, WriteOutcome, WriteRow};
+use labctl_core::model::{Micros, Packed, Version, pack_fields};
+
+/// When a write first arrived at a follower, in microseconds from the run's start.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Arrival {
+    /// The earliest possible time; `None` if it never arrived.
+    pub(crate) earliest_us: Option<Micros>,
+    /// The latest possible time; `None` if it may never have arrived.
+    pub(crate) latest_us: Option<Micros>,
+}
+
+pack_fields!(Arrival: earliest_us, latest_us);
+
+impl Arrival {
+    pub(crate) const NEVER: Self = Self { earliest_us: None, latest_us: None };
+
+    pub(super) const fn between(earliest_us: Micros, latest_us: Micros) -> Self {
+        Self { earliest_us: Some(earliest_us), latest_us: Some(latest_us) }
+    }
+
+    pub(super) const fn at(at_us: Micros) -> Self {
+        Self::between(at_us, at_us)
+    }
+
+    pub(super) const fn perhaps(earliest_us: Micros) -> Self {
+        Self { earliest_us: Some(earliest_us), latest_us: None }
+    }
+
+    /// Whether it is known when it arrived, or that it never did.
+    pub(crate) fn is_exact(self) -> bool {
+        self.earliest_us == self.latest_us
+    }
+}
+
+/// A write's place in the leader's order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct PlaceInOrder {
+    /// The number of its key.
+    pub(crate) key: usize,
+    /// How many writes of that key came before it.
+    pub(crate) place: usize,
+    /// How many writes of any key came before it.
+    pub(crate) overall: usize,
+}
+
+/// One write and its copies.
+#[derive(Debug)]
+pub(crate) struct WriteCopies<'a> {
+    pub(crate) row: &'a WriteRow,
+    /// The leader's number, from its answer or its trace.
+    pub(crate) version: Option<Version>,
+    /// A [`PlaceInOrder`] in half the room.
+    place: Option<[u32; 3]>,
+    /// The arrivals of all writes, by follower, and the index of this write in them.
+    arrivals: Option<(Rc<Vec<Packed<Arrival>>>, usize)>,
+}
+
+impl<'a> WriteCopies<'a> {
+    pub(super) const fn new(row: &'a WriteRow, version: Option<Version>) -> Self {
+        Self { row, version, place: None, arrivals: None }
+    }
+
+    /// Gives writes their arrivals, which are by follower and then in the order of `writes`.
+    pub(super) fn set_arrivals(writes: &mut [Self], arrivals: Vec<Packed<Arrival>>) {
+        let arrivals = Rc::new(arrivals);
+        for (index, write) in writes.iter_mut().enumerate() {
+            write.arrivals = Some((Rc::clone(&arrivals), index));
+        }
+    }
+
+    /// When it first arrived at each follower.
+    pub(crate) fn arrivals(&self) -> impl ExactSizeIterator<Item = Arrival> {
+        let (followers, index) = self.arrivals.as_ref().map_or((&[][..], 0), |(all, index)| (all.as_slice(), *index));
+        followers.iter().map(move |follower| follower.at(index))
+    }
+
+    /// `None` if its version is not known.
+    pub(crate) fn place(&self) -> Option<PlaceInOrder> {
+        let [key, place, overall] = self.place?.map(|number| number as usize);
+        Some(PlaceInOrder { key, place, overall })
+    }
+
+    pub(super) fn set_place(&mut self, PlaceInOrder { key, place, overall }: PlaceInOrder) {
+        self.place = Some([key, place, overall].map(|number| number as u32));
+    }
+
+    /// Its place among the writes of its key, counted from 1; 0 if that is not known.
+    pub(super) fn rank(&self) -> usize {
+        self.place().map_or(0, |place| place.place + 1)
+    }
+
+    /// When the client heard that the quorum was reached; `None` if it was not acknowledged.
+    pub(crate) fn acknowledged_us(&self) -> Option<Micros> {
+        (self.row.outcome == WriteOutcome::Ok).then(|| self.row.end())
+    }
+
+    /// Whether it is known of every follower when the write arrived there, or that it never did.
+    pub(crate) fn is_exact(&self) -> bool {
+        self.arrivals().all(Arrival::is_exact)
+    }
+
+    /// How many followers it had certainly reached by then, and how many it may have reached.
+    pub(crate) fn reached(&self, at_us: Micros) -> (u32, u32) {
+        let by = |time: Option<Micros>| u32::from(time.is_some_and(|time| time <= at_us));
+        self.arrivals()
+            .fold((0, 0), |(certainly, possibly), one| (certainly + by(one.latest_us), possibly + by(one.earliest_us)))
+    }
+
+    /// When it had reached every follower.
+    pub(crate) fn everywhere(&self) -> Arrival {
+        let later = |a: Option<Micros>, b: Option<Micros>| Some(a?.max(b?));
+        let last = |a: Arrival, b: Arrival| Arrival {
+            earliest_us: later(a.earliest_us, b.earliest_us),
+            latest_us: later(a.latest_us, b.latest_us),
+        };
+        self.arrivals().reduce(last).unwrap_or(Arrival::NEVER)
+    }
+}
+
+/// The writes of the values that nodes hold. Values are unique to a write. Nodes hold one value of each key, where a run may
+/// have a thousand writes of it: only values that are held are indexed.
+pub(crate) struct WrittenValues<'a> {
+    run: &'a RunData,
+    /// By name, see [`RunData::name_of`], and value; `None` of a value that no client wrote.
+    writes: HashMap<(&'a str, &'a str), Option<&'a WriteRow>>,
+}
+
+impl<'a> WrittenValues<'a> {
+    /// Of everything that these dumps hold.
+    pub(crate) fn of(run: &'a RunData, dumps: impl IntoIterator<Item = &'a StoreDump>) -> Self {
+        let mut writes: HashMap<(&str, &str), Option<&WriteRow>> = HashMap::new();
+        for (key, value) in dumps.into_iter().flat_map(|dump| &dump.store) {
+            writes.insert((run.name_of(key, value), value.as_str()), None);
+        }
+        for row in &run.writes {
+            if let Some(write) = writes.get_mut(&(run.name_of(&row.key, &row.value), row.value.as_str())) {
+                *write = Some(row);
+            }
+        }
+        Self { run, writes }
+    }
+
+    /// The write of this value of this key; `None` of one that no client wrote, or no node holds.
+    pub(crate) fn find(&self, key: &str, value: &str) -> Option<&'a WriteRow> {
+        self.writes.get(&(self.run.name_of(key, value), value)).copied().flatten()
+    }
+}

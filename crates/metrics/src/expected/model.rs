@@ -1,0 +1,361 @@
+//! One run of the model: who arrives when, and what each follower then holds.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
+use std::time::Duration;
+
+use rand::rngs::ChaCha8Rng;
+use rand::{Rng, RngExt};
+
+use labctl_core::config::{Coherence, Experiment, Pacing};
+use labctl_core::model::{
+    Distribution, LinkDelays, LinkOrder, Micros, OrderedLink, Quorum, ReplicationOrder, TimeSpan,
+};
+
+/// An arrival that never happens.
+const LOST: Micros = Micros::MAX;
+
+/// An experiment at one quorum, as far as the model knows it. A trial starts at zero.
+pub(crate) struct Model {
+    writes: usize,
+    concurrency: usize,
+    /// When each write is to start, by write; empty of a closed loop.
+    intended_us: Vec<Micros>,
+    /// The key of each write, by write; keys are numbered in the order in which they are first written.
+    pub(crate) of_key: Vec<usize>,
+    /// By key: its last write.
+    last_write: Vec<usize>,
+    followers: usize,
+    quorum: usize,
+    pacing: Pacing,
+    order: ReplicationOrder,
+    links: Links,
+    replication_timeout_us: TimeSpan,
+    request_timeout_us: TimeSpan,
+}
+
+/// The links, by follower.
+enum Links {
+    /// Each copy has its own delay.
+    Independent(Vec<DrawnLink>),
+    /// Copies keep their order. Each trial has its own delays.
+    Ordered(Vec<LinkDelays>, Option<Duration>),
+}
+
+/// Buffers that all trials share.
+pub(crate) struct Scratch {
+    followers: usize,
+    /// By write, then follower.
+    arrivals: Vec<Micros>,
+    /// By write: when it started.
+    started_us: Vec<Micros>,
+    /// By write: when it was acknowledged; `None` if it was not.
+    acknowledged_us: Vec<Option<Micros>>,
+    /// Of one write: there and back.
+    delays: Vec<TimeSpan>,
+    running: BinaryHeap<Reverse<Micros>>,
+    /// Of the run at hand if links are ordered.
+    ordered: Vec<OrderedLink>,
+    /// By follower, then key: the write held and when it arrived.
+    settled: Vec<Option<(Micros, usize)>>,
+    at_last_ack: Vec<Option<(Micros, usize)>>,
+}
+
+/// A write of the run played last.
+pub(crate) struct PlayedWrite<'a> {
+    pub(crate) started_us: Micros,
+    /// `None` if it was not acknowledged.
+    pub(crate) acknowledged_us: Option<Micros>,
+    /// By follower; later than any moment of a run if it never arrives.
+    pub(crate) arrivals_us: &'a [Micros],
+}
+
+impl PlayedWrite<'_> {
+    /// At which followers, by index, it arrives, and when.
+    pub(crate) fn arrivals(&self) -> impl Iterator<Item = (usize, Micros)> {
+        self.arrivals_us.iter().copied().enumerate().filter(|(_, at_us)| *at_us != LOST)
+    }
+}
+
+impl Scratch {
+    /// The writes of the run played last.
+    pub(crate) fn writes(&self) -> impl Iterator<Item = PlayedWrite<'_>> {
+        let times = self.started_us.iter().zip(&self.acknowledged_us);
+        times.zip(self.arrivals.chunks_exact(self.followers)).map(|((started_us, acknowledged_us), arrivals_us)| {
+            PlayedWrite { started_us: *started_us, acknowledged_us: *acknowledged_us, arrivals_us }
+        })
+    }
+}
+
+/// What came of one run.
+#[derive(Default)]
+pub(crate) struct Trial {
+    pub(super) diverged: u64,
+    pub(super) behind_at_last_ack: u64,
+    pub(crate) load_us: Micros,
+    acked: u64,
+    latency_sum_us: TimeSpan,
+}
+
+impl Trial {
+    pub(super) fn mean_latency_ms(&self) -> Option<f64> {
+        (self.acked > 0).then(|| self.latency_sum_us.get() as f64 / self.acked as f64 / 1000.0)
+    }
+}
+
+impl Model {
+    pub(crate) fn new(experiment: &Experiment, quorum: Quorum) -> Self {
+        let Experiment { network, workload, followers, seed, .. } = experiment;
+        let (of_key, last_write) = number_keys(&workload.key_numbers(*seed));
+        let links = network.links(followers.get());
+        Self {
+            writes: workload.writes.get() as usize,
+            concurrency: workload.concurrency.get() as usize,
+            intended_us: workload.intended_starts(*seed).unwrap_or_default(),
+            of_key,
+            last_write,
+            followers: followers.get() as usize,
+            quorum: quorum.get() as usize,
+            pacing: workload.pacing,
+            order: network.order,
+            links: match experiment.link_order() {
+                LinkOrder::Independent => Links::Independent(links.into_iter().map(DrawnLink::new).collect()),
+                LinkOrder::Ordered => Links::Ordered(links, network.coherence_ms.map(Coherence::duration)),
+            },
+            replication_timeout_us: network.replication_timeout_s.span(),
+            request_timeout_us: network.global_request_timeout_s.span(),
+        }
+    }
+
+    /// How many keys are written.
+    pub(crate) const fn keys(&self) -> usize {
+        self.last_write.len()
+    }
+
+    /// Pairs of a follower and a key that is written at all.
+    pub(super) const fn pairs(&self) -> usize {
+        self.keys() * self.followers
+    }
+
+    pub(crate) fn scratch(&self) -> Scratch {
+        Scratch {
+            followers: self.followers,
+            arrivals: vec![LOST; self.writes * self.followers],
+            started_us: vec![Micros::ZERO; self.writes],
+            acknowledged_us: vec![None; self.writes],
+            delays: Vec::with_capacity(self.followers),
+            running: BinaryHeap::with_capacity(self.concurrency),
+            ordered: Vec::new(),
+            settled: vec![None; self.pairs()],
+            at_last_ack: vec![None; self.pairs()],
+        }
+    }
+
+    /// The same with this number of writes. Only their times count, not their keys.
+    pub(crate) fn with_writes(self, writes: usize) -> Self {
+        Self { writes, pacing: Pacing::Window, intended_us: Vec::new(), ..self }
+    }
+
+    /// Clears what is under way, and draws new delays of ordered links.
+    fn renew(&self, scratch: &mut Scratch, rng: &mut ChaCha8Rng) {
+        scratch.running.clear();
+        if let Links::Ordered(links, coherence) = &self.links {
+            let seed = rng.next_u64();
+            let link = |(follower, delays)| OrderedLink::new(delays, follower, seed, *coherence);
+            scratch.ordered = (0..).zip(links).map(link).collect();
+        }
+    }
+
+    /// Plays the load, then looks at the stores.
+    pub(crate) fn run(&self, scratch: &mut Scratch, rng: &mut ChaCha8Rng) -> Trial {
+        let mut trial = self.load(scratch, rng);
+        self.inspect(&mut trial, scratch);
+        trial
+    }
+
+    /// Plays the load.
+    pub(crate) fn load(&self, scratch: &mut Scratch, rng: &mut ChaCha8Rng) -> Trial {
+        let mut trial = Trial::default();
+        self.renew(scratch, rng);
+        let mut batch_start_us = Micros::ZERO;
+        for write in 0..self.writes {
+            let start_us = match self.pacing {
+                Pacing::Open => self.intended_us.get(write).copied().unwrap_or_default(),
+                Pacing::Window if write < self.concurrency => Micros::ZERO,
+                Pacing::Window => scratch.running.pop().map_or(Micros::ZERO, |Reverse(end_us)| end_us),
+                Pacing::Batch => {
+                    if write % self.concurrency == 0 {
+                        batch_start_us = trial.load_us;
+                    }
+                    batch_start_us
+                }
+            };
+            let sent_us = if self.pacing == Pacing::Open { self.sent_us(start_us, scratch) } else { start_us };
+            let (latency_us, is_acked) = self.replicate(write, sent_us, scratch, rng);
+            let end_us = sent_us + latency_us;
+            (scratch.started_us[write], scratch.acknowledged_us[write]) = (start_us, is_acked.then_some(end_us));
+            if self.pacing != Pacing::Batch {
+                scratch.running.push(Reverse(end_us));
+            }
+            trial.load_us = trial.load_us.max(end_us);
+            if is_acked {
+                trial.acked += 1;
+                trial.latency_sum_us += end_us.since(start_us);
+            }
+        }
+        trial
+    }
+
+    /// When a write of an open loop is sent that is to start now: once fewer than `concurrency` are in flight.
+    fn sent_us(&self, start_us: Micros, scratch: &mut Scratch) -> Micros {
+        let mut sent_us = start_us;
+        while let Some(Reverse(end_us)) = scratch.running.peek().copied()
+            && (end_us <= sent_us || scratch.running.len() >= self.concurrency)
+        {
+            scratch.running.pop();
+            sent_us = sent_us.max(end_us);
+        }
+        sent_us
+    }
+
+    /// Draws one write's arrivals; returns its latency from where it enters the links, and whether the quorum was reached.
+    fn replicate(
+        &self,
+        write: usize,
+        entry_us: Micros,
+        scratch: &mut Scratch,
+        rng: &mut ChaCha8Rng,
+    ) -> (TimeSpan, bool) {
+        scratch.delays.clear();
+        let slots = scratch.arrivals.iter_mut().skip(write * self.followers).take(self.followers);
+        for (follower, arrival) in slots.enumerate() {
+            let (arrival_us, answer_us) = match &self.links {
+                Links::Independent(links) => {
+                    let (arrival_us, answer_us) = links[follower].draw_us(rng);
+                    let is_lost = arrival_us >= self.replication_timeout_us;
+                    (if is_lost { LOST } else { entry_us + arrival_us }, answer_us)
+                }
+                Links::Ordered(..) => self.pass(&mut scratch.ordered[follower], entry_us),
+            };
+            *arrival = arrival_us;
+            scratch.delays.push(answer_us);
+        }
+        scratch.delays.sort_unstable();
+        let quorum_us = match self.quorum.checked_sub(1) {
+            None => Some(TimeSpan::ZERO),
+            Some(index) => scratch.delays.get(index).copied(),
+        };
+        let limit_us = self.replication_timeout_us.min(self.request_timeout_us);
+        match quorum_us {
+            // More acknowledgements than followers are refused at once.
+            None => (TimeSpan::ZERO, false),
+            Some(us) => (us.min(limit_us), us < limit_us),
+        }
+    }
+
+    /// When a copy that enters an ordered link now arrives, and after how long it is acknowledged. A
+    /// copy that is given up before it leaves is lost; one that has left arrives.
+    fn pass(&self, link: &mut OrderedLink, start_us: Micros) -> (Micros, TimeSpan) {
+        let arrival_us = Micros::new(link.write.pass(start_us.get()));
+        if arrival_us.since(start_us) >= self.replication_timeout_us {
+            return (LOST, TimeSpan::MAX);
+        }
+        let back_us = link.ack.as_mut().map_or(arrival_us, |ack| Micros::new(ack.pass(arrival_us.get())));
+        (arrival_us, back_us.since(start_us))
+    }
+
+    /// Compares what each follower holds, at the last answer and in the end, with the last
+    /// write of each key.
+    fn inspect(&self, trial: &mut Trial, scratch: &mut Scratch) {
+        scratch.settled.fill(None);
+        scratch.at_last_ack.fill(None);
+        for (write, arrivals) in scratch.arrivals.chunks_exact(self.followers).enumerate() {
+            let pairs = arrivals.iter().zip((self.of_key[write]..).step_by(self.last_write.len()));
+            for (&at_us, pair) in pairs.filter(|(at_us, _)| **at_us != LOST) {
+                self.apply(&mut scratch.settled[pair], at_us, write);
+                if at_us <= trial.load_us {
+                    self.apply(&mut scratch.at_last_ack[pair], at_us, write);
+                }
+            }
+        }
+        let differing = |held: &[Option<(Micros, usize)>]| {
+            let of_followers =
+                held.chunks_exact(self.last_write.len()).flat_map(|held| held.iter().zip(&self.last_write));
+            of_followers.filter(|(held, last)| held.is_none_or(|(_, write)| write < **last)).count() as u64
+        };
+        trial.diverged = differing(&scratch.settled);
+        trial.behind_at_last_ack = differing(&scratch.at_last_ack);
+    }
+
+    /// Offers a write, newer than all before, to a follower's key.
+    fn apply(&self, held: &mut Option<(Micros, usize)>, at_us: Micros, write: usize) {
+        let replaces = match (self.order, *held) {
+            (ReplicationOrder::Version, _) | (_, None) => true,
+            (ReplicationOrder::Arrival, Some((held_since_us, _))) => at_us >= held_since_us,
+        };
+        if replaces {
+            *held = Some((at_us, write));
+        }
+    }
+}
+
+/// The key of each write, numbered anew in the order in which keys are first written, and the last write of each.
+fn number_keys(keys: &[u32]) -> (Vec<usize>, Vec<usize>) {
+    let mut numbers: BTreeMap<u32, usize> = BTreeMap::new();
+    let mut last_write = Vec::new();
+    let number = |(write, key): (usize, &u32)| {
+        let next = numbers.len();
+        let number = *numbers.entry(*key).or_insert(next);
+        last_write.resize(numbers.len(), write);
+        last_write[number] = write;
+        number
+    };
+    let of_key = keys.iter().enumerate().map(number).collect();
+    (of_key, last_write)
+}
+
+/// The way to a follower and back, whose delays are drawn for each copy.
+struct DrawnLink {
+    write: Draw,
+    ack: Option<Draw>,
+}
+
+impl DrawnLink {
+    fn new(link: LinkDelays) -> Self {
+        Self { write: Draw::new(link.write), ack: link.ack.map(Draw::new) }
+    }
+
+    /// After how long a write arrives, and its acknowledgement is back.
+    fn draw_us(&self, rng: &mut ChaCha8Rng) -> (TimeSpan, TimeSpan) {
+        let write_us = self.write.draw_us(rng);
+        (write_us, write_us + self.ack.as_ref().map_or(TimeSpan::ZERO, |ack| ack.draw_us(rng)))
+    }
+}
+
+/// How a delay is drawn.
+enum Draw {
+    /// Evenly from a range of microseconds, which takes less than its distribution does.
+    Range(u32, u32),
+    Other(Distribution),
+}
+
+impl Draw {
+    fn new(distribution: Distribution) -> Self {
+        match distribution.as_uniform_ms() {
+            Some((min_ms, max_ms)) if distribution.extra().is_zero() => Self::Range(micros(min_ms), micros(max_ms)),
+            _ => Self::Other(distribution),
+        }
+    }
+
+    fn draw_us(&self, rng: &mut ChaCha8Rng) -> TimeSpan {
+        TimeSpan::from(match self {
+            Self::Range(min_us, max_us) => rng.random_range(*min_us..=*max_us),
+            Self::Other(distribution) => distribution.pick_us(rng.next_u64()),
+        })
+    }
+}
+
+/// Of at most an hour, which 32 bits hold.
+fn micros(ms: f64) -> u32 {
+    (ms * 1000.0).round() as u32
+}

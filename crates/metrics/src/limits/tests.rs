@@ -1,0 +1,120 @@
+use super::*;
+use labctl_core::config::FollowerNetwork;
+use labctl_core::model::NodeId;
+
+#[test]
+fn times_have_three_digits() {
+    assert_eq!(
+        [0.304, 9.994, 9.996, 99.94, 99.96, 1000.2].map(in_three_digits),
+        ["0.30 ms", "9.99 ms", "10.0 ms", "99.9 ms", "100 ms", "1000 ms"]
+    );
+}
+
+fn round(p: f64, value_ms: f64, ends: (Option<f64>, Option<f64>), writes: u64) -> RoundTime {
+    let interval_ms = Interval { lower: ends.0, upper: ends.1 };
+    RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: Some(writes) }
+}
+
+/// Ordered links, three followers.
+fn facts(quorum: u32) -> LimitFacts {
+    LimitFacts {
+        quorum,
+        followers: 3,
+        median: Ok(Vec::new()),
+        p99: Ok(Vec::new()),
+        unanswered: 0.0,
+        none_lost_from: Some(1),
+        lost: None,
+        beside_leader: Some(1),
+        leader: LimitVerdict::Passes,
+    }
+}
+
+fn passing(expect: &Expect) -> Vec<u32> {
+    (0..=3).filter(|w| decisive(&judge(expect, &facts(*w))).is_none()).collect()
+}
+
+#[test]
+fn so_many_nodes_may_die_as_followers_have_acknowledged() {
+    let survive = |survive| Expect { survive: Some(survive), ..Expect::default() };
+    assert_eq!(passing(&survive(Survive::Nodes(1))), [1, 2]);
+    assert_eq!(passing(&survive(Survive::Nodes(2))), [0; 0]);
+    assert_eq!(passing(&Expect { writes_may_pause: true, ..survive(Survive::Nodes(2)) }), [2, 3]);
+    assert_eq!(passing(&Expect { writes_may_pause: true, ..survive(Survive::Zone) }), [2, 3]);
+    let any = Expect { successor: Successor::Any, writes_may_pause: true, ..survive(Survive::Nodes(1)) };
+    assert_eq!(passing(&any), [3]);
+}
+
+#[test]
+fn links_without_order_guarantee_nothing() {
+    let expect = Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() };
+    let verdict = |lost| judge(&expect, &LimitFacts { none_lost_from: None, lost, ..facts(2) })[0].verdict.clone();
+    assert!(matches!(verdict(Some(2.5)), LimitVerdict::Fails(why) if why.starts_with("2.5 acknowledged")));
+    assert!(matches!(verdict(Some(0.0)), LimitVerdict::NotJudged(_)));
+    assert!(matches!(verdict(None), LimitVerdict::NotJudged(_)));
+}
+
+#[test]
+fn one_run_is_judged_by_its_interval_and_several_by_their_spread() {
+    let expect = Expect { p99_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
+    let verdict = |rounds: &[RoundTime]| {
+        let mut judged = judge(&expect, &LimitFacts { p99: Ok(rounds.to_vec()), ..facts(1) });
+        judged.pop().unwrap().verdict
+    };
+    let of = |value_ms, lower, upper| round(0.99, value_ms, (lower, upper), 100);
+    assert_eq!(verdict(&[of(40.0, Some(30.0), Some(59.0))]), LimitVerdict::Passes);
+    assert!(
+        matches!(verdict(&[of(40.0, Some(30.0), None)]), LimitVerdict::NotJudged(why) if why.contains("--rounds 3"))
+    );
+    let fails = verdict(&[of(80.0, Some(64.3), None)]);
+    assert_eq!(fails, LimitVerdict::Fails("80.0 ms, at least 20.0 ms too much".to_owned()));
+    let plain = |value_ms| of(value_ms, None, None);
+    assert_eq!(verdict(&[plain(40.0), plain(45.0), plain(59.0)]), LimitVerdict::Passes);
+    assert!(matches!(verdict(&[plain(70.0), plain(61.0), plain(90.0)]), LimitVerdict::Fails(_)));
+    let mixed = verdict(&[plain(23.0), plain(69.0), plain(40.0), plain(30.0)]);
+    assert!(
+        matches!(mixed, LimitVerdict::NotJudged(why) if why.starts_with("23.0 ms to 69.0 ms, 1 of 4 rounds above"))
+    );
+}
+
+#[test]
+fn writes_that_were_not_acknowledged_count_as_slow() {
+    let expect = Expect { p99_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
+    let p99 = Ok(vec![round(0.99, 1.0, (Some(1.0), Some(1.0)), 1_000)]);
+    let judged = judge(&expect, &LimitFacts { p99, unanswered: 0.2, ..facts(1) });
+    assert_eq!(judged[0].verdict, LimitVerdict::Fails("20 of 100 writes were not acknowledged at all".to_owned()));
+}
+
+fn network(delays_ms: &[f64]) -> AskedNetwork {
+    let followers = i64::try_from(delays_ms.len()).unwrap().try_into().unwrap();
+    let mut experiment = Experiment { followers, ..Experiment::default() };
+    for (index, ms) in delays_ms.iter().enumerate() {
+        let delay = Some(format!("constant({ms})").parse().unwrap());
+        let own = FollowerNetwork { delay, ..FollowerNetwork::default() };
+        experiment.network.follower.insert(NodeId::Follower(index as u32), own);
+    }
+    AskedNetwork { experiment, no_median: None, no_p99: None, longest_ms: 1e6, waits_for_all: false, keeps_order: true }
+}
+
+#[test]
+fn the_nearest_followers_decide_and_limits_choose() {
+    let mut asked = network(&[20.0, 70.0, 40.0]);
+    asked.experiment.expect =
+        Expect { p99_ms: Some(60.0.try_into().unwrap()), survive: Some(Survive::Nodes(1)), ..Expect::default() };
+    let (rows, judged) = asked.advise(&[1, 2, 3]);
+    let medians: Vec<f64> = rows.iter().map(|row| row.median_ms.clone().unwrap()).collect();
+    assert_eq!(medians, [20.0, 40.0, 70.0]);
+    assert_eq!(judged.choice(), Some(QuorumChoice::Passing { least: 1, most: 2 }));
+    asked.waits_for_all = true;
+    assert!(asked.advise(&[1]).0.iter().all(|row| row.median_ms == Ok(70.0)));
+}
+
+#[test]
+fn what_is_not_known_is_not_judged() {
+    let mut asked = network(&[20.0]);
+    asked.no_p99 = Some("10 pings are too few".to_owned());
+    asked.experiment.expect = Expect { p99_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
+    assert_eq!(asked.advise(&[1]).1.choice(), Some(QuorumChoice::NotJudged));
+    (asked.no_p99, asked.longest_ms) = (None, 10.0);
+    assert_eq!(asked.advise(&[1]).1.choice(), Some(QuorumChoice::AllFail));
+}

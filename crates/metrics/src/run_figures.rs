@@ -1,0 +1,308 @@
+//! Everything that one run says on its own, and its line in `summary.csv`.
+
+use serde::Serialize;
+
+use super::consistency::{Consistency, Mechanism, RunConsistency};
+use super::copies::{Account, Copies};
+use super::durability::Durability;
+use super::expected::Expected;
+use super::failover::FailoverFigures;
+use super::faults::{FaultFigures, faults_left_out};
+use super::lag::Lag;
+use super::latency::Latency;
+use super::load::{Load, Overhead};
+use super::need::{Need, Withheld};
+use super::paired::Pairable;
+use super::staleness::Staleness;
+use super::survival::Survival;
+use labctl_core::data::{Manifest, RunData, WriteRow, at_once};
+
+/// The figures of one run: all that is kept of it once its rows are dropped.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct RunFigures {
+    /// Its line in the summary.
+    pub summary: Summary,
+    /// Latency, with intervals and theory.
+    pub latency: Latency,
+    /// Latency beyond the injected delays.
+    pub overhead: Overhead,
+    /// Writes in flight and a second; `None` of a run that took no time.
+    pub load: Option<Load>,
+    /// The followers against their leader.
+    pub consistency: RunConsistency,
+    /// Why the run could not end but consistent; `None` if only luck could bring that about.
+    pub mechanism: Option<Mechanism>,
+    /// Acknowledged writes that an older one replaced on some follower, for good or for a while. `None`
+    /// if the system does not tell what arrived where.
+    pub replaced: Option<u64>,
+    /// Acknowledged writes that are gone in the end.
+    pub survival: Survival,
+    /// What the model expects; `None` of a load too large to simulate, where something was broken,
+    /// which the model does not know, and of a system that the model is not of.
+    pub expected: Option<Expected>,
+    /// What the faults did; `None` where there were none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub faults: Option<FaultFigures>,
+    /// What the leader's death cost; `None` if no follower was to take its place.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failover: Option<FailoverFigures>,
+    /// See [`faults_left_out`].
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub faults_left_out: Vec<String>,
+    pub manifest: Manifest,
+    /// What its system does not let be known.
+    #[serde(skip)]
+    pub withheld: Vec<Withheld>,
+    /// `None` unless [`Self::with_arrivals`] has added them.
+    pub arrivals: Option<ArrivalFigures>,
+    #[serde(skip)]
+    pub pairable: Option<Pairable>,
+}
+
+impl RunFigures {
+    /// The figures of one run, with as many trials of the model as given, or none.
+    pub fn of(run: &RunData, trials: Option<u32>) -> Self {
+        Self::by(&Account::of(run), trials)
+    }
+
+    /// The same by an account of the run that others use too.
+    pub fn by(account: &Account<'_>, trials: Option<u32>) -> Self {
+        let run = account.run;
+        let is_traced = Need::Trace.is_met(run);
+        let (replaced, (latency, overhead, consistency, survival, pairable)) = at_once(
+            || is_traced.then(|| account.copies().tally().overwritten_writes),
+            || (Latency::of(run), Overhead::of(run), RunConsistency::of(run), Survival::of(run), Pairable::of(run)),
+        );
+        let config = &run.manifest.config;
+        let is_modelled = config.faults.is_empty() && Need::OwnDelays.is_met(run);
+        Self {
+            summary: Summary::from_parts(run, &latency, &overhead, &consistency),
+            expected: trials
+                .filter(|_| is_modelled)
+                .map(|trials| Expected::simulate(config, run.manifest.quorum, trials)),
+            faults: FaultFigures::of(run, &consistency),
+            failover: FailoverFigures::of(run),
+            faults_left_out: faults_left_out(run),
+            mechanism: Mechanism::of(run),
+            replaced,
+            survival,
+            pairable,
+            manifest: run.manifest.clone(),
+            withheld: Withheld::all(run),
+            arrivals: None,
+            load: Load::of(run, &overhead),
+            latency,
+            overhead,
+            consistency,
+        }
+    }
+
+    /// The figures of a run with lag, staleness and durability, which take longest.
+    pub fn with_arrivals(run: &RunData, trials: Option<u32>) -> Self {
+        let account = Account::of(run);
+        let figures = Self::by(&account, trials);
+        Self { arrivals: Need::Arrivals.is_met(run).then(|| ArrivalFigures::by_account(&account)), ..figures }
+    }
+
+    /// W.
+    pub fn quorum(&self) -> u32 {
+        self.latency.quorum
+    }
+}
+
+/// The figures of one run that rest on when each copy arrived.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct ArrivalFigures {
+    /// How long followers lagged behind acknowledgements.
+    pub lag: Lag,
+    /// How stale reads from followers are.
+    pub staleness: Staleness,
+    /// What the leader's death would have cost. `None` if readers do not see what followers have received.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub durability: Option<Durability>,
+}
+
+impl ArrivalFigures {
+    /// By the nodes' traces, or by what readers saw if the system keeps none.
+    pub fn of(run: &RunData) -> Self {
+        Self::from_copies(&Copies::of(run))
+    }
+
+    /// The same by an account of the run that others use too.
+    pub fn by_account(account: &Account<'_>) -> Self {
+        Self::from_copies(account.copies())
+    }
+
+    pub(super) fn from_copies(copies: &Copies<'_>) -> Self {
+        Self {
+            lag: Lag::from_copies(copies),
+            staleness: Staleness::from_copies(copies),
+            durability: Need::Received.is_met(copies.run).then(|| Durability::from_copies(copies)),
+        }
+    }
+
+    /// With what the model says of the leader's death in runs that differ in their seed.
+    pub fn with_model(self, run: &RunData) -> Self {
+        Self { durability: self.durability.map(|durability| durability.with_model(run)), ..self }
+    }
+}
+
+/// One quorum's line. Fields are in the order of the columns.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Summary {
+    /// W.
+    pub quorum: u32,
+    /// Acknowledged writes, which the latency figures are made from.
+    pub n: u64,
+    /// Writes that missed their quorum.
+    pub failed: u64,
+    /// Writes without an answer.
+    pub unknown: u64,
+    /// Mean latency.
+    pub mean_ms: Option<f64>,
+    /// Median latency.
+    pub median_ms: Option<f64>,
+    /// 95th percentile of latency.
+    pub p95_ms: Option<f64>,
+    /// 99th percentile of latency.
+    pub p99_ms: Option<f64>,
+    /// Mean latency by theory.
+    pub predicted_mean_ms: Option<f64>,
+    /// Median latency by theory.
+    pub predicted_median_ms: Option<f64>,
+    /// 95th percentile of latency by theory.
+    pub predicted_p95_ms: Option<f64>,
+    /// 99th percentile of latency by theory.
+    pub predicted_p99_ms: Option<f64>,
+    /// Median of latency beyond the W-th smallest injected delay.
+    pub overhead_p50_ms: Option<f64>,
+    /// 99th percentile of the same.
+    pub overhead_p99_ms: Option<f64>,
+    /// Pairs of follower and key that did not match when the last write was answered;
+    /// `None` if the leader could not be asked, or the run's files contradict each other.
+    pub behind_at_last_ack: Option<u64>,
+    /// Pairs that did not match once nothing was in flight; `None` where that was not
+    /// reached, the leader could not be asked, or the run's files contradict each other. Pairs of absent followers are not counted.
+    pub diverged: Option<u64>,
+    /// The run's duration, cluster start and end included, in seconds.
+    pub wall_s: f64,
+    /// Writes that were under way while labctl or the machine stood still: their latencies may
+    /// be too long by that. 0 in a run without such gaps.
+    pub writes_in_gaps: u64,
+}
+
+impl Summary {
+    /// The line of one run.
+    pub fn of(run: &RunData) -> Self {
+        Self::from_parts(run, &Latency::of(run), &Overhead::of(run), &RunConsistency::of(run))
+    }
+
+    /// The line of one run whose parts are at hand.
+    fn from_parts(run: &RunData, latency: &Latency, overhead: &Overhead, consistency: &RunConsistency) -> Self {
+        let predicted = latency.predicted;
+        let is_sound = run.contradictions.is_empty();
+        let is_in_gap =
+            |write: &&WriteRow| run.manifest.gaps.iter().any(|gap| gap.overlaps(write.start_us, write.end()));
+        let differing = |at: &Consistency| (is_sound && at.has_leader()).then(|| at.total.differing());
+        Self {
+            quorum: latency.quorum,
+            n: latency.n,
+            failed: latency.failed,
+            unknown: latency.unknown,
+            mean_ms: latency.mean.map(|mean| mean.value_ms),
+            median_ms: latency.median.map(|quantile| quantile.value_ms),
+            p95_ms: latency.p95.map(|quantile| quantile.value_ms),
+            p99_ms: latency.p99.map(|quantile| quantile.value_ms),
+            predicted_mean_ms: predicted.map(|figures| figures.mean_ms),
+            predicted_median_ms: predicted.map(|figures| figures.median_ms),
+            predicted_p95_ms: predicted.map(|figures| figures.p95_ms),
+            predicted_p99_ms: predicted.map(|figures| figures.p99_ms),
+            overhead_p50_ms: overhead.p50.map(|quantile| quantile.value_ms),
+            overhead_p99_ms: overhead.p99.map(|quantile| quantile.value_ms),
+            behind_at_last_ack: differing(&consistency.at_last_ack),
+            diverged: differing(&consistency.settled).filter(|_| run.manifest.settled),
+            wall_s: run.manifest.wall_us.as_secs(),
+            writes_in_gaps: run.writes.iter().filter(is_in_gap).count() as u64,
+        }
+    }
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use super::*;
+    use crate::fixture::RunBuilder;
+    use labctl_core::model::{Micros, NodeId, TimeSpan};
+
+    #[test]
+    fn serializes_to_the_columns_of_the_issue() {
+        let mut writer = csv::Writer::from_writer(Vec::new());
+        writer.serialize(Summary::of(&RunBuilder::new(1).build())).unwrap();
+        let text = String::from_utf8(writer.into_inner().unwrap()).unwrap();
+        assert_eq!(
+            text.lines().next(),
+            Some(
+                "quorum,n,failed,unknown,mean_ms,median_ms,p95_ms,p99_ms,predicted_mean_ms,\
+                 predicted_median_ms,predicted_p95_ms,predicted_p99_ms,overhead_p50_ms,\
+                 overhead_p99_ms,behind_at_last_ack,diverged,wall_s,writes_in_gaps"
+            )
+        );
+    }
+
+    #[test]
+    fn takes_each_figure_from_its_place() {
+        let run = RunBuilder::new(2)
+            .write_with_delays(0, 21_000, &[10_000, 20_000, 30_000, 40_000, 50_000])
+            .write_with_delays(10, 43_000, &[50_000, 40_000, 900_000, 800_000, 70_000])
+            .build();
+        let summary = Summary::of(&run);
+        assert_eq!((summary.quorum, summary.n, summary.failed, summary.unknown), (2, 2, 0, 0));
+        assert_eq!((summary.mean_ms, summary.median_ms), (Some(32.0), Some(32.0)));
+        assert_eq!((summary.overhead_p50_ms, summary.overhead_p99_ms), (Some(-3.0), Some(0.92)));
+        assert_eq!((summary.behind_at_last_ack, summary.diverged), (Some(4), Some(0)));
+        assert_eq!(summary.wall_s, run.manifest.wall_us.as_secs());
+    }
+
+    #[test]
+    fn writes_under_way_in_a_gap_are_counted_once() {
+        use labctl_core::data::{GapFacts, GapKind};
+        // Writes start every ten seconds; these take 10, 30 and 50 ms.
+        let run = (0..3).fold(RunBuilder::new(1), |run, i| run.write_with_delays(i, 10_000 + i * 20_000, &[1_000; 5]));
+        let mut run = run.build();
+        assert_eq!(Summary::of(&run).writes_in_gaps, 0);
+        let gap = |start_us, length_us, kind| GapFacts {
+            start_us: Micros::new(start_us),
+            length_us: TimeSpan::new(length_us),
+            kind,
+        };
+        run.manifest.gaps = vec![
+            gap(-500_000, 400_000, GapKind::Stalled),
+            gap(5_000, 5_000_000, GapKind::Stalled),
+            gap(9_000, 200_000, GapKind::Stalled),
+            // On the run's clock that is one moment, between two writes.
+            gap(10_040_000, 60_000_000, GapKind::Suspended),
+            gap(20_040_000, 60_000_000, GapKind::Suspended),
+        ];
+        assert_eq!(Summary::of(&run).writes_in_gaps, 2);
+    }
+
+    #[test]
+    fn a_run_that_did_not_settle_has_no_divergence_to_report() {
+        let mut run = RunBuilder::new(1).write_with_delays(0, 9, &[1; 5]).build();
+        run.manifest.settled = false;
+        assert_eq!(Summary::of(&run).diverged, None);
+        run.at_last_ack.remove(&NodeId::Leader);
+        assert_eq!(Summary::of(&run).behind_at_last_ack, None);
+    }
+
+    #[test]
+    fn an_impossible_quorum_leaves_every_latency_empty() {
+        let mut run = RunBuilder::new(6).write_with_delays(0, 9, &[1; 5]).build();
+        run.writes[0].outcome = labctl_core::data::WriteOutcome::Failed;
+        let summary = Summary::of(&run);
+        assert_eq!((summary.n, summary.failed), (0, 1));
+        assert_eq!((summary.mean_ms, summary.predicted_mean_ms, summary.overhead_p50_ms), (None, None, None));
+    }
+}

@@ -1,0 +1,210 @@
+//! t-visibility of the writes of a run, from its trace.
+
+use rand::rngs::ChaCha8Rng;
+
+use super::figures::Reader;
+use super::visibility::{Visible, binomial};
+use super::wars::{DrawnRead, ReadPath};
+use crate::chance::Chance;
+use crate::copies::{Arrival, WriteCopies, merged};
+use crate::stats::{Dependence, Interval, Series, t_quantile};
+use labctl_core::model::{Micros, Packed, TimeSpan, pack_fields};
+
+/// Reads that are drawn in all, where reads take time.
+const READS: usize = 200_000;
+
+/// Most reads that are drawn after one write.
+const MOST_READS: usize = 2_000;
+
+/// The chance that a read returns a write, averaged over a run's writes: a step wherever it
+/// grows.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(super) struct Steps {
+    writes: u64,
+    followers: u64,
+    /// Whether the chance at the acknowledgement only repeats how many acknowledgements it waits for.
+    is_identity: bool,
+    /// Whether neighbouring writes depend on each other in when a read finds them.
+    dependence: Option<Dependence>,
+    /// Ascending.
+    at_us: Vec<TimeSpan>,
+    /// The chances of all writes together and their squares, from each step on.
+    sums: Vec<(f64, f64)>,
+}
+
+/// When a write's chance grows, and by how much.
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct Gain {
+    at_us: TimeSpan,
+    write: usize,
+    by: f64,
+}
+
+/// When each follower had each acknowledged write, in order of start, by one end of its arrival:
+/// after the acknowledgement, negative before it, [`Micros::MAX`] never.
+pub(super) fn leads(
+    writes: &[WriteCopies<'_>],
+    end: fn(Arrival) -> Option<Micros>,
+) -> impl ExactSizeIterator<Item = Vec<Micros>> {
+    let mut in_order: Vec<_> = writes.iter().filter(|write| write.acknowledged_us().is_some()).collect();
+    in_order.sort_by_key(|write| (write.row.start_us, write.row.write));
+    in_order.into_iter().map(move |write| {
+        write.arrivals().map(|arrival| end(arrival).map_or(Micros::MAX, |at_us| at_us - write.row.end())).collect()
+    })
+}
+
+/// A write reached one more follower, which makes `reached` of them, this long after its acknowledgement.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct RankedArrival {
+    at_us: TimeSpan,
+    write: usize,
+    reached: usize,
+}
+pack_fields!(RankedArrival: at_us, write, reached);
+
+/// All arrivals of some writes, for reads that take no time.
+pub(super) struct RankedArrivals {
+    writes: usize,
+    followers: usize,
+    /// Ascending.
+    arrivals: Packed<RankedArrival>,
+}
+
+/// How many arrivals are sorted at a time, which bounds the memory of those that are not packed.
+const SORTED_AT_ONCE: usize = 1 << 18;
+
+impl RankedArrivals {
+    pub(super) fn new(leads: impl ExactSizeIterator<Item = Vec<Micros>>) -> Self {
+        let (writes, mut followers) = (leads.len(), 0);
+        let (mut sorted, mut unsorted) = (Vec::<Packed<RankedArrival>>::new(), Vec::new());
+        for (write, mut leads_us) in leads.enumerate() {
+            followers = leads_us.len();
+            leads_us.sort_unstable();
+            let arrived = (1..).zip(leads_us).filter(|(_, lead_us)| *lead_us != Micros::MAX);
+            unsorted.extend(arrived.map(|(reached, lead_us)| RankedArrival {
+                at_us: lead_us.since(Micros::ZERO),
+                write,
+                reached,
+            }));
+            if unsorted.len() >= SORTED_AT_ONCE || write + 1 == writes {
+                unsorted.sort_unstable();
+                sorted.push(unsorted.drain(..).collect());
+            }
+        }
+        Self { writes, followers, arrivals: merged(sorted.iter().map(Packed::iter), |arrival| arrival.at_us).collect() }
+    }
+
+    /// Reads from R followers: exact over all choices of followers. The first of R random ones to have the write is the j-th of all N
+    /// to have it with chance C(N - j, R - 1) / C(N, R).
+    pub(super) fn steps(&self, replicas: u32, is_identity: bool, are_dependent: Option<bool>) -> Steps {
+        let n = self.followers as u64;
+        let chances: Vec<f64> = (1..=n).map(|j| binomial(n - j, replicas - 1) / binomial(n, replicas)).collect();
+        let gain = |RankedArrival { at_us, write, reached }| Gain { at_us, write, by: chances[reached - 1] };
+        Steps { is_identity, ..Steps::of(self.writes, self.followers, self.arrivals.iter().map(gain), are_dependent) }
+    }
+}
+
+impl Steps {
+    /// Reads whose messages take time, drawn at random after each write: for each reader and
+    /// number of followers R.
+    pub(super) fn drawn(
+        leads: &[Vec<Micros>],
+        replicas: &[u32],
+        path: &ReadPath,
+        rng: &mut ChaCha8Rng,
+        are_dependent: Option<bool>,
+    ) -> Vec<(Reader, u32, Self)> {
+        let reads = (READS / leads.len().max(1)).clamp(1, MOST_READS);
+        let kinds = path.kinds(replicas);
+        let mut gains: Vec<Vec<Gain>> = vec![Vec::new(); kinds.len()];
+        let followers = leads.first().map_or(0, Vec::len);
+        let mut reading = DrawnRead::new(path, followers);
+        for (write, leads_us) in leads.iter().enumerate() {
+            for _ in 0..reads {
+                reading.draw(rng);
+                reading.waits(&kinds, leads_us, |kind, wait_us, _| {
+                    let gain = Gain { at_us: wait_us, write, by: 1.0 / reads as f64 };
+                    gains[kind].extend((wait_us != TimeSpan::MAX).then_some(gain));
+                });
+            }
+        }
+        let steps = |((reader, replicas), mut gains): (_, Vec<Gain>)| {
+            gains.sort_unstable_by_key(|gain| (gain.at_us, gain.write));
+            (reader, replicas, Self::of(leads.len(), followers, gains.iter().copied(), are_dependent))
+        };
+        kinds.into_iter().zip(gains).map(steps).collect()
+    }
+
+    /// Adds up gains that are sorted by time. `are_dependent` as in [`Series::new`]; `None` of drawn writes, which never are.
+    fn of(
+        writes: usize,
+        followers: usize,
+        gains: impl DoubleEndedIterator<Item = Gain> + Clone,
+        are_dependent: Option<bool>,
+    ) -> Self {
+        let dependence = are_dependent.map(|are_dependent| dependence(writes, gains.clone(), are_dependent));
+        let mut steps = Self { writes: writes as u64, followers: followers as u64, dependence, ..Self::default() };
+        let mut chances = vec![0.0_f64; writes];
+        let (mut sum, mut squares) = (0.0, 0.0);
+        for Gain { at_us, write, by } in gains {
+            let Some(chance) = chances.get_mut(write) else { continue };
+            squares += by * (2.0 * *chance + by);
+            sum += by;
+            *chance += by;
+            if steps.at_us.last() == Some(&at_us) {
+                steps.sums.pop();
+            } else {
+                steps.at_us.push(at_us);
+            }
+            steps.sums.push((sum, squares));
+        }
+        steps
+    }
+}
+
+/// Whether neighbouring writes depend on each other, by how long each is missed on average. Where it
+/// is missed for good, that is as long as the latest that came.
+fn dependence(writes: usize, gains: impl DoubleEndedIterator<Item = Gain> + Clone, are_dependent: bool) -> Dependence {
+    let latest_us = gains.clone().next_back().map_or(0.0, |gain| gain.at_us.get() as f64);
+    let mut missed_us = vec![latest_us; writes];
+    for Gain { at_us, write, by } in gains {
+        missed_us[write] -= by * (latest_us - at_us.get() as f64);
+    }
+    let missed_us: Vec<Micros> = missed_us.into_iter().map(|us| Micros::new(us.round() as i64)).collect();
+    Series::new(&missed_us, are_dependent).dependence()
+}
+
+impl Visible for Steps {
+    fn seen(&self, t_us: TimeSpan) -> Option<Chance> {
+        let passed = self.at_us.partition_point(|at_us| *at_us <= t_us);
+        let (sum, squares) = passed.checked_sub(1).and_then(|last| self.sums.get(last)).copied().unwrap_or((0.0, 0.0));
+        let chance = Chance::of_mean(self.writes, sum, squares)?;
+        Some(if self.is_identity && t_us == TimeSpan::ZERO || self.is_dependent() {
+            Chance { standard_error: None, interval: Interval::OPEN, ..chance }
+        } else {
+            chance
+        })
+    }
+
+    /// Student's: the score interval of a chance near 1 ends nearer above it than where it is reached.
+    fn margins(&self, chance: &Chance) -> Option<[f64; 2]> {
+        let half = chance.standard_error? * t_quantile(self.writes as f64 - 1.0)?;
+        Some([half.min(chance.value), half.min(1.0 - chance.value)])
+    }
+
+    fn is_identity(&self) -> bool {
+        self.is_identity
+    }
+
+    fn dependence(&self) -> Option<Dependence> {
+        self.dependence
+    }
+
+    fn pairs(&self) -> Option<u64> {
+        Some(self.writes * self.followers)
+    }
+
+    fn last_us(&self) -> TimeSpan {
+        self.at_us.last().copied().unwrap_or_default()
+    }
+}

@@ -1,0 +1,116 @@
+//! Maps of followers by keys: grids of cells, some of which stand out, two side by side for each quorum.
+
+use serde::Serialize;
+
+use super::axis::draw_title;
+use super::colour::{Colour, Hue};
+use super::scene::{Anchor, Scene, Stroke};
+
+const WIDTH: u32 = 900;
+const LEFT: f64 = 64.0;
+const GAP: f64 = 64.0;
+const ROW: f64 = 22.0;
+const SMALL: f64 = 11.0;
+
+/// One quorum's maps.
+#[derive(Debug, Clone, Serialize)]
+pub struct QuorumMaps {
+    pub(crate) quorum: u32,
+    /// The name of its colour.
+    pub(crate) hue: &'static str,
+    pub(crate) maps: [Map; 2],
+}
+
+/// One map.
+#[derive(Debug, Clone, Serialize)]
+pub(crate) struct Map {
+    pub(crate) caption: String,
+    /// Stands above it in the PNG file, whose columns have headings.
+    #[serde(skip)]
+    pub(crate) note: String,
+    pub(crate) keys: Vec<String>,
+    pub(crate) rows: Vec<MapRow>,
+}
+
+/// A follower's row of a map.
+#[derive(Debug, Clone, Serialize)]
+pub(crate) struct MapRow {
+    pub(crate) follower: String,
+    #[serde(skip)]
+    pub(crate) has_answered: bool,
+    /// One for each key, or empty if the follower did not answer.
+    pub(crate) cells: Vec<MapCell>,
+}
+
+/// One pair of follower and key.
+#[derive(Debug, Clone, Serialize)]
+pub(crate) struct MapCell {
+    /// `match`, `older`, `missing` or `foreign`.
+    pub(crate) state: &'static str,
+    pub(crate) letter: &'static str,
+    /// What the follower holds, and why.
+    pub(crate) title: String,
+}
+
+/// The maps of a quorum a row, below the headings of the two columns.
+pub(crate) fn scene(quorums: &[QuorumMaps], headings: [&str; 2], title: &str, subtitle: &str) -> Scene {
+    let height = |of: &QuorumMaps| of.maps.iter().map(|map| map.rows.len()).max().unwrap_or(0) as f64 * ROW + 56.0;
+    let heights: f64 = quorums.iter().map(height).sum();
+    let mut scene = Scene::new(WIDTH, (116.0 + heights).ceil() as u32);
+    draw_title(&mut scene, Some((title, subtitle)));
+    let width = (f64::from(WIDTH) - LEFT - GAP - 20.0) / 2.0;
+    let lefts = [LEFT, LEFT + width + GAP];
+    for (left, heading) in lefts.into_iter().zip(headings) {
+        scene.text((left, 88.0), heading, 14.0, Colour::Ink, Anchor::Start);
+    }
+    let mut top = 106.0;
+    for of in quorums {
+        let colour = Colour::Text(Hue::of_quorum(of.quorum));
+        scene.text((12.0, top + 8.0), format!("W = {}", of.quorum), 14.0, colour, Anchor::Start);
+        for (left, map) in lefts.into_iter().zip(&of.maps) {
+            draw(&mut scene, map, (left, top), width);
+        }
+        top += height(of);
+    }
+    scene
+}
+
+fn draw(scene: &mut Scene, map: &Map, (left, top): (f64, f64), width: f64) {
+    scene.text((left, top + 8.0), &map.note, 13.0, Colour::Muted, Anchor::Start);
+    let column = (width / map.keys.len().max(1) as f64).min(38.0);
+    let body = top + 36.0;
+    for (i, key) in map.keys.iter().enumerate() {
+        let middle = left + column * (i as f64 + 0.5);
+        scene.text((middle, body - 9.0), key, SMALL, Colour::Muted, Anchor::Middle);
+    }
+    for (i, row) in map.rows.iter().enumerate() {
+        let y = body + ROW * i as f64;
+        scene.text((left - 8.0, y + ROW / 2.0), &row.follower, SMALL, Colour::Muted, Anchor::End);
+        if !row.has_answered {
+            scene.text((left, y + ROW / 2.0), "did not answer", SMALL, Colour::Muted, Anchor::Start);
+        }
+        for (i, cell) in row.cells.iter().enumerate() {
+            let corner = (left + column * i as f64 + 1.0, y + 1.0);
+            let opposite = (left + column * (i + 1) as f64 - 1.0, y + ROW - 1.0);
+            draw_cell(scene, cell, corner, opposite);
+        }
+    }
+}
+
+/// Filled if the copy is older, an outline if it is missing, black if it is foreign.
+fn draw_cell(scene: &mut Scene, cell: &MapCell, corner: (f64, f64), opposite: (f64, f64)) {
+    let colour = if cell.state == "foreign" { Colour::Paper } else { Colour::Ink };
+    match cell.state {
+        "match" => return scene.rect(corner, opposite, Colour::Surface),
+        "older" => scene.rect(corner, opposite, Colour::Hue(Hue::Purple)),
+        "missing" => {
+            let ((left, top), (right, bottom)) =
+                ((corner.0 + 1.0, corner.1 + 1.0), (opposite.0 - 1.0, opposite.1 - 1.0));
+            let outline = vec![(left, top), (right, top), (right, bottom), (left, bottom), (left, top - 1.0)];
+            scene.path(outline, Stroke::solid(Colour::Hue(Hue::Purple), 2.0));
+        }
+        _ => scene.rect(corner, opposite, Colour::Ink),
+    }
+    let middle = ((corner.0 + opposite.0) / 2.0, (corner.1 + opposite.1) / 2.0);
+    scene.text(middle, cell.letter, 12.0, colour, Anchor::Middle);
+}

@@ -1,0 +1,17 @@
+//! Forms of figures: functions from plain numbers, names and hues to scenes. They know no topic; its file in `topics/` fills
+//! them in.
+
+pub mod against_quorum;
+mod axis;
+mod canvas;
+mod colour;
+pub(crate) mod copies;
+pub(crate) mod grid;
+pub(crate) mod rows;
+mod scene;
+pub(crate) mod shares;
+pub mod small_multiples;
+
+pub(crate) use canvas::DrawError;
+pub use colour::{Hue, variables};
+pub use scene::{Scene, Shape};

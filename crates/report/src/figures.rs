@@ -1,0 +1,79 @@
+//! The figures of a report as they are made: SVG into the page, PNG beside it.
+
+use std::num::NonZero;
+use std::thread;
+
+use super::ReportError;
+use super::charts::Scene;
+use super::charts::against_quorum::Whiskers;
+use super::document::{Block, Figure, Table};
+use labctl_metrics::Interval;
+
+/// The PNG files to draw, in the order of the report.
+#[derive(Debug, Default)]
+pub struct Figures(Vec<(&'static str, Scene)>);
+
+/// What goes with a figure.
+pub struct Legend {
+    /// Its anchor.
+    pub id: String,
+    /// The PNG file's name.
+    pub file: &'static str,
+    /// Its finding, a sentence.
+    pub caption: String,
+    /// How to read it.
+    pub reading: String,
+}
+
+/// An interval as it is drawn; `None` if it has no end.
+pub fn whiskers(Interval { lower, upper }: Interval) -> Option<Whiskers> {
+    (lower.is_some() || upper.is_some()).then_some(Whiskers { lower, upper })
+}
+
+impl Figures {
+    /// Has `scene` drawn into a PNG file.
+    pub(crate) fn picture(&mut self, file: &'static str, scene: Scene) {
+        self.0.push((file, scene));
+    }
+
+    /// Draws `page` into the page and has `file` drawn into a PNG file.
+    pub fn add(&mut self, legend: Legend, page: &Scene, file: Scene, table: Table) -> Result<Block, ReportError> {
+        self.figure(legend, page, file, table).map(Block::Figure)
+    }
+
+    /// The same as no block of a section.
+    pub(super) fn figure(
+        &mut self,
+        legend: Legend,
+        page: &Scene,
+        picture: Scene,
+        table: Table,
+    ) -> Result<Figure, ReportError> {
+        let Legend { id, file, caption, reading } = legend;
+        self.picture(file, picture);
+        let svg = page.svg(&caption)?;
+        Ok(Figure { id, caption, reading, svg, file, table })
+    }
+
+    /// Draws every PNG file, on as many threads as there are processors: that is most of the
+    /// work of a report. Answers them by name, in order.
+    pub fn draw(&self) -> Result<Vec<(&'static str, Vec<u8>)>, ReportError> {
+        let threads = thread::available_parallelism().map_or(1, NonZero::get);
+        let drawn: Vec<_> = thread::scope(|scope| {
+            let share = self.0.len().div_ceil(threads).max(1);
+            let workers: Vec<_> = self
+                .0
+                .chunks(share)
+                .map(|scenes| scope.spawn(|| scenes.iter().map(|(name, scene)| Ok((*name, scene.png()?))).collect()))
+                .collect();
+            workers
+                .into_iter()
+                .map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+                .collect()
+        });
+        drawn
+            .into_iter()
+            .collect::<Result<Vec<Vec<_>>, ReportError>>()
+            .map(|files| files.into_iter().flatten().collect())
+    }
+}

@@ -1,0 +1,242 @@
+//! What was tested: the original lab's statements, the leader, and what an acknowledgement meant.
+
+use crate::document::{Block, Table};
+use crate::model::{ComparedExperiment, ComparedRun, Report, RunReport};
+use crate::number::{NONE, bounds, count, fixed, grouped, listed, maybe, ms};
+use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use labctl_metrics::{Bounds, Claim, ClaimFinding, Diagnosis, Divergence, Durability, Evidence, LeaderDefect, Need};
+
+pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's claims", ReaderQuestion::Cost, claims);
+
+pub(super) const DIAGNOSIS: Topic = Topic {
+    needs: &[Need::IndependentWrites],
+    ..Topic::new("diagnosis", "Checks on the leader", ReaderQuestion::Node, diagnosis)
+};
+
+pub(super) const GUARANTEE: Topic = Topic {
+    needs: &[Need::Arrivals, Need::Received],
+    finding: Finding::Always(|report| guarantee(&report.runs)),
+    ..Topic::new("guarantee", "What an acknowledgement meant", ReaderQuestion::Node, |_, page| {
+        Ok(vec![Block::paragraph(page.finding())])
+    })
+};
+
+/// What each rule on the leader looks for.
+const RULES: [(LeaderDefect, &str); 4] = [
+    (LeaderDefect::WaitsForAll, "a leader that waits for all followers at every W"),
+    (LeaderDefect::WaitsForNone, "a leader that answers without waiting for any follower"),
+    (LeaderDefect::FewerThanW, "a leader that answers with fewer than W acknowledgements"),
+    (LeaderDefect::CancelsAtQuorum, "replication that is cancelled once W followers have acknowledged"),
+];
+
+fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
+    let row = |claim: &Claim| {
+        let verdict = match claim.finding {
+            ClaimFinding::Confirmed => "passes",
+            ClaimFinding::Refuted => "fails",
+            ClaimFinding::NotTestable => "not judged",
+        };
+        vec![claim.statement.to_owned(), verdict.to_owned(), outcome(&claim.evidence), claim.sentence.clone()]
+    };
+    let table = Table::new(
+        "What the original lab concluded, tested on this experiment. A verdict needs more than the outcome of these runs: \
+         a difference beyond chance, a mechanism that allows no other outcome, or a counterexample, measured or \
+         simulated.",
+    )
+    .text(&["the lab said", "verdict", "in these runs", "because"])
+    .rows(report.claims.iter().map(row));
+    Ok(std::iter::once(table).chain(guards(&report.experiments)).map(Block::Table).collect())
+}
+
+/// What keeps followers from diverging in each experiment that has data, and what it costs; `None` if
+/// there are no others, or none of them has anything that does.
+fn guards(experiments: &[ComparedExperiment]) -> Option<Table> {
+    if experiments.iter().flat_map(|experiment| &experiment.runs).all(|run| run.mechanism.is_none()) {
+        return None;
+    }
+    let row = |experiment: &ComparedExperiment| {
+        let runs = &experiment.runs;
+        let kept: Vec<&ComparedRun> = runs.iter().filter(|run| run.mechanism.is_some()).collect();
+        let guard = match kept.first().and_then(|run| run.mechanism) {
+            None if runs.iter().any(|run| run.diverged.is_some_and(|copies| copies > 0)) => "nothing".to_owned(),
+            None => "nothing known".to_owned(),
+            Some(mechanism) if kept.len() == runs.len() => mechanism.reason().to_owned(),
+            Some(mechanism) => {
+                format!("at W = {}: {}", listed(kept.iter().map(|run| run.quorum)), mechanism.reason())
+            }
+        };
+        let cells = |cell: fn(&ComparedRun) -> String| {
+            let ends = runs.first().into_iter().chain(runs.last().filter(|_| runs.len() > 1));
+            ends.map(|run| format!("{} at W = {}", cell(run), run.quorum)).collect::<Vec<_>>().join(", ")
+        };
+        vec![
+            experiment.name.to_string(),
+            guard,
+            cells(|run| format!("{} of {}", maybe(run.diverged, grouped), grouped(run.pairs))),
+            cells(|run| maybe(run.mean_ms, |mean| format!("{} ms", ms(mean)))),
+        ]
+    };
+    let table = Table::new(
+        "What keeps followers at what the leader holds, in each experiment that has data: copies wrong in the end in one run, \
+         and what a write took on average. A run without anything that does may match by luck.",
+    )
+    .text(&["experiment", "what keeps them together", "copies wrong in the end", "mean latency"]);
+    Some(table.rows(experiments.iter().map(row)))
+}
+
+/// Whether the statement held in the runs at hand. A guarantee is nothing that a run can hold.
+fn outcome(evidence: &Evidence) -> String {
+    let held = |held: bool| if held { "held" } else { "did not hold" }.to_owned();
+    match evidence {
+        Evidence::Steps { steps } if !steps.is_empty() => held(steps.iter().all(|step| step.rise.value_ms > 0.0)),
+        Evidence::Tails { shapes } => match shapes.as_slice() {
+            [low, high] => held(high.median_to_p95 > low.median_to_p95),
+            _ => NONE.to_owned(),
+        },
+        Evidence::Divergence { runs } => of_runs(runs),
+        Evidence::Steps { .. } | Evidence::Counterexamples { .. } => NONE.to_owned(),
+    }
+}
+
+/// `held`, or where it did and did not, as in "held at W = 1, did not hold at W = 2".
+fn of_runs(runs: &[Divergence]) -> String {
+    let outcomes = [(Some(true), "held"), (Some(false), "did not hold"), (None, "not known")];
+    let quorums = |held| listed(runs.iter().filter(|run| run.held == held).map(|run| run.quorum));
+    let parts: Vec<(&str, String)> =
+        outcomes.into_iter().map(|(held, name)| (name, quorums(held))).filter(|(_, at)| !at.is_empty()).collect();
+    match parts.as_slice() {
+        [] => NONE.to_owned(),
+        [(only, _)] => (*only).to_owned(),
+        parts => parts.iter().map(|(name, at)| format!("{name} at W = {at}")).collect::<Vec<_>>().join(", "),
+    }
+}
+
+fn diagnosis(report: &Report, _: &mut Page<'_>) -> Blocks {
+    if report.diagnoses.is_empty() {
+        let rules = listed(RULES.iter().map(|(_, what)| what));
+        let text = format!("{}{} {rules}.{}", busy(report), no_sign(report), judged(report));
+        return Ok(vec![Block::paragraph(text)]);
+    }
+    let blocks = report
+        .diagnoses
+        .iter()
+        .flat_map(|diagnosis| [Block::paragraph(diagnosis.sentence.clone()), Block::Table(readings(diagnosis))]);
+    Ok(blocks.collect())
+}
+
+/// That no rule applies. Writes that were answered before W followers had them are a sign all the
+/// same, of the leader or of a `writes.csv` that is not of the same run as the trace.
+fn no_sign(report: &Report) -> String {
+    let breaches = breaches(report.runs.iter().filter_map(|run| run.durability()));
+    if breaches.is_empty() {
+        return "No check found anything. The checks look for".to_owned();
+    }
+    let why = if report.runs.iter().any(|run| run.is_outside) {
+        "The leader answers too early"
+    } else {
+        "Either the leader answers too early, or writes.csv is not of the same run as the trace"
+    };
+    format!(
+        "Something is wrong: {breaches}. {why}. Besides that, no check of the figures by quorum found anything. The checks look for"
+    )
+}
+
+/// Broken promises, each with its W.
+fn breaches<'a>(all: impl Iterator<Item = &'a Durability>) -> String {
+    all.filter_map(|of| Some(of.breach?.to_string())).collect::<Vec<_>>().join("; ")
+}
+
+/// That the rules did not go by latencies at all, said first.
+fn busy(report: &Report) -> &'static str {
+    let is_busy = report.runs.iter().any(RunReport::was_machine_busy);
+    if is_busy { "The processors of this machine were too busy to judge a leader by long latencies. " } else { "" }
+}
+
+/// Which writes the rules had to go by, where some met a fault.
+fn judged(report: &Report) -> &'static str {
+    let met = || report.runs.iter().filter(|run| run.faults.is_some());
+    if met().count() == 0 {
+        ""
+    } else if met().all(|run| run.overhead.figures.n == 0) {
+        " Every write met a fault, so nothing could be said of latency."
+    } else {
+        " The checks of latency used the writes that met no fault."
+    }
+}
+
+fn readings(diagnosis: &Diagnosis) -> Table {
+    let what = RULES.iter().find(|(fault, _)| *fault == diagnosis.fault).map_or("", |(_, what)| what);
+    let (quantity, decimals) = match diagnosis.fault {
+        LeaderDefect::CancelsAtQuorum => ("shares of copies that never came", 2),
+        LeaderDefect::WaitsForAll | LeaderDefect::WaitsForNone | LeaderDefect::FewerThanW => {
+            ("mean latencies in ms", 1)
+        }
+    };
+    let readings = diagnosis.readings.iter().map(|reading| {
+        vec![reading.quorum.to_string(), fixed(reading.measured, decimals), fixed(reading.expected, decimals)]
+    });
+    Table::new(format!("What speaks for {what}: {quantity}.")).numbers(&["W", "measured", "expected"]).rows(readings)
+}
+
+/// Whether an acknowledgement meant W copies, and what older writes undid.
+fn guarantee(runs: &[RunReport]) -> String {
+    // At W = 0 an acknowledgement promises no copy.
+    let is_promise = |run: &&RunReport| run.quorum > 0 || runs.iter().all(|run| run.quorum == 0);
+    let all = || runs.iter().filter(is_promise).filter_map(|run| run.durability());
+    let sum = |of: fn(&Durability) -> u64| all().map(of).sum::<u64>();
+    let is_outside = runs.iter().any(|run| run.is_outside);
+    let (checked, unchecked) = (sum(|of| of.checked), sum(|of| of.unchecked));
+    let breaches = breaches(all());
+    let mut text = if breaches.is_empty() {
+        kept(checked, unchecked, is_outside)
+    } else {
+        let unknown =
+            if unchecked > 0 { format!(" {} could not be checked.", grouped(unchecked)) } else { String::new() };
+        format!("The promise that an acknowledged write has reached W followers was broken: {breaches}.{unknown}")
+    };
+    let fewer = Bounds { lower: sum(|of| of.held_by_fewer.lower), upper: sum(|of| of.held_by_fewer.upper) };
+    // Readers do not tell when a follower held a write that it did not show.
+    if !is_outside && fewer.upper > 0 {
+        let deaths = if runs.iter().any(|run| run.faults.is_some()) { ", or its follower had died" } else { "" };
+        text += &format!(
+            " A follower may lose a write again: {} of these writes (or a newer one of the key) were by then on fewer than W \
+             followers, because an older write had replaced it{deaths}.",
+            bounds(fewer, grouped)
+        );
+    }
+    let overwritten = all().filter(|of| of.overwritten_writes > 0);
+    let overwritten = listed(overwritten.map(|of| format!("{} at W = {}", grouped(of.overwritten_writes), of.quorum)));
+    if !overwritten.is_empty() {
+        text += &format!(
+            " Over the whole run, an older write replaced one on some follower that was acknowledged sooner or later: \
+             {overwritten}."
+        );
+    }
+    text
+}
+
+/// Of how many acknowledged writes it is known that they had reached W followers, if no other is known not to have.
+fn kept(checked: u64, unchecked: u64, is_outside: bool) -> String {
+    let against = if is_outside { "what readers saw" } else { "the trace" };
+    let all = count(checked + unchecked, "acknowledged write");
+    match (checked, unchecked) {
+        (0, _) => format!("Whether an acknowledged write had reached W followers does not follow from {against}."),
+        (_, 1..) if is_outside => format!(
+            "No acknowledged write is known to have been on fewer than W followers; readers, who look now and then, saw {} of {all} \
+             there in time.",
+            grouped(checked)
+        ),
+        (1, 0) => format!(
+            "Checked against {against}, the one acknowledged write had reached at least W followers when its client heard of it."
+        ),
+        (_, 0) => format!(
+            "Checked against {against}, each of {all} had reached at least W followers when its client heard of it."
+        ),
+        _ => format!(
+            "Checked against {against}, {} of {all} had reached at least W followers when their clients heard of it. Of the \
+             other {} that is not known.",
+            grouped(checked),
+            grouped(unchecked)
+        ),
+    }
+}

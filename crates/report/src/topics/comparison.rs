@@ -1,0 +1,246 @@
+//! What was measured beside others that have data: systems in the same network, their throughput, and other experiments.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use crate::charts::against_quorum::{Chart, Line, Measured};
+use crate::document::{Block, Noted, Table};
+use crate::model::{ComparedExperiment, ComparedRun, Report};
+use crate::number::{NONE, fixed, grouped, listed, maybe, ms};
+use crate::side_by_side::{HUES, NamedSystems, throughput};
+use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use labctl_core::model::ReplicationOrder;
+use labctl_metrics::{ComparedSystem, Concern, SystemRun, Throughput};
+
+pub(super) const SYSTEMS: Topic = Topic {
+    file: Some("systems.png"),
+    finding: Finding::IfAny(|report| systems_finding(&report.side_by_side.systems)),
+    ..Topic::new("systems", "Systems side by side", ReaderQuestion::Others, systems)
+};
+
+pub(super) const THROUGHPUT: Topic = Topic {
+    finding: Finding::IfAny(|report| throughput_finding(throughputs(report)?)),
+    ..Topic::new("throughput", "Writes a second without delays", ReaderQuestion::Others, |report, _| {
+        Ok(throughputs(report).and_then(throughput).into_iter().flat_map(Noted::into_blocks).collect())
+    })
+};
+
+pub(super) const EXPERIMENTS: Topic = Topic {
+    file: Some("experiments.png"),
+    finding: Finding::IfAny(|report| experiments_finding(&report.experiments)),
+    ..Topic::new("comparison", "Other experiments", ReaderQuestion::Others, experiments)
+};
+
+fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let systems = &report.side_by_side.systems;
+    let named = NamedSystems::by_version(&report.side_by_side);
+    let is_predicted = systems.iter().flat_map(|of| &of.runs).any(|run| run.predicted.is_some());
+    let dashed = if is_predicted { " Dashed lines of the same colour are predicted of the network alone." } else { "" };
+    let reading = format!(
+        "The same writes to different systems. Solid lines are measured: one run at each W, without the spread from run to \
+         run.{dashed}{}",
+        diverged(systems)
+    );
+    let subtitle = if is_predicted { "Solid: measured. Dashed: predicted of the network" } else { "Measured" };
+    let Noted { table, notes } = named.latency();
+    let figure = page.figure(reading, subtitle, table, |title| named.figure(title))?;
+    let mut blocks: Vec<Block> = Block::list(named.differences()).into_iter().chain([figure]).collect();
+    blocks.extend(Block::list(notes));
+    blocks.extend(named.overview().into_blocks());
+    let conditions = named.conditions();
+    blocks.extend(conditions.and_then(|table| Block::details("Conditions that differ between the systems", table)));
+    Ok(blocks)
+}
+
+/// Those in the network of the first.
+fn in_one_network(systems: &[ComparedSystem]) -> Vec<&ComparedSystem> {
+    systems.iter().filter(|of| !of.differs_in.contains(&Concern::Network)).collect()
+}
+
+/// Mean latency at the highest W that all in the same network have, or in several if there is one such system alone. `None` without
+/// systems.
+fn systems_finding(systems: &[ComparedSystem]) -> Option<String> {
+    if systems.is_empty() {
+        return None;
+    }
+    let same = in_one_network(systems);
+    let (beside, network) = match same.len() {
+        0 | 1 => (systems.iter().collect(), "in networks of their own"),
+        _ => (same, "in the same network"),
+    };
+    let Some(quorum) = common(&beside).last().copied() else {
+        return Some("No W was run with each of these systems".to_owned());
+    };
+    let latencies = each(&beside, quorum, |run| Some(format!("{} ms", ms(run.mean_ms?))));
+    Some(if latencies.is_empty() {
+        format!("No latency to compare at W = {quorum}")
+    } else {
+        format!("Mean latency {network} at W = {quorum}: {latencies}")
+    })
+}
+
+/// How many copies were wrong in the end at the lowest W that all in the same network have.
+fn diverged(systems: &[ComparedSystem]) -> String {
+    let same = in_one_network(systems);
+    let Some(quorum) = common(&same).first().copied() else { return String::new() };
+    let wrong = each(&same, quorum, |run| Some(format!("{} of {}", grouped(run.diverged?), grouped(run.pairs))));
+    if wrong.is_empty() { String::new() } else { format!(" Copies wrong in the end at W = {quorum}: {wrong}.") }
+}
+
+/// `24.1 ms with redis and 22.0 ms with the other system`.
+fn each(systems: &[&ComparedSystem], quorum: u32, tell: impl Fn(&SystemRun) -> Option<String>) -> String {
+    listed(systems.iter().filter_map(|of| Some(format!("{} with {}", tell(of.at(quorum)?)?, of.system))))
+}
+
+/// Every W that was run with each system.
+fn common(systems: &[&ComparedSystem]) -> Vec<u32> {
+    let is_everywhere = |quorum: &u32| systems.iter().all(|of| of.at(*quorum).is_some());
+    let first = systems.first().into_iter().flat_map(|of| of.runs.iter().map(|run| run.quorum));
+    first.filter(is_everywhere).collect()
+}
+
+/// Every throughput there is, in reports that set systems side by side, and in those of what was measured several times or
+/// beside other systems.
+fn throughputs(report: &Report) -> Option<&[Throughput]> {
+    let all = &report.side_by_side.throughput;
+    let is_several = |of: &Throughput| of.rounds_per_s.len() > 1;
+    let is_own = all.iter().any(|of| of.experiment == report.experiment && is_several(of));
+    (!report.side_by_side.systems.is_empty() || is_own).then_some(all.as_slice()).filter(|all| !all.is_empty())
+}
+
+/// The medians at the highest W that was run under the load with the most writes at a time.
+fn throughput_finding(all: &[Throughput]) -> Option<String> {
+    let load = all.first()?.load();
+    let quorum = all.iter().filter(|of| of.load() == load).map(|of| of.quorum).max()?;
+    let at = all.iter().filter(|of| of.load() == load && of.quorum == quorum);
+    let rates = listed(at.map(|of| format!("{} with {}", grouped(of.median_per_s.round() as u64), of.system)));
+    Some(format!("Writes a second without delays, {} at a time, at W = {quorum}: {rates}", load.0))
+}
+
+fn experiments(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let experiments = &report.experiments;
+    let drawn = drawn(experiments);
+    let few = match experiments.len() - drawn.len() {
+        0 => String::new(),
+        left_out => format!(
+            " Not drawn are {left_out} others, first of all those in which no copy was wrong; the table has them."
+        ),
+    };
+    let reading = format!(
+        "The share of copies that were wrong in the end. Solid lines are measured; dashed lines of the same \
+         colour are what the model expects on average.{few}"
+    );
+    let subtitle =
+        "Copies (one follower's value for one key) wrong in the end. Solid: measured. Dashed: expected by the model.";
+    let lines = drawn.into_iter().enumerate().map(|(i, experiment)| line(i, experiment));
+    let chart = Chart::new("Copies wrong in the end, %", "%", lines.collect());
+    let caption = "Copies wrong in the end of all copies, and in brackets how many the model expects on average.";
+    let wrong = by_quorum(caption, experiments, |run| {
+        let (wrong, all) = (maybe(run.diverged, grouped), grouped(run.pairs));
+        format!("{wrong} of {all} ({})", maybe(run.expected_diverged, |mean| fixed(mean, 1)))
+    });
+    let caption = "Mean write latency in ms, and in brackets the number of acknowledged writes.";
+    let latency = by_quorum(caption, experiments, |run| format!("{} ({})", maybe(run.mean_ms, ms), grouped(run.n)));
+    let figure = page.figure(reading, subtitle, wrong, |title| chart.scene(title))?;
+    Ok(vec![Block::Table(conditions(experiments)), figure, Block::Table(latency)])
+}
+
+/// What sets the experiments apart. `None` without others.
+fn experiments_finding(experiments: &[ComparedExperiment]) -> Option<String> {
+    let this = experiments.first()?;
+    let wrong = |experiment: &ComparedExperiment, quorum: u32| {
+        let run = experiment.runs.iter().find(|run| run.quorum == quorum)?;
+        Some((run.diverged?, run.pairs))
+    };
+    // How far apart the experiments are at a W; of equals the least W.
+    let apart = |quorum: &u32| {
+        let all = || experiments.iter().filter_map(|experiment| wrong(experiment, *quorum)).map(|(wrong, _)| wrong);
+        (all().max().unwrap_or(0) - all().min().unwrap_or(0), Reverse(*quorum))
+    };
+    let Some(quorum) = quorums(experiments).into_iter().max_by_key(apart) else {
+        return Some("Other experiments".to_owned());
+    };
+    let told = experiments.iter().filter_map(|experiment| {
+        let (wrong, pairs) = wrong(experiment, quorum)?;
+        let apart = what_differs(this, experiment);
+        Some(format!("{} of {} in {}{apart}", grouped(wrong), grouped(pairs), experiment.name))
+    });
+    Some(format!("Copies wrong in the end at W = {quorum}, in one run each: {}", listed(told)))
+}
+
+/// What sets an experiment apart from this one, in brackets.
+fn what_differs(this: &ComparedExperiment, other: &ComparedExperiment) -> String {
+    let order = (this.order != other.order).then(|| match other.order {
+        Some(ReplicationOrder::Version) => "followers keep the newest version".to_owned(),
+        Some(ReplicationOrder::Arrival) => "followers keep what came last".to_owned(),
+        None => "one log".to_owned(),
+    });
+    let link = (this.link != other.link && other.order.is_some()).then(|| format!("{} links", other.link));
+    let pacing = (this.pacing != other.pacing).then(|| format!("{} pacing", other.pacing));
+    let differences: Vec<String> = [order, link, pacing].into_iter().flatten().collect();
+    if differences.is_empty() { String::new() } else { format!(" ({})", differences.join(", ")) }
+}
+
+/// All experiments, or if they are more than lines can be told apart, this one and those with the most copies wrong.
+fn drawn(experiments: &[ComparedExperiment]) -> Vec<&ComparedExperiment> {
+    const MAX_LINES: usize = HUES.len() + 1;
+    let mut drawn: Vec<&ComparedExperiment> = experiments.iter().collect();
+    if drawn.len() > MAX_LINES {
+        let wrong = |of: &ComparedExperiment| of.runs.iter().filter_map(|run| run.diverged).sum::<u64>();
+        drawn[1..].sort_by_key(|of| Reverse(wrong(of)));
+        drawn.truncate(MAX_LINES);
+    }
+    drawn
+}
+
+/// This experiment in ink, the others each in its hue.
+fn line(index: usize, experiment: &ComparedExperiment) -> Line {
+    let share = |pairs: u64, count: f64| (pairs > 0).then(|| 100.0 * count / pairs as f64);
+    let measured = |run: &ComparedRun| {
+        let value = share(run.pairs, run.diverged? as f64)?;
+        Some(Measured { quorum: run.quorum, value, interval: None })
+    };
+    let predicted = |run: &ComparedRun| Some((run.quorum, share(run.pairs, run.expected_diverged?)?));
+    Line {
+        name: experiment.name.to_string(),
+        hue: index.checked_sub(1).map(|i| HUES[i % HUES.len()]),
+        measured: experiment.runs.iter().filter_map(measured).collect(),
+        predicted: experiment.runs.iter().filter_map(predicted).collect(),
+    }
+}
+
+fn conditions(experiments: &[ComparedExperiment]) -> Table {
+    let row = |e: &ComparedExperiment| {
+        vec![
+            e.name.to_string(),
+            e.pacing.to_string(),
+            e.order.map_or_else(|| "log".to_owned(), |order| order.to_string()),
+            e.link.to_string(),
+            e.delays.clone(),
+            grouped(u64::from(e.writes)),
+        ]
+    };
+    Table::new("The experiments that have data.")
+        .text(&["experiment", "pacing", "order", "links", "delays"])
+        .numbers(&["writes a run"])
+        .rows(experiments.iter().map(row))
+}
+
+/// Every W of any experiment.
+fn quorums(experiments: &[ComparedExperiment]) -> BTreeSet<u32> {
+    experiments.iter().flat_map(|experiment| &experiment.runs).map(|run| run.quorum).collect()
+}
+
+/// A row an experiment, a column a W.
+fn by_quorum(caption: &str, experiments: &[ComparedExperiment], cell: impl Fn(&ComparedRun) -> String) -> Table {
+    let quorums = quorums(experiments);
+    let row = |experiment: &ComparedExperiment| {
+        let at = |quorum: &u32| experiment.runs.iter().find(|run| run.quorum == *quorum);
+        let cells = quorums.iter().map(|quorum| at(quorum).map_or_else(|| NONE.to_owned(), &cell));
+        std::iter::once(experiment.name.to_string()).chain(cells).collect()
+    };
+    Table::new(caption)
+        .text(&["experiment"])
+        .numbers(&quorums.iter().map(|quorum| format!("W = {quorum}")).collect::<Vec<_>>())
+        .rows(experiments.iter().map(row))
+}

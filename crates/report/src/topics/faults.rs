@@ -1,0 +1,275 @@
+//! What was broken on purpose, and what came of it.
+
+use super::writes::{MAX_PANELS, panel, scatter};
+use crate::charts::rows::Shade;
+use crate::document::{Block, Table};
+use crate::model::{FaultReport, Report, RunReport};
+use crate::number::{NONE, bounds, fixed, grouped, listed, maybe, ms};
+use crate::several_runs::{evenly, first_and_last};
+use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use labctl_metrics::{Bounds, LostCopies, Need, Returned, Spell, Spread};
+
+/// Most lost writes that are listed.
+const MAX_WRITES: usize = 200;
+
+pub(super) const TOPIC: Topic = Topic {
+    file: Some("faults.png"),
+    finding: Finding::IfAny(|report| finding(&report.runs)),
+    answer: |report| answer(&report.runs),
+    ..Topic::new("faults", "What was broken, and what came of it", ReaderQuestion::Faults, blocks)
+};
+
+fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let faults: Vec<&FaultReport> = report.runs.iter().filter_map(|run| run.faults.as_ref()).collect();
+    let shade = |spell: &Spell| Shade {
+        name: format!("{} {}", spell.node, spell.kind),
+        from: spell.begun_ms / 1000.0,
+        to: spell.ended_ms.map(|ms| ms / 1000.0),
+    };
+    let panel = |of: &&FaultReport| panel(of.figures.quorum, &of.writes, of.figures.spells.iter().map(shade).collect());
+    let scatter = scatter(evenly(&faults, MAX_PANELS).into_iter().map(panel).collect());
+    let reading = "Each mark is a write, at the time it began; its height is how long it took. A disc was \
+                   acknowledged, a cross refused, a ring had no answer. The ground is grey while a fault lasts.";
+    let subtitle = "Disc: acknowledged. Cross: refused. Ring: no answer. Grey: while a fault lasts.";
+    let all: Vec<(u32, &Spell)> =
+        faults.iter().flat_map(|of| of.figures.spells.iter().map(|spell| (of.figures.quorum, spell))).collect();
+    let figure = page.figure(reading, subtitle, spells(&all), |title| scatter.scene(title))?;
+    let mut blocks = vec![figure, Block::Table(missed(&all))];
+    blocks.extend(returned(&faults).map(Block::Table));
+    blocks.extend(losses(&faults));
+    blocks.extend(untold_loss(&report.runs));
+    Ok(blocks)
+}
+
+/// What the faults did to writes, as a title; `None` where nothing was broken.
+fn finding(runs: &[RunReport]) -> Option<String> {
+    let faults = || runs.iter().filter_map(|run| run.faults.as_ref());
+    if faults().next().is_some() && faults().all(|faults| faults.figures.met == 0) {
+        return Some("No write was under way during a fault".to_owned());
+    }
+    let missed = |run: &RunReport| {
+        let figures = &run.faults.as_ref()?.figures;
+        Some(format!("{} of {} at W = {}", grouped(figures.missed), grouped(figures.met), run.quorum))
+    };
+    let missed: Vec<String> = first_and_last(runs, missed).into_iter().map(|(_, missed)| missed).collect();
+    (!missed.is_empty()).then(|| format!("Writes that met a fault and were not acknowledged: {}", missed.join(", ")))
+}
+
+/// What the faults cost, for the answer; `None` where nothing was broken.
+fn answer(runs: &[RunReport]) -> Option<String> {
+    let sentences = [finding(runs).map(|finding| format!("{finding}.")), leader_loss(runs), caught_up(runs)];
+    let sentences: Vec<String> = sentences.into_iter().flatten().collect();
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+fn leader_loss(runs: &[RunReport]) -> Option<String> {
+    let loss = |run: &RunReport| {
+        let loss = run.faults.as_ref()?.figures.leader_loss.as_ref()?;
+        let writes = |of: Bounds<f64>| bounds(of, |writes| fixed(writes, 1).trim_end_matches(".0").to_owned());
+        Some(format!(
+            "at W = {} {} of {} with the most advanced survivor in its place, {} on average with a random one, {} if what all \
+             hold is put together",
+            run.quorum,
+            writes(loss.most_advanced),
+            grouped(loss.acknowledged),
+            writes(loss.random),
+            bounds(loss.union, grouped)
+        ))
+    };
+    let losses: Vec<String> = first_and_last(runs, loss).into_iter().map(|(_, loss)| loss).collect();
+    (!losses.is_empty()).then(|| format!("The leader's death cost acknowledged writes: {}.", losses.join("; ")))
+}
+
+/// Whether followers that came back made good what they missed. What an older write overtook is
+/// no part of that: it needs no fault.
+fn caught_up(runs: &[RunReport]) -> Option<String> {
+    let back = |run: &RunReport| run.faults.as_ref().map(|faults| faults.figures.returned.clone()).unwrap_or_default();
+    let back: Vec<(u32, Vec<Returned>)> =
+        runs.iter().map(|run| (run.quorum, back(run))).filter(|(_, back)| !back.is_empty()).collect();
+    let caught_up = |back: &[Returned]| {
+        let is = |outcome| back.iter().any(|back| back.caught_up == outcome);
+        if is(Some(false)) { Some(false) } else { (!is(None)).then_some(true) }
+    };
+    let sentences = [
+        (Some(true), "A follower that came back made good what it had missed"),
+        (Some(false), "A follower that came back did not make good what it had missed"),
+        (None, "Whether a follower that came back made good what it had missed is not known"),
+    ];
+    let sentence = |(outcome, text): (Option<bool>, &str)| {
+        let quorums: Vec<u32> =
+            back.iter().filter(|(_, back)| caught_up(back) == outcome).map(|(quorum, _)| *quorum).collect();
+        let at = if quorums.len() == back.len() { String::new() } else { format!(" at W = {}", listed(&quorums)) };
+        (!quorums.is_empty()).then(|| format!("{text}{at}."))
+    };
+    let mut told: Vec<String> = sentences.into_iter().filter_map(sentence).collect();
+    if back.iter().flat_map(|(_, back)| back).any(|back| back.overtaken > 0) {
+        told.push("Where it differs because an older write arrived last, that is not the fault's doing.".to_owned());
+    }
+    (!told.is_empty()).then(|| told.join(" "))
+}
+
+/// Every fault of every run.
+fn spells(all: &[(u32, &Spell)]) -> Table {
+    let seconds = |ms: f64| fixed(ms / 1000.0, 2);
+    let row = |(quorum, spell): &(u32, &Spell)| {
+        let writes = spell.writes;
+        let copies = |of: fn(LostCopies) -> u64| maybe(spell.lost_copies, |lost| grouped(of(lost)));
+        vec![
+            quorum.to_string(),
+            format!("{} {}", spell.node, spell.kind),
+            spell.detail.clone().unwrap_or_else(|| NONE.to_owned()),
+            seconds(spell.begun_ms),
+            maybe(spell.ended_ms, seconds),
+            grouped(writes.ok),
+            grouped(writes.failed),
+            grouped(writes.unknown),
+            copies(|lost| lost.failed),
+            copies(|lost| lost.timeout),
+        ]
+    };
+    let copies = if has_copies(all) { " Copies that were lost: refused at once, or timed out." } else { "" };
+    Table::new(format!(
+        "Each fault, from when to when in seconds, and the writes that were under way meanwhile, by how they \
+         ended.{copies}"
+    ))
+    .numbers(&["W"])
+    .text(&["fault", "how"])
+    .numbers(&["from", "to", "acknowledged", "refused", "no answer", "copies refused", "timed out"])
+    .rows(all.iter().map(row))
+}
+
+fn has_copies(all: &[(u32, &Spell)]) -> bool {
+    all.iter().any(|(_, spell)| spell.lost_copies.is_some())
+}
+
+/// How many of the writes that met each fault ended without their quorum, and how soon.
+fn missed(all: &[(u32, &Spell)]) -> Table {
+    let row = |(quorum, spell): &(u32, &Spell)| {
+        let writes = spell.writes;
+        vec![
+            quorum.to_string(),
+            format!("{} {}", spell.node, spell.kind),
+            grouped(writes.ok + writes.failed + writes.unknown),
+            grouped(writes.failed),
+            maybe(writes.failed_after, spread),
+            maybe(writes.failed_after_sent, spread),
+            grouped(writes.unknown),
+            maybe(writes.unknown_after, spread),
+        ]
+    };
+    let after_sending = if has_copies(all) {
+        ", and, of refused ones, from the sending of the copy that put the quorum out of reach. That is next to nothing \
+         where the loss is certain, and the replication timeout less the copy's delay where it is not."
+    } else {
+        "."
+    };
+    Table::new(format!(
+        "The writes that met each fault, and how soon those ended that were refused or had no answer, in ms (least, \
+         median, greatest): from the fault's beginning or their own{after_sending}"
+    ))
+    .numbers(&["W"])
+    .text(&["fault"])
+    .numbers(&["writes", "refused", "after", "after sending", "no answer", "after"])
+    .rows(all.iter().map(row))
+}
+
+fn spread(spread: Spread) -> String {
+    format!("{}, {}, {}", ms(spread.min_ms), ms(spread.median_ms), ms(spread.max_ms))
+}
+
+/// Whether followers that came back caught up.
+fn returned(faults: &[&FaultReport]) -> Option<Table> {
+    let row = |quorum: u32, back: &Returned| {
+        let caught_up = match back.caught_up {
+            Some(true) => "yes",
+            Some(false) => "no",
+            None => "not known",
+        };
+        vec![
+            quorum.to_string(),
+            back.follower.to_string(),
+            maybe(back.pairs, |pairs| grouped(pairs.pairs())),
+            maybe(back.pairs, |pairs| grouped(pairs.stale)),
+            maybe(back.pairs, |pairs| grouped(pairs.missing)),
+            maybe(back.pairs, |pairs| grouped(pairs.foreign)),
+            maybe(back.pairs.filter(|_| back.caught_up.is_some()), |_| grouped(back.missed)),
+            maybe(back.pairs.filter(|_| back.caught_up.is_some()), |_| grouped(back.overtaken)),
+            caught_up.to_owned(),
+        ]
+    };
+    let rows = faults.iter().flat_map(|of| of.figures.returned.iter().map(|back| row(of.figures.quorum, back)));
+    let table = Table::new(
+        "Followers that came back, and what they held in the end: keys by state. Missed: the newest \
+         write was lost or erased and never made good. Overtaken: an older write arrived last, which needs no \
+         fault and does not count against catching up.",
+    )
+    .numbers(&["W"])
+    .text(&["follower"])
+    .numbers(&["keys", "older", "missing", "foreign", "missed", "overtaken"])
+    .text(&["caught up"])
+    .rows(rows);
+    (!table.rows.is_empty()).then_some(table)
+}
+
+/// Why it is not told what went with the leader at its death.
+fn untold_loss(runs: &[RunReport]) -> Option<Block> {
+    let died = |run: &&RunReport| {
+        let spells = run.faults.as_ref().map(|faults| faults.figures.spells.as_slice()).unwrap_or_default();
+        spells.iter().any(|of| of.node.is_leader() && of.kind.ends_the_node())
+    };
+    let is_told_below = |run: &&RunReport| run.failover.is_some();
+    let why =
+        runs.iter().filter(|run| died(run) && !is_told_below(run)).find_map(|run| run.withheld(&[Need::Trace]))?;
+    Some(Block::paragraph(format!(
+        "What the leader's death cost at that moment is not known here: {why}. Which acknowledged writes no node held in \
+         the end is told below."
+    )))
+}
+
+/// What went with the leader, where it died.
+fn losses(faults: &[&FaultReport]) -> Vec<Block> {
+    let dead: Vec<_> =
+        faults.iter().filter_map(|fault| Some((fault.figures.quorum, fault.figures.leader_loss.as_ref()?))).collect();
+    if dead.is_empty() {
+        return Vec::new();
+    }
+    let table = Table::new(
+        "What the leader's death cost: acknowledged writes that whoever takes its place does not hold, nor a newer one \
+         of the same key: the most advanced survivor (it has received the newest write), a random one (the mean over \
+         all), or what all hold put together. Copies that waited at the leader for their injected delay died with it; \
+         on a real network what has been sent still arrives. Turned up: writes without an answer that a survivor holds \
+         all the same.",
+    )
+    .numbers(&["W", "acknowledged", "most advanced", "random", "all together", "turned up"])
+    .text(&["survivors"])
+    .rows(dead.iter().map(|(quorum, loss)| {
+        vec![
+            quorum.to_string(),
+            grouped(loss.acknowledged),
+            bounds(loss.most_advanced, |writes| fixed(writes, 0)),
+            bounds(loss.random, |writes| fixed(writes, 1)),
+            bounds(loss.union, grouped),
+            grouped(loss.turned_up),
+            listed(&loss.survivors),
+        ]
+    }));
+    let rows = dead.iter().flat_map(|(quorum, loss)| loss.lost.iter().map(move |write| (quorum, write)));
+    let rows = rows.take(MAX_WRITES).map(|(quorum, write)| {
+        vec![
+            quorum.to_string(),
+            write.write.to_string(),
+            write.key.clone(),
+            write.version.to_string(),
+            ms(write.acknowledged_ms),
+            write.arrived.to_string(),
+        ]
+    });
+    let lost = Table::new(
+        "Acknowledged writes that no follower holds, and on how many each had arrived before it was replaced there.",
+    )
+    .numbers(&["W", "write"])
+    .text(&["key"])
+    .numbers(&["version", "acknowledged at, ms", "had arrived on"])
+    .rows(rows);
+    [Block::Table(table)].into_iter().chain(Block::details("Each lost write", lost)).collect()
+}

@@ -1,0 +1,306 @@
+//! How far followers lag behind acknowledgements: by the trace or as seen from outside, and what readers saw.
+
+use std::collections::BTreeSet;
+
+use super::statistics::{
+    BESIDE_PREDICTION, Estimate, Statistics, chart, estimates, intervals, method_sentence, reading, short_reading,
+};
+use crate::charts::Hue;
+use crate::charts::shares::{ShareChart, ShareCurve};
+use crate::document::{Block, Table};
+use crate::model::{Report, RunReport};
+use crate::number::{NONE, bounds, fixed, grouped, listed, maybe, ms, percent};
+use crate::several_runs::{evenly, first_and_last};
+use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use labctl_core::model::NodeId;
+use labctl_metrics::{
+    Bounds, EarlyFollower, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, Outside, PredictedLagFigures,
+};
+
+/// Times that differ by more than this, in milliseconds, are not drawn as one.
+const VISIBLE_MS: f64 = 0.05;
+
+/// Readers that ask this many times less often than they were to are said to be slower.
+const SLOWER: f64 = 1.25;
+
+/// Most quorums that have a curve.
+const MAX_CURVES: usize = 8;
+
+pub(super) const LAG: Topic = Topic {
+    file: Some("lag.png"),
+    needs: &[Need::Arrivals],
+    finding: Finding::Always(|report| lag_finding(&report.runs)),
+    ..Topic::new("lag", "How far followers lag", ReaderQuestion::Reads, lag_blocks)
+};
+
+pub(super) const OUTSIDE: Topic = Topic {
+    file: Some("outside.png"),
+    finding: Finding::IfAny(|report| outside_finding(&report.runs)),
+    ..Topic::new("outside", "What readers saw of the followers", ReaderQuestion::Reads, outside_blocks)
+};
+
+fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let lags: Vec<&Lag> = report.runs.iter().filter_map(|run| run.lag()).collect();
+    let is_outside = report.runs.iter().any(|run| run.is_outside);
+    let clock_error = report.runs.iter().filter_map(|run| run.manifest.greatest_clock_error()).max();
+    let blur_ms = 2.0 * clock_error.unwrap_or_default().as_ms();
+    let statistics: Vec<Statistics> = lags.iter().map(|lag| statistics(lag, is_outside, blur_ms)).collect();
+    let reading = format!(
+        "Lag is the time from a write's acknowledgement until the last follower has received it. A write that some \
+         follower never received counts as later than all others; what cannot be said exactly is {} here and \
+         bounded in the table. {}",
+        if is_outside {
+            "drawn in the middle of the time in which readers saw it"
+        } else if clock_error.is_some() {
+            "drawn in the middle of what the clocks allow, or left out,"
+        } else {
+            "left out"
+        },
+        reading(&statistics)
+    );
+    let subtitle =
+        format!("Time from a write's acknowledgement until the last follower has it. {}", short_reading(&statistics));
+    let chart = chart(&statistics, "Lag of the last follower, ms");
+    let table = intervals(&statistics, "Lag of the last follower");
+    let figure = page.figure(reading, &subtitle, table, |title| chart.scene(title))?;
+    Ok(vec![figure, Block::Table(lag_table(&lags, &statistics, is_outside))])
+}
+
+/// How long followers lag.
+fn lag_finding(runs: &[RunReport]) -> String {
+    let never = |run: &RunReport| {
+        let lag = run.lag()?;
+        let writes = bounds(lag.never_everywhere, grouped);
+        (lag.never_everywhere.upper > 0).then(|| format!("{writes} of {} at W = {}", grouped(lag.n), run.quorum))
+    };
+    let never = listed(runs.iter().filter_map(never));
+    if !never.is_empty() {
+        return format!("Acknowledged writes that never reached every follower: {never}");
+    }
+    let mean = |run: &RunReport| {
+        let (lower, upper) = run.lag()?.ends(|figures| figures.mean.map(|mean| mean.value_ms));
+        Some(bounds(Bounds { lower: lower?, upper: upper? }, ms))
+    };
+    match first_and_last(runs, mean).as_slice() {
+        [] => "No acknowledged write is known to have reached every follower".to_owned(),
+        [(quorum, mean)] => {
+            format!("At W = {quorum} the last follower has a write {mean} ms after its acknowledgement on average")
+        }
+        [(first, low), .., (last, high)] => format!(
+            "On average the last follower has a write {low} ms after its acknowledgement at W = {first}, {high} ms at \
+             W = {last}"
+        ),
+    }
+}
+
+/// What can be drawn: not what lost traces only bound. What readers saw is drawn in the middle of its band, and so is what clocks of
+/// several machines blur by up to `blur_ms`.
+fn statistics(lag: &Lag, is_outside: bool, blur_ms: f64) -> Statistics {
+    let measured = |of: &LagFigures| estimates(of.mean, [of.median, of.p95, of.p99]);
+    let (earliest, latest) = (measured(&lag.figures), measured(lag.at_latest.as_ref().unwrap_or(&lag.figures)));
+    let drawn = |i: usize| -> Estimate {
+        let ((lower, earliest), (upper, latest)) = (earliest[i]?, latest[i]?);
+        let is_blurred = blur_ms > 0.0 && upper - lower <= blur_ms + VISIBLE_MS;
+        if !is_outside && !is_blurred {
+            return (upper - lower <= VISIBLE_MS).then_some((lower, earliest));
+        }
+        // An interval that the data do not give leaves the band.
+        let ends = Interval { lower: earliest.lower.or(Some(lower)), upper: latest.upper.or(Some(upper)) };
+        Some((f64::midpoint(lower, upper), ends))
+    };
+    let predicted = lag.predicted.and_then(PredictedLagFigures::whole);
+    Statistics::new(lag.quorum, lag.n, [0, 1, 2, 3].map(drawn), predicted, lag.dependence.is_dependent)
+}
+
+fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_outside: bool) -> Table {
+    let row = |lag: &&Lag| {
+        vec![
+            lag.quorum.to_string(),
+            grouped(lag.n),
+            bounds(lag.never_everywhere, grouped),
+            mean(lag),
+            predicted_mean(lag),
+            time(lag, "never", |of| Some(of.median?.value_ms)),
+            predicted_time(lag, "never", |of| of.median_ms),
+            time(lag, "never", |of| Some(of.p95?.value_ms)),
+            predicted_time(lag, "never", |of| of.p95_ms),
+            time(lag, "never", |of| Some(of.p99?.value_ms)),
+            predicted_time(lag, "never", |of| of.p99_ms),
+        ]
+    };
+    let (from, bounded) = if is_outside {
+        ("as seen from outside", "A figure is given from its least to its greatest by what readers saw.")
+    } else {
+        ("from the traces", "A figure that they only bound is given from its least to its greatest.")
+    };
+    Table::new(format!(
+        "Lag in ms of all acknowledged writes, {from} and predicted. Never: writes that some follower never \
+         received; they count as later than all others, and if there are any the mean is withheld, because it has \
+         no upper bound. {bounded}{}",
+        method_sentence(statistics)
+    ))
+    .numbers(&["W", "n", "never"])
+    .numbers(&BESIDE_PREDICTION)
+    .rows(lags.iter().map(row))
+}
+
+/// The mean lag, from its earliest to its latest.
+pub(super) fn mean(lag: &Lag) -> String {
+    time(lag, "withheld", |of| Some(of.mean?.value_ms))
+}
+
+/// What theory says of the mean lag.
+pub(super) fn predicted_mean(lag: &Lag) -> String {
+    predicted_time(lag, "withheld", |of| of.mean_ms)
+}
+
+/// What theory says of a lag, or `never` (or as the figure says it) where it is infinite.
+fn predicted_time(lag: &Lag, never: &str, of: fn(&PredictedLagFigures) -> Option<f64>) -> String {
+    maybe(lag.predicted, |predicted| of(&predicted).map_or_else(|| never.to_owned(), ms))
+}
+
+/// A time from its earliest to its latest, or `never` (or as the figure says it) where that is none.
+fn time(lag: &Lag, never: &str, figure: fn(&LagFigures) -> Option<f64>) -> String {
+    match lag.ends(figure) {
+        _ if lag.n == 0 => NONE.to_owned(),
+        (Some(lower), Some(upper)) => bounds(Bounds { lower, upper }, ms),
+        (Some(lower), None) => format!("at least {}", ms(lower)),
+        (None, _) => never.to_owned(),
+    }
+}
+
+fn outside_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let runs: Vec<(&RunReport, &Outside)> =
+        report.runs.iter().filter_map(|run| Some((run, run.outside.as_ref()?))).collect();
+    let is_traced = runs.iter().any(|(run, _)| !run.is_outside);
+    let dashed = if is_traced { " Dashed: by the system's own trace." } else { "" };
+    let chart = ShareChart {
+        x_title: "Time since the acknowledgement, ms",
+        y_title: "Acknowledged writes on every follower, %",
+        curves: evenly(&runs, MAX_CURVES).into_iter().map(|(run, outside)| curve(run.quorum, outside)).collect(),
+    };
+    let reading = format!(
+        "The share of acknowledged writes that every follower had, some time after the acknowledgement, seen from outside. \
+         During the run readers asked each follower for the keys of writes that it had not shown yet. A write arrived after \
+         the last answer without it was asked for, and before the first answer with it came. The share lies between \
+         the two solid lines of a W, whatever happened in between.{dashed}"
+    );
+    let subtitle = format!("Seen from outside: the share lies between the two lines of a W.{dashed}");
+    let figure = page.figure(reading, &subtitle, seen_lags(&runs), |title| chart.lines(title))?;
+    Ok([figure, Block::Table(sightings(&runs))].into_iter().chain(early(&runs).map(Block::Table)).collect())
+}
+
+fn outside_finding(runs: &[RunReport]) -> Option<String> {
+    let early = runs.iter().filter_map(|run| run.outside.as_ref()).flat_map(|of| &of.early);
+    let early: BTreeSet<NodeId> = early.map(|of| of.follower).collect();
+    if !early.is_empty() {
+        let which = if early.len() == 1 { "its link allows" } else { "their links allow" };
+        return Some(format!("Seen from outside: {} answered sooner than {which}", listed(early)));
+    }
+    let seen = |run: &RunReport| {
+        let of = run.outside.as_ref().filter(|of| of.copies > 0)?;
+        let share = percent(of.resolved as f64 / of.copies as f64);
+        let width = of.median_width_ms.map(|width| format!(", half of them within {} ms", fixed(width, 1)));
+        Some(format!("{share} of the copies at W = {}{}", run.quorum, width.unwrap_or_default()))
+    };
+    match first_and_last(runs, seen).as_slice() {
+        [] => None,
+        [(_, one)] => Some(format!("Seen from outside: readers saw {one}")),
+        [(_, low), .., (_, high)] => Some(format!("Seen from outside: readers saw {low}, and {high}")),
+    }
+}
+
+/// The distribution of lags at one W.
+fn curve(quorum: u32, outside: &Outside) -> ShareCurve {
+    let line = |share: fn(&LagPoint) -> Option<f64>| -> Vec<(f64, f64)> {
+        outside.lag_curve.iter().filter_map(|point| Some((point.ms, share(point)?))).collect()
+    };
+    ShareCurve {
+        name: format!("W = {quorum}"),
+        hue: Hue::of_quorum(quorum),
+        solid: [line(|point| Some(point.bounds.upper)), line(|point| Some(point.bounds.lower))],
+        dashed: line(|point| point.traced.map(|of| f64::midpoint(of.lower, of.upper))),
+    }
+}
+
+/// What was asked and seen.
+fn sightings(runs: &[(&RunReport, &Outside)]) -> Table {
+    let row = |(run, of): &(&RunReport, &Outside)| {
+        vec![
+            run.quorum.to_string(),
+            maybe(of.asked_every_ms, |ms| fixed(ms, 1)),
+            grouped(of.reads),
+            grouped(of.failed_reads),
+            percent(of.share_of_requests),
+            grouped(of.copies),
+            grouped(of.resolved),
+            grouped(of.hidden),
+            maybe(of.median_width_ms, |width| fixed(width, 1)),
+        ]
+    };
+    let planned = runs.first().map_or(0.0, |(_, of)| of.probe_ms);
+    let is_slower = |of: &Outside| of.asked_every_ms.is_some_and(|ms| ms > planned * SLOWER);
+    let slower = if runs.iter().any(|(_, of)| is_slower(of)) {
+        format!(
+            " They were to ask every {} ms. Readers make at most 4,000 requests a second together, and ask again once they \
+             have their answer.",
+            fixed(planned, 1)
+        )
+    } else {
+        String::new()
+    };
+    Table::new(format!(
+        "Seen from outside: copies of acknowledged writes, one for each follower. Seen: copies of which it is known between \
+         which times they arrived; width: how many ms lie between these times, the median. Hidden: copies that nobody \
+         saw, while a newer write of the key was seen. Such a copy may have arrived before or after that one, or never. Reads \
+         are those that asked followers what they have; their share is that of all requests of labctl. Every: after how many ms \
+         a follower was asked again for a key of which it had not shown every write, the median.{slower}",
+    ))
+    .numbers(&["W", "every, ms", "reads", "failed", "share of requests", "copies", "seen", "hidden", "width, ms"])
+    .rows(runs.iter().map(row))
+}
+
+/// Followers whose answers are not of their own copies. `None` if there are none.
+fn early(runs: &[(&RunReport, &Outside)]) -> Option<Table> {
+    let row = |quorum: u32, of: &EarlyFollower| {
+        vec![
+            quorum.to_string(),
+            of.follower.to_string(),
+            grouped(of.writes),
+            fixed(of.shown_after_ms, 1),
+            fixed(of.link_ms, 1),
+            // Far below one in a thousand.
+            if of.chance > 0.0 { format!("{:.0e}", of.chance) } else { "0".to_owned() },
+        ]
+    };
+    let table = Table::new(
+        "Seen from outside: followers that showed writes sooner than their links let them arrive. Such a follower may answer \
+         from its leader, or its copies do not take the delays of the experiment. What it showed is in no figure. Shown \
+         after: within how many ms of being sent half of the writes were shown; link: how many ms the link alone delays half \
+         of all copies; chance: how likely such short delays are on that link (R. A. Fisher's method). Of an ordered link \
+         only writes far enough apart to have met different delays count.",
+    )
+    .numbers(&["W"])
+    .text(&["follower"])
+    .numbers(&["writes", "shown after, ms", "link, ms", "chance"])
+    .rows(runs.iter().flat_map(|(run, of)| of.early.iter().map(|early| row(run.quorum, early))));
+    (!table.rows.is_empty()).then_some(table)
+}
+
+/// Quantiles of the lag, as far as readers tell them.
+fn seen_lags(runs: &[(&RunReport, &Outside)]) -> Table {
+    let cell = |of: &LagEstimate| match (of.bounds_ms.lower, of.bounds_ms.upper) {
+        (Some(lower), Some(upper)) => bounds(Bounds { lower, upper }, |ms| fixed(ms, 1)),
+        (Some(lower), None) => format!("at least {}", fixed(lower, 1)),
+        (None, _) => "never".to_owned(),
+    };
+    let row = |(run, of): &(&RunReport, &Outside)| {
+        let lags = (0..3).map(|index| maybe(of.lag_estimates.get(index), cell));
+        std::iter::once(run.quorum.to_string()).chain(lags).collect()
+    };
+    Table::new(
+        "Seen from outside: by how many ms after the acknowledgement half, 95 % and 99 % of the writes were on every follower.",
+    )
+    .numbers(&["W", "50 %", "95 %", "99 %"])
+    .rows(runs.iter().map(row))
+}

@@ -1,0 +1,227 @@
+//! Latency against W: figure, table, and the same writes across quorums.
+
+use super::statistics::{
+    BASIS, BESIDE_PREDICTION, Statistics, beside_prediction, chart, intervals, method_sentence, reading, short_reading,
+};
+use crate::document::{Block, Table};
+use crate::metrics::MEAN;
+use crate::model::{Report, RunReport};
+use crate::number::{capitalized, count, grouped, interval, listed, maybe, ms};
+use crate::several_runs::{first_and_last, quorums_where};
+use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use labctl_metrics::{CostPerAck, Need, NotPredicted, Paired};
+
+pub(super) const TOPIC: Topic = Topic {
+    file: Some("quorum_vs_latency_full.png"),
+    finding: Finding::Always(|report| finding(&report.runs)),
+    answer,
+    ..Topic::new("latency", "Latency against the quorum", ReaderQuestion::Cost, blocks)
+};
+
+fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let runs = &report.runs;
+    let statistics: Vec<Statistics> = runs.iter().map(Statistics::from_latency).collect();
+    let subtitle = format!("{} a quorum. {}", writes_a_quorum(runs), short_reading(&statistics));
+    let reading = reading(&statistics) + &unpredicted(runs) + &spared(runs);
+    let chart = chart(&statistics, "Write latency, ms");
+    let figure =
+        page.figure(reading, &subtitle, intervals(&statistics, "Write latency"), |title| chart.scene(title))?;
+    let mut blocks = vec![figure, Block::Table(table(runs, &statistics))];
+    blocks.extend(Block::details("The same writes, quorum by quorum", pairs(&report.paired)));
+    let withheld = runs.iter().find_map(|run| run.withheld(&[Need::Delays, Need::IndependentWrites]));
+    let not_paired = |why| Block::paragraph(format!("The same write is not compared from one W to the next: {why}."));
+    blocks.extend(withheld.map(not_paired));
+    Ok(blocks)
+}
+
+/// What latency does with W.
+fn finding(runs: &[RunReport]) -> String {
+    match first_and_last(runs, |run| Some(ms(MEAN.measure(run).value?))).as_slice() {
+        [] if runs.iter().any(|run| run.latency.cut_off > 0) => {
+            "A fault cut off writes under way, so there is no latency to show".to_owned()
+        }
+        [] => "No write was acknowledged, so there is no latency to show".to_owned(),
+        [(quorum, mean)] => format!("At W = {quorum} a write took {mean} ms on average"),
+        [(first, low), .., (last, high)] => {
+            format!("Mean write latency was {low} ms at W = {first} and {high} ms at W = {last}")
+        }
+    }
+}
+
+fn answer(report: &Report) -> Option<String> {
+    let runs = &report.runs;
+    let cost = report.cost_per_ack.as_ref().map(per_acknowledgement);
+    let spared = quorums_where(runs, has_spared);
+    let spared = (!spared.is_empty()).then(|| format!("At {spared} these are the writes that the faults spared."));
+    let parts = [means(runs), cost, cut_off(runs), spared, failures(runs)];
+    let sentences: Vec<String> = parts.into_iter().flatten().collect();
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+fn means(runs: &[RunReport]) -> Option<String> {
+    // Without injected delays there is nothing to predict.
+    let predicted = |run: &RunReport| MEAN.measure(run).predicted.map(ms).filter(|_| run.has_delays());
+    let mean = |run: &RunReport| Some((waiting(run), ms(MEAN.measure(run).value?), predicted(run)));
+    match first_and_last(runs, mean).as_slice() {
+        [] if runs.iter().any(|run| run.latency.n > 0) => None,
+        [] => Some("No write was acknowledged.".to_owned()),
+        [(_, (waiting, mean, predicted))] => {
+            let predicted = predicted.as_ref().map(|p| format!(", where {BASIS} predict {p} ms")).unwrap_or_default();
+            let n = writes_a_quorum(runs);
+            Some(format!("{}, a write took {mean} ms on average ({n}){predicted}.", capitalized(waiting)))
+        }
+        [(_, (first, low, low_predicted)), .., (_, (last, high, high_predicted))] => {
+            let [low_predicted, high_predicted] = [low_predicted, high_predicted]
+                .map(|predicted| predicted.as_ref().map(|p| format!(", predicted {p}")).unwrap_or_default());
+            Some(format!(
+                "{}, a write took {low} ms on average{low_predicted}; {last}, {high} ms{high_predicted} ({} a quorum).",
+                capitalized(first),
+                writes_a_quorum(runs),
+            ))
+        }
+    }
+}
+
+/// `waiting for 1 of 5 followers (W = 1)`.
+fn waiting(run: &RunReport) -> String {
+    let followers = run.followers();
+    match run.quorum {
+        w if w == 0 || run.manifest.capabilities().ignores_quorum => format!("waiting for no follower (W = {w})"),
+        1 if followers == 1 => "waiting for the only follower (W = 1)".to_owned(),
+        w if w == followers => format!("waiting for all {followers} (W = {w})"),
+        w => format!("waiting for {w} of {} (W = {w})", count(u64::from(followers), "follower")),
+    }
+}
+
+/// `100 acknowledged writes`, or the range where quorums that have any differ.
+fn writes_a_quorum(runs: &[RunReport]) -> String {
+    let counts = || runs.iter().map(|run| run.latency.n).filter(|n| *n > 0);
+    let (low, high) = (counts().min().unwrap_or(0), counts().max().unwrap_or(0));
+    let from = if low == high { String::new() } else { format!("{} to ", grouped(low)) };
+    format!("{from}{}", count(high, "acknowledged write"))
+}
+
+/// What one more acknowledgement cost, and how much that differs from step to step.
+fn per_acknowledgement(cost: &CostPerAck) -> String {
+    let steps = if cost.to - cost.from > 1 && ms(cost.least_ms) != ms(cost.most_ms) {
+        format!(", from {} to {} ms at single steps", ms(cost.least_ms), ms(cost.most_ms))
+    } else {
+        String::new()
+    };
+    let predicted =
+        cost.predicted_ms.map(|p| format!("; the injected delays alone predict {}", ms(p))).unwrap_or_default();
+    format!(
+        "Each further acknowledgement cost the same writes {} ms on average (95 % interval {}){steps}{predicted}.",
+        ms(cost.mean_ms),
+        interval(cost.interval_ms, ms)
+    )
+}
+
+/// Which latencies are withheld, and what is known of them.
+fn cut_off(runs: &[RunReport]) -> Option<String> {
+    let told = |run: &RunReport| {
+        let with_them = |mean_ms| format!(" (with them the mean would be {} ms at least)", ms(mean_ms));
+        let at_least = run.latency.mean_at_least_ms.map(with_them).unwrap_or_default();
+        (run.latency.cut_off > 0)
+            .then(|| format!("{} at W = {}{at_least}", count(run.latency.cut_off, "write"), run.quorum))
+    };
+    let cut = listed(runs.iter().filter_map(told));
+    (!cut.is_empty()).then(|| {
+        format!("A fault cut off writes under way, and without these latency would be too low and is withheld: {cut}.")
+    })
+}
+
+fn failures(runs: &[RunReport]) -> Option<String> {
+    let (failed, unknown) = runs.iter().fold((0, 0), |(f, u), run| (f + run.latency.failed, u + run.latency.unknown));
+    let all = failed + unknown + runs.iter().map(|run| run.latency.n).sum::<u64>();
+    let parts =
+        [(failed, "missed the quorum"), (unknown, "got no answer")].into_iter().filter(|(number, _)| *number > 0);
+    let parts = listed(parts.map(|(number, what)| format!("{} {what}", grouped(number))));
+    if parts.is_empty() {
+        return None;
+    }
+    let impossible = quorums_where(runs, |run| run.quorum > run.followers());
+    let why = if impossible.is_empty() {
+        String::new()
+    } else {
+        format!(" {impossible} is more than there are followers, so every write fails.")
+    };
+    Some(format!("Of {}, {parts}; no latency figure includes them.{why}", count(all, "write")))
+}
+
+/// Why runs with faults, whose writes were held up, or whose latencies depend on each other, have no prediction.
+fn unpredicted(runs: &[RunReport]) -> String {
+    let because = |why: NotPredicted| {
+        let is_meant = |run: &RunReport| run.latency.not_predicted == Some(why);
+        let these = quorums_where(runs, is_meant);
+        let at = if runs.iter().all(is_meant) { String::new() } else { format!(" at {these}") };
+        (!these.is_empty()).then(|| format!(" Nothing is predicted{at}: {why}."))
+    };
+    [NotPredicted::Faults, NotPredicted::AnotherLeader, NotPredicted::HeldUp, NotPredicted::HangsTogether]
+        .into_iter()
+        .filter_map(because)
+        .collect()
+}
+
+/// Whether the latency told is that of the writes that the faults spared.
+const fn has_spared(run: &RunReport) -> bool {
+    run.latency.missed_in_fault > 0 && run.latency.mean.is_some()
+}
+
+/// Where the acknowledged writes are those that the faults spared.
+fn spared(runs: &[RunReport]) -> String {
+    let spared = runs.iter().filter(|run| has_spared(run));
+    let missed = listed(spared.map(|run| format!("{} at W = {}", grouped(run.latency.missed_in_fault), run.quorum)));
+    if missed.is_empty() {
+        return String::new();
+    }
+    format!(
+        " Writes that met a fault and were not acknowledged: {missed}. The figures there are of the writes that the faults \
+         spared, not of a random part of all."
+    )
+}
+
+/// Measured and predicted figures.
+fn table(runs: &[RunReport], statistics: &[Statistics]) -> Table {
+    let row = |(run, statistics): (&RunReport, &Statistics)| {
+        let l = &run.latency;
+        let counts = [l.n, l.failed, l.unknown, l.cut_off].map(grouped);
+        std::iter::once(l.quorum.to_string()).chain(counts).chain(beside_prediction(statistics)).collect()
+    };
+    Table::new(format!(
+        "Write latency in ms, measured and predicted. n: acknowledged writes. Cut off: writes that were under way \
+         when a fault began and were not acknowledged; if there are any, latency is withheld.{}{}",
+        method_sentence(statistics),
+        spared(runs)
+    ))
+    .numbers(&["W", "n", "failed", "unknown", "cut off"])
+    .numbers(&BESIDE_PREDICTION)
+    .rows(runs.iter().zip(statistics).map(row))
+}
+
+/// What one more acknowledgement cost the very same writes.
+fn pairs(paired: &[Paired]) -> Table {
+    let row = |pair: &Paired| {
+        vec![
+            format!("{} to {}", pair.from, pair.to),
+            grouped(pair.n),
+            grouped(pair.same_delays),
+            maybe(pair.mean, |m| format!("{} ({})", ms(m.value_ms), interval(m.interval_ms, ms))),
+            maybe(pair.predicted_mean_ms, ms),
+            maybe(pair.median, |q| ms(q.value_ms)),
+            maybe(pair.mean, |_| grouped(pair.sooner)),
+        ]
+    };
+    let reason = if paired.iter().all(Paired::is_paired) {
+        "Write i met the same delays at every W, so the difference is the quorum's alone."
+    } else {
+        "The figures are of writes that met the same delays at both, by the traces; n counts all that were \
+         acknowledged at both."
+    };
+    Table::new(format!(
+        "How much later the same write was answered at the next quorum, in ms with 95 % intervals. {reason}"
+    ))
+    .text(&["W"])
+    .numbers(&["n", "same delays", "mean difference", "predicted", "median", "sooner at the higher W"])
+    .rows(paired.iter().map(row))
+}

@@ -1,0 +1,197 @@
+//! The four statistics that latency and lag are told by: mean, median, p95 and p99.
+
+use crate::charts::Hue;
+use crate::charts::against_quorum::{Chart, Line, Measured};
+use crate::document::Table;
+use crate::figures::whiskers;
+use crate::metrics::{MEAN, MEDIAN, P95, P99};
+use crate::model::RunReport;
+use crate::number::{count, fixed, grouped, interval, listed, maybe, ms};
+use labctl_metrics::{Interval, Mean, MonteCarlo, PredictedFigures, Quantile, RunSpread};
+
+/// What the predictions rest on.
+pub(super) const BASIS: &str = "the injected delays alone";
+
+/// The columns that [`beside_prediction`] fills.
+pub(super) const BESIDE_PREDICTION: [&str; 8] =
+    ["mean", "mean predicted", "median", "median predicted", "p95", "p95 predicted", "p99", "p99 predicted"];
+
+/// A measured time in milliseconds and its interval.
+pub(super) type Estimate = Option<(f64, Interval)>;
+
+/// Figures of one quorum.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Statistics {
+    quorum: u32,
+    n: u64,
+    /// Each with the spread of simulated runs in place of its interval, where writes depend on each other.
+    measured: [Estimate; 4],
+    predicted: Option<PredictedFigures>,
+    is_dependent: bool,
+}
+
+/// The four statistics of a sample.
+pub(super) fn estimates(mean: Option<Mean>, quantiles: [Option<Quantile>; 3]) -> [Estimate; 4] {
+    let [median, p95, p99] = quantiles.map(|quantile| quantile.map(|q| (q.value_ms, q.interval_ms)));
+    [mean.map(|mean| (mean.value_ms, mean.interval_ms)), median, p95, p99]
+}
+
+impl Statistics {
+    pub(super) fn new(
+        quorum: u32,
+        n: u64,
+        mut measured: [Estimate; 4],
+        predicted: Option<PredictedFigures>,
+        is_dependent: bool,
+    ) -> Self {
+        let spread = predicted.filter(|_| is_dependent).and_then(|predicted| predicted.run_spread);
+        if let Some(RunSpread { mean_ms, median_ms, p95_ms, p99_ms, .. }) = spread {
+            for (estimate, ends) in measured.iter_mut().zip([mean_ms, median_ms, p95_ms, p99_ms]) {
+                *estimate = estimate.map(|(value, _)| (value, ends));
+            }
+        }
+        Self { quorum, n, measured, predicted, is_dependent }
+    }
+
+    pub(super) fn from_latency(run: &RunReport) -> Self {
+        let (of, measured) = (&run.latency, [MEAN, MEDIAN, P95, P99].map(|metric| metric.measure(run).estimate()));
+        Self::new(of.quorum, of.n, measured, of.predicted, of.dependence.is_dependent)
+    }
+}
+
+const fn by_theory(of: &PredictedFigures) -> [f64; 4] {
+    [of.mean_ms, of.median_ms, of.p95_ms, of.p99_ms]
+}
+
+/// How to read a chart of them.
+pub(super) fn reading(all: &[Statistics]) -> String {
+    let bars = if has_intervals(all) && simulated_runs(all).is_none() { ", with 95 % intervals" } else { "" };
+    let dashed = format!("; dashed lines of the same colour are predicted from {BASIS}");
+    let predicted = method(all).map(|method| format!("{dashed}, {method}")).unwrap_or_default();
+    format!("Solid lines are measured{bars}{predicted}.{}{}", unbounded(all), withheld(all))
+}
+
+/// The same in short, for a file that stands alone.
+pub(super) fn short_reading(all: &[Statistics]) -> String {
+    let bars = if simulated_runs(all).is_some() {
+        ", with the middle 95 % of simulated runs"
+    } else if has_intervals(all) {
+        ", with 95 % intervals"
+    } else {
+        ""
+    };
+    match method(all) {
+        Some(method) => format!("Solid: measured{bars}. Dashed: predicted from {BASIS}, {method}."),
+        None => format!("Measured{bars}."),
+    }
+}
+
+/// Whether an interval is drawn at any W.
+fn has_intervals(all: &[Statistics]) -> bool {
+    all.iter().any(|s| !s.is_dependent)
+}
+
+/// How many runs tell the spread that takes the place of intervals; `None` where it does at no W.
+fn simulated_runs(all: &[Statistics]) -> Option<u32> {
+    all.iter().filter_map(|s| Some(s.predicted.filter(|_| s.is_dependent)?.run_spread?.runs)).max()
+}
+
+/// What open arrows are, where there are any: too few writes.
+fn unbounded(all: &[Statistics]) -> String {
+    let quantiles = [(1, "the median"), (2, "p95"), (3, "p99")];
+    let is_open =
+        |s: &Statistics, i: usize| !s.is_dependent && s.measured[i].is_some_and(|(_, ends)| ends.upper.is_none());
+    let open = quantiles.iter().filter(|(i, _)| all.iter().any(|s| is_open(s, *i)));
+    let names = listed(open.map(|(_, name)| name));
+    let most = all.iter().filter(|s| quantiles.iter().any(|(i, _)| is_open(s, *i))).map(|s| s.n).max();
+    most.map_or_else(String::new, |n| {
+        let verb = if n == 1 { "is" } else { "are" };
+        format!(" Open arrows: {} {verb} too few to say how high {names} may be.", count(n, "write"))
+    })
+}
+
+/// Where there are no intervals, and what stands in their place.
+fn withheld(all: &[Statistics]) -> String {
+    let dependent = all.iter().filter(|s| s.n > 0 && s.is_dependent);
+    let at = listed(dependent.map(|s| format!("W = {}", s.quorum)));
+    match simulated_runs(all) {
+        _ if at.is_empty() => String::new(),
+        Some(runs) => format!(
+            " At {at} writes depend on each other, so no interval can come from one run; instead stands the middle 95 % of \
+             {} of the same experiment with other seeds.",
+            count(u64::from(runs), "simulated run")
+        ),
+        None => {
+            format!(" No intervals at {at}: writes depend on each other there, so only several runs (`--rounds`) tell.")
+        }
+    }
+}
+
+/// Predictions that say more than that software without cost takes no time.
+fn predictions(all: &[Statistics]) -> impl Iterator<Item = PredictedFigures> {
+    all.iter().filter_map(|s| s.predicted).filter(|predicted| predicted.p99_ms > 0.0)
+}
+
+/// How the predictions came about, e.g. `by simulation of 100,000 writes`.
+pub(super) fn method(all: &[Statistics]) -> Option<String> {
+    let simulated: Vec<Option<MonteCarlo>> = predictions(all).map(|predicted| predicted.simulated).collect();
+    let draws = simulated.iter().flatten().map(|method| method.draws).max();
+    let runs = predictions(all).filter_map(|predicted| Some(predicted.run_spread?.runs)).max();
+    let of_runs =
+        runs.map_or_else(String::new, |runs| format!(" in {} over ordered links", count(u64::from(runs), "run")));
+    draws
+        .map(|draws| format!("by simulation of {}{of_runs}", count(u64::from(draws), "write")))
+        .or_else(|| (!simulated.is_empty()).then(|| "exactly".to_owned()))
+}
+
+/// The same as a sentence under a table, with the error that it leaves.
+pub(super) fn method_sentence(all: &[Statistics]) -> String {
+    let Some(method) = method(all) else {
+        return String::new();
+    };
+    let errors = predictions(all).filter_map(|predicted| Some(predicted.simulated?.mean_standard_error_ms));
+    let greatest = errors.max_by(f64::total_cmp);
+    let error = greatest.map_or_else(String::new, |error| {
+        format!("; their means are exact to a standard error of {} ms", fixed((error * 1000.0).ceil() / 1000.0, 3))
+    });
+    format!(" Predicted from {BASIS}, {method}{error}.")
+}
+
+/// One line a statistic.
+pub(super) fn chart(all: &[Statistics], y_title: &'static str) -> Chart {
+    let is_predicted = predictions(all).next().is_some();
+    let lines =
+        [("mean", None), ("median", Some(Hue::Blue)), ("p95", Some(Hue::Green)), ("p99", Some(Hue::Vermillion))];
+    let line = |(i, (name, hue)): (usize, (&str, Option<Hue>))| {
+        let measured = |s: &Statistics| {
+            let (value, ends) = s.measured[i]?;
+            Some(Measured { quorum: s.quorum, value, interval: whiskers(ends) })
+        };
+        let predicted = |s: &Statistics| Some((s.quorum, by_theory(s.predicted.as_ref().filter(|_| is_predicted)?)[i]));
+        Line {
+            name: name.to_owned(),
+            hue,
+            measured: all.iter().filter_map(measured).collect(),
+            predicted: all.iter().filter_map(predicted).collect(),
+        }
+    };
+    Chart::new(y_title, "ms", lines.into_iter().enumerate().map(line).collect())
+}
+
+/// Every statistic with its interval.
+pub(super) fn intervals(all: &[Statistics], what: &str) -> Table {
+    let cell = |of: Estimate| maybe(of, |(value, ends)| format!("{} ({})", ms(value), interval(ends, ms)));
+    let row = |s: &Statistics| [s.quorum.to_string(), grouped(s.n)].into_iter().chain(s.measured.map(cell)).collect();
+    Table::new(format!(
+        "{what} in ms with 95 % intervals: Student's for the mean, distribution-free for quantiles.{}",
+        withheld(all)
+    ))
+    .numbers(&["W", "n", "mean", "median", "p95", "p99"])
+    .rows(all.iter().map(row))
+}
+
+/// Measured and predicted, side by side, from the mean to p99.
+pub(super) fn beside_prediction(s: &Statistics) -> impl Iterator<Item = String> {
+    let predicted = s.predicted.as_ref().map(by_theory);
+    (0..4).flat_map(move |i| [s.measured[i].map(|(value, _)| value), predicted.map(|of| of[i])]).map(|of| maybe(of, ms))
+}

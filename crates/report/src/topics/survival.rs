@@ -1,0 +1,262 @@
+//! Acknowledged writes that were lost: with a leader whose place a follower took, and by what the nodes hold in the end.
+
+use std::collections::BTreeSet;
+
+use crate::document::{Block, Table};
+use crate::model::{Report, RunReport};
+use crate::number::{bounds, count, fixed, grouped, listed, maybe, ms};
+use crate::several_runs::quorums_where;
+use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use labctl_core::model::{FailoverKind, NodeId, WriteId};
+use labctl_metrics::{Bounds, FailoverFigures, Need, Survival};
+
+/// Most lost writes whose numbers stand in the table of all quorums.
+const MAX_NUMBERS: usize = 8;
+
+/// Most lost writes that are listed one by one. All of them are in `summary.json`.
+const MAX_WRITES: usize = 200;
+
+/// Most nodes that have a column of their own.
+const MAX_NODES: usize = 8;
+
+pub(super) const FAILOVER: Topic = Topic {
+    finding: Finding::IfAny(|report| failover_finding(&failovers(&report.runs))),
+    answer: |report| failover_finding(&failovers(&report.runs)).map(|finding| format!("{finding}.")),
+    ..Topic::new("failover", "The leader died, and a follower took its place", ReaderQuestion::Faults, failover_blocks)
+};
+
+pub(super) const SURVIVAL: Topic = Topic {
+    needs: &[Need::Stores],
+    finding: Finding::IfAny(|report| is_told(&report.runs).then(|| survival_finding(&report.runs))),
+    answer: |report| survival_answer(&report.runs),
+    ..Topic::new("survival", "Acknowledged writes that were lost", ReaderQuestion::Loss, survival_blocks)
+};
+
+fn failovers(runs: &[RunReport]) -> Vec<&FailoverFigures> {
+    runs.iter().filter_map(|run| run.failover.as_ref()).collect()
+}
+
+fn failover_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let all = failovers(&report.runs);
+    let mut blocks = vec![Block::paragraph(format!("{}.", page.finding()))];
+    blocks.extend(all.first().map(|of| Block::paragraph(documented(of))));
+    blocks.push(Block::Table(failover_table(&all)));
+    blocks.extend(missed_table(&all).map(Block::Table));
+    let errors = all.iter().filter_map(|of| Some(format!("W = {}: {}.", of.quorum, of.error.as_ref()?)));
+    blocks.extend(errors.map(Block::paragraph));
+    let total: usize = all.iter().map(|of| of.lost_writes.len()).sum();
+    let more = if total > MAX_WRITES { " The rest is in `summary.json`." } else { "" };
+    let caption = format!("{} that the new leader does not hold.{more}", count(total as u64, "acknowledged write"));
+    let lost = all.iter().flat_map(|of| of.lost_writes.iter().map(|lost| (of.quorum, lost)));
+    let lost = lost.map(|(quorum, lost)| (quorum, lost.write, &lost.key, lost.acknowledged_ms, lost.is_certain));
+    blocks.extend(Block::details("Each write that was lost with the leader", lost_writes(caption, lost)));
+    Ok(blocks)
+}
+
+/// Lost writes one by one: W, the write, its key, when it was acknowledged, and whether it is certainly lost.
+fn lost_writes<'a>(
+    caption: impl Into<String>,
+    lost: impl Iterator<Item = (u32, WriteId, &'a String, f64, bool)>,
+) -> Table {
+    let row = |(quorum, write, key, acknowledged_ms, is_certain): (u32, WriteId, &String, f64, bool)| {
+        let is_lost = if is_certain { "yes" } else { "perhaps" };
+        vec![quorum.to_string(), write.to_string(), key.clone(), ms(acknowledged_ms), is_lost.to_owned()]
+    };
+    Table::new(caption)
+        .numbers(&["W", "write"])
+        .text(&["key"])
+        .numbers(&["acknowledged at, ms"])
+        .text(&["lost"])
+        .rows(lost.take(MAX_WRITES).map(row))
+}
+
+/// How many acknowledged writes were lost, at which W. `None` if no leader died for whom a follower was to step in.
+fn failover_finding(all: &[&FailoverFigures]) -> Option<String> {
+    let whose = match all.first()?.facts.kind {
+        FailoverKind::ReadBack => "the most advanced follower does not hold",
+        FailoverKind::Promotion => "the promoted follower does not hold",
+        FailoverKind::Election => "the elected leader does not hold",
+        FailoverKind::AnyNode => "no survivor holds",
+    };
+    let lost = |of: &&FailoverFigures| {
+        let lost = of.lost.map_or_else(|| "not known".to_owned(), |lost| bounds(lost, grouped));
+        format!("{lost} of {} at W = {}", grouped(of.acknowledged), of.quorum)
+    };
+    // Certainly lost where none may be.
+    let is_broken = |of: &&&FailoverFigures| of.promises_none_lost() && of.lost.is_some_and(|lost| lost.lower > 0);
+    let broken = listed(all.iter().filter(is_broken).map(|of| format!("W = {}", of.quorum)));
+    let broken = if broken.is_empty() { String::new() } else { format!("; that is more than is promised at {broken}") };
+    let lost = listed(all.iter().map(lost));
+    Some(format!("After the leader's death acknowledged writes that {whose}: {lost}{broken}"))
+}
+
+/// What the system promises, and how the times came about.
+fn documented(of: &FailoverFigures) -> String {
+    let promise = match of.facts.none_lost_from {
+        Some(least) => format!("From W = {least} on none may be lost"),
+        None => "Nothing is promised of the follower that takes the leader's place".to_owned(),
+    };
+    let times = match of.facts.kind {
+        FailoverKind::ReadBack => "",
+        FailoverKind::Promotion => {
+            " Times are those of labctl, which knows at once that the leader is dead, asks each survivor how far it has come \
+             until none moves any more, promotes the most advanced, and writes to it. An operator, or a program that has to \
+             find out first, takes longer."
+        }
+        FailoverKind::Election => {
+            " Times are those of the election as labctl saw it: it asks each survivor every 10 ms whether it leads, and \
+             writes to the first that does. No delays lie between that one and the others."
+        }
+        FailoverKind::AnyNode => {
+            " Times are those of labctl, which knows at once that the node is dead, and goes on with the survivor that has the \
+             newest write."
+        }
+    };
+    format!("{promise}. {}{times}", of.facts.documented)
+}
+
+fn failover_table(all: &[&FailoverFigures]) -> Table {
+    let numbers = |of: &FailoverFigures| {
+        if of.lost_writes.is_empty() {
+            return "none".to_owned();
+        }
+        let numbers = of.lost_writes.iter().take(MAX_NUMBERS).map(|lost| lost.write.to_string());
+        let more = of.lost_writes.len().saturating_sub(MAX_NUMBERS) as u64;
+        let more = (more > 0).then(|| format!("{} more", grouped(more)));
+        numbers.chain(more).collect::<Vec<_>>().join(", ")
+    };
+    let row = |of: &&FailoverFigures| {
+        let may_be_lost = if of.promises_none_lost() { "none" } else { "some" };
+        vec![
+            of.quorum.to_string(),
+            maybe(of.chosen, |node| node.to_string()),
+            listed(&of.survivors),
+            grouped(of.acknowledged),
+            grouped(of.waiting),
+            maybe(of.lost, |lost| bounds(lost, grouped)),
+            may_be_lost.to_owned(),
+            maybe(of.lost, |_| numbers(of)),
+            maybe(of.turned_up, grouped),
+            maybe(of.promoted_after_ms, ms),
+            maybe(of.leaderless_ms, ms),
+        ]
+    };
+    let elects = all.first().is_some_and(|of| of.facts.kind == FailoverKind::Election);
+    let who = if elects {
+        "the one that was elected. Acknowledged: before it was read, right after its first write"
+    } else {
+        "of all survivors that could be asked the one that had most of what the leader had replicated, the first by name of \
+         several"
+    };
+    Table::new(format!(
+        "The follower in the leader's place: {who}. Waiting: writes that were under way when the leader died. Lost: \
+         acknowledged writes that it holds neither, nor a newer one of their key; from the least to the greatest where \
+         writes of a key were under way together and have no numbers. Turned up: writes without an answer that it holds all \
+         the same. Times in ms, from the order to end the leader until the follower was the leader, and until it had \
+         acknowledged its first write."
+    ))
+    .numbers(&["W"])
+    .text(&["new leader", "survivors"])
+    .numbers(&["acknowledged", "waiting", "lost"])
+    .text(&["may be lost", "lost writes"])
+    .numbers(&["turned up", "promoted after", "without a leader"])
+    .rows(all.iter().map(row))
+}
+
+/// What readers miss of a system without a leader. `None` of others.
+fn missed_table(all: &[&FailoverFigures]) -> Option<Table> {
+    let rows: Vec<Vec<String>> = all
+        .iter()
+        .filter_map(|of| {
+            let missed = of.missed?;
+            let quorum = missed.quorum.map_or_else(|| "too few survive".to_owned(), grouped);
+            Some(vec![of.quorum.to_string(), fixed(missed.one, 1), grouped(missed.worst), quorum])
+        })
+        .collect();
+    let caption = "Acknowledged writes that a reader does not find after the death: who asks one survivor (on average), the one \
+                   that lacks most, or the worst majority of all nodes.";
+    let columns = ["W", "one survivor", "the worst one", "a quorum"];
+    (!rows.is_empty()).then(|| Table::new(caption).numbers(&columns).rows(rows))
+}
+
+/// Whether there is anything to tell that other sections do not tell better: writes that are gone, or
+/// a system that tells no more than what its nodes hold.
+fn is_told(runs: &[RunReport]) -> bool {
+    runs.iter().any(|run| is_gone(&run.survival) || run.withheld(&[Need::Trace]).is_some())
+}
+
+fn is_gone(survival: &Survival) -> bool {
+    survival.lost.is_some_and(|lost| lost.upper > 0)
+}
+
+fn survival_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let runs = &report.runs;
+    let lost = runs.iter().flat_map(|run| run.survival.lost_writes.iter().map(|lost| (run.quorum, lost)));
+    let lost = lost.map(|(quorum, lost)| (quorum, lost.write, &lost.key, lost.acknowledged_ms, lost.is_certain));
+    let lost = lost_writes("Acknowledged writes that no node held in the end.", lost);
+    let found = Block::paragraph(format!("{}.{}", page.finding(), emptied(runs)));
+    Ok([found, Block::Table(survival_table(runs))].into_iter().chain(Block::details("Each lost write", lost)).collect())
+}
+
+/// How many writes are gone, and where.
+fn survival_finding(runs: &[RunReport]) -> String {
+    // `37 of 100 at W = 1`.
+    let counted = |run: &RunReport| {
+        let lost = maybe(run.survival.lost, |lost| bounds(lost, grouped));
+        format!("{lost} of {} at W = {}", grouped(run.survival.acknowledged), run.quorum)
+    };
+    let gone = listed(runs.iter().filter(|run| is_gone(&run.survival)).map(counted));
+    if !gone.is_empty() {
+        return format!("Acknowledged writes that no node held in the end: {gone}");
+    }
+    let unknown = runs.iter().filter(|run| run.survival.lost.is_none()).count();
+    if unknown == runs.len() {
+        "No node could be asked in the end, so it is not known whether acknowledged writes were lost".to_owned()
+    } else if unknown > 0 {
+        "Where the nodes could be asked in the end, some node held each acknowledged write or a newer one".to_owned()
+    } else {
+        "Some node held each acknowledged write, or a newer one of its key, in the end".to_owned()
+    }
+}
+
+/// The losses, unless the faults' own section has said what went with the leader.
+fn survival_answer(runs: &[RunReport]) -> Option<String> {
+    let is_said = |run: &RunReport| run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some());
+    if !runs.iter().any(|run| is_gone(&run.survival)) || runs.iter().any(is_said) {
+        return None;
+    }
+    Some(format!("{}.{}", survival_finding(runs), emptied(runs)))
+}
+
+/// That the leader's restart is what took them, where that can be concluded.
+fn emptied(runs: &[RunReport]) -> String {
+    let emptied = quorums_where(runs, |run| run.survival.was_leader_emptied && is_gone(&run.survival));
+    if emptied.is_empty() {
+        return String::new();
+    }
+    format!(" At {emptied} the leader was restarted: it came back empty, and its followers took over that empty state.")
+}
+
+fn survival_table(runs: &[RunReport]) -> Table {
+    let nodes: BTreeSet<NodeId> = runs.iter().flat_map(|run| run.survival.nodes.iter().map(|of| of.node)).collect();
+    let nodes: Vec<NodeId> = nodes.into_iter().take(MAX_NODES).collect();
+    let told = |lost: Option<Bounds<u64>>| maybe(lost, |lost| bounds(lost, grouped));
+    let row = |run: &RunReport| {
+        let Survival { quorum, acknowledged, lost, nodes: all, .. } = &run.survival;
+        let on = |node: &NodeId| told(all.iter().find(|of| of.node == *node).map(|of| of.lacking));
+        [quorum.to_string(), grouped(*acknowledged), told(*lost)].into_iter().chain(nodes.iter().map(on)).collect()
+    };
+    let order = if runs.iter().all(|run| run.manifest.capabilities().versions) {
+        ""
+    } else {
+        " Of writes that were under way together the one that a leader without a fault holds is the newest; of others either \
+         may be the newer one, and the figure is given from its least to its greatest."
+    };
+    Table::new(format!(
+        "Acknowledged writes by the nodes that held neither them nor a newer write of the same key in the end.{order} Nodes \
+         that could not be asked are left out."
+    ))
+    .numbers(&["W", "acknowledged", "on no node"])
+    .numbers(&nodes.iter().map(|node| format!("not on {node}")).collect::<Vec<_>>())
+    .rows(runs.iter().map(row))
+}

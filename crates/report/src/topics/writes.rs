@@ -1,0 +1,266 @@
+//! The writes of a run one by one: their latencies as a distribution and over the course of the run, and some of them step by
+//! step.
+
+use super::statistics::{BASIS, Statistics, method};
+use crate::charts::copies::{LaneMark, LanePanel, LaneRow, Lanes};
+use crate::charts::rows::{Scatter, ScatterPanel, Shade};
+use crate::charts::shares::{SHOWN, ShareChart, ShareCurve};
+use crate::charts::{Hue, Shape};
+use crate::document::{Block, Table};
+use crate::model::{DistributionPoint, PlottedWrite, Report, RunReport};
+use crate::number::{NONE, grouped, maybe, ms, percent};
+use crate::several_runs::{evenly, first_and_last};
+use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use labctl_core::data::WriteOutcome;
+use labctl_metrics::{Exemplar, FollowerLeg, Need, WriteLife};
+
+/// Most quorums that have a curve.
+const MAX_CURVES: usize = 8;
+
+/// Most quorums that have panels.
+pub(super) const MAX_PANELS: usize = 6;
+
+/// Most followers of which there are panels.
+const MAX_FOLLOWERS: usize = 9;
+
+pub(super) const DISTRIBUTION: Topic = Topic {
+    file: Some("latency_distributions.png"),
+    finding: Finding::Always(|report| fastest_and_slowest(&report.runs)),
+    ..Topic::new("distribution", "Latency distributions", ReaderQuestion::Cost, distribution)
+};
+
+pub(super) const COURSE: Topic = Topic {
+    file: Some("latency_over_time.png"),
+    finding: Finding::IfAny(|report| halves(&report.runs)),
+    ..Topic::new("course", "Latency over the course of the run", ReaderQuestion::Cost, course)
+};
+
+pub(super) const TIMELINES: Topic = Topic {
+    file: Some("timelines.png"),
+    needs: &[Need::Trace],
+    finding: Finding::Always(slowest),
+    ..Topic::new("timelines", "Single writes, step by step", ReaderQuestion::Cost, timelines)
+};
+
+fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let steps = "Solid steps are the share of acknowledged writes answered within a time";
+    let statistics: Vec<Statistics> = report.runs.iter().map(Statistics::from_latency).collect();
+    let is_predicted = report.runs.iter().any(|run| !run.distribution.predicted.is_empty());
+    let (reading, subtitle) = match method(&statistics).filter(|_| is_predicted) {
+        Some(method) => (
+            format!(
+                "{steps}; dashed curves of the same colour are predicted, {method}: the W-th smallest of the injected delays, \
+                 without the software's own cost."
+            ),
+            format!("Solid: measured. Dashed: predicted from {BASIS}, {method}."),
+        ),
+        None => (format!("{steps}."), "Measured.".to_owned()),
+    };
+    let points = |points: &[DistributionPoint]| points.iter().map(|point| (point.ms, point.share)).collect();
+    let curve = |run: &RunReport| ShareCurve {
+        name: format!("W = {}", run.quorum),
+        hue: Hue::of_quorum(run.quorum),
+        solid: [points(&run.distribution.measured), Vec::new()],
+        dashed: points(&run.distribution.predicted),
+    };
+    let chart = ShareChart {
+        x_title: "Latency, ms",
+        y_title: "Share of acknowledged writes answered, %",
+        curves: evenly(&report.runs, MAX_CURVES).into_iter().map(curve).collect(),
+    };
+    let cut = chart.cut().map_or_else(String::new, |cut_ms| {
+        let beyond = percent(1.0 - SHOWN);
+        format!(" The axis ends at {} ms: at no W were more than {beyond} of the writes slower.", ms(cut_ms))
+    });
+    let row = |run: &RunReport| {
+        let l = &run.latency;
+        let times = [l.min_ms, l.median.map(|q| q.value_ms), l.max_ms].map(|of| maybe(of, ms));
+        [l.quorum.to_string(), grouped(l.n)].into_iter().chain(times).collect()
+    };
+    let table = Table::new("Latency in ms.")
+        .numbers(&["W", "n", "fastest", "median", "slowest"])
+        .rows(report.runs.iter().map(row));
+    Ok(vec![page.figure(reading + &cut, &subtitle, table, |title| chart.steps(title))?])
+}
+
+/// How far apart the fastest and the slowest write were.
+fn fastest_and_slowest(runs: &[RunReport]) -> String {
+    let range = |run: &RunReport| Some(format!("{} to {} ms", ms(run.latency.min_ms?), ms(run.latency.max_ms?)));
+    match first_and_last(runs, range).as_slice() {
+        [] => "The whole distribution of latencies is not known".to_owned(),
+        [(quorum, range)] => format!("At W = {quorum} a write took {range}"),
+        [(first, low), .., (last, high)] => format!("A write took {low} at W = {first}, and {high} at W = {last}"),
+    }
+}
+
+fn course(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let panel = |run: &RunReport| panel(run.quorum, &run.course.plotted, Vec::new());
+    let scatter = scatter(evenly(&report.runs, MAX_PANELS).into_iter().map(panel).collect());
+    let reading = "Each mark is a write, at the time it began; its height is how long it took. A disc was acknowledged, \
+                   a cross refused, a ring had no answer.";
+    let subtitle = "Disc: acknowledged. Cross: refused. Ring: no answer.";
+    let row = |run: &RunReport| {
+        let [(first_n, first), (second_n, second)] = run.course.halves;
+        vec![run.quorum.to_string(), grouped(first_n), maybe(first, ms), grouped(second_n), maybe(second, ms)]
+    };
+    let table = Table::new(
+        "Acknowledged writes of each half of the run, by the order in which they were sent, and their median latency in ms.",
+    )
+    .numbers(&["W", "writes, first half", "median, first half", "writes, second half", "median, second half"])
+    .rows(report.runs.iter().map(row));
+    Ok(vec![page.figure(reading, subtitle, table, |title| scatter.scene(title))?])
+}
+
+/// The medians of the halves. `None` if there were faults, whose own figure shows the writes.
+fn halves(runs: &[RunReport]) -> Option<String> {
+    let told = |run: &RunReport| {
+        let [(_, first), (_, second)] = run.course.halves;
+        Some((ms(first?), ms(second?)))
+    };
+    if runs.iter().any(|run| run.faults.is_some()) {
+        return None;
+    }
+    match first_and_last(runs, told).as_slice() {
+        [] => None,
+        [(w, (first, second))] => Some(format!(
+            "The median latency at W = {w} was {first} ms in the first half of the run, {second} ms in the second"
+        )),
+        [(low, (first, second)), .., (high, (high_first, high_second))] => Some(format!(
+            "Median latency, first and second half of the run: {first} and {second} ms at W = {low}, {high_first} and \
+             {high_second} ms at W = {high}"
+        )),
+    }
+}
+
+/// Writes over the time at which they began, by how long they took.
+pub(super) const fn scatter(panels: Vec<ScatterPanel>) -> Scatter {
+    Scatter { x_title: "Seconds since the load began", y_title: "Time until the answer, ms", panels }
+}
+
+/// The panel of the writes at one W.
+pub(super) fn panel(quorum: u32, writes: &[PlottedWrite], shaded: Vec<Shade>) -> ScatterPanel {
+    let mark = |write: &PlottedWrite| {
+        let shape = match write.outcome {
+            WriteOutcome::Ok => Shape::Disc,
+            WriteOutcome::Failed => Shape::Cross,
+            WriteOutcome::Unknown => Shape::Ring,
+        };
+        ((write.start_ms / 1000.0, write.latency_ms), shape)
+    };
+    let marks = writes.iter().map(mark).collect();
+    ScatterPanel { name: format!("W = {quorum}"), hue: Hue::of_quorum(quorum), marks, shaded }
+}
+
+fn timelines(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let shown = evenly(&report.runs, MAX_PANELS);
+    let lives: Vec<&WriteLife> =
+        shown.iter().flat_map(|run| &run.lives).filter(|life| life.followers.len() <= MAX_FOLLOWERS).collect();
+    if lives.is_empty() {
+        let text = "No write was acknowledged, or there are too many followers to draw them one by one.";
+        return Ok(vec![Block::paragraph(text)]);
+    }
+    let lanes = lanes(&lives);
+    let has_way_back = report.runs.iter().any(|run| !run.manifest.config.network.has_instant_acks(run.followers()));
+    let (way_back, in_short) = if has_way_back {
+        (" A dashed line is the acknowledgement's way back.", " Dashed: way back.")
+    } else {
+        ("", "")
+    };
+    let reading = format!(
+        "A thin line is a copy's way to a follower, nearly all of it injected delay. A disc is a copy whose \
+         acknowledgement the client waited for, a ring one that arrived later, a cross one that was lost; \
+         the numbers are the order of acknowledgements. The vertical line is the client's answer.{way_back}"
+    );
+    let subtitle = format!(
+        "Disc: awaited copy. Ring: later copy. Cross: lost. Numbers: order of acknowledgements. Vertical line: \
+         answer.{in_short}"
+    );
+    Ok(vec![page.figure(reading, &subtitle, life_table(&lives), |title| lanes.scene(title))?])
+}
+
+/// What single writes show.
+fn slowest(report: &Report) -> String {
+    let lives = report.runs.iter().flat_map(|run| &run.lives);
+    let slowest = lives.filter(|life| life.exemplar == Exemplar::Worst);
+    let Some(worst) = slowest.max_by(|a, b| a.latency_ms.total_cmp(&b.latency_ms)) else {
+        return "One write's life at each W".to_owned();
+    };
+    let awaited = worst.followers.iter().filter(|leg| leg.in_quorum);
+    let last = awaited.max_by_key(|leg| leg.ack_rank);
+    let whom = last.map_or(String::new(), |leg| format!(": it waited for {}", leg.follower));
+    format!("The slowest write of all, at W = {}, took {} ms{whom}", worst.quorum, ms(worst.latency_ms))
+}
+
+/// A row for each W: the median write at the left, the slowest at the right.
+fn lanes(lives: &[&WriteLife]) -> Lanes {
+    let panel = |life: &&WriteLife| LanePanel {
+        name: "leader",
+        end: life.latency_ms,
+        end_label: format!("answer {:.1} ms", life.latency_ms),
+        lanes: life.followers.iter().map(|leg| (leg.follower.to_string(), mark(leg))).collect(),
+    };
+    let row = |of: &[&WriteLife]| {
+        let quorum = of[0].quorum;
+        let panels = [Exemplar::Median, Exemplar::Worst]
+            .map(|exemplar| of.iter().find(|life| life.exemplar == exemplar).map(panel));
+        LaneRow { name: format!("W = {quorum}"), hue: Hue::of_quorum(quorum), panels }
+    };
+    Lanes {
+        x_title: "ms since the client's request",
+        columns: ["A typical write", "The slowest write"],
+        rows: lives.chunk_by(|a, b| a.quorum == b.quorum).map(row).collect(),
+    }
+}
+
+/// A copy's arrival: a disc for an acknowledgement that the client waited for, a ring for a later
+/// one, a cross if the copy was lost. Then the acknowledgement's way back.
+fn mark(leg: &FollowerLeg) -> Option<LaneMark> {
+    let shape = match leg.arrived_ms.or(leg.acked_ms) {
+        None => Shape::Cross,
+        Some(_) if leg.in_quorum => Shape::Disc,
+        Some(_) => Shape::Ring,
+    };
+    Some(LaneMark {
+        at: leg.arrived_ms.or(leg.acked_ms).or(leg.sent_ms).or(leg.delay_ms)?,
+        shape,
+        stands_out: leg.in_quorum,
+        back: leg.acked_ms,
+        label: leg.ack_rank.map(|rank| rank.to_string()),
+    })
+}
+
+fn life_table(lives: &[&WriteLife]) -> Table {
+    let row = |life: &&WriteLife| {
+        let which = match life.exemplar {
+            Exemplar::Median => "median",
+            Exemplar::Worst => "slowest",
+        };
+        vec![
+            life.quorum.to_string(),
+            which.to_owned(),
+            life.write.to_string(),
+            life.key.clone(),
+            ms(life.latency_ms),
+            maybe(life.quorum_ms, ms),
+            acknowledgements(&life.followers),
+        ]
+    };
+    Table::new("Times in ms since the client's request; acknowledgements as the leader had them.")
+        .numbers(&["W"])
+        .text(&["which"])
+        .numbers(&["write"])
+        .text(&["key"])
+        .numbers(&["answer", "quorum reached"])
+        .text(&["acknowledgements in order"])
+        .rows(lives.iter().map(row))
+}
+
+fn acknowledgements(legs: &[FollowerLeg]) -> String {
+    let mut acked: Vec<&FollowerLeg> = legs.iter().filter(|leg| leg.ack_rank.is_some()).collect();
+    acked.sort_by_key(|leg| leg.ack_rank);
+    if acked.is_empty() {
+        return NONE.to_owned();
+    }
+    let one = |leg: &FollowerLeg| format!("{} {}", leg.follower, maybe(leg.acked_ms, ms));
+    acked.into_iter().map(one).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,249 @@
+//! The steps of one run on a ready cluster, in their order.
+
+use std::sync::Mutex;
+
+use futures_util::future::{OptionFuture, try_join3};
+use tokio::sync::watch;
+
+use super::driver::{LeaderWatchdog, Listeners, drive};
+use super::failover::Survivors;
+use super::faults::{FaultRun, Injector, LoadState};
+use super::plan::Plan;
+use super::readers::{Readers, SentWrites};
+use super::settle::{settle, settle_quietly};
+use super::snapshot::{Leftovers, snapshot};
+use super::{Progress, RecordError, RunRecord, read_back, traces};
+use crate::systems::{Clock, Session, system_of};
+use labctl_core::config::{AfterLeaderDeath, Experiment};
+use labctl_core::data::{FailoverRecord, Unreadable, WriteOutcome, WriteRow};
+use labctl_core::model::{
+    Capabilities, FailoverFacts, FailoverKind, Key, Micros, NodeId, TimeSpan, WriteId, ignore_poison,
+};
+
+/// What all steps of a run share.
+pub(super) struct RunSteps<'a> {
+    session: &'a dyn Session,
+    experiment: &'a Experiment,
+    clock: &'a Clock,
+    progress: &'a dyn Progress,
+    plan: &'a Plan,
+    leftovers: Leftovers<'a>,
+    capabilities: Capabilities,
+    failover: Option<FailoverFacts>,
+    state: watch::Sender<LoadState>,
+    sent: SentWrites,
+    /// Whether the run has settled.
+    is_over: watch::Sender<bool>,
+}
+
+pub(super) struct Loaded {
+    writes: Vec<WriteRow>,
+    last_ack_us: Micros,
+    failover: Option<FailoverRecord>,
+}
+
+impl<'a> RunSteps<'a> {
+    /// Finds out what the system can do, and what its nodes hold already.
+    pub(super) async fn new(
+        session: &'a dyn Session,
+        experiment: &'a Experiment,
+        clock: &'a Clock,
+        progress: &'a dyn Progress,
+        plan: &'a Plan,
+    ) -> Self {
+        let system = system_of(experiment).ok();
+        let capabilities = system.as_ref().map_or(Capabilities::LABNODE, |system| system.capabilities());
+        let leftovers = Leftovers::find(session, plan, experiment.followers, capabilities.append_log).await;
+        let failover = system.and_then(|system| system.failover());
+        let (state, sent, is_over) = Default::default();
+        Self { session, experiment, clock, progress, plan, leftovers, capabilities, failover, state, sent, is_over }
+    }
+
+    /// Breaks what is to be broken from the first write on, and opens connections. Returns when the load begins.
+    pub(super) async fn warm_up<I: Injector>(&self, faults: &mut FaultRun<'_, I>) -> Result<Micros, RecordError> {
+        faults.before_load().await?;
+        if !faults.is_hidden(NodeId::Leader) {
+            self.session.warm_up(self.plan.connections()).await?;
+        }
+        faults.injector().start_epoch().await?;
+        self.progress.load_begins();
+        Ok(self.now())
+    }
+
+    /// Sends every write, breaks meanwhile what is to be broken, and has a follower take the place of a leader that dies.
+    pub(super) async fn load<I: Injector>(
+        &self,
+        faults: &mut FaultRun<'_, I>,
+        start_us: Micros,
+    ) -> Result<Loaded, RecordError> {
+        let is_promoted = self.experiment.after_leader_death == AfterLeaderDeath::Promote;
+        let survivors = self.failover.as_ref().filter(|_| is_promoted).map(|facts| Survivors {
+            session: self.session,
+            clock: self.clock,
+            followers: self.experiment.followers,
+            facts: facts.clone(),
+        });
+        let failing_over = survivors.zip(faults.leader_death());
+        let failing_over = failing_over.map(|(survivors, death)| survivors.take_over(death, start_us));
+        let failing_over = async { Ok(OptionFuture::from(failing_over).await.flatten()) };
+        let breaking = async { Ok(faults.run(start_us, self.state.subscribe()).await?) };
+        let ((writes, last_ack_us), (), failover) = try_join3(self.drive(start_us), breaking, failing_over).await?;
+        Ok(Loaded { writes, last_ack_us, failover })
+    }
+
+    /// Sends every write; returns their rows, and when the last was answered.
+    async fn drive(&self, start_us: Micros) -> Result<(Vec<WriteRow>, Micros), RecordError> {
+        let (watchdog, last_error) = (LeaderWatchdog::new(self.experiment), Mutex::new(String::new()));
+        let started = |write: WriteId| {
+            self.sent.push(write);
+            self.state.send_modify(|state| state.started = write.get() + 1);
+        };
+        let done = |row: &WriteRow| {
+            self.progress.write_done(row);
+            if row.outcome == WriteOutcome::Ok {
+                self.state.send_if_modified(|state| {
+                    let is_first = state.acknowledged.is_none();
+                    state.acknowledged.get_or_insert(row.write);
+                    is_first
+                });
+            }
+            if row.outcome == WriteOutcome::Unknown {
+                *ignore_poison(last_error.lock()) = row.error.clone().unwrap_or_default();
+            }
+            // A session that has ended answers no further write.
+            let ended = || (row.outcome == WriteOutcome::Unknown && self.session.failure().is_some()).then_some(1);
+            if let Some(writes) = watchdog.after(row).or_else(ended) {
+                self.state.send_modify(|state| state.unanswered = Some(writes));
+            }
+        };
+        let listeners = Listeners { started: &started, done: &done };
+        let writes = tokio::select! {
+            biased;
+            writes = drive(self.session, self.plan, self.clock, start_us, listeners) => writes,
+            Some(writes) = unanswered(self.state.subscribe()) => {
+                let last = ignore_poison(last_error.lock()).clone();
+                return Err(self.session.failure().map_or(RecordError::Silent { writes, last }, RecordError::Session));
+            }
+        };
+        let last_ack_us = self.now();
+        self.progress.load_ended();
+        self.state.send_modify(|state| state.over = true);
+        Ok((writes, last_ack_us))
+    }
+
+    /// Takes a snapshot of the nodes, waits until nothing can change them any more, and takes another.
+    pub(super) async fn settle<I: Injector>(
+        &self,
+        faults: &FaultRun<'_, I>,
+        start_us: Micros,
+        loaded: Loaded,
+    ) -> Result<RunRecord, RecordError> {
+        let session = self.session;
+        let is_asked = |node: &NodeId| !faults.is_hidden(*node) && session.can_dump(*node);
+        let nodes = NodeId::all(self.experiment.followers);
+        let (asked, absent_nodes): (Vec<NodeId>, Vec<NodeId>) = nodes.partition(is_asked);
+        let at_last_ack = snapshot(session, &asked, &self.leftovers).await?;
+        let mut quiet = session.quiet().map(|quiet| quiet.differing);
+        let goes_on = |facts: &FailoverFacts| matches!(facts.kind, FailoverKind::Election | FailoverKind::AnyNode);
+        let goes_on = self.failover.as_ref().is_some_and(goes_on);
+        let is_settled = match session.quiet() {
+            _ if faults.is_hidden(NodeId::Leader) && !goes_on => false,
+            Some(limits) => {
+                let kept = settle_quietly(session, &asked, limits, &self.leftovers, self.clock, self.progress).await?;
+                quiet = kept.or(quiet);
+                kept.is_some()
+            }
+            None => settle(session, &faults.after_faults(), self.clock, self.progress).await?,
+        };
+        let settled_us = self.now();
+        self.is_over.send_replace(true);
+        let is_unreadable = |node: &&NodeId| !faults.is_hidden(**node);
+        Ok(RunRecord {
+            unreadable: absent_nodes.iter().filter(is_unreadable).map(|node| (*node, Unreadable::NoRequest)).collect(),
+            writes: loaded.writes,
+            faults: faults.rows(start_us),
+            failover: loaded.failover,
+            absent_nodes,
+            run_token: self.plan.token().map(str::to_owned),
+            held_before: self.leftovers.counts(),
+            at_last_ack,
+            settled: snapshot(session, &asked, &self.leftovers).await?,
+            start_us,
+            load_us: loaded.last_ack_us.since(start_us),
+            settle_us: settled_us.since(loaded.last_ack_us),
+            quiet_us: quiet.map(TimeSpan::from),
+            is_settled,
+            ..RunRecord::default()
+        })
+    }
+
+    /// Does the `work` of a run while readers ask the followers, and adds what they saw.
+    pub(super) async fn observed(
+        &self,
+        start_us: Micros,
+        work: impl Future<Output = Result<RunRecord, RecordError>>,
+    ) -> Result<RunRecord, RecordError> {
+        let is_probed = self.capabilities.reads && self.experiment.reads.probe.applies(self.capabilities.trace);
+        let readers = Readers {
+            session: self.session,
+            plan: self.plan,
+            experiment: self.experiment,
+            clock: self.clock,
+            start_us,
+            sent: &self.sent,
+            is_log: self.capabilities.append_log,
+            leftovers: &self.leftovers,
+        };
+        let probe = async { Ok(if is_probed { Some(readers.run(self.is_over.subscribe()).await) } else { None }) };
+        let (mut recorded, probed, may_have_no_path) = tokio::select! {
+            done = try_join3(work, probe, self.may_followers_have_no_path(is_probed)) => done?,
+            never = traces::take(self.session, self.experiment, self.state.subscribe()) => match never {},
+        };
+        if let Some((reads, cost)) = probed {
+            (recorded.reads, recorded.reading) = (reads, Some(cost));
+        }
+        if may_have_no_path {
+            recorded.forget_followers(self.session.dumps_by_reads());
+        }
+        Ok(recorded)
+    }
+
+    /// Reads the first key that was acknowledged until a node shows it. Returns whether the followers, which never do, may have no
+    /// path for reads.
+    async fn may_followers_have_no_path(&self, is_probed: bool) -> Result<bool, RecordError> {
+        let makes_reads = is_probed || self.session.dumps_by_reads();
+        if !makes_reads || !read_back::applies(&self.capabilities, self.experiment) {
+            return Ok(false);
+        }
+        let shown: Option<Key> =
+            read_back::read_back(self.session, self.plan, self.experiment, self.clock, self.state.subscribe()).await?;
+        let Some(key) = shown.filter(|_| self.experiment.faults.is_empty()) else { return Ok(false) };
+        let limit = read_back::limit(self.experiment);
+        let may_have_none =
+            read_back::may_lack_path(self.session, self.experiment.followers, &key, limit, self.clock).await;
+        if may_have_none {
+            self.progress.followers_show_nothing();
+        }
+        Ok(may_have_none)
+    }
+
+    fn now(&self) -> Micros {
+        self.clock.now_us().into()
+    }
+}
+
+impl RunRecord {
+    /// Takes back what was recorded of followers that may have no path for reads.
+    fn forget_followers(&mut self, are_dumps_of_reads: bool) {
+        let dumps = [&mut self.at_last_ack, &mut self.settled];
+        let followers = read_back::take_back(&mut self.reads, dumps, are_dumps_of_reads);
+        self.absent_nodes.extend(followers.iter().filter(|_| are_dumps_of_reads));
+        self.absent_nodes.sort_unstable();
+        self.unreadable.extend(followers.into_iter().map(|node| (node, Unreadable::NothingShown)));
+    }
+}
+
+/// Waits until too many writes in a row had no answer; says how many.
+async fn unanswered(mut load: watch::Receiver<LoadState>) -> Option<u64> {
+    load.wait_for(|state| state.unanswered.is_some()).await.ok()?.unanswered
+}

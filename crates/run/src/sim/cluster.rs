@@ -1,0 +1,133 @@
+//! The nodes of a cluster inside this process, in virtual time.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use labnode::clock::Clock;
+use labnode::config::NodeConfig;
+use labnode::follower::Follower;
+use labnode::leader::Leader;
+use labnode::node::Node;
+use labnode::program::AlterLeader;
+use labnode::transport::{DirectTransport, Transport};
+use labnode::wire::Role;
+
+use super::error::SimError;
+use crate::systems::labnode::{DirectClient, environment};
+use crate::systems::system_of;
+use labctl_core::config::{Experiment, ExperimentName};
+use labctl_core::model::{NodeId, Quorum};
+
+/// Whether the system of an experiment can run in virtual time.
+pub fn can_simulate(experiment: &Experiment) -> bool {
+    system_of(experiment).is_ok_and(|system| system.can_simulate())
+}
+
+/// A run to simulate.
+#[derive(Debug, Clone)]
+pub(super) struct SimSpec {
+    pub(super) name: ExperimentName,
+    pub(super) experiment: Experiment,
+    pub(super) quorum: Quorum,
+    /// Changes the leader, for tests.
+    pub(super) alter: AlterLeader,
+}
+
+impl SimSpec {
+    /// A run with a sound leader.
+    pub(super) fn new(name: &ExperimentName, experiment: &Experiment, quorum: Quorum) -> Self {
+        Self { name: name.clone(), experiment: experiment.clone(), quorum, alter: |_, _, transport| transport }
+    }
+
+    /// Refuses a system that has no code here.
+    pub(super) fn check_system(&self) -> Result<(), SimError> {
+        let is_here = can_simulate(&self.experiment);
+        is_here.then_some(()).ok_or_else(|| SimError::System(self.experiment.system.name.clone()))
+    }
+
+    /// The followers, in order.
+    pub(super) fn followers(&self) -> impl Iterator<Item = NodeId> {
+        NodeId::followers(self.experiment.followers)
+    }
+}
+
+/// One leader and its followers on one clock.
+#[derive(Debug)]
+pub(super) struct SimCluster {
+    pub(super) leader: Arc<Leader>,
+    /// In index order.
+    pub(super) followers: Vec<Arc<Follower>>,
+}
+
+impl SimCluster {
+    /// A cluster whose leader reaches its followers as `connect` says. With `arrivals` the leader keeps no trace, and the
+    /// followers have room for that many arrivals in theirs.
+    pub(super) fn new(
+        spec: &SimSpec,
+        clock: Clock,
+        arrivals: Option<usize>,
+        connect: impl FnOnce(&[Arc<Follower>]) -> Arc<dyn Transport>,
+    ) -> Result<Self, SimError> {
+        let followers =
+            spec.followers().map(|node| new_follower(spec, node, clock, arrivals)).collect::<Result<Vec<_>, _>>()?;
+        let leader = new_leader(spec, clock, arrivals.map(|_| 0), connect(&followers))?;
+        Ok(Self { leader, followers })
+    }
+
+    /// A client of these nodes.
+    pub(super) fn client(&self, spec: &SimSpec, clock: Clock) -> DirectClient {
+        let followers = (0..).zip(&self.followers);
+        let mut nodes: BTreeMap<NodeId, Node> = followers
+            .map(|(index, follower)| (NodeId::Follower(index), Node::Follower(Arc::clone(follower))))
+            .collect();
+        nodes.insert(NodeId::Leader, Node::Leader(Arc::clone(&self.leader)));
+        DirectClient::new(nodes, clock, spec.experiment.network.global_request_timeout_s.duration())
+    }
+}
+
+/// Leads to the followers' own code, without HTTP.
+pub(super) fn direct(followers: &[Arc<Follower>]) -> Arc<dyn Transport> {
+    Arc::new(DirectTransport::new(followers.to_vec()))
+}
+
+/// A follower with nothing in its store, and with as much room in its trace as given.
+pub(super) fn new_follower(
+    spec: &SimSpec,
+    node: NodeId,
+    clock: Clock,
+    trace_capacity: Option<usize>,
+) -> Result<Arc<Follower>, SimError> {
+    let config = node_config(spec, node, Role::Follower, String::new(), trace_capacity)?;
+    Ok(Arc::new(Follower::new(config, clock)))
+}
+
+/// The same of a leader.
+pub(super) fn new_leader(
+    spec: &SimSpec,
+    clock: Clock,
+    trace_capacity: Option<usize>,
+    transport: Arc<dyn Transport>,
+) -> Result<Arc<Leader>, SimError> {
+    let urls: Vec<String> = spec.followers().map(|follower| format!("http://{follower}:8000")).collect();
+    let mut config = node_config(spec, NodeId::Leader, Role::Leader, urls.join(","), trace_capacity)?;
+    let transport = (spec.alter)(&mut config, clock, transport);
+    Ok(Arc::new(Leader::new(config, clock, transport)))
+}
+
+/// A node's settings, by the variables that a real one would find in its environment.
+fn node_config(
+    spec: &SimSpec,
+    node: NodeId,
+    role: Role,
+    followers: String,
+    trace_capacity: Option<usize>,
+) -> Result<NodeConfig, SimError> {
+    let mut variables = environment(&spec.experiment, spec.quorum);
+    variables.insert("ROLE".to_owned(), role.to_string());
+    variables.insert("NODE_NAME".to_owned(), node.to_string());
+    variables.insert("FOLLOWERS".to_owned(), followers);
+    let mut config = NodeConfig::from_vars(|variable| variables.get(variable).cloned())
+        .map_err(|error| SimError::Node { node, reason: error.to_string() })?;
+    config.trace_capacity = trace_capacity.unwrap_or(config.trace_capacity);
+    Ok(config)
+}

@@ -1,0 +1,199 @@
+//! Virtual time in which something breaks.
+
+mod breakable;
+mod link_state;
+#[cfg(test)]
+mod tests;
+mod transport;
+
+use std::sync::{Arc, RwLock};
+use std::time::Duration;
+
+use labnode::clock::Clock;
+use labnode::program::AlterLeader;
+use labnode::wire::{FollowerRecord, Health, LeaderRecord, StoreDump, TraceDump, TraceQuery, Value};
+use tokio_util::sync::CancellationToken;
+
+use self::breakable::BreakableCluster;
+use self::link_state::{NodeLink, Refused};
+use super::cluster::SimSpec;
+use super::error::SimError;
+use super::virtual_time::{in_virtual_time, record_unless_cancelled};
+use crate::load::{Injector, Progress, RunRecord};
+use crate::systems::labnode::{ANSWER_MARGIN, Client, DirectClient, LabSession, READ_LIMIT, unanswered};
+use crate::systems::{PlannedWrite, Session, SessionError, WriteAnswer};
+use labctl_clusters::ClusterError;
+use labctl_core::config::{Experiment, ExperimentName, FaultAction};
+use labctl_core::model::{Act, NodeId, Quorum, ignore_poison};
+
+/// Loads a cluster and breaks it meanwhile as its experiment says.
+pub(super) async fn run(
+    spec: &SimSpec,
+    clock: Clock,
+    progress: &dyn Progress,
+    cancel: &CancellationToken,
+) -> Result<RunRecord, SimError> {
+    let cluster = BreakableCluster::new(spec, clock)?;
+    let client = BreakableClient::new(&cluster, spec, clock);
+    let injector = SimFaultInjector { cluster, client: client.clone() };
+    record_unless_cancelled(client, &spec.experiment, &injector, &clock, progress, cancel).await
+}
+
+/// Nodes in virtual time that can be asked and broken.
+pub struct SimulatedNodes {
+    session: LabSession<BreakableClient>,
+    injector: SimFaultInjector,
+    clock: Clock,
+}
+
+impl SimulatedNodes {
+    /// Starts the nodes of an experiment with a leader that is altered, and lets `ask` ask them.
+    ///
+    /// # Errors
+    /// When the nodes refuse their settings.
+    pub fn ask<T>(
+        name: &ExperimentName,
+        experiment: &Experiment,
+        quorum: Quorum,
+        alter: AlterLeader,
+        ask: impl AsyncFnOnce(&Self) -> T,
+    ) -> Result<T, SimError> {
+        let spec = SimSpec { alter, ..SimSpec::new(name, experiment, quorum) };
+        in_virtual_time(async |clock| {
+            let cluster = BreakableCluster::new(&spec, clock)?;
+            let client = BreakableClient::new(&cluster, &spec, clock);
+            let session = LabSession::new(client.clone(), experiment, clock);
+            Ok(ask(&Self { session, injector: SimFaultInjector { cluster, client }, clock }).await)
+        })?
+    }
+
+    /// Talks to the nodes.
+    #[must_use]
+    pub fn session(&self) -> &dyn Session {
+        &self.session
+    }
+
+    /// The clock of all nodes.
+    #[must_use]
+    pub const fn clock(&self) -> Clock {
+        self.clock
+    }
+
+    /// Does this to a node.
+    ///
+    /// # Errors
+    /// When there is no such node.
+    pub fn apply(&self, node: NodeId, act: Act) -> Result<(), SimError> {
+        self.injector.carry_out(node, act)
+    }
+}
+
+/// Injects faults into a simulated cluster and gives its client the nodes there are afterwards.
+struct SimFaultInjector {
+    cluster: BreakableCluster,
+    client: BreakableClient,
+}
+
+impl SimFaultInjector {
+    fn carry_out(&self, node: NodeId, act: Act) -> Result<(), SimError> {
+        self.cluster.carry_out(node, act)?;
+        self.client.replace(self.cluster.client());
+        Ok(())
+    }
+}
+
+impl Injector for SimFaultInjector {
+    async fn inject(&self, action: &FaultAction) -> Result<(), ClusterError> {
+        Ok(action.acts.iter().try_for_each(|act| self.carry_out(action.node, *act))?)
+    }
+}
+
+/// Asks nodes through another client; its writes go through the link to the leader, and a follower is read only while it
+/// answers. Other questions get through: the fault injector knows which nodes not to ask. Clones share everything.
+#[derive(Debug, Clone)]
+struct BreakableClient {
+    inner: Arc<RwLock<DirectClient>>,
+    link: NodeLink,
+    /// How each follower is.
+    followers: Vec<NodeLink>,
+    clock: Clock,
+    write_limit: Duration,
+}
+
+impl BreakableClient {
+    fn new(cluster: &BreakableCluster, spec: &SimSpec, clock: Clock) -> Self {
+        Self {
+            inner: Arc::new(RwLock::new(cluster.client())),
+            link: cluster.leader_link.clone(),
+            followers: cluster.links.clone(),
+            clock,
+            write_limit: spec.experiment.network.global_request_timeout_s.duration() + ANSWER_MARGIN,
+        }
+    }
+
+    /// Asks through this client from now on, also for every clone: a node was started again.
+    fn replace(&self, inner: DirectClient) {
+        *ignore_poison(self.inner.write()) = inner;
+    }
+
+    fn inner(&self) -> DirectClient {
+        ignore_poison(self.inner.read()).clone()
+    }
+
+    /// Gets a write to the leader and its answer back.
+    async fn exchange(&self, write: &PlannedWrite) -> Result<WriteAnswer, Refused> {
+        self.link.pass(&self.clock).await?;
+        self.link.thawed().await?;
+        let answer = self.inner().put(write).await;
+        self.link.thawed().await?;
+        self.link.healed().await?;
+        Ok(answer)
+    }
+}
+
+impl Client for BreakableClient {
+    async fn put(&self, write: &PlannedWrite) -> WriteAnswer {
+        let exchange = self.clock.timeout(self.write_limit, self.exchange(write));
+        tokio::select! {
+            biased;
+            () = self.link.broken() => WriteAnswer::none(Refused.to_string()),
+            answer = exchange => match answer {
+                Ok(Ok(answer)) => answer,
+                Ok(Err(refused)) => WriteAnswer::none(refused.to_string()),
+                Err(_elapsed) => WriteAnswer::none("no answer in time"),
+            },
+        }
+    }
+
+    async fn value(&self, node: NodeId, key: &str) -> Result<Option<Value>, SessionError> {
+        let Some(link) = node.follower_index().and_then(|index| self.followers.get(index)) else {
+            return self.inner().value(node, key).await;
+        };
+        let unanswered = |reason: String| Err(unanswered(node, &format!("/kv/{key}"), reason));
+        match self.clock.timeout(READ_LIMIT, link.answers_clients()).await {
+            Ok(Ok(())) => self.inner().value(node, key).await,
+            Ok(Err(refused)) => unanswered(refused.to_string()),
+            Err(_elapsed) => unanswered("no answer in time".to_owned()),
+        }
+    }
+
+    async fn health(&self, node: NodeId) -> Result<Health, SessionError> {
+        let link = node.follower_index().map_or(Some(&self.link), |index| self.followers.get(index));
+        if link.is_some_and(|link| link.state().down) {
+            return Err(unanswered(node, "/health", Refused.to_string()));
+        }
+        self.inner().health(node).await
+    }
+
+    async fn store(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        self.inner().store(node).await
+    }
+
+    async fn leader_trace(&self, query: TraceQuery) -> Result<TraceDump<LeaderRecord>, SessionError> {
+        self.inner().leader_trace(query).await
+    }
+
+    async fn follower_trace(&self, node: NodeId, query: TraceQuery) -> Result<TraceDump<FollowerRecord>, SessionError> {
+        self.inner().follower_trace(node, query).await
+    }
+}

@@ -1,0 +1,165 @@
+//! Whole runs in virtual time: the nodes' own code, the same load, the same record of it. A
+//! run is a function of the experiment and the quorum alone.
+
+mod cluster;
+mod error;
+mod faulty;
+#[cfg(test)]
+mod tests;
+mod virtual_time;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use labnode::clock::Clock;
+pub use labnode::follower::Follower;
+use labnode::program::AlterLeader;
+use tokio_util::sync::CancellationToken;
+
+pub use self::cluster::can_simulate;
+use self::cluster::{SimCluster, SimSpec, direct};
+pub use self::error::SimError;
+pub use self::faulty::SimulatedNodes;
+use self::virtual_time::{captured, in_virtual_time, record_unless_cancelled, unless_cancelled};
+use crate::load::{NoFaults, Progress, RunRecord, observe};
+use crate::systems::System as _;
+use crate::systems::labnode::{LabNode, LabSession, VERSION};
+use labctl_core::config::{Experiment, ExperimentName};
+use labctl_core::data::{LEADER, Manifest, RunData, SCHEMA, WriteRow, config_sha256};
+use labctl_core::model::{BackendFacts, Micros, NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
+
+/// Runs one quorum of an experiment in virtual time.
+///
+/// # Errors
+/// When the nodes refuse their settings or do not answer; `Interrupted` once `cancel` is
+/// cancelled.
+pub fn simulate(
+    name: &ExperimentName,
+    experiment: &Experiment,
+    quorum: Quorum,
+    cancel: &CancellationToken,
+) -> Result<RunData, SimError> {
+    simulate_watched(name, experiment, quorum, &Unwatched, cancel)
+}
+
+/// As [`simulate`], with somebody who watches its progress.
+pub fn simulate_watched(
+    name: &ExperimentName,
+    experiment: &Experiment,
+    quorum: Quorum,
+    progress: &dyn Progress,
+    cancel: &CancellationToken,
+) -> Result<RunData, SimError> {
+    record(&SimSpec::new(name, experiment, quorum), progress, cancel)
+}
+
+/// As [`simulate`], with a leader that is altered.
+pub fn simulate_altered(
+    name: &ExperimentName,
+    experiment: &Experiment,
+    quorum: Quorum,
+    cancel: &CancellationToken,
+    alter: AlterLeader,
+) -> Result<RunData, SimError> {
+    record(&SimSpec { alter, ..SimSpec::new(name, experiment, quorum) }, &Unwatched, cancel)
+}
+
+/// A run with what its leader printed; followers print nothing.
+fn record(spec: &SimSpec, progress: &dyn Progress, cancel: &CancellationToken) -> Result<RunData, SimError> {
+    let (run, printed) = captured(|| {
+        in_virtual_time(async |clock| {
+            let recorded = match spec.experiment.faults.as_slice() {
+                [] => on_whole_cluster(spec, clock, progress, cancel).await,
+                _ => faulty::run(spec, clock, progress, cancel).await,
+            }?;
+            run_data(spec, recorded, TimeSpan::new(clock.now_us()))
+        })
+    });
+    let mut run = run??;
+    run.logs.insert(LEADER.to_owned(), printed);
+    Ok(run)
+}
+
+async fn on_whole_cluster(
+    spec: &SimSpec,
+    clock: Clock,
+    progress: &dyn Progress,
+    cancel: &CancellationToken,
+) -> Result<RunRecord, SimError> {
+    spec.check_system()?;
+    let client = SimCluster::new(spec, clock, None, direct)?.client(spec, clock);
+    record_unless_cancelled(client, &spec.experiment, &NoFaults, &clock, progress, cancel).await
+}
+
+/// What `read` makes of the same run, given the run without its traces, the
+/// followers with them, and the run's start on their clock. Takes far less memory than a whole
+/// run: some 500 bytes a write.
+pub fn simulate_and<T>(
+    name: &ExperimentName,
+    experiment: &Experiment,
+    quorum: Quorum,
+    cancel: &CancellationToken,
+    read: impl FnOnce(&RunData, &[Arc<Follower>], Micros) -> T,
+) -> Result<T, SimError> {
+    let spec = SimSpec::new(name, experiment, quorum);
+    let writes = experiment.workload.writes.get() as usize;
+    let result = in_virtual_time(async |clock| {
+        spec.check_system()?;
+        let cluster = SimCluster::new(&spec, clock, Some(writes), direct)?;
+        let session = LabSession::new(cluster.client(&spec, clock), experiment, clock);
+        let observed = observe(&session, experiment, &NoFaults, &clock, &Unwatched);
+        let (recorded, start_us) = unless_cancelled(observed, cancel).await?;
+        let run = run_data(&spec, recorded, TimeSpan::new(clock.now_us()))?;
+        Ok(read(&run, &cluster.followers, start_us))
+    });
+    result?
+}
+
+/// Progress that is not shown.
+struct Unwatched;
+
+impl Progress for Unwatched {
+    fn write_done(&self, _: &WriteRow) {}
+    fn settling(&self, _: u64) {}
+}
+
+/// The run with its manifest, which nothing but the experiment bears on.
+fn run_data(spec: &SimSpec, recorded: RunRecord, wall_us: TimeSpan) -> Result<RunData, SimError> {
+    let experiment = &spec.experiment;
+    let config_sha256 = config_sha256(experiment).map_err(SimError::Configuration)?;
+    let manifest = Manifest {
+        schema: SCHEMA,
+        experiment: spec.name.clone(),
+        quorum: spec.quorum,
+        config: experiment.clone(),
+        config_sha256,
+        seed: experiment.seed,
+        system: Some(LabNode.facts(VERSION.to_owned())),
+        backend: BackendFacts::named(VIRTUAL_TIME),
+        node_sha256: None,
+        git: None,
+        labctl_version: env!("CARGO_PKG_VERSION").to_owned(),
+        argv: Vec::new(),
+        host: None,
+        started: None,
+        finished: None,
+        load_us: recorded.load_us,
+        settle_us: recorded.settle_us,
+        quiet_us: None,
+        settled: recorded.is_settled,
+        wall_us,
+        trace_dropped: recorded.trace_dropped,
+        absent_nodes: recorded.absent_nodes.clone(),
+        unreadable: recorded.unreadable.clone(),
+        run_token: None,
+        held_before: BTreeMap::new(),
+        reading: recorded.reading,
+        jobs: None,
+        load_cost: None,
+        gaps: Vec::new(),
+        leader_changes: Vec::new(),
+        clocks: BTreeMap::new(),
+    };
+    let logs = NodeId::all(experiment.followers).map(|node| (node.to_string(), Vec::new())).collect();
+    Ok(recorded.into_run(manifest, logs))
+}

@@ -1,0 +1,204 @@
+//! Adapters: programs of the user's own through which any store can be measured, whatever its client library.
+//! An adapter speaks JSON lines on its standard streams; docs/adapter.md tells the protocol.
+
+mod adapters;
+mod output;
+mod process;
+mod protocol;
+mod session;
+mod settings;
+
+use std::path::Path;
+use std::sync::Arc;
+
+use self::adapters::Adapters;
+use self::process::Launch;
+use self::protocol::{Hello, InjectedDelays, PROTOCOL};
+use self::session::{AdapterSession, addresses};
+use self::settings::AdapterSettings;
+use crate::systems::Clock;
+use crate::systems::delays::DelaysBy;
+use crate::systems::start::Replication;
+use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
+use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings, is_default};
+use labctl_core::model::{Capabilities, Dialer, Endpoints, Hosting, NodeId, NodeSpec, Quorum, SystemName};
+use labctl_core::programs::{find_program, is_path};
+
+/// The most writes at a time, each of which has a process of its own.
+const MAX_PROCESSES: u32 = 64;
+/// What a dump may have beside the keys and values of the plan.
+const DUMP_MARGIN_BYTES: usize = 1 << 20;
+/// What a dump may have around each value.
+const ENTRY_BYTES: usize = 256;
+
+/// Adapters in the list of systems.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct AdapterKind;
+
+impl SystemKind for AdapterKind {
+    fn name(&self) -> &'static str {
+        "adapter"
+    }
+
+    fn read_settings(&self, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> SystemSettings {
+        SystemSettings::of(&AdapterSettings::read_from(fields, AdapterSettings::default(), problems))
+    }
+
+    fn configure(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Arc<dyn System>> {
+        let settings: AdapterSettings = unsupported.settings_of(&experiment.system)?;
+        check(&settings, experiment, unsupported);
+        if experiment.backend.spans_machines() {
+            unsupported.add(
+                "backend",
+                "an adapter runs on this machine, where it reaches no node of a swarm; take another backend",
+            );
+        }
+        Some(Arc::new(Adapter { name: experiment.system.name.clone(), settings }))
+    }
+
+    fn presence(&self, settings: &SystemSettings) -> Presence {
+        let folder = settings.folder();
+        let settings: AdapterSettings = settings.parse().unwrap_or_default();
+        let words = settings.session.words();
+        // A name is looked up on the path alone.
+        let start_in = |program: &Path| is_path(program).then_some(folder);
+        match words.first().map(Path::new).and_then(|program| find_program(program, start_in(program)).ok()) {
+            Some(_) => Presence::Found(words.join(" ")),
+            None => Presence::Missing {
+                what: format!("there is no program {}", words.first().map(String::as_str).unwrap_or_default()),
+                advice: "install it, or say another session; a relative path begins in the folder of experiments.toml"
+                    .to_owned(),
+            },
+        }
+    }
+}
+
+/// Reports what an experiment asks for that cannot be done, or not where labctl starts no nodes.
+fn check(settings: &AdapterSettings, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
+    let (name, is_given) = (&experiment.system.name, settings.start.is_given());
+    let is_started = is_given && !matches!(settings.start.hosting(experiment), Hosting::Running(_));
+    let by_proxies = settings.delays == DelaysBy::Proxies;
+    if is_given {
+        let replication = Replication { dialer: settings.dialer, proxied: by_proxies };
+        settings.start.check(&settings.environment, experiment, replication, unsupported);
+    } else if !is_default(&settings.environment) {
+        let why = format!("these are variables of nodes that labctl starts, and there is no [system.{name}.start]");
+        unsupported.add("system.environment", why);
+    }
+    if !is_started {
+        if by_proxies && experiment.network.has_delays(experiment.followers.get()) {
+            let why = format!(
+                "labctl does not start the nodes of {name}, so that no proxy stands between them; delays must be \"own\" \
+                 in [system.{name}] if the adapter or its store delays messages, or the experiment's network must have \
+                 delay = {{ kind = \"constant\", ms = 0 }}"
+            );
+            unsupported.add("network.delay", why);
+        }
+        for (index, fault) in experiment.faults.iter().enumerate() {
+            let why =
+                format!("`{fault}`: labctl does not start the nodes of {name}, so it cannot break them; leave it out");
+            unsupported.add(format!("fault[{index}]"), why);
+        }
+    }
+    let concurrency = experiment.workload.concurrency.get();
+    if !settings.overlap && concurrency > MAX_PROCESSES {
+        let why = format!(
+            "each write that is under way has a process of its own; concurrency must be at most {MAX_PROCESSES}, or \
+             [system.{name}] overlap = true if the adapter takes several requests at once"
+        );
+        unsupported.add("workload.concurrency", why);
+    }
+}
+
+/// A store behind an adapter.
+#[derive(Debug)]
+struct Adapter {
+    name: SystemName,
+    settings: AdapterSettings,
+}
+
+impl Adapter {
+    /// What every process is told first.
+    fn hello(&self, endpoints: &Endpoints, experiment: &Experiment, quorum: Quorum) -> Hello {
+        let network = &experiment.network;
+        let links =
+            if self.settings.delays == DelaysBy::Own { network.links(experiment.followers.get()) } else { Vec::new() };
+        let delays = NodeId::followers(experiment.followers)
+            .zip(links)
+            .map(|(follower, link)| (follower, InjectedDelays { write: link.write, ack: link.ack }));
+        Hello {
+            protocol: PROTOCOL,
+            nodes: NodeId::all(experiment.followers).collect(),
+            quorum: quorum.as_counted(self.settings.counts_leader),
+            request_timeout_s: network.global_request_timeout_s.secs(),
+            replication_timeout_s: network.replication_timeout_s.secs(),
+            seed: experiment.seed,
+            delays: delays.collect(),
+            addresses: addresses(endpoints),
+        }
+    }
+}
+
+impl System for Adapter {
+    fn name(&self) -> &str {
+        self.name.as_str()
+    }
+
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            trace: false,
+            versions: self.settings.versions,
+            reads: self.settings.reads,
+            own_delays: self.settings.delays == DelaysBy::Own,
+            quorum: self.settings.quorum,
+            counts_leader: self.settings.counts_leader,
+            settles: self.settings.settles,
+            restart: self.settings.restart,
+            ordered_log: self.settings.ordered_log,
+            append_log: false,
+            acks_unseen: false,
+            ignores_quorum: false,
+        }
+    }
+
+    fn dialer(&self) -> Dialer {
+        self.settings.dialer
+    }
+
+    fn nodes(&self, experiment: &Experiment, quorum: Quorum) -> Vec<NodeSpec> {
+        if !self.settings.start.is_given() {
+            return Vec::new();
+        }
+        let AdapterSettings { start, environment, counts_leader, .. } = &self.settings;
+        start.nodes(environment, experiment, quorum.as_counted(*counts_leader))
+    }
+
+    fn hosting(&self, experiment: &Experiment) -> Hosting {
+        if self.settings.start.is_given() {
+            return self.settings.start.hosting(experiment);
+        }
+        Hosting::Running(Endpoints { leader: String::new(), followers: Vec::new() })
+    }
+
+    fn connect(&self, endpoints: &Endpoints, experiment: &Experiment, quorum: Quorum, clock: Clock) -> ConnectResult {
+        let workload = &experiment.workload;
+        let entry = 2 * workload.value_bytes.get() as usize + ENTRY_BYTES;
+        let launch = Launch {
+            command: self.settings.session.words().to_vec(),
+            folder: experiment.system.settings.folder().to_owned(),
+            max_dump_bytes: DUMP_MARGIN_BYTES + workload.keys.get() as usize * entry,
+        };
+        let hello = self.hello(endpoints, experiment, quorum);
+        let quorum = hello.quorum;
+        let adapters = Adapters::new(launch, hello, self.settings.overlap);
+        Ok(Arc::new(AdapterSession::new(adapters, &self.settings, experiment, quorum, clock)))
+    }
+
+    fn connections_to_a_follower(&self, _: u64) -> u64 {
+        0
+    }
+
+    fn limit_met(&self, _: &[u8]) -> Option<String> {
+        None
+    }
+}

@@ -1,0 +1,69 @@
+//! Consistency levels: how many replicas a request waits for.
+
+use labctl_core::model::{Followers, Quorum};
+
+/// A consistency level that waits for a number of replicas, the coordinator's own among them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Level {
+    One,
+    Two,
+    Three,
+    Quorum,
+    All,
+}
+
+impl Level {
+    /// The level that waits for W followers beside the coordinator, or for W + 1 replicas whichever they are. `None` if no level
+    /// means that number.
+    pub(super) fn of(quorum: Quorum, followers: Followers) -> Option<Self> {
+        let (awaited, all) = (quorum.get() + 1, followers.get() + 1);
+        Some(match awaited {
+            1 => Self::One,
+            _ if awaited == all => Self::All,
+            _ if awaited == all / 2 + 1 => Self::Quorum,
+            2 => Self::Two,
+            3 => Self::Three,
+            _ => return None,
+        })
+    }
+
+    /// Its number in the protocol.
+    pub(super) const fn code(self) -> u16 {
+        match self {
+            Self::One => 1,
+            Self::Two => 2,
+            Self::Three => 3,
+            Self::Quorum => 4,
+            Self::All => 5,
+        }
+    }
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_level_is_a_number_of_replicas() {
+        let levels = |followers: i64| -> Vec<Option<Level>> {
+            let level = |w: i64| Level::of(w.try_into().unwrap(), followers.try_into().unwrap());
+            (0..=followers).map(level).collect()
+        };
+        assert_eq!(levels(1), [Some(Level::One), Some(Level::All)]);
+        assert_eq!(levels(3), [Some(Level::One), Some(Level::Two), Some(Level::Quorum), Some(Level::All)]);
+        assert_eq!(
+            levels(7)[..],
+            [
+                Some(Level::One),
+                Some(Level::Two),
+                Some(Level::Three),
+                None,
+                Some(Level::Quorum),
+                None,
+                None,
+                Some(Level::All)
+            ]
+        );
+    }
+}

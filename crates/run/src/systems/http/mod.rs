@@ -1,0 +1,134 @@
+//! Systems of which nothing is known but their interface over HTTP: a mapping in experiments.toml says how a write, a
+//! read and a dump look, and how their answers are read.
+
+mod client;
+mod filter;
+mod filter_process;
+mod judge;
+mod request;
+mod send;
+mod session;
+mod settings;
+mod table;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+pub use self::filter_process::run_worker;
+use self::send::HttpSession;
+use self::settings::{HttpSettings, Preset, State};
+use self::table::{FOLLOWERS, read_table};
+use crate::systems::Clock;
+use crate::systems::delays::DelaysBy;
+use crate::systems::server_program::line_with;
+use crate::systems::start::Replication;
+use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
+use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings};
+use labctl_core::model::{Capabilities, Dialer, Endpoints, Hosting, NodeSpec, Quorum, Settling, SystemName, Text};
+
+/// How many connections to a follower a leader is expected to open at most.
+const MAX_KNOWN_CONNECTIONS: u64 = 64;
+
+/// Systems that speak HTTP, in the list of systems.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct HttpKind;
+
+impl SystemKind for HttpKind {
+    fn name(&self) -> &'static str {
+        "http"
+    }
+
+    fn read_settings(&self, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> SystemSettings {
+        read_table(fields, problems).map_or_else(SystemSettings::default, |settings| SystemSettings::of(&settings))
+    }
+
+    fn configure(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Arc<dyn System>> {
+        let settings: HttpSettings = unsupported.settings_of(&experiment.system)?;
+        let replication = Replication { dialer: Dialer::Leader, proxied: settings.delays == DelaysBy::Proxies };
+        settings.start.check(&settings.environment, experiment, replication, unsupported);
+        Some(Arc::new(Http { name: experiment.system.name.clone(), settings }))
+    }
+
+    fn presence(&self, settings: &SystemSettings) -> Presence {
+        match settings.parse::<HttpSettings>() {
+            Ok(parsed) => parsed.start.presence(settings.folder()),
+            Err(error) => {
+                Presence::Missing { what: error.to_string(), advice: "mend the table of the system".to_owned() }
+            }
+        }
+    }
+}
+
+/// A leader and its followers that speak HTTP.
+#[derive(Debug)]
+struct Http {
+    name: SystemName,
+    settings: HttpSettings,
+}
+
+impl System for Http {
+    fn name(&self) -> &str {
+        self.name.as_str()
+    }
+
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            trace: false,
+            versions: self.settings.write.version.is_some(),
+            reads: match self.settings.state {
+                State::Keys => self.settings.read.is_some(),
+                State::Log => self.settings.dump.is_some(),
+            },
+            own_delays: self.settings.delays == DelaysBy::Own,
+            quorum: self.settings.quorum,
+            counts_leader: self.settings.counts_leader,
+            settles: Settling::Quiet,
+            restart: self.settings.restart,
+            ordered_log: false,
+            append_log: self.settings.state == State::Log,
+            acks_unseen: false,
+            ignores_quorum: false,
+        }
+    }
+
+    fn dialer(&self) -> Dialer {
+        Dialer::Leader
+    }
+
+    fn nodes(&self, experiment: &Experiment, quorum: Quorum) -> Vec<NodeSpec> {
+        let HttpSettings { preset, start, environment, counts_leader, .. } = &self.settings;
+        let mut nodes = start.nodes(environment, experiment, quorum.as_counted(*counts_leader));
+        // A preset gives the followers to the leader alone, unless the table says it itself: a node that has followers may take
+        // itself for a leader.
+        let list = environment.get(FOLLOWERS).map(ToString::to_string);
+        if *preset == Some(Preset::Lab) && list.as_deref() == Some("{followers}") {
+            for node in nodes.iter_mut().filter(|spec| !spec.node.is_leader()) {
+                node.environment.insert(FOLLOWERS.to_owned(), Text::new());
+            }
+        }
+        nodes
+    }
+
+    fn hosting(&self, experiment: &Experiment) -> Hosting {
+        self.settings.start.hosting(experiment)
+    }
+
+    fn connect(&self, endpoints: &Endpoints, experiment: &Experiment, quorum: Quorum, clock: Clock) -> ConnectResult {
+        Ok(Arc::new(HttpSession::new(endpoints, experiment, &self.settings, quorum, clock)?))
+    }
+
+    fn url(&self, address: &str) -> String {
+        format!("http://{address}")
+    }
+
+    fn connections_to_a_follower(&self, writes: u64) -> u64 {
+        // Nobody knows. A limit that a node does meet is found in its log.
+        writes.min(MAX_KNOWN_CONNECTIONS)
+    }
+
+    fn limit_met(&self, log: &[u8]) -> Option<String> {
+        // What common runtimes print.
+        line_with(log, &["Too many open files", "too many open files", "EMFILE", "No space left on device"])
+    }
+}

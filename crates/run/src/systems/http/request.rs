@@ -1,0 +1,347 @@
+//! One request of a mapping, with placeholders, and the statuses that answer it.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::str::FromStr as _;
+
+use serde::de::IntoDeserializer as _;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use toml::Spanned;
+use toml::de::DeValue;
+
+use crate::systems::connections::url_encoded;
+use crate::systems::start::{Template, read_text};
+use labctl_core::config::{Fields, Problems, Setting as _};
+use labctl_core::model::ranged_integer;
+
+/// The placeholders of a write.
+pub(super) const OF_A_WRITE: [&str; 4] = ["key", "value", "write", "quorum"];
+/// The placeholders of a read.
+pub(super) const OF_A_READ: [&str; 2] = ["key", "quorum"];
+/// The placeholders of every other request.
+pub(super) const OF_ANY: [&str; 1] = ["quorum"];
+
+/// What a request must be.
+pub(super) const REQUEST: &str = "a method and a path in quotes, such as \"PUT /kv/{key}\"";
+
+ranged_integer!(
+    /// The status of an answer.
+    Status(u16), "a status", 200..=599
+);
+
+/// What placeholders stand for in one request.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct RequestValues<'a> {
+    pub(super) key: &'a str,
+    pub(super) value: &'a str,
+    /// The write's number in the plan.
+    pub(super) write: u64,
+    /// The number that the system is told for W.
+    pub(super) quorum: u32,
+}
+
+impl RequestValues<'_> {
+    /// What a placeholder stands for. Empty for one that is unknown.
+    fn get(&self, placeholder: &str) -> String {
+        match placeholder {
+            "key" => self.key.to_owned(),
+            "value" => self.value.to_owned(),
+            "write" => self.write.to_string(),
+            "quorum" => self.quorum.to_string(),
+            _ => String::new(),
+        }
+    }
+
+    fn fill(&self, template: &Template) -> String {
+        template.fill(|placeholder| self.get(placeholder))
+    }
+
+    /// JSON with a value in place of each placeholder.
+    fn fill_json(&self, json: &Value) -> Value {
+        // What is no template stands as it is: it was checked when it was read.
+        let text =
+            |text: &String| Template::try_from(text.clone()).map_or_else(|_| text.clone(), |text| self.fill(&text));
+        match json {
+            Value::String(whole) => match number_named(whole) {
+                Some("quorum") => self.quorum.into(),
+                Some(_) => self.write.into(),
+                None => text(whole).into(),
+            },
+            Value::Array(items) => items.iter().map(|item| self.fill_json(item)).collect(),
+            Value::Object(fields) => fields.iter().map(|(name, value)| (text(name), self.fill_json(value))).collect(),
+            Value::Null | Value::Bool(_) | Value::Number(_) => json.clone(),
+        }
+    }
+}
+
+/// The placeholder of which a text of JSON is the number: `quorum` of `{quorum_number}`.
+fn number_named(text: &str) -> Option<&str> {
+    let name = text.strip_prefix('{')?.strip_suffix("_number}")?;
+    ["quorum", "write"].contains(&name).then_some(name)
+}
+
+/// A request with placeholders, and the statuses of an answer that is as it should be.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct Exchange {
+    /// Method, path and query.
+    pub(super) request: RequestLine,
+    /// Further headers by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) headers: BTreeMap<String, Template>,
+    /// The body, if there is one.
+    #[serde(flatten)]
+    pub(super) body: Option<Body>,
+    /// The statuses of success; any if there are none.
+    pub(super) status: Vec<Status>,
+}
+
+/// A request whose placeholders are filled in.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct FilledRequest {
+    /// `GET`, `PUT`, ...
+    pub(super) method: String,
+    /// The path with its query, as it is sent.
+    pub(super) path: String,
+    /// Headers, the type of the body among them.
+    pub(super) headers: Vec<(String, String)>,
+    /// The body, if there is one.
+    pub(super) body: Option<String>,
+}
+
+impl fmt::Display for FilledRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.method, self.path)
+    }
+}
+
+impl Exchange {
+    /// A request of a preset.
+    ///
+    /// # Panics
+    /// When the line is no request: it is a constant.
+    #[expect(clippy::expect_used, reason = "whether a constant is a request is decided where it is written")]
+    pub(super) fn constant(request: &str, body: Option<Body>) -> Self {
+        let request = RequestLine::try_from(request.to_owned()).expect("the request of a preset");
+        Self { request, headers: BTreeMap::new(), body, status: vec![Status::constant(200)] }
+    }
+
+    /// Reads the request of a table. `None` if neither the file nor the preset has one, which is not reported.
+    pub(super) fn read_from(
+        fields: &mut Fields<'_>,
+        default: Option<Self>,
+        known: &[&str],
+        statuses: &[Status],
+        problems: &mut Problems<'_>,
+    ) -> Option<Self> {
+        let path = format!("{}request", fields.path);
+        let given = fields.take("request");
+        let given = given.as_ref().and_then(|value| Some((read_text(value, &path, REQUEST, problems)?, value.span())));
+        let request = given.map(|(text, span)| {
+            RequestLine::parse(text, known).map_err(|message| problems.add(span, format!("{path}: {message}")))
+        });
+        let headers = read_headers(fields, known, problems);
+        let body = Body::read(fields, known, problems);
+        let default_status = default.as_ref().map_or_else(|| statuses.to_vec(), |default| default.status.clone());
+        let status = Vec::read(fields, "status", default_status, problems);
+        let (default_request, default_headers, default_body) =
+            default.map(|own| (Some(own.request), own.headers, own.body)).unwrap_or_default();
+        Some(Self {
+            request: request.or_else(|| default_request.map(Ok))?.ok()?,
+            headers: headers.unwrap_or(default_headers),
+            body: body.or(default_body),
+            status,
+        })
+    }
+
+    /// The request with its placeholders filled in.
+    pub(super) fn fill(&self, values: &RequestValues<'_>) -> FilledRequest {
+        let mut headers: Vec<(String, String)> =
+            self.headers.iter().map(|(name, value)| (name.clone(), values.fill(value))).collect();
+        let body = self.body.as_ref().map(|body| body.fill(values));
+        if let Some((content_type, _)) = body
+            && !headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("content-type"))
+        {
+            headers.push(("content-type".to_owned(), content_type.to_owned()));
+        }
+        let path = self.request.path.fill(|name| url_encoded(&values.get(name)).to_string());
+        FilledRequest { method: self.request.method.clone(), path, headers, body: body.map(|(_, content)| content) }
+    }
+
+    /// Whether a placeholder is anywhere in it.
+    pub(super) fn has(&self, placeholder: &str) -> bool {
+        self.request.path.has(placeholder)
+            || self.headers.values().any(|value| value.has(placeholder))
+            || self.body.as_ref().is_some_and(|body| body.has(placeholder))
+    }
+
+    /// Whether a status is one of success.
+    pub(super) fn accepts(&self, status: u16) -> bool {
+        self.status.is_empty() || self.status.iter().any(|accepted| accepted.get() == status)
+    }
+}
+
+/// The headers of a request. `None` if the table has none.
+fn read_headers(
+    fields: &mut Fields<'_>,
+    known: &[&str],
+    problems: &mut Problems<'_>,
+) -> Option<BTreeMap<String, Template>> {
+    let path = format!("{}headers", fields.path);
+    let headers = read_templates(fields, "headers", known, problems)?;
+    for name in headers.keys().filter(|name| reqwest::header::HeaderName::from_str(name).is_err()) {
+        problems.add_at(&path, format!("{path}: {name:?} is no name of a header"));
+    }
+    Some(headers)
+}
+
+/// A table of templates by name, such as headers. What is wrong is reported and left out.
+fn read_templates(
+    fields: &mut Fields<'_>,
+    key: &'static str,
+    known: &[&str],
+    problems: &mut Problems<'_>,
+) -> Option<BTreeMap<String, Template>> {
+    let value = fields.take(key)?;
+    let table = fields.nested(value, format!("{}{key}.", fields.path), problems);
+    let read = table.table.into_iter().filter_map(|(name, value)| {
+        let path = format!("{}{}", table.path, name.get_ref());
+        Some((name.into_inner().into_owned(), Template::read(&value, &path, known, problems)?))
+    });
+    Some(read.collect())
+}
+
+/// `METHOD /path?query`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub(super) struct RequestLine {
+    method: String,
+    path: Template,
+}
+
+impl RequestLine {
+    /// Reads `METHOD /path?query` with placeholders among `known`.
+    fn parse(text: &str, known: &[&str]) -> Result<Self, String> {
+        let line = Self::try_from(text.to_owned())?;
+        Template::parse(&line.path.to_string(), known)?;
+        Ok(line)
+    }
+}
+
+impl TryFrom<String> for RequestLine {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let refuse = || format!("it must be {REQUEST}, not {text:?}");
+        let (method, path) = text.split_once(' ').ok_or_else(refuse)?;
+        let is_method = !method.is_empty() && method.bytes().all(|byte| byte.is_ascii_uppercase());
+        let is_path = path.starts_with('/') && path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'#');
+        if !is_method || !is_path {
+            return Err(refuse());
+        }
+        Ok(Self { method: method.to_owned(), path: Template::try_from(path.to_owned())? })
+    }
+}
+
+impl From<RequestLine> for String {
+    fn from(line: RequestLine) -> Self {
+        line.to_string()
+    }
+}
+
+impl fmt::Display for RequestLine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.method, self.path)
+    }
+}
+
+/// The body of a request, with placeholders.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Body {
+    /// JSON, with placeholders in its texts and keys. A text that is one placeholder of a number and nothing else, such as
+    /// `"{quorum_number}"`, becomes a number.
+    Json(Value),
+    /// A form: `name=value&...`.
+    Form(BTreeMap<String, Template>),
+    Text(Template),
+}
+
+impl Body {
+    /// Reads the body of a table: at most one of `json`, `form` and `text`. `None` if it has none.
+    fn read(fields: &mut Fields<'_>, known: &[&str], problems: &mut Problems<'_>) -> Option<Self> {
+        let path = fields.path.clone();
+        let mut given =
+            ["json", "form", "text"].into_iter().filter_map(|key| Some((key, fields.table.get(key)?.span())));
+        if let (Some((first, _)), Some((second, span))) = (given.next(), given.next()) {
+            problems.add(span, format!("{path}{second}: a request has one body, and it has {first} already"));
+        }
+        let json = fields.take("json").map(|value| {
+            problems.record(format!("{path}json"), value.span());
+            check_json(&value, &format!("{path}json"), known, problems);
+            // Dates are reported; every other value of TOML is one of JSON.
+            Self::Json(Value::deserialize(value.into_deserializer()).unwrap_or_default())
+        });
+        let form = read_templates(fields, "form", known, problems).map(Self::Form);
+        let text = fields.take("text");
+        let text = text.and_then(|value| Template::read(&value, &format!("{path}text"), known, problems));
+        json.or(form).or(text.map(Self::Text))
+    }
+
+    /// The type of the content, and the content.
+    fn fill(&self, values: &RequestValues<'_>) -> (&'static str, String) {
+        match self {
+            Self::Json(json) => ("application/json", values.fill_json(json).to_string()),
+            Self::Form(form) => {
+                let pairs = form
+                    .iter()
+                    .map(|(name, value)| format!("{}={}", url_encoded(name), url_encoded(&values.fill(value))));
+                ("application/x-www-form-urlencoded", pairs.collect::<Vec<_>>().join("&"))
+            }
+            Self::Text(text) => ("text/plain; charset=utf-8", values.fill(text)),
+        }
+    }
+
+    /// Whether it has a placeholder.
+    fn has(&self, placeholder: &str) -> bool {
+        match self {
+            Self::Json(json) => json_has(json, placeholder),
+            Self::Form(form) => form.values().any(|value| value.has(placeholder)),
+            Self::Text(text) => text.has(placeholder),
+        }
+    }
+}
+
+fn json_has(json: &Value, placeholder: &str) -> bool {
+    let in_text = |text: &String| {
+        number_named(text) == Some(placeholder)
+            || Template::try_from(text.clone()).is_ok_and(|text| text.has(placeholder))
+    };
+    match json {
+        Value::String(text) => in_text(text),
+        Value::Array(items) => items.iter().any(|item| json_has(item, placeholder)),
+        Value::Object(fields) => fields.iter().any(|(name, value)| in_text(name) || json_has(value, placeholder)),
+        Value::Null | Value::Bool(_) | Value::Number(_) => false,
+    }
+}
+
+/// Reports texts and keys of JSON that are no templates, and dates.
+fn check_json(value: &Spanned<DeValue<'_>>, path: &str, known: &[&str], problems: &mut Problems<'_>) {
+    match value.get_ref() {
+        DeValue::String(text) if number_named(text).is_some_and(|name| known.contains(&name)) => {}
+        DeValue::String(_) => drop(Template::read(value, path, known, problems)),
+        DeValue::Array(items) => items.iter().for_each(|item| check_json(item, path, known, problems)),
+        DeValue::Table(table) => {
+            for (key, value) in table {
+                if let Err(message) = Template::parse(key.get_ref(), known) {
+                    problems.add(key.span(), format!("{path}: {message}"));
+                }
+                check_json(value, &format!("{path}.{}", key.get_ref()), known, problems);
+            }
+        }
+        DeValue::Datetime(_) => {
+            problems.add(value.span(), format!("{path}: JSON has no dates; write it as a text in quotes"));
+        }
+        DeValue::Integer(_) | DeValue::Float(_) | DeValue::Boolean(_) => {}
+    }
+}

@@ -1,0 +1,196 @@
+//! Sessions with the nodes of a system of kind `http`.
+
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, join_all};
+use futures_util::stream::{self, StreamExt, TryStreamExt};
+
+use super::judge::Entries;
+use super::request::Exchange;
+use super::send::{Done, HttpSession, READY};
+use super::settings::{DumpOf, DumpRules, ReadRules};
+use crate::systems::delays::Quiet;
+use crate::systems::explained::Explained;
+use crate::systems::session::{
+    Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
+    store_dump,
+};
+use labctl_core::model::{Endpoints, NodeId, StoreDump, TimeSpan, WriteOutcome, ignore_poison};
+
+/// How many keys of a node are read at once.
+const READS_AT_ONCE: usize = 8;
+
+impl HttpSession {
+    /// The dump of a node by reading each key that was written.
+    async fn read_all(&self, rules: &ReadRules, node: NodeId) -> Result<Entries, SessionError> {
+        let keys: Vec<String> = ignore_poison(self.keys.lock()).iter().cloned().collect();
+        let read = |key: String| async move {
+            let found = self.send_read(rules, node, &key).await.into_result()?;
+            Ok::<_, SessionError>((key, found))
+        };
+        let found: Vec<(String, Option<Found>)> =
+            stream::iter(keys).map(read).buffer_unordered(READS_AT_ONCE).try_collect().await?;
+        let mut entries = Entries::default();
+        for (key, found) in found {
+            let Some(found) = found else { continue };
+            if let Some(version) = found.version {
+                entries.versions.insert(key.clone(), version.get());
+            }
+            entries.store.insert(key, found.value);
+        }
+        let refuse = |reason| SessionError::new(node, rules.exchange.request.to_string(), reason);
+        self.with_versions(entries).map_err(refuse)
+    }
+
+    /// The rules of a dump, and its request if the node answers one.
+    fn dump_rules(&self, node: NodeId) -> Option<(&DumpRules, Option<&Exchange>)> {
+        let rules = self.settings.dump.as_ref()?;
+        let answers = rules.of == DumpOf::All || !node.is_leader();
+        Some((rules, rules.exchange.as_ref().filter(|_| answers)))
+    }
+
+    async fn entries(&self, node: NodeId) -> Result<Entries, SessionError> {
+        match (self.dump_rules(node), &self.settings.read) {
+            (Some((rules, Some(exchange))), _) => self.send_dump(rules, exchange, node).await.into_result(),
+            (Some((_, None)), Some(read)) => self.read_all(read, node).await,
+            _ => Err(SessionError::new(node, "dump", "its mapping has no dump of this node")),
+        }
+    }
+
+    /// Tells these nodes W, if it is told by a request.
+    async fn send_quorum(&self, nodes: impl Iterator<Item = NodeId>) -> Result<(), SessionError> {
+        match &self.settings.set_quorum {
+            Some(set) => self.send_preparation(set, "set_quorum.status", nodes).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Opens connections to the leader, and tries one more while they are idle. A server that serves one connection at a time
+    /// lets all others wait while labctl keeps one open, and with them a leader that sends a copy: then each request
+    /// opens a connection, which ends with the answer.
+    async fn open_connections(&self, connections: usize) -> Result<(), SessionError> {
+        let all = || join_all((0..connections).map(|_| self.send_ready(NodeId::Leader)));
+        let had_to_wait = |done: &Done<()>| {
+            done.sent.status.is_none() && done.sent.ended_us.since(done.sent.sent_us) >= TimeSpan::from(READY.time)
+        };
+        let mut answers = all().await;
+        self.client.close_each(true);
+        if answers.iter().any(had_to_wait) || had_to_wait(&self.send_ready(NodeId::Leader).await) {
+            self.client.close_idle();
+            answers = all().await;
+        } else {
+            self.client.close_each(false);
+        }
+        answers.into_iter().try_for_each(Done::into_result)
+    }
+
+    async fn explain_step(&self, step: ProbeStep<'_>) -> Option<Explained> {
+        match step {
+            ProbeStep::Ready(node) => Some(self.send_ready(node).await.explained),
+            ProbeStep::Write(write) => {
+                let (answer, explained) = self.send_write(NodeId::Leader, write).await;
+                let is_ok = answer.outcome == WriteOutcome::Ok;
+                let result = explained.result.and_then(|told| if is_ok { Ok(told) } else { Err(told) });
+                Some(Explained { result, ..explained })
+            }
+            ProbeStep::Read(node, key) => Some(self.send_read(self.settings.read.as_ref()?, node, key).await.explained),
+            ProbeStep::Dump(node) => {
+                let (rules, exchange) = self.dump_rules(node)?;
+                Some(self.send_dump(rules, exchange?, node).await.explained)
+            }
+        }
+    }
+}
+
+impl Session for HttpSession {
+    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
+        async move { self.send_write(NodeId::Leader, write).await.0 }.boxed()
+    }
+
+    fn write_at<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, Option<WriteAnswer>> {
+        async move { Some(self.send_write(node, write).await.0) }.boxed()
+    }
+
+    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
+        let read = async move {
+            match &self.settings.read {
+                Some(rules) => self.send_read(rules, node, key).await.into_result(),
+                None => Err(SessionError::new(node, "read", "its mapping has no table read")),
+            }
+        };
+        read.boxed()
+    }
+
+    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
+        let dump = async move {
+            let Entries { store, versions } = self.entries(node).await?;
+            Ok(store_dump(node, store, versions))
+        };
+        dump.boxed()
+    }
+
+    fn can_dump(&self, node: NodeId) -> bool {
+        self.dump_rules(node).is_some_and(|(_, exchange)| exchange.is_some() || self.settings.read.is_some())
+    }
+
+    fn dumps_by_reads(&self) -> bool {
+        self.settings.dump.as_ref().is_some_and(|rules| rules.exchange.is_none() || rules.of == DumpOf::Followers)
+    }
+
+    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
+        async move { self.send_ready(node).await.into_result() }.boxed()
+    }
+
+    fn prepare(&self) -> SessionFuture<'_, ()> {
+        let nodes = || NodeId::followers(self.followers).chain([NodeId::Leader]);
+        let prepare = async move {
+            if let Some(reset) = &self.settings.reset {
+                self.send_preparation(reset, "reset.status", nodes()).await?;
+            }
+            self.send_quorum(nodes()).await
+        };
+        prepare.boxed()
+    }
+
+    fn restarted(&self, node: NodeId) -> SessionFuture<'_, ()> {
+        self.send_quorum(std::iter::once(node)).boxed()
+    }
+
+    fn failure(&self) -> Option<SessionError> {
+        self.broken.get().cloned()
+    }
+
+    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
+        // Nothing tells; see `quiet`.
+        async { Ok(PendingCopies::default()) }.boxed()
+    }
+
+    fn ready_limit(&self) -> Duration {
+        self.settings.start.start_limit_s.duration()
+    }
+
+    fn settle_limits(&self) -> SettleLimits {
+        SettleLimits { step: self.quiet.differing, notice: None }
+    }
+
+    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
+        self.open_connections(connections).boxed()
+    }
+
+    fn may_hold_earlier_data(&self) -> bool {
+        true
+    }
+
+    fn quiet(&self) -> Option<Quiet> {
+        Some(self.quiet)
+    }
+
+    fn redirect(&self, endpoints: &Endpoints) {
+        self.client.redirect(endpoints);
+    }
+
+    fn explain<'a>(&'a self, step: ProbeStep<'a>) -> BoxFuture<'a, Option<Explained>> {
+        self.explain_step(step).boxed()
+    }
+}

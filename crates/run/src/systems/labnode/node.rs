@@ -1,0 +1,276 @@
+//! The lab's node as a system under test, and the variables by which a node is told of its experiment.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use labnode::limits::MARK;
+use labnode::transport::MAX_IN_FLIGHT;
+use labnode::wire::Role;
+
+use super::http::LabNodeClient;
+use super::session::{LabSession, VERSION};
+use crate::systems::Clock;
+use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
+use labctl_core::config::{Experiment, SystemSettings, UnsupportedSettings};
+use labctl_core::model::{
+    Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, ImageSource, ImageSpec,
+    Lifecycle, LinkDelays, NodeId, NodeProgram, NodeSpec, Place, Quorum, Readiness, SystemName, Text, as_uniform_ms,
+};
+
+/// The lab's own replicated store in the list of systems. It has no settings.
+#[derive(Debug, Clone, Copy)]
+pub struct LabNodeKind;
+
+impl SystemKind for LabNodeKind {
+    fn name(&self) -> &'static str {
+        SystemName::LABNODE
+    }
+
+    fn configure(&self, _: &Experiment, _: &mut UnsupportedSettings) -> Option<Arc<dyn System>> {
+        Some(Arc::new(LabNode))
+    }
+
+    fn presence(&self, _: &SystemSettings) -> Presence {
+        Presence::Found(format!("version {VERSION}, in labctl itself"))
+    }
+}
+
+/// What a node prints before its address once it listens.
+const LISTENING: &str = "listening on ";
+/// How long a node may take until it listens.
+const START_LIMIT: Duration = Duration::from_secs(10);
+
+/// The port on which a node listens in its container.
+const CONTAINER_PORT: u16 = 8000;
+
+/// The lab's own replicated store.
+#[derive(Debug, Clone, Copy)]
+pub struct LabNode;
+
+impl LabNode {
+    /// How its nodes run in containers.
+    #[must_use]
+    pub fn containers(self) -> ContainerSpec {
+        ContainerSpec::Image(ImageSpec {
+            image: "labctl".to_owned(),
+            source: ImageSource::Labctl,
+            command: Vec::new(),
+            port: CONTAINER_PORT,
+            storage: "",
+            setting: String::new(),
+        })
+    }
+}
+
+impl System for LabNode {
+    fn name(&self) -> &str {
+        SystemName::LABNODE
+    }
+
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::LABNODE
+    }
+
+    fn dialer(&self) -> Dialer {
+        Dialer::Leader
+    }
+
+    fn nodes(&self, experiment: &Experiment, quorum: Quorum) -> Vec<NodeSpec> {
+        let shared = environment(experiment, quorum);
+        let node = |node: NodeId, role: Role, followers: Option<Text>| {
+            let own = [
+                ("ROLE", Text::from(role.to_string())),
+                ("NODE_NAME", Text::from(node.to_string())),
+                ("LISTEN_ADDR", Text::new().place(Place::Host).text(":").place(Place::Port)),
+            ];
+            let followers = followers.map(|followers| ("FOLLOWERS", followers));
+            let own = own.into_iter().chain(followers).map(|(name, text)| (name.to_owned(), text));
+            let shared = shared.iter().map(|(name, text)| (name.clone(), Text::from(text)));
+            NodeSpec {
+                node,
+                program: NodeProgram::Labctl,
+                arguments: vec![Text::from("node")],
+                environment: shared.chain(own).collect(),
+                files: BTreeMap::new(),
+                start_in: None,
+                readiness: Readiness::Announces(LISTENING.to_owned()),
+                start_limit: START_LIMIT,
+                lifecycle: Lifecycle::default(),
+            }
+        };
+        let followers: Vec<NodeId> = NodeId::followers(experiment.followers).collect();
+        let urls = Text::joined(followers.iter().map(|follower| Text::new().url_of(*follower)), ",");
+        let leader = node(NodeId::Leader, Role::Leader, Some(urls));
+        followers.into_iter().map(|name| node(name, Role::Follower, None)).chain([leader]).collect()
+    }
+
+    fn hosting(&self, _: &Experiment) -> Hosting {
+        self.containers().into()
+    }
+
+    fn connect(&self, endpoints: &Endpoints, experiment: &Experiment, _: Quorum, clock: Clock) -> ConnectResult {
+        let client = LabNodeClient::new(endpoints, experiment.network.global_request_timeout_s.duration())?;
+        Ok(Arc::new(LabSession::new(client, experiment, clock)))
+    }
+
+    fn url(&self, address: &str) -> String {
+        format!("http://{address}")
+    }
+
+    fn examples(&self, endpoints: &Endpoints) -> Vec<String> {
+        let (leader, follower) = (&endpoints.leader, endpoints.followers.first().unwrap_or(&endpoints.leader));
+        vec![
+            format!("curl -X PUT -d '{{\"value\":\"1\"}}' {}/kv/k0", self.url(leader)),
+            format!("curl {}/kv/k0", self.url(follower)),
+        ]
+    }
+
+    fn connections_to_a_follower(&self, writes: u64) -> u64 {
+        // One more asks whether the follower was restarted.
+        writes.min(MAX_IN_FLIGHT as u64) + 1
+    }
+
+    fn limit_met(&self, log: &[u8]) -> Option<String> {
+        let text = String::from_utf8_lossy(log);
+        let (_, limit) = text.lines().find_map(|line| line.split_once(MARK))?;
+        Some(limit.to_owned())
+    }
+
+    fn failover(&self) -> Option<FailoverFacts> {
+        Some(FailoverFacts {
+            kind: FailoverKind::ReadBack,
+            none_lost_from: None,
+            documented: "An acknowledged write has reached W followers. The follower with the newest write need not be one of \
+                         them, since copies overtake each other unless links are ordered. Followers of the lab's node cannot \
+                         be promoted, so the most advanced one is only read."
+                .to_owned(),
+        })
+    }
+
+    fn can_simulate(&self) -> bool {
+        true
+    }
+}
+
+/// The variables that describe an experiment to a node; the node's role, name, address and
+/// followers are not among them.
+#[must_use]
+pub fn environment(experiment: &Experiment, quorum: Quorum) -> BTreeMap<String, String> {
+    let network = &experiment.network;
+    let mut pairs = vec![
+        ("WRITE_QUORUM", quorum.to_string()),
+        ("REPLICATION_TIMEOUT_S", network.replication_timeout_s.secs().to_string()),
+        ("GLOBAL_REQUEST_TIMEOUT_S", network.global_request_timeout_s.secs().to_string()),
+        ("REPLICATION_ORDER", network.order.to_string()),
+        ("REPLICATION_CATCH_UP", network.catch_up.to_string()),
+        ("REPLICATION_LINK", experiment.link_order().to_string()),
+        // Blank is as good as not set.
+        ("REPLICATION_COHERENCE_MS", network.coherence_ms.map(|ms| ms.to_string()).unwrap_or_default()),
+        ("DELAY_SEED", experiment.seed.to_string()),
+        ("TRACE_CAPACITY", String::new()),
+    ];
+    pairs.extend(delays(experiment));
+    pairs.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+/// The variables that describe the delays. Those that are not needed are blank, which is as good
+/// as not set, so that none of the user's own takes their place.
+fn delays(experiment: &Experiment) -> Vec<(&'static str, String)> {
+    let network = &experiment.network;
+    let (min, max, delay) = match as_uniform_ms(&network.delay) {
+        Some((min, max)) => (min.to_string(), max.to_string(), String::new()),
+        None => (String::new(), String::new(), network.delay.to_string()),
+    };
+    let common = network.common_link();
+    let links = network.links(experiment.followers.get());
+    let differing = |text: &dyn Fn(&LinkDelays) -> Option<String>| {
+        let named = NodeId::followers(experiment.followers)
+            .zip(&links)
+            .filter_map(|(follower, link)| Some(format!("{follower}={}", text(link)?)));
+        named.collect::<Vec<_>>().join(";")
+    };
+    vec![
+        ("MIN_DELAY_MS", min),
+        ("MAX_DELAY_MS", max),
+        ("DELAY", delay),
+        ("ACK_DELAY", common.ack.as_ref().map(ToString::to_string).unwrap_or_default()),
+        ("FOLLOWER_DELAYS", differing(&|link| (link.write != common.write).then(|| link.write.to_string()))),
+        (
+            "FOLLOWER_ACK_DELAYS",
+            differing(&|link| (link.ack != common.ack).then(|| link.ack.as_ref().map(ToString::to_string))?),
+        ),
+    ]
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use labnode::config::NodeConfig;
+
+    use super::*;
+    use labctl_core::config::{FollowerNetwork, Network};
+    use labctl_core::model::{CatchUp, LinkOrder};
+
+    /// What the leader of such a network makes of its environment.
+    fn leader(network: Network) -> (BTreeMap<String, String>, NodeConfig) {
+        let experiment = Experiment { network, followers: 3.try_into().unwrap(), ..Experiment::default() };
+        let environment = environment(&experiment, 1.try_into().unwrap());
+        let mut variables = environment.clone();
+        variables.insert("ROLE".to_owned(), "leader".to_owned());
+        variables.insert("FOLLOWERS".to_owned(), "http://f1:1,http://f2:1,http://f3:1".to_owned());
+        let config = NodeConfig::from_vars(|name| variables.get(name).cloned()).unwrap();
+        (environment, config)
+    }
+
+    #[test]
+    fn a_node_has_the_links_of_the_configuration() {
+        let far = FollowerNetwork {
+            delay: Some("lognormal(90,0.1)".parse().unwrap()),
+            ack_delay: Some("empirical(1,2,2.5)".parse().unwrap()),
+            extra_ms: 3.5.try_into().unwrap(),
+        };
+        let overrides = [
+            ("f2", FollowerNetwork { extra_ms: 1500.0.try_into().unwrap(), ..FollowerNetwork::default() }),
+            ("f3", far),
+        ];
+        let follower = overrides.map(|(name, own)| (name.to_owned().try_into().unwrap(), own));
+        let network = Network {
+            delay: "mixture(0.38*pareto(1.05,1.51),0.62*exponential(5.46448087431694))".parse().unwrap(),
+            ack_delay: Some("uniform(0.1,0.2)".parse().unwrap()),
+            follower: follower.into(),
+            catch_up: CatchUp::Snapshot,
+            link: Some(LinkOrder::Ordered),
+            coherence_ms: Some(2.5.try_into().unwrap()),
+            ..Network::default()
+        };
+        let (_, config) = leader(network.clone());
+        assert_eq!(config.links, network.links(3));
+        assert_eq!(config.catch_up, CatchUp::Snapshot);
+        assert_eq!((config.link_order, config.coherence), (LinkOrder::Ordered, Some(Duration::from_micros(2_500))));
+        // A follower that this cluster does not have is none of the nodes' business.
+        let more = [("f5".to_owned().try_into().unwrap(), FollowerNetwork::default())].into();
+        assert_eq!(leader(Network { follower: more, ..network }).1.links.len(), 3);
+    }
+
+    #[test]
+    fn a_plain_network_says_its_bounds() {
+        let (environment, config) = leader(Network::default());
+        assert_eq!((environment["MIN_DELAY_MS"].as_str(), environment["MAX_DELAY_MS"].as_str()), ("0", "1000"));
+        // Blank, so that those of the user's shell do not get through.
+        assert!(
+            ["DELAY", "ACK_DELAY", "FOLLOWER_DELAYS", "FOLLOWER_ACK_DELAYS"]
+                .iter()
+                .all(|name| environment[*name].is_empty())
+        );
+        assert_eq!(config.links, Network::default().links(3));
+        assert_eq!((config.link_order, config.coherence), (LinkOrder::Independent, None));
+    }
+
+    #[test]
+    fn a_limit_is_found_in_a_log_whatever_stands_before_it() {
+        let log = format!("INFO starts\n 12:00 ERROR {MARK}reaching a follower: no descriptor\nINFO more\n");
+        assert_eq!(LabNode.limit_met(log.as_bytes()).as_deref(), Some("reaching a follower: no descriptor"));
+        assert_eq!(LabNode.limit_met(b"WARN replication to f1 fails: connection refused\n"), None);
+    }
+}

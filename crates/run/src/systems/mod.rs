@@ -1,0 +1,27 @@
+//! What is measured: one folder a system, and one list.
+
+mod checks;
+mod connections;
+mod delays;
+mod explained;
+pub mod labnode;
+mod list;
+mod server_program;
+mod session;
+mod settings;
+mod start;
+#[cfg(test)]
+mod tests;
+mod traits;
+
+pub use self::delays::Quiet;
+pub use self::explained::{Explained, Rule};
+pub use self::labnode::{Clock, limits, program};
+#[cfg(any(test, feature = "test-support"))]
+pub use self::list::fake;
+pub use self::list::{KINDS, SystemError, presence_of, run_filters, system_of};
+pub use self::session::{
+    Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SettleLimits,
+    Trace, WriteAnswer,
+};
+pub use self::traits::{Presence, System, SystemKind};

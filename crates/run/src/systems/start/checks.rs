@@ -1,0 +1,129 @@
+//! Which settings of an experiment do not fit the way its nodes start.
+
+use super::compose::{ContainerPort, FollowerServices, NodePorts};
+use super::nodes::delay_bounds_ms;
+use super::placeholders::DELAYS;
+use super::{Environment, StartSettings, Template};
+use labctl_core::config::{Experiment, UnsupportedSettings};
+use labctl_core::model::{Accepted as _, Dialer, Followers, NodeId, RunsAs};
+
+/// How the nodes replicate, as far as the way they start has to fit it.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::systems) struct Replication {
+    /// Who opens the connections.
+    pub(in crate::systems) dialer: Dialer,
+    /// Whether proxies stand between the nodes that labctl starts.
+    pub(in crate::systems) proxied: bool,
+}
+
+impl StartSettings {
+    /// Reports the settings of an experiment that do not fit the way its nodes start.
+    pub(in crate::systems) fn check(
+        &self,
+        environment: &Environment,
+        experiment: &Experiment,
+        replication: Replication,
+        unsupported: &mut UnsupportedSettings,
+    ) {
+        self.check_backend(experiment, unsupported);
+        self.check_number(experiment.followers, unsupported);
+        if self.urls.is_some() {
+            return;
+        }
+        self.check_delays(environment, experiment, unsupported);
+        if replication.proxied {
+            self.check_addresses(environment, replication.dialer, unsupported);
+        }
+    }
+
+    /// Reports a backend on which nothing says how the nodes run.
+    fn check_backend(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
+        let name = &experiment.system.name;
+        let Some(place) = experiment.backend.runs_as() else { return };
+        let missing = match place {
+            _ if self.urls.is_some() || !self.is_given() => return,
+            RunsAs::Processes if !self.runs_processes() => "command = [...], which runs one node,",
+            RunsAs::Containers if self.compose.is_none() => "compose = { file = ..., port = ... }",
+            _ => return,
+        };
+        unsupported.add(
+            "backend",
+            format!(
+                "nothing says how the nodes of {name} run {place}; add {missing} to [system.{name}.start]; or leave \
+                 backend out"
+            ),
+        );
+    }
+
+    /// Reports fewer nodes than the experiment has.
+    fn check_number(&self, followers: Followers, unsupported: &mut UnsupportedSettings) {
+        let mut report = |key: &str, there: usize| {
+            let what = format!("the experiment has {followers} followers, and these are {there}");
+            unsupported.add(key, format!("{what}; add the others, or set followers = {there} in the experiment"));
+        };
+        let wanted = followers.get() as usize;
+        if let Some(running) = self.urls.as_ref().filter(|running| running.followers.len() < wanted) {
+            report("system.start.urls.followers", running.followers.len());
+        }
+        let Some(compose) = &self.compose else { return };
+        if let FollowerServices::Names(names) = &compose.followers
+            && names.len() < wanted
+        {
+            report("system.start.compose.followers", names.len());
+        }
+        if let NodePorts::Listed(ports) = &compose.port
+            && ports.len() < wanted
+        {
+            report("system.start.compose.port", ports.len());
+        }
+        if let NodePorts::Pattern(pattern) = &compose.port
+            && let Some(node) = NodeId::all(followers).find(|node| compose.port_of(*node).is_none())
+        {
+            let message = format!("\"{pattern}\" is not {} for {node}", ContainerPort::accepted());
+            unsupported.add("system.start.compose.port", message);
+        }
+    }
+
+    /// Reports placeholders for the bounds of a delay that has none.
+    fn check_delays(&self, environment: &Environment, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
+        if delay_bounds_ms(&experiment.network, experiment.followers.get()).is_some() {
+            return;
+        }
+        let system = &experiment.system.name;
+        for (key, template) in self.templates(environment) {
+            if let Some(name) = template.names().find(|name| DELAYS.contains(name)) {
+                let key = key.replacen("system", &format!("[system.{system}]"), 1).replacen("].", "] ", 1);
+                let needs = "needs one uniform or constant delay for all followers, and none for acknowledgements";
+                unsupported.add("network", format!("{{{name}}} in {key} {needs}"));
+            }
+        }
+    }
+
+    /// Reports nodes that are not told where the others are, so that no proxy could stand between them.
+    fn check_addresses(&self, environment: &Environment, dialer: Dialer, unsupported: &mut UnsupportedSettings) {
+        let (names, told): (&[&str], _) = match dialer {
+            Dialer::Leader => (&["followers"], "{followers} is where the leader reaches its followers"),
+            Dialer::Follower | Dialer::Both | Dialer::All => {
+                (&["leader", "leader_url"], "{leader} is where followers reach the leader")
+            }
+        };
+        let mut templates = self.templates(environment);
+        if !templates.any(|(_, template)| names.iter().any(|name| template.has(name))) {
+            let why = "labctl's proxies stand between the nodes, and nothing tells the nodes to connect to them";
+            unsupported.add("system.start", format!("{why}; {told}: use it in environment or in the command"));
+        }
+    }
+
+    /// Whether the command or the environment of a node that labctl starts has this placeholder; always of nodes that
+    /// run already.
+    pub(in crate::systems) fn mentions(&self, environment: &Environment, placeholder: &str) -> bool {
+        self.urls.is_some() || self.templates(environment).any(|(_, template)| template.has(placeholder))
+    }
+
+    /// Every template of the command and the environment, with its key.
+    fn templates<'a>(&'a self, environment: &'a Environment) -> impl Iterator<Item = (String, &'a Template)> {
+        let words = self.command.iter().enumerate();
+        let words = words.map(|(index, word)| (format!("system.start.command[{index}]"), word));
+        words.chain(environment.iter().map(|(name, value)| (format!("system.environment.{name}"), value)))
+    }
+}
