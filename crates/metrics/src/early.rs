@@ -13,7 +13,7 @@ use hashbrown::HashMap;
 use serde::Serialize;
 use statrs::distribution::{ChiSquared, ContinuousCDF};
 
-use super::stats::Sample;
+use crate::statistics::descriptive::Sample;
 use labctl_core::config::Coherence;
 use labctl_core::data::{ReadPurpose, RunData, WriteRow};
 use labctl_core::model::{CatchUp, Distribution, LinkOrder, Micros, NodeId, OrderedDirection, TimeSpan, WriteId};

@@ -4,10 +4,10 @@ use std::cmp::Reverse;
 
 use serde::Serialize;
 
-use super::expected::Expected;
-use super::paired::{Pairable, Paired, paired, same_writes};
-use super::run_figures::RunFigures;
-use super::stats::Interval;
+use crate::comparison::paired::{Pairable, Paired, paired, same_writes};
+use crate::prediction::expected::Expected;
+use crate::run_figures::RunFigures;
+use crate::statistics::descriptive::Interval;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::RunData;
 use labctl_core::model::{SystemFacts, SystemName};

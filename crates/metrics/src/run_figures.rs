@@ -2,19 +2,19 @@
 
 use serde::Serialize;
 
-use super::consistency::{Consistency, Mechanism, RunConsistency};
-use super::copies::{Account, Copies};
-use super::durability::Durability;
-use super::expected::Expected;
-use super::failover::FailoverFigures;
-use super::faults::{FaultFigures, faults_left_out};
-use super::lag::Lag;
-use super::latency::Latency;
-use super::load::{Load, Overhead};
-use super::need::{Need, Withheld};
-use super::paired::Pairable;
-use super::staleness::Staleness;
-use super::survival::Survival;
+use crate::comparison::paired::Pairable;
+use crate::consistency::{Consistency, Mechanism, RunConsistency};
+use crate::copies::{Account, Copies};
+use crate::evidence::{Need, Withheld};
+use crate::faults::{FaultFigures, faults_left_out};
+use crate::latency::distribution::Latency;
+use crate::latency::overhead::{Load, Overhead};
+use crate::loss::durability::Durability;
+use crate::loss::failover::FailoverFigures;
+use crate::loss::survival::Survival;
+use crate::prediction::expected::Expected;
+use crate::staleness::Staleness;
+use crate::staleness::lag::Lag;
 use labctl_core::data::{Manifest, RunData, WriteRow, at_once};
 
 /// The figures of one run: all that is kept of it once its rows are dropped.

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::consistency::{Mechanism, Verdict};
-use crate::stats::Difference;
+use crate::statistics::descriptive::Difference;
 use labctl_core::config::{ExperimentName, Pacing};
 use labctl_core::model::ReplicationOrder;
 

@@ -5,8 +5,8 @@ use super::claim::ClaimFinding::{self, Confirmed, NotTestable, Refuted};
 use super::claim::{Claim, Counterexample, Divergence, Evidence, quorum_list};
 use crate::consistency::{Cause, Mechanism, Verdict};
 use crate::figures::ExperimentFigures;
+use crate::prediction::theory::Prediction;
 use crate::run_figures::RunFigures;
-use crate::theory::Prediction;
 use labctl_core::config::ExperimentName;
 use labctl_core::model::{LinkOrder, Quorum};
 

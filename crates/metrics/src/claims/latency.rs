@@ -4,7 +4,7 @@ use super::claim::ClaimFinding::{self, Confirmed, NotTestable, Refuted};
 use super::claim::{Claim, Evidence, Step, TailShape};
 use crate::figures::ExperimentFigures;
 use crate::run_figures::RunFigures;
-use crate::stats::Difference;
+use crate::statistics::descriptive::Difference;
 
 /// What a [`Step`] shows. Of several steps the least of these decides.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,7 +2,7 @@
 
 use self::consistency::{consistent_at_n, guaranteed_only_at_n, inconsistent_below_n, never_diverge};
 use self::latency::{extremes, rises, tails};
-use super::figures::ExperimentFigures;
+use crate::figures::ExperimentFigures;
 
 mod claim;
 mod consistency;

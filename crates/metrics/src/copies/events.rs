@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::bounds::Bounds;
+use crate::statistics::bounds::Bounds;
 use labctl_core::model::{Micros, Packed, pack_fields};
 
 /// Something that changes what a follower holds, who can be asked, or what clients know.

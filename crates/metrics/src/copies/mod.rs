@@ -26,7 +26,7 @@ pub(crate) use self::replay::Replay;
 use self::seen::SeenFollower;
 use self::shown_later::ShownLater;
 pub(crate) use self::write::{Arrival, WriteCopies, WrittenValues};
-use super::early::EarlyFollower;
+use crate::early::EarlyFollower;
 use labctl_core::data::{ArrivalRow, RunData, WriteRow};
 use labctl_core::model::{Key, Micros, NodeId, Packed, ReplicationOrder, RowIndex, Version, WriteId};
 

@@ -4,7 +4,7 @@
 //! candidates. Every count is kept twice, of what is certain and of what is possible.
 
 use super::events::{AtAck, CountOverTime, Event, Losses, Tally};
-use crate::bounds::Bounds;
+use crate::statistics::bounds::Bounds;
 use labctl_core::model::{Micros, NodeId};
 
 /// What a follower holds of one key: one of several candidates, each the place of a write plus one,

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use crate::bounds::Bounds;
 use crate::consistency::RunConsistency;
 use crate::copies::{Account, Arrival, Copies, WriteCopies};
-use crate::durability::CLOCK_TOLERANCE;
+use crate::evidence::Need;
 use crate::faults::undisturbed;
-use crate::latency::{Latency, latency_series};
-use crate::load::MACHINE_SATURATED;
-use crate::need::Need;
-use crate::stats::{Mean, Sample, Series};
-use crate::theory::{PredictedFigures, Prediction};
+use crate::latency::distribution::{Latency, latency_series};
+use crate::latency::overhead::MACHINE_SATURATED;
+use crate::loss::durability::CLOCK_TOLERANCE;
+use crate::prediction::theory::{PredictedFigures, Prediction};
+use crate::statistics::bounds::Bounds;
+use crate::statistics::descriptive::{Mean, Sample, Series};
 use labctl_core::data::RunData;
 use labctl_core::model::Micros;
 

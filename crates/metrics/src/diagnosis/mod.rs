@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 pub use self::evidence::LeaderEvidence;
-use super::bounds::Bounds;
-use super::theory::{PredictedFigures, Prediction};
+use crate::prediction::theory::{PredictedFigures, Prediction};
+use crate::statistics::bounds::Bounds;
 use labctl_core::config::Experiment;
 use labctl_core::model::Quorum;
 

@@ -4,7 +4,7 @@ use super::*;
 use crate::consistency::RunConsistency;
 use crate::faults::undisturbed;
 use crate::fixture::{Drawn, LeaderAnswer, RunBuilder, right_leader};
-use crate::latency::Latency;
+use crate::latency::distribution::Latency;
 use labctl_core::config::Pacing;
 use labctl_core::data::{LoadCost, RunData};
 use labctl_core::model::{Micros, TimeSpan, uniform_ms};

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::consistency::{Cause, CellState, Counts, FollowerConsistency, RunConsistency};
-use super::failover::LeaderLoss;
-use super::need::Need;
-use super::stats::Sample;
+use crate::consistency::{Cause, CellState, Counts, FollowerConsistency, RunConsistency};
+use crate::evidence::Need;
+use crate::loss::failover::LeaderLoss;
+use crate::statistics::descriptive::Sample;
 use labctl_core::data::{FaultEvent, FaultRow, ReplicationOutcome, ReplicationRow, RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, NodeId, WriteId};
 

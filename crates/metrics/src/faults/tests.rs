@@ -1,6 +1,6 @@
 use super::*;
-use crate::bounds::Bounds;
 use crate::fixture::RunBuilder;
+use crate::statistics::bounds::Bounds;
 use labctl_core::model::{NodeId, TimeSpan, Version, WriteId};
 
 /// Writes at 0, 10, 20 and 30 s, each answered after 40 ms, as quick to each of five followers.

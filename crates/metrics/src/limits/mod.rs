@@ -1,7 +1,7 @@
 //! Which W passes the limits of an experiment: by runs, or by the model in a network where nothing has run yet.
 
-use super::stats::{Interval, Quantile};
-use super::theory::Prediction;
+use crate::prediction::theory::Prediction;
+use crate::statistics::descriptive::{Interval, Quantile};
 use labctl_core::config::{Expect, Experiment, Successor, Survive};
 use labctl_core::model::Quorum;
 

@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 
-use crate::bounds::Bounds;
-use crate::chance::Chance;
-use crate::stats::{Dependence, Interval};
+use crate::statistics::bounds::Bounds;
+use crate::statistics::descriptive::{Dependence, Interval};
+use crate::statistics::proportion::Chance;
 
 /// Staleness at one write quorum.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

@@ -5,9 +5,9 @@ use rand::rngs::ChaCha8Rng;
 use super::figures::Reader;
 use super::visibility::{Visible, binomial};
 use super::wars::{DrawnRead, ReadPath};
-use crate::chance::Chance;
 use crate::copies::{Arrival, WriteCopies, merged};
-use crate::stats::{Dependence, Interval, Series, t_quantile};
+use crate::statistics::descriptive::{Dependence, Interval, Series, t_quantile};
+use crate::statistics::proportion::Chance;
 use labctl_core::model::{Micros, Packed, TimeSpan, pack_fields};
 
 /// Reads that are drawn in all, where reads take time.

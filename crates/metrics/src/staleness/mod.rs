@@ -16,18 +16,20 @@ use self::measured::{RankedArrivals, Steps, leads};
 pub use self::visibility::is_enough;
 use self::visibility::{ClosedForm, Visible, binomial};
 use self::wars::{Kind, MOST_REPLICAS, Setup};
-use super::bounds::Bounds;
-use super::chance::Chance;
-use super::copies::{AtAck, Copies};
-use super::need::are_writes_dependent;
-use super::stats::Sample;
-use super::theory::with_actual_delays;
+use crate::copies::{AtAck, Copies};
+use crate::evidence::are_writes_dependent;
+use crate::prediction::theory::with_actual_delays;
+use crate::statistics::bounds::Bounds;
+use crate::statistics::descriptive::Sample;
+use crate::statistics::proportion::Chance;
 use labctl_core::config::Experiment;
 use labctl_core::data::RunData;
 use labctl_core::model::{LinkOrder, Micros, Packed, Quorum, TimeSpan, named_stream};
 
 mod figures;
+pub(crate) mod lag;
 mod measured;
+pub(crate) mod polling;
 #[cfg(test)]
 mod tests;
 mod visibility;

@@ -3,8 +3,8 @@
 use statrs::distribution::{Beta, ContinuousCDF};
 
 use super::figures::{Visibility, VisibleAfter};
-use crate::chance::Chance;
-use crate::stats::{Dependence, Interval, first_that, quantile_ranks};
+use crate::statistics::descriptive::{Dependence, Interval, first_that, quantile_ranks};
+use crate::statistics::proportion::Chance;
 use labctl_core::model::TimeSpan;
 
 /// Differences of chances that mean nothing.

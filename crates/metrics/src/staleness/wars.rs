@@ -8,8 +8,8 @@ use rand::seq::SliceRandom;
 
 use super::figures::Reader;
 use super::visibility::Visible;
-use crate::chance::Chance;
-use crate::stats::Sample;
+use crate::statistics::descriptive::Sample;
+use crate::statistics::proportion::Chance;
 use labctl_core::config::Experiment;
 use labctl_core::model::{Distribution, LinkDelays, Micros, Quorum, TimeSpan};
 

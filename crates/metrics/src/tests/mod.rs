@@ -3,8 +3,8 @@
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-use super::fixture::{RunBuilder, right_leader};
-use super::*;
+use crate::fixture::{RunBuilder, right_leader};
+use crate::*;
 use labctl_core::data::{ReplicationOutcome, RunData, WriteOutcome};
 use labctl_core::model::{Micros, NodeId, TimeSpan, Version};
 

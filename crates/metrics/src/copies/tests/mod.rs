@@ -3,11 +3,11 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
-use crate::bounds::Bounds;
-use crate::durability::Durability;
 use crate::fixture::{Planned, RunBuilder, without_trace};
-use crate::lag::Lag;
+use crate::loss::durability::Durability;
 use crate::staleness::Staleness;
+use crate::staleness::lag::Lag;
+use crate::statistics::bounds::Bounds;
 use labctl_core::data::{ArrivalRow, FaultEvent, FaultRow, ReplicationOutcome, WriteOutcome};
 use labctl_core::model::{CatchUp, NodeId, TimeSpan, Version, WriteId};
 

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
-use crate::durability::Durability;
 use crate::fixture::{Planned, RunBuilder, without_trace};
+use crate::loss::durability::Durability;
 use labctl_core::data::{ReadOutcome, ReadPurpose, ReadRow, RunData};
 use labctl_core::model::{Micros, NodeId, TimeSpan, WriteId};
 

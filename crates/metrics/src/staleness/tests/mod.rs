@@ -6,7 +6,7 @@ use super::visibility::binomial;
 use super::wars::ReadPath;
 use super::*;
 use crate::fixture::{LeaderAnswer, Planned, RunBuilder};
-use crate::lag::Lag;
+use crate::staleness::lag::Lag;
 use labctl_core::model::{Distribution, NodeId};
 
 mod wars;

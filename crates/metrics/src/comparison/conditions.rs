@@ -1,0 +1,150 @@
+//! Under which conditions runs came about, as far as they differ: of two sets of runs, and of systems that stand side by side.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use serde_json::Value;
+
+use labctl_core::data::Manifest;
+
+/// What a run's manifest says of the run alone, not of its conditions.
+const OF_THE_RUN: [&str; 16] = [
+    "argv",
+    "clocks",
+    "config_sha256",
+    "finished",
+    "held_before",
+    "load_cost",
+    "load_us",
+    "quorum",
+    "reading",
+    "run_token",
+    "settle_us",
+    "settled",
+    "started",
+    "trace_dropped",
+    "unreadable",
+    "wall_us",
+];
+
+/// A condition that is not the same on both sides.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct ConditionDifference {
+    /// Where it is in the manifest, e.g. `config.network.order`.
+    pub path: String,
+    /// Its value on the left as JSON; absent where there is none.
+    pub left: Option<String>,
+    /// Its value on the right as JSON; absent where there is none.
+    pub right: Option<String>,
+}
+
+/// The conditions in which two manifests differ, by path.
+pub(crate) fn differences(left: &Manifest, right: &Manifest) -> Vec<ConditionDifference> {
+    let both = differing_values(&[conditions(left), conditions(right)]).into_iter();
+    both.map(|(path, values)| ConditionDifference { path, left: values[0].clone(), right: values[1].clone() }).collect()
+}
+
+/// The conditions that are not the same in all of these, by path, each with its values.
+fn differing_values(all: &[BTreeMap<String, String>]) -> Vec<(String, Vec<Option<String>>)> {
+    let paths: BTreeSet<&String> = all.iter().flat_map(BTreeMap::keys).collect();
+    let condition = |path: &String| {
+        let values: Vec<Option<String>> = all.iter().map(|of| of.get(path).cloned()).collect();
+        values.iter().any(|value| *value != values[0]).then(|| (path.clone(), values))
+    };
+    paths.into_iter().filter_map(condition).collect()
+}
+
+/// A manifest's conditions as JSON by path.
+fn conditions(manifest: &Manifest) -> BTreeMap<String, String> {
+    let mut flat = BTreeMap::new();
+    // A manifest is made of what JSON can hold; there is no other error.
+    if let Ok(Value::Object(fields)) = serde_json::to_value(manifest) {
+        for (name, value) in fields.iter().filter(|(name, _)| !OF_THE_RUN.contains(&name.as_str())) {
+            flatten(name, value, &mut flat);
+        }
+    }
+    flat
+}
+
+fn flatten(path: &str, value: &Value, flat: &mut BTreeMap<String, String>) {
+    match value {
+        Value::Object(fields) => {
+            for (name, value) in fields {
+                flatten(&format!("{path}.{name}"), value, flat);
+            }
+        }
+        Value::Null => {}
+        other => {
+            flat.insert(path.to_owned(), other.to_string());
+        }
+    }
+}
+
+/// What a condition bears on.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Concern {
+    /// What is compared: the system, its settings.
+    System,
+    /// Delays, followers, time limits.
+    Network,
+    /// Writes, keys, pacing and faults.
+    Load,
+    /// The seed: which delays were drawn.
+    Seed,
+    /// Where the nodes ran.
+    Machine,
+    /// The version of labctl.
+    Labctl,
+}
+
+/// A condition that is not the same for all systems.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct DifferingCondition {
+    /// Where it is in the manifest, e.g. `config.network.order`.
+    pub path: String,
+    /// What it bears on.
+    pub concern: Concern,
+    /// Its value for each system as JSON; `None` where there is none.
+    pub values: Vec<Option<String>>,
+}
+
+/// What the paths that begin so bear on. For the others the systems do not answer, or another path says the same.
+const CONCERNS: [(&str, Option<Concern>); 16] = [
+    ("backend.image", None),
+    ("backend.reason", None),
+    ("backend", Some(Concern::Machine)),
+    ("config.faults", Some(Concern::Load)),
+    ("config.followers", Some(Concern::Network)),
+    ("config.network", Some(Concern::Network)),
+    ("config.system", Some(Concern::System)),
+    ("config.workload", Some(Concern::Load)),
+    ("experiment", Some(Concern::System)),
+    ("git", Some(Concern::Labctl)),
+    ("host", Some(Concern::Machine)),
+    ("jobs", Some(Concern::Machine)),
+    ("labctl_version", Some(Concern::Labctl)),
+    ("seed", Some(Concern::Seed)),
+    ("system.name", Some(Concern::System)),
+    ("system.version", Some(Concern::System)),
+];
+
+fn concern(path: &str) -> Option<Concern> {
+    CONCERNS.iter().find(|(start, _)| path.starts_with(start)).and_then(|(_, concern)| *concern)
+}
+
+/// The conditions in which these runs differ, by path.
+pub(crate) fn differing(manifests: &[Manifest]) -> Vec<DifferingCondition> {
+    let all: Vec<BTreeMap<String, String>> = manifests.iter().map(conditions_with_link_order).collect();
+    let differing = differing_values(&all).into_iter();
+    differing.filter_map(|(path, values)| Some(DifferingCondition { concern: concern(&path)?, path, values })).collect()
+}
+
+/// The conditions of one, with the order that its links really keep: left out of the file, that is the system's own.
+fn conditions_with_link_order(manifest: &Manifest) -> BTreeMap<String, String> {
+    let mut config = manifest.config.clone();
+    config.network.link = Some(config.link_order());
+    conditions(&Manifest { config, ..manifest.clone() })
+}

@@ -1,0 +1,247 @@
+//! The same writes at two quorums. They met the same delays, so what differs between the two
+//! is the quorum alone, and one write is enough to see it.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash as _, Hasher};
+
+use hashbrown::{HashMap, HashSet};
+use serde::Serialize;
+
+use crate::evidence::{Need, are_writes_dependent};
+use crate::statistics::descriptive::{Dependence, Mean, Quantile, Sample, Series};
+use labctl_core::data::{RunData, WriteOutcome, WriteRow};
+use labctl_core::model::{Micros, Packed, RowIndex, TimeSpan, WriteId, pack_fields};
+
+/// How latency changed, write by write, from one quorum to a higher one. Differences are the
+/// higher quorum's latency less the lower one's, of the writes that met the same delays at both.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Paired {
+    /// The lower W.
+    pub from: u32,
+    /// The higher W.
+    pub to: u32,
+    /// Writes acknowledged at both.
+    pub n: u64,
+    /// Those whose drawn delays were the same at both, by the traces: the figures are theirs.
+    pub same_delays: u64,
+    /// Those whose drawn delays were not.
+    pub other_delays: u64,
+    /// Their mean latency at the lower W, in milliseconds.
+    pub from_mean_ms: Option<f64>,
+    /// Their mean latency at the higher W, in milliseconds.
+    pub to_mean_ms: Option<f64>,
+    /// Whether differences of neighbouring writes depend on each other.
+    pub dependence: Dependence,
+    /// The mean difference.
+    pub mean: Option<Mean>,
+    /// The median difference.
+    pub median: Option<Quantile>,
+    /// Writes that were answered sooner at the higher W.
+    pub sooner: u64,
+    /// The mean difference by theory, in milliseconds, of two runs of one experiment.
+    pub predicted_mean_ms: Option<f64>,
+}
+
+/// The part of a run that is compared with other runs write by write: its acknowledged writes, and whether they drew the same
+/// delays.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Pairable {
+    /// W.
+    pub(crate) quorum: u32,
+    are_dependent: bool,
+    /// The acknowledged writes, in the order of their starts.
+    writes: Packed<PairableWrite>,
+}
+
+/// An acknowledged write.
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct PairableWrite {
+    write: WriteId,
+    latency_us: TimeSpan,
+    /// A hash of the delays that it drew for its followers; `None` if the leader's trace does not have them. Two writes with
+    /// different delays have the same hash with a probability of 2^-64.
+    drawn: Option<u64>,
+}
+pack_fields!(PairableWrite: write, latency_us, drawn);
+
+impl Pairable {
+    /// Of a run; `None` if the delays of its writes are not known, or a write also waits for those before it.
+    pub fn of(run: &RunData) -> Option<Self> {
+        (Need::Delays.is_met(run) && Need::IndependentWrites.is_met(run)).then(|| Self::of_any(run))
+    }
+
+    /// Of any run. Pairs of a run whose writes wait for each other are counted, and get no figures.
+    pub(crate) fn of_any(run: &RunData) -> Self {
+        let (mut traced, mut hashes) = (RowIndex::up_to(run.writes.len()), Vec::new());
+        run.for_each_traced_write(|write, copies| {
+            let mut hasher = DefaultHasher::new();
+            copies.iter().for_each(|row| (row.follower, row.delay_us).hash(&mut hasher));
+            traced.insert(write.get(), hashes.len());
+            hashes.push(hasher.finish());
+        });
+        let acknowledged = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok);
+        let mut rows: Vec<&WriteRow> = acknowledged.collect();
+        rows.sort_by_key(|row| (row.start_us, row.write));
+        let write = |row: &WriteRow| {
+            let drawn = traced.get(row.write.get()).map(|index| hashes[index]);
+            PairableWrite { write: row.write, latency_us: row.latency_us, drawn }
+        };
+        Self {
+            quorum: run.manifest.quorum.get(),
+            are_dependent: are_writes_dependent(run),
+            writes: rows.into_iter().map(write).collect(),
+        }
+    }
+
+    fn by_number(&self) -> impl Fn(WriteId) -> Option<PairableWrite> {
+        let index = RowIndex::new(self.writes.len(), self.writes.iter().map(|one| one.write.get()));
+        move |write| Some(self.writes.at(index.get(write.get())?))
+    }
+}
+
+impl Paired {
+    /// Compares two runs write by write.
+    pub fn between(from: &Pairable, to: &Pairable) -> Self {
+        Self::of_writes(from, to, |_| true)
+    }
+
+    /// The same of those writes, by number, that `is_meant` picks.
+    pub(crate) fn of_writes(from: &Pairable, to: &Pairable, is_meant: impl Fn(WriteId) -> bool) -> Self {
+        let by_number = to.by_number();
+        let meant = from.writes.iter().filter(|one| is_meant(one.write));
+        let both: Vec<(PairableWrite, PairableWrite)> =
+            meant.filter_map(|one| Some((one, by_number(one.write)?))).collect();
+        let can_be_paired = !from.are_dependent && !to.are_dependent;
+        let drawn = both.iter().filter(|(one, other)| can_be_paired && one.drawn.is_some() && other.drawn.is_some());
+        let (same, others): (Vec<_>, Vec<_>) = drawn.partition(|(one, other)| one.drawn == other.drawn);
+        let latencies_us = same.iter().map(|(one, other)| (one.latency_us, other.latency_us));
+        let (from_us, to_us): (Vec<TimeSpan>, Vec<TimeSpan>) = latencies_us.unzip();
+        let differences: Vec<Micros> = from_us.iter().zip(&to_us).map(|(from, to)| Micros::from(*to) - *from).collect();
+        let series = Series::new(&differences, false);
+        let mean_ms = |times: Vec<TimeSpan>| times.into_iter().collect::<Sample>().mean_ms();
+        Self {
+            from: from.quorum,
+            to: to.quorum,
+            n: both.len() as u64,
+            same_delays: same.len() as u64,
+            other_delays: others.len() as u64,
+            sooner: differences.iter().filter(|difference| **difference < Micros::ZERO).count() as u64,
+            from_mean_ms: mean_ms(from_us),
+            to_mean_ms: mean_ms(to_us),
+            dependence: series.dependence(),
+            mean: series.mean(),
+            median: series.quantile(0.5),
+            predicted_mean_ms: None,
+        }
+    }
+
+    /// Whether the two runs' writes all met the same delays, so that pairs can be compared.
+    pub fn is_paired(&self) -> bool {
+        self.n > 0 && self.same_delays == self.n
+    }
+}
+
+/// Compares each two runs of an experiment, by the lower quorum, then the higher one. `predicted_ms` has their means by theory, by W.
+pub fn paired(runs: &[Pairable], predicted_ms: &HashMap<u32, f64>) -> Vec<Paired> {
+    let between = |from: &Pairable, to: &Pairable| {
+        let pair = Paired::between(from, to);
+        let both = predicted_ms.get(&pair.from).zip(predicted_ms.get(&pair.to));
+        Paired { predicted_mean_ms: both.map(|(from, to)| to - from), ..pair }
+    };
+    let by_quorum: BTreeMap<_, _> = runs.iter().map(|run| (run.quorum, run)).collect();
+    let ordered: Vec<&Pairable> = by_quorum.into_values().collect();
+    let pairs = ordered.iter().enumerate().flat_map(|(i, from)| ordered[i + 1..].iter().map(move |to| (*from, *to)));
+    pairs.map(|(from, to)| between(from, to)).collect()
+}
+
+/// Writes, by number, that were acknowledged in each of the runs after the same drawn delays.
+pub(crate) fn same_writes(runs: &[&Pairable]) -> HashSet<WriteId> {
+    let Some((first, others)) = runs.split_first() else { return HashSet::new() };
+    let others: Vec<_> = others.iter().map(|run| run.by_number()).collect();
+    let is_same = |one: &PairableWrite| {
+        one.drawn.is_some() && others.iter().all(|other| other(one.write).is_some_and(|other| other.drawn == one.drawn))
+    };
+    first.writes.iter().filter(is_same).map(|one| one.write).collect()
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use super::*;
+    use crate::fixture::{RunBuilder, right_leader};
+
+    fn between(from: &RunData, to: &RunData) -> Paired {
+        Paired::between(&Pairable::of_any(from), &Pairable::of_any(to))
+    }
+
+    fn lab(quorum: u32) -> RunData {
+        RunBuilder::new(quorum).load(right_leader).build()
+    }
+
+    #[test]
+    fn no_write_is_sooner_at_a_higher_quorum() {
+        let runs: Vec<RunData> = [3, 1, 5].map(lab).into();
+        let predicted = |of: crate::Latency| Some((of.quorum, of.predicted?.mean_ms));
+        let figures = runs.iter().map(crate::Latency::of).filter_map(predicted).collect();
+        let pairs = paired(&runs.iter().filter_map(Pairable::of).collect::<Vec<_>>(), &figures);
+        assert_eq!(pairs.iter().map(|pair| (pair.from, pair.to)).collect::<Vec<_>>(), [(1, 3), (1, 5), (3, 5)]);
+        for pair in &pairs {
+            assert!(pair.is_paired());
+            assert_eq!((pair.n, pair.same_delays, pair.other_delays, pair.sooner), (100, 100, 0, 0));
+            let (mean, predicted) = (pair.mean.unwrap(), pair.predicted_mean_ms.unwrap());
+            assert!((predicted - 1000.0 / 6.0 * f64::from(pair.to - pair.from)).abs() < 1e-9);
+            assert!((mean.value_ms - predicted).abs() <= 4.0 * mean.standard_error_ms.unwrap(), "{mean:?}");
+        }
+    }
+
+    #[test]
+    fn the_difference_is_the_higher_quorums_less_the_lower_ones() {
+        let run = |quorum, latency_us| RunBuilder::new(quorum).write_with_delays(0, latency_us, &[1; 5]).build();
+        let pair = between(&run(1, 5_000), &run(2, 3_500));
+        assert_eq!((pair.mean.unwrap().value_ms, pair.sooner), (-1.5, 1));
+    }
+
+    #[test]
+    fn only_writes_acknowledged_at_both_are_compared() {
+        let (one, mut two) = (lab(1), lab(2));
+        two.writes[0].outcome = WriteOutcome::Failed;
+        two.writes.remove(7);
+        assert_eq!(between(&one, &two).n, 98);
+        assert_eq!(paired(&[Pairable::of_any(&one)], &HashMap::new()), []);
+    }
+
+    #[test]
+    fn a_step_is_that_of_the_same_writes_though_one_run_has_more() {
+        let (four, mut five) = (lab(4), lab(5));
+        // The slow half of the writes is not acknowledged at W = 5.
+        let median_us =
+            five.writes.iter().map(|row| row.latency_us).collect::<Sample>().quantile_ms(0.5).unwrap() * 1e3;
+        five.writes.iter_mut().filter(|row| row.latency_us.get() as f64 > median_us).for_each(|row| {
+            row.outcome = WriteOutcome::Failed;
+        });
+        let pair = between(&four, &five);
+        let mean = pair.mean.unwrap().value_ms;
+        assert_eq!((pair.n, pair.same_delays), (50, 50));
+        assert!((pair.to_mean_ms.unwrap() - pair.from_mean_ms.unwrap() - mean).abs() < 1e-9 && mean > 0.0);
+    }
+
+    #[test]
+    fn other_delays_and_missing_traces_are_no_pairs() {
+        let other = RunBuilder::new(2).configure(|config| config.seed = 1).load(right_leader).build();
+        let pair = between(&lab(1), &other);
+        assert_eq!((pair.same_delays, pair.other_delays, pair.is_paired()), (0, 100, false));
+        assert_eq!((pair.mean, pair.median, pair.sooner), (None, None, 0));
+        let mut untraced = lab(2);
+        untraced.replication.clear();
+        let pair = between(&lab(1), &untraced);
+        assert_eq!((pair.same_delays, pair.other_delays, pair.is_paired()), (0, 0, false));
+    }
+
+    #[test]
+    fn without_writes_there_is_no_difference() {
+        let pair = between(&RunBuilder::new(1).build(), &lab(2));
+        assert_eq!((pair.n, pair.mean, pair.median), (0, None, None));
+        assert!(!pair.is_paired());
+    }
+}
