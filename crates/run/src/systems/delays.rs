@@ -1,4 +1,4 @@
-//! The delays of an experiment's network, as far as systems depend on them: who injects them, and for how long to wait.
+//! Timeouts derived from an experiment's network delays, and the choice of who injects those delays.
 
 use std::time::Duration;
 
@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use labctl_core::config::{Experiment, Timeout, choice};
 
-/// The chance that a message takes longer than what is called a link's longest delay.
-const LONGEST: f64 = 0.9999;
-/// How much longer than the longest delay dumps have to stay equal where followers hold what their leader holds.
-const ALIKE_MARGIN: Duration = Duration::from_secs(1);
-/// The same where one does not. Nodes send again what was not acknowledged, commonly after a second or two.
+/// The quantile treated as a link's maximum delay, since some distributions are unbounded.
+const MAX_DELAY_QUANTILE: f64 = 0.9999;
+/// Added to the longest delay to get the quiet period when all followers match the leader.
+const CONVERGED_MARGIN: Duration = Duration::from_secs(1);
+/// The margin when a follower differs. It allows for retries, which nodes commonly send after a second or two.
 const DIFFERING_MARGIN: Duration = Duration::from_secs(4);
 
 /// Who injects the delays of the network.
@@ -25,38 +25,38 @@ pub(crate) enum DelaysBy {
 }
 choice!(DelaysBy);
 
-/// The longest that a message of any link takes, nearly always; what faults add, included.
+/// The longest one-way delay on any link, at the [`MAX_DELAY_QUANTILE`].
 pub(crate) fn longest_delay(experiment: &Experiment) -> Duration {
     let links = experiment.network.links(experiment.followers.get());
     let longest_ms = links
         .iter()
         .flat_map(|link| std::iter::once(&link.write).chain(&link.ack))
-        .map(|delay| delay.quantile_ms(LONGEST));
+        .map(|delay| delay.quantile_ms(MAX_DELAY_QUANTILE));
     Duration::from_secs_f64(longest_ms.fold(0.0, f64::max) / 1_000.0)
 }
 
-/// After how many seconds of silence a database is to take a link for broken: 60, the default of Redis and PostgreSQL, or more
-/// where messages take long.
+/// The replication timeout in seconds: 60, the default in Redis and PostgreSQL, or more on very slow links.
 pub(crate) fn link_timeout_s(experiment: &Experiment) -> u64 {
     longest_delay(experiment).as_secs().saturating_mul(10).max(60)
 }
 
-/// How long dumps have to stay equal until a run counts as settled, where a system does not tell what is in flight.
+/// How long dumps must stay unchanged before replication counts as finished. Used for systems that do not report
+/// replication progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Quiet {
-    /// Once every follower holds what the leader holds.
+    /// The period when every follower matches the leader.
     pub alike: Duration,
-    /// While one does not: a copy may still be on its way.
+    /// The period when a follower differs, so that a message may still be in transit.
     pub differing: Duration,
 }
 
 impl Quiet {
-    /// What the table of a system says, or else what follows from the longest delay of the network.
+    /// Uses the configured period if there is one, and otherwise derives it from the longest network delay.
     pub(super) fn new(setting: Option<Timeout>, experiment: &Experiment) -> Self {
         if let Some(quiet) = setting.map(Timeout::duration) {
             return Self { alike: quiet, differing: quiet };
         }
         let longest = experiment.network.longest_delay(experiment.followers.get());
-        Self { alike: longest + ALIKE_MARGIN, differing: longest + DIFFERING_MARGIN }
+        Self { alike: longest + CONVERGED_MARGIN, differing: longest + DIFFERING_MARGIN }
     }
 }

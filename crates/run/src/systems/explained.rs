@@ -1,55 +1,55 @@
-//! One request to a node, taken apart: what was sent, what came, and what each rule made of it.
+//! The details of a single request, as shown by `labctl probe`.
 
 use std::fmt;
 
 use labctl_core::model::{NodeId, TimeSpan};
 
-/// One request to a node, its answer, and what each rule made of it.
+/// A request to a node, its response, and the result of each rule applied to the response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Explained {
-    /// Who was asked.
+    /// The node that received the request.
     pub node: NodeId,
-    /// What was asked, e.g. `PUT /kv/k0`.
+    /// The request line, such as `PUT /kv/k0`.
     pub request: String,
     /// The headers that the mapping sets.
     pub headers: Vec<(String, String)>,
-    /// What was sent as body, if anything.
+    /// The request body, if any.
     pub body: Option<String>,
-    /// The status of the answer, if one came.
+    /// The response status, if there was a response.
     pub status: Option<u16>,
-    /// The beginning of the answer's body, on one line.
+    /// The beginning of the response body, on one line.
     pub answer: String,
-    /// The length of the answer's body, in bytes.
+    /// The length of the response body in bytes.
     pub answer_bytes: usize,
-    /// From sending until the answer was complete or given up.
+    /// The time until the response was complete or the request failed.
     pub latency_us: TimeSpan,
-    /// Every rule that was tried, in order.
+    /// Every rule that was evaluated, in order.
     pub rules: Vec<Rule>,
-    /// What followed for labctl; an error says why nothing did.
+    /// labctl's interpretation of the response, or the reason why it has none.
     pub result: Result<String, String>,
 }
 
-/// The rule by which a status says that a node does not have a key.
+/// The key of the rule that lists the statuses for an absent key.
 pub(super) const ABSENT: &str = "read.absent";
 
 impl Explained {
-    /// Whether the status alone says that the node does not have the key, as it does of a path that the node does not have.
+    /// Whether the key was considered absent only because of the status. A wrong URL path produces the same result.
     #[must_use]
     pub fn is_absent_by_status(&self) -> bool {
         self.rules.iter().any(|rule| rule.key == ABSENT)
     }
 }
 
-/// A rule of a mapping, tried on an answer.
+/// A mapping rule and its result for one response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rule {
-    /// Its key below the system's table, e.g. `write.ok`.
+    /// The rule's key in the system's table, such as `write.ok`.
     pub key: &'static str,
-    /// The rule as it was written.
+    /// The rule's source text.
     pub written: String,
-    /// Where: `FILE:LINE:COLUMN`. `None` of a default or a preset.
+    /// The rule's location as `FILE:LINE:COLUMN`. `None` for a default or a preset.
     pub place: Option<String>,
-    /// What it gave; an error says why it failed.
+    /// The rule's output or error.
     pub gave: Result<String, String>,
 }
 
@@ -58,10 +58,10 @@ impl fmt::Display for Rule {
         if let Some(place) = &self.place {
             write!(f, "{place}: ")?;
         }
-        let (verb, what) = match &self.gave {
+        let (verb, detail) = match &self.gave {
             Ok(gave) => ("gave", gave),
             Err(why) => ("failed:", why),
         };
-        write!(f, "{} = `{}` {verb} {what}", self.key, self.written)
+        write!(f, "{} = `{}` {verb} {detail}", self.key, self.written)
     }
 }

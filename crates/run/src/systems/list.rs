@@ -1,5 +1,5 @@
-//! Every system that labctl can measure. A new one is its folder beside this file, its module here
-//! and its kind in the list: no other file of `src/` names it.
+//! The registry of supported systems. To add one, create its directory next to this file, declare its module here and
+//! add it to [`KINDS`].
 
 use std::sync::Arc;
 
@@ -31,7 +31,7 @@ pub use self::http::run_worker as run_filters;
 #[path = "fake.rs"]
 pub mod fake;
 
-/// Every kind of systems that labctl can measure, the lab's own first.
+/// All supported system kinds, starting with the default.
 pub static KINDS: &[&dyn SystemKind] = &[
     &LabNodeKind,
     &redis::RedisKind,
@@ -64,7 +64,7 @@ fn find<'k>(kinds: &[&'k dyn SystemKind], name: &str) -> Option<&'k dyn SystemKi
     kinds.iter().find(|kind| kind.name() == name).copied()
 }
 
-/// The system of an experiment, and everything that it cannot take.
+/// Builds an experiment's system and reports every setting that it does not support.
 fn configure(
     kind: &dyn SystemKind,
     experiment: &Experiment,
@@ -75,13 +75,13 @@ fn configure(
     Some(system)
 }
 
-/// Why the system of an experiment cannot be measured.
+/// Why an experiment's system cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum SystemError {
-    /// It is of a kind that is not in the list.
-    #[error("this labctl knows no system {0}; it can measure {1}")]
+    /// The system kind is unknown. The fields are its name and the list of supported kinds.
+    #[error("unknown system {0}; the supported systems are {1}")]
     Unknown(String, String),
-    /// It cannot take settings of the experiment.
+    /// The system does not support some of the experiment's settings.
     #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; also "))]
     UnsupportedSettings(Vec<UnsupportedSetting>),
 }
@@ -89,20 +89,20 @@ pub enum SystemError {
 /// The system that an experiment measures.
 ///
 /// # Errors
-/// When it cannot be measured, or not with the settings of the experiment.
+/// Fails if the system is unknown or does not support the experiment's settings.
 pub fn system_of(experiment: &Experiment) -> Result<Arc<dyn System>, SystemError> {
     system_among(KINDS, experiment)
 }
 
-/// Whether this machine has what the nodes of an experiment need to run as local processes.
+/// Checks that the programs needed to run an experiment's nodes as local processes are installed.
 #[must_use]
 pub fn presence_of(experiment: &Experiment) -> Presence {
     let system = &experiment.system;
     match find(KINDS, system.kind.as_str()) {
         Some(kind) => kind.presence(&system.settings),
         None => Presence::Missing {
-            what: format!("this labctl knows no system {system}"),
-            advice: format!("it can measure {}", KINDS.names().join(", ")),
+            what: format!("unknown system {system}"),
+            advice: format!("the supported systems are {}", KINDS.names().join(", ")),
         },
     }
 }
@@ -132,14 +132,14 @@ mod tests {
     use labctl_core::model::{Quorum, SystemName};
 
     #[test]
-    fn each_kind_has_a_name_of_its_own() {
+    fn kind_names_are_unique_and_valid() {
         let names: BTreeSet<&str> = KINDS.iter().map(|kind| kind.name()).collect();
         assert_eq!(names.len(), KINDS.len());
         assert!(names.iter().all(|name| SystemName::try_from((*name).to_owned()).is_ok()));
     }
 
     #[test]
-    fn what_the_command_line_asks_and_the_system_cannot_take_is_one_line() {
+    fn unsupported_overrides_are_reported_on_one_line() {
         let kind = SystemName::try_from("chain".to_owned()).unwrap();
         let settings = default_settings("chain", &fake::FAKES).unwrap();
         let system = SystemConfig { name: kind.clone(), kind, settings };
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn an_experiment_that_says_no_system_measures_the_labs_node() {
+    fn the_default_system_is_labnode() {
         assert_eq!(
             system_of(&Experiment::default()).map(|system| system.name().to_owned()).ok().as_deref(),
             Some(SystemName::LABNODE)

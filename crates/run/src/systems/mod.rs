@@ -1,4 +1,7 @@
-//! What is measured: one folder a system, and one list.
+//! The systems under test, one directory each.
+//!
+//! A [`SystemKind`] parses a system's settings and builds a [`System`], which describes the nodes to start. Once they
+//! run, a [`Session`] sends them requests. Start with `traits.rs` and `session.rs`; `redis/` is a complete example.
 
 mod checks;
 mod connections;

@@ -1,5 +1,5 @@
-//! How labctl talks to a running system. The load and the recording need nothing else, so they
-//! are the same for every system and in the simulation.
+//! The client interface to a running cluster. The load generator and the recorder use only this interface, so they work
+//! unchanged with every system and with the simulator.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,35 +14,34 @@ use labctl_core::model::{
     WriteOutcome,
 };
 
-/// What a node answers, or why it does not.
+/// The pending result of a request to a node.
 pub(super) type SessionFuture<'a, T> = BoxFuture<'a, Result<T, SessionError>>;
 
-/// A session with the nodes of one cluster. Questions about different nodes may be asked at once.
+/// A client for the nodes of one cluster. Requests to different nodes may run concurrently.
 pub trait Session: Send + Sync {
-    /// Sends one write to the leader and waits for its answer, or for the session's own deadline.
+    /// Sends one write to the leader and waits for the response or the session's timeout.
     fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer>;
 
-    /// Sends one write to any node, as a client could who takes it for the leader. `None` of a system whose leader alone can be
-    /// written to.
+    /// Sends one write to `node`, like a client that mistakes it for the leader. Returns `None` if the session can only
+    /// address writes to the leader.
     fn write_at<'a>(&'a self, _node: NodeId, _write: &'a PlannedWrite) -> BoxFuture<'a, Option<WriteAnswer>> {
         async { None }.boxed()
     }
 
-    /// Reads a key from one node's own memory. `None` if the node does not have it.
+    /// Reads a key from one node's local state. Returns `None` if the key is absent.
     fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>>;
 
-    /// Whether [`Self::read_many`] takes one request, however many keys it reads.
+    /// Whether [`Self::read_many`] needs only one request for any number of keys.
     fn reads_many(&self) -> bool {
         false
     }
 
-    /// Reads keys from one node's own memory at one time; the answers are in the order of the keys. `None` if the node
-    /// does not have one.
+    /// Reads several keys from one node's local state. Results are in the order of `keys`, with `None` for absent keys.
     fn read_many<'a>(&'a self, node: NodeId, keys: &'a [&'a str]) -> SessionFuture<'a, Vec<Option<Found>>> {
         try_join_all(keys.iter().map(|key| self.read(node, key))).boxed()
     }
 
-    /// Whether a node holds a write, by a read, or by a dump where nothing can be read.
+    /// Checks whether a node has the value of `write`. Falls back to a dump if the read fails.
     fn holds<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, Result<bool, SessionError>> {
         let holds = async move {
             if let Ok(found) = self.read(node, &write.key).await {
@@ -53,141 +52,142 @@ pub trait Session: Send + Sync {
         holds.boxed()
     }
 
-    /// Everything one node holds.
+    /// Returns all keys and values stored on one node.
     fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump>;
 
-    /// Whether a node takes requests; an error says why not.
+    /// Succeeds if the node accepts requests.
     fn ready(&self, node: NodeId) -> SessionFuture<'_, ()>;
 
-    /// Whether a node that takes requests also takes part in replication; an error says why not.
+    /// Succeeds if a node that is ready has also joined replication.
     fn joined(&self, _node: NodeId) -> SessionFuture<'_, ()> {
         async { Ok(()) }.boxed()
     }
 
-    /// Gets the system ready for a run, once all its nodes take part in replication and before any write: empties one
-    /// that runs already, or sets its quorum by a request.
+    /// Prepares the cluster for a run, for example by clearing old data or setting the quorum. Called after all nodes
+    /// have joined and before the first write.
     fn prepare(&self) -> SessionFuture<'_, ()> {
         async { Ok(()) }.boxed()
     }
 
-    /// Opens as many connections to the leader as the load will use, so that no write pays for one. Left as it is, this asks
-    /// the leader that many times at once whether it takes requests.
+    /// Opens connections to the leader in advance, so that write latency excludes connection setup. The default sends
+    /// `connections` concurrent readiness checks.
     fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
         try_join_all((0..connections).map(|_| self.ready(NodeId::Leader))).map_ok(drop).boxed()
     }
 
-    /// Takes over what has ended of a node's trace, so that a load may be longer than the trace. [`trace`](Self::trace) returns it
-    /// with the rest. Left as it is, there is nothing to take.
+    /// Fetches the completed records of a node's trace, so that a long run does not overflow the node's buffer.
+    /// [`trace`](Self::trace) later returns them together with the remaining records.
     fn take_trace(&self, _node: NodeId) -> SessionFuture<'_, ()> {
         async { Ok(()) }.boxed()
     }
 
-    /// Compares the clock of a node on another machine with ours, if its trace has times by that clock.
+    /// Measures the clock offset of a node on another machine, if its trace uses that machine's clock.
     fn compare_clock(&self, _node: NodeId) -> SessionFuture<'_, ()> {
         async { Ok(()) }.boxed()
     }
 
-    /// Tells a node that was started again, and takes requests, what it was told by requests before the load.
+    /// Reapplies runtime settings to a node that has restarted and is ready.
     fn restarted(&self, _node: NodeId) -> SessionFuture<'_, ()> {
         async { Ok(()) }.boxed()
     }
 
-    /// Whether a node can be dumped at all.
+    /// Whether the node supports [`Self::dump`].
     fn can_dump(&self, _node: NodeId) -> bool {
         true
     }
 
-    /// Whether some dump is made of reads.
+    /// Whether any node is dumped by reading its keys one at a time.
     fn dumps_by_reads(&self) -> bool {
         false
     }
 
-    /// Whether nodes may still hold what an earlier run wrote: they ran already, or keep files of their own.
+    /// Whether nodes may contain data from an earlier run, because they are external or manage their own files.
     fn may_hold_earlier_data(&self) -> bool {
         false
     }
 
-    /// How long dumps must stay equal until the run counts as settled. `None` if [`Self::in_flight`] tells.
+    /// How long dumps must stay unchanged before replication counts as finished. `None` if [`Self::in_flight`] reports
+    /// replication progress directly.
     fn quiet(&self) -> Option<Quiet> {
         None
     }
 
-    /// One request taken apart. `None` if the system cannot.
+    /// Sends one request and returns its details for `labctl probe`. `None` if the system does not support this.
     fn explain<'a>(&'a self, _step: ProbeStep<'a>) -> BoxFuture<'a, Option<Explained>> {
         async { None }.boxed()
     }
 
-    /// What has ended the session for good: nothing more can be measured. `None` while it works.
+    /// The fatal error that ended the session, if any. Nothing can be measured after such an error.
     fn failure(&self) -> Option<SessionError> {
         None
     }
 
-    /// What may still change a follower.
+    /// Reports replication that has not yet reached the followers.
     fn in_flight(&self) -> SessionFuture<'_, PendingCopies>;
 
-    /// How long the nodes of a started cluster may take until they answer.
+    /// How long newly started nodes may take to become ready.
     fn ready_limit(&self) -> Duration {
         Duration::from_secs(30)
     }
 
-    /// How long the system may take to settle.
+    /// Timeouts for waiting until replication has finished.
     fn settle_limits(&self) -> SettleLimits;
 
-    /// What one node recorded of the run that began at `start_us` on the session's clock. `None`
-    /// if the system keeps no trace.
+    /// Returns one node's trace of the run that began at `start_us` on the session's clock, or `None` if the system
+    /// records no trace.
     fn trace(&self, _node: NodeId, _start_us: Micros) -> SessionFuture<'_, Option<Trace>> {
         async { Ok(None) }.boxed()
     }
 
-    /// Replication position after the leader's death. The highest is the most up to date. Left as it is, the newest version
-    /// that the follower holds.
+    /// A follower's replication position after the leader has failed; higher is more up to date. The default is the
+    /// highest version that the follower stores.
     fn position(&self, node: NodeId) -> SessionFuture<'_, LogPosition> {
         let newest = async move { Ok(self.dump(node).await?.versions.into_values().max().unwrap_or(0).into()) };
         newest.boxed()
     }
 
-    /// Makes a follower the leader. Only of a system whose followers labctl promotes.
+    /// Promotes a follower to leader. Supported only by systems whose failover labctl performs.
     fn promote(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        async move { Err(SessionError::new(node, "promote", "its system promotes no follower")) }.boxed()
+        async move { Err(SessionError::new(node, "promote", "this system does not support promoting a follower")) }
+            .boxed()
     }
 
-    /// Whether a node says that it leads. Only of a system that elects its leader.
+    /// Whether a node reports itself as the leader. Supported only by systems with leader election.
     fn leads(&self, node: NodeId) -> SessionFuture<'_, bool> {
-        async move { Err(SessionError::new(node, "who leads", "its system elects no leader")) }.boxed()
+        async move { Err(SessionError::new(node, "leader status", "this system has no leader election")) }.boxed()
     }
 
-    /// Sends one write to a node that has become the leader, to be acknowledged as that node now does: by itself where
-    /// it has no followers yet.
+    /// Sends one write to the new leader after a failover. The node applies its current quorum, so a leader without
+    /// followers acknowledges the write alone.
     fn write_to<'a>(&'a self, node: NodeId, _key: &'a str, _value: &'a str) -> SessionFuture<'a, ()> {
-        async move { Err(SessionError::new(node, "write", "its system has no leader but the first")) }.boxed()
+        async move { Err(SessionError::new(node, "write", "this system does not support failover")) }.boxed()
     }
 
-    /// Finds the nodes here from now on: one that was started again may have moved.
+    /// Updates the node addresses, which may change when a node restarts.
     fn redirect(&self, endpoints: &Endpoints);
 
-    /// The version of the running server, asked once it is ready; empty if it tells none.
+    /// The server's version, or an empty string if it reports none. Called once the server is ready.
     fn version(&self) -> SessionFuture<'_, String> {
         async { Ok(String::new()) }.boxed()
     }
 
-    /// When another node became the leader since [`Self::prepare`], on the session's clock. Empty of a system whose
-    /// leader stays the same.
+    /// Leader changes observed since [`Self::prepare`]. Always empty for a system with a fixed leader.
     fn leader_changes(&self) -> Vec<LeaderChange> {
         Vec::new()
     }
 
-    /// What the system says of itself at the end of a run, by the name of a log (`leader-info`).
+    /// Diagnostic output to save at the end of a run, keyed by log name, such as `leader-info`.
     fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
         async { BTreeMap::new() }.boxed()
     }
 }
 
-/// How much a follower has of what its leader replicated: greater of one that is more advanced.
+/// A follower's position in the replication log. A greater position is more up to date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct LogPosition {
-    /// The number of the log, where a leader that is started again begins a new one; otherwise 0.
+    /// The log's generation, for systems in which a restarted leader begins a new log; otherwise 0.
     pub log: u32,
-    /// How far it has come in that log.
+    /// The offset within that log.
     pub position: u64,
 }
 
@@ -197,67 +197,67 @@ impl From<u64> for LogPosition {
     }
 }
 
-/// Another node became the leader.
+/// An observed change of leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LeaderChange {
-    /// When labctl noticed it, on the session's clock.
+    /// When labctl noticed the change, on the session's clock.
     pub at_us: Micros,
     /// The new leader.
     pub leader: NodeId,
 }
 
-/// One write to come.
+/// A write that the workload will send.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlannedWrite {
-    /// Its number, from 0.
+    /// The write's zero-based sequence number.
     pub id: WriteId,
-    /// The key; needs no percent-encoding.
+    /// The key, which never needs percent-encoding.
     pub key: Key,
     /// The value, unique to this write.
     pub value: String,
 }
 
-/// What became of one write, as far as its client can know.
+/// The result of one write as observed by the client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WriteAnswer {
-    /// How it ended.
+    /// Whether the write succeeded, failed or has an unknown outcome.
     pub outcome: WriteOutcome,
-    /// The HTTP status of the answer, if one came.
+    /// The HTTP status, if there was an HTTP response.
     pub http_status: Option<u16>,
-    /// The leader's number, if it said so.
+    /// The version that the leader assigned, if it reported one.
     pub version: Option<Version>,
-    /// Acknowledgements the leader counted.
+    /// The number of acknowledgements that the leader reported.
     pub acks: Option<u32>,
-    /// What went wrong.
+    /// The error message, unless the write succeeded.
     pub error: Option<String>,
-    /// When the answer was complete, on the session's clock. `None`: when [`Session::write`] returns.
+    /// When the response was complete, on the session's clock. `None` means when [`Session::write`] returned.
     pub answered_us: Option<Micros>,
 }
 
 impl WriteAnswer {
-    /// The write is acknowledged.
+    /// An acknowledged write.
     #[must_use]
     pub const fn ok() -> Self {
         Self { outcome: WriteOutcome::Ok, http_status: None, version: None, acks: None, error: None, answered_us: None }
     }
 
-    /// It was refused, or missed its quorum.
+    /// A write that was rejected or did not reach its quorum.
     #[must_use]
     pub fn failed(error: impl Into<String>) -> Self {
         Self { outcome: WriteOutcome::Failed, ..Self::none(error) }
     }
 
-    /// No answer: the write may or may not have been applied.
+    /// A write with an unknown outcome: it may or may not have been applied.
     #[must_use]
     pub fn none(error: impl Into<String>) -> Self {
         Self { outcome: WriteOutcome::Unknown, error: Some(error.into()), ..Self::ok() }
     }
 }
 
-/// A request that can be explained.
+/// A request for [`Session::explain`].
 #[derive(Debug, Clone, Copy)]
 pub enum ProbeStep<'a> {
-    /// Whether a node takes requests.
+    /// A readiness check.
     Ready(NodeId),
     /// A write to the leader.
     Write(&'a PlannedWrite),
@@ -266,75 +266,75 @@ pub enum ProbeStep<'a> {
     Dump(NodeId),
 }
 
-/// What a node holds for one key.
+/// The value that a node stores for one key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Found {
     pub value: String,
-    /// The leader's number of the write it is from, if the system tells it.
+    /// The version of the write that stored the value, if the system reports versions.
     pub version: Option<Version>,
 }
 
-/// The dump of a node that holds these values by key, and these versions if it tells any.
+/// Builds a node's dump. `versions` is empty if the system reports none.
 pub(super) fn store_dump(node: NodeId, store: BTreeMap<String, String>, versions: BTreeMap<String, u64>) -> StoreDump {
     let role = if node.is_leader() { Role::Leader } else { Role::Follower };
     StoreDump { node: node.to_string(), role, store, versions }
 }
 
-/// What may still change a follower.
+/// Replication that has not yet reached the followers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PendingCopies {
-    /// Copies under way to followers that can be reached.
+    /// The number of replication messages in flight to reachable followers.
     pub copies: u64,
-    /// Names of followers that lack something and do not answer.
+    /// The names of followers that are behind and do not respond.
     pub unreachable: BTreeSet<String>,
 }
 
-/// How long a system may take to settle.
+/// Timeouts for waiting until replication has finished.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SettleLimits {
-    /// The longest it takes from one copy's end to the next.
+    /// The longest expected interval between the completion of two replication messages.
     pub step: Duration,
-    /// How long it takes to notice that a node is back. `None` if it does not look.
+    /// How long the leader takes to detect a recovered node. `None` if it never checks.
     pub notice: Option<Duration>,
 }
 
-/// What one node recorded of a run. Times are microseconds from the run's start on labctl's clock.
+/// One node's record of a run. Times are microseconds since the start of the run, on labctl's clock.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Trace {
-    /// Copies that the node sent, by write, then follower.
+    /// Replication messages that the node sent, sorted by write and then by follower.
     pub copies: Packed<ReplicationRow>,
-    /// Copies that arrived at the node, in their order.
+    /// Replication messages that the node received, in arrival order.
     pub arrivals: Packed<ArrivalRow>,
-    /// How exact its times are. `None` unless its clock was compared, see [`Session::compare_clock`].
+    /// The accuracy of the timestamps. `None` unless [`Session::compare_clock`] was called.
     pub clock: Option<ClockFacts>,
-    /// Records that it had to forget.
+    /// The number of records lost because the trace buffer was full.
     pub dropped: u64,
-    /// The limit of its machine that it met.
+    /// The operating system resource that the node exhausted, if any.
     pub exhausted: Option<String>,
 }
 
-/// Why a node could not be asked.
+/// A failed request to a node.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{node}: {question}: {reason}")]
 pub struct SessionError {
-    /// Which node.
+    /// The node that the request was sent to.
     pub node: NodeId,
-    /// What was asked, e.g. `GET /health`.
+    /// The request, such as `GET /health`.
     pub question: String,
-    /// What came instead.
+    /// Why the request failed.
     pub reason: String,
-    /// Whether waiting cannot mend it, as where a password is wanted.
+    /// Whether the error is permanent, such as a missing password, so that retrying is pointless.
     pub is_lasting: bool,
 }
 
 impl SessionError {
-    /// An error that may pass, as of a node that does not listen yet.
+    /// Creates a transient error, such as a refused connection to a node that is still starting.
     #[must_use]
     pub fn new(node: NodeId, question: impl Into<String>, reason: impl Into<String>) -> Self {
         Self { node, question: question.into(), reason: reason.into(), is_lasting: false }
     }
 
-    /// The same error as one that waiting cannot mend.
+    /// Marks the error as permanent.
     #[must_use]
     pub fn lasting(self) -> Self {
         Self { is_lasting: true, ..self }

@@ -1,4 +1,4 @@
-//! Settings that several systems have.
+//! Setting types shared by several systems.
 
 use clap::ValueEnum;
 use serde::de::DeserializeOwned;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use labctl_core::config::{Experiment, Fields, Problems, UnsupportedSettings, choice};
 use labctl_core::model::{Accepted, ContainerSpec, Hosting, RunsAs, Storage, refusal};
 
-/// Reads a setting that may be left out.
+/// Reads an optional setting.
 pub(crate) fn read_optional<T: Accepted + DeserializeOwned>(
     fields: &mut Fields<'_>,
     key: &'static str,
@@ -17,18 +17,17 @@ pub(crate) fn read_optional<T: Accepted + DeserializeOwned>(
     fields.optional(key, problems).value.or(default)
 }
 
-/// A name in quotes that is not empty: of a program, an image or a user.
+/// The non-empty name of a program, image or user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String")]
 pub(crate) struct Named(String);
 
 impl Named {
-    /// A name that fits.
+    /// Wraps a name that is known to be valid.
     pub(crate) fn new(name: &str) -> Self {
         Self(name.to_owned())
     }
 
-    /// The name.
     pub(crate) fn as_str(&self) -> &str {
         &self.0
     }
@@ -51,11 +50,11 @@ impl TryFrom<String> for Named {
     }
 }
 
-/// Where the databases lie.
+/// Where nodes store their data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum StorageMedium {
-    /// In the folder for temporary files, or in a volume of the Docker engine.
+    /// In the temporary directory, or in a Docker volume.
     Disk,
     /// In memory.
     Tmpfs,
@@ -63,11 +62,11 @@ pub(crate) enum StorageMedium {
 choice!(StorageMedium);
 
 impl StorageMedium {
-    /// What readers of the report have to know of databases that are not on a disk.
+    /// The report's note on in-memory storage.
     pub(crate) const IN_MEMORY: &str =
-        "Databases lie in memory: a machine that fails loses them, a process that is killed does not.";
+        "Data files are stored in memory. They survive a process crash but not a machine failure.";
 
-    /// The durable folder of a node.
+    /// The kind of data directory that each node needs.
     pub(crate) const fn storage(self) -> Storage {
         match self {
             Self::Disk => Storage::Disk,
@@ -75,21 +74,21 @@ impl StorageMedium {
         }
     }
 
-    /// Reports containers that are to keep something in memory.
+    /// Rejects in-memory storage on container backends.
     pub(crate) fn check(self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
         if self == Self::Tmpfs && experiment.backend.runs_as() == Some(RunsAs::Containers) {
-            let why = "in a container nothing in memory outlives a server that is killed";
+            let why = "a container loses its in-memory files when the server is killed";
             unsupported.add(
                 "system.storage",
                 format!(
-                    "{why}; storage must be \"disk\" or left out where backend is \"{}\", not \"tmpfs\"",
+                    "{why}; storage must be \"disk\" or omitted when backend is \"{}\", not \"tmpfs\"",
                     experiment.backend
                 ),
             );
         }
     }
 
-    /// Where nodes can run that keep something here, which in containers run as `containers` says.
+    /// Nodes can always run as processes, but can run in containers only with disk storage.
     pub(crate) fn hosting(self, containers: ContainerSpec) -> Hosting {
         Hosting::Started { processes: true, containers: (self == Self::Disk).then_some(containers) }
     }

@@ -50,7 +50,7 @@ fn a_manifest_holds_the_settings_and_is_read_where_the_system_is_not_known() {
     assert_eq!(serde_json::from_str::<labctl_core::config::Experiment>(&json).unwrap(), experiment);
     // The list has no chain.
     let unknown = super::system_of(&experiment).unwrap_err().to_string();
-    assert!(unknown.starts_with("this labctl knows no system long (chain); it can measure labnode"), "{unknown}");
+    assert!(unknown.starts_with("unknown system long (chain); the supported systems are labnode"), "{unknown}");
 }
 
 #[test]

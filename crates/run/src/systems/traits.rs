@@ -1,4 +1,4 @@
-//! What every system under test says of itself.
+//! The traits that describe a system under test: how to configure it, start it and connect to it.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -8,48 +8,49 @@ use super::session::{Session, SessionError};
 use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{Capabilities, Dialer, Endpoints, FailoverFacts, Hosting, NodeSpec, Quorum, SystemFacts};
 
-/// A kind of systems: an entry of the list.
+/// A supported type of system, such as Redis. Each has one entry in [`KINDS`](super::KINDS).
 pub trait SystemKind: Debug + Sync {
-    /// Its name in the list and in `kind = "..."`.
+    /// The name used in `kind = "..."`.
     fn name(&self) -> &'static str;
 
-    /// Reads the settings of a table `[system.NAME]` of this kind, all but unknown keys. A kind
-    /// declares them with `settings!` and returns [`SystemSettings::of`] them.
+    /// Parses a `[system.NAME]` table of this kind. The caller reports unknown keys. Implementations declare their
+    /// settings with `settings!` and wrap them with [`SystemSettings::of`].
     fn read_settings(&self, _fields: &mut Fields<'_>, _problems: &mut Problems<'_>) -> SystemSettings {
         SystemSettings::default()
     }
 
-    /// The system that an experiment measures, by `experiment.system.settings`. Reports what only
-    /// this kind knows that it cannot take; what follows from capabilities is reported for it.
-    /// `None` only if something was reported.
+    /// Builds the system from `experiment.system.settings`.
+    ///
+    /// Implementations add only restrictions specific to this kind to `unsupported`; the caller checks those that
+    /// follow from the capabilities. Returns `None` only after reporting a problem.
     fn configure(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Arc<dyn System>>;
 
-    /// Whether it waits for a majority and labctl starts as many nodes as that takes: 2 W followers at each W, where an
-    /// experiment leaves `followers` out.
+    /// Whether the system always waits for a majority, so that W determines the cluster size. If so, an experiment that
+    /// omits `followers` runs with 2W followers at each W.
     fn has_followers_by_quorum(&self) -> bool {
         false
     }
 
-    /// Whether this machine has what a system with these settings needs.
+    /// Checks that the programs required by these settings are installed.
     fn presence(&self, settings: &SystemSettings) -> Presence;
 }
 
-/// Whether a machine has what a system needs.
+/// Whether the programs that a system requires are installed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Presence {
-    /// It has; what was found, e.g. a program and its version.
+    /// They are installed. The string describes them, for example with a path and a version.
     Found(String),
-    /// It has not.
+    /// A requirement is missing.
     Missing {
-        /// What is missing.
+        /// The missing requirement.
         what: String,
-        /// How to get it.
+        /// How to install it.
         advice: String,
     },
 }
 
 impl Presence {
-    /// What was found, or what is missing, which is had as `advice` says.
+    /// Converts the result of a search, attaching `advice` if it failed.
     pub(super) fn new(found: Result<String, String>, advice: &str) -> Self {
         match found {
             Ok(found) => Self::Found(found),
@@ -58,35 +59,35 @@ impl Presence {
     }
 }
 
-/// A session with the nodes of a run, or why its client cannot be set up.
+/// The result of creating a session.
 pub(super) type ConnectResult = Result<Arc<dyn Session>, SessionError>;
 
-/// A replicated store that can be measured, as one experiment configures it.
+/// A replicated store, configured for one experiment.
 pub trait System: Debug + Send + Sync {
-    /// Its name in files and messages: that of its table, or of its kind.
+    /// The name used in files and messages: that of the `[system.NAME]` table, or of the kind.
     fn name(&self) -> &str;
 
-    /// What it lets be seen and done.
+    /// The observations and operations that the system supports.
     fn capabilities(&self) -> Capabilities;
 
-    /// Who opens the connections over which it replicates.
+    /// Which side opens replication connections.
     fn dialer(&self) -> Dialer;
 
-    /// The nodes of one run, in the order in which they start: a node that is told the address of
-    /// another, which chooses its port itself, starts after it.
+    /// The nodes of one run, in start order. If a node chooses its own port, it must precede every node that needs its
+    /// address.
     fn nodes(&self, experiment: &Experiment, quorum: Quorum) -> Vec<NodeSpec>;
 
-    /// Where its nodes can run.
+    /// Where the nodes can run.
     fn hosting(&self, experiment: &Experiment) -> Hosting;
 
-    /// A session with the nodes that listen at `endpoints`, whose writes need `quorum`
-    /// acknowledgements; its time is told by `clock`.
+    /// Creates a session with the nodes at `endpoints`. Writes wait for `quorum` follower acknowledgements, and
+    /// timestamps come from `clock`.
     ///
     /// # Errors
-    /// When the client cannot be set up.
+    /// Fails if the client cannot be created.
     fn connect(&self, endpoints: &Endpoints, experiment: &Experiment, quorum: Quorum, clock: Clock) -> ConnectResult;
 
-    /// What a user who wants to reach a node at `address`, `HOST:PORT`, has to type.
+    /// The URL that a user's client needs for the node at `address` (`HOST:PORT`).
     fn url(&self, address: &str) -> String {
         address.to_owned()
     }
@@ -96,33 +97,34 @@ pub trait System: Debug + Send + Sync {
         Vec::new()
     }
 
-    /// Whether one run can use the nodes of the one before, and finds nothing of it there. They take long to start.
+    /// Whether consecutive runs reuse the same nodes because they are slow to start. The session must then isolate each
+    /// run's data.
     fn shares_nodes(&self) -> bool {
         false
     }
 
-    /// The most connections that are open between its leader and one follower for this many writes.
+    /// The maximum number of connections between the leader and one follower with `writes` concurrent writes.
     fn connections_to_a_follower(&self, writes: u64) -> u64;
 
-    /// The limit of this machine that a node met, by what it has printed. `None` if it met none.
+    /// Searches a node's log for an exhausted operating system resource, and returns its description.
     fn limit_met(&self, log: &[u8]) -> Option<String>;
 
-    /// Whether its nodes can run in virtual time.
+    /// Whether the nodes can run in the simulator.
     fn can_simulate(&self) -> bool {
         false
     }
 
-    /// How a follower takes the place of a leader that has died. `None` if labctl cannot bring that about.
+    /// How a follower replaces a failed leader. `None` if labctl cannot fail this system over.
     fn failover(&self) -> Option<FailoverFacts> {
         None
     }
 
-    /// Sentences about its settings that a reader of the report has to know, such as what they mean for durability.
+    /// Notes on the settings for the report, such as their effect on durability.
     fn remarks(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// What a run's manifest says of the system; `version` is the running server's.
+    /// The system's entry in the run manifest. `version` is the version of the running server.
     fn facts(&self, version: String) -> SystemFacts {
         let (capabilities, remarks) = (self.capabilities(), self.remarks());
         SystemFacts { name: self.name().to_owned(), version, capabilities, remarks }

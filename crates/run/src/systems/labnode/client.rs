@@ -1,5 +1,5 @@
-//! How labctl talks to the lab's nodes: one trait, so that sessions over HTTP and in the simulation differ in nothing else, and
-//! the client of nodes in this process, by their own code.
+//! The client interface to labnode, and its in-process implementation. Real and simulated sessions differ only in their
+//! [`Client`].
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -18,18 +18,18 @@ use labnode::wire::{
 use crate::systems::session::{PlannedWrite, SessionError, WriteAnswer};
 use labctl_core::model::{Endpoints, NodeId, Version};
 
-/// Past a write's own time limit by this much, the leader is taken not to answer any more.
+/// How long the client keeps waiting for a response after the leader's write timeout has expired.
 pub const ANSWER_MARGIN: Duration = Duration::from_secs(5);
 
-/// How long a node may take to answer a read.
+/// The timeout for a read.
 pub const READ_LIMIT: Duration = Duration::from_secs(5);
 
 /// A client of one cluster's nodes.
 pub trait Client: Clone + Send + Sync + 'static {
-    /// Sends one write to the leader and waits for its answer, or for the client's own deadline.
+    /// Sends one write to the leader and waits for the response or the client's timeout.
     fn put(&self, write: &PlannedWrite) -> impl Future<Output = WriteAnswer> + Send;
 
-    /// The same to any node. `None` where the leader alone can be written to.
+    /// Sends one write to any node. Returns `None` if the client can only write to the leader.
     fn put_at(&self, _node: NodeId, _write: &PlannedWrite) -> impl Future<Output = Option<WriteAnswer>> + Send {
         std::future::ready(None)
     }
@@ -43,70 +43,68 @@ pub trait Client: Clone + Send + Sync + 'static {
     /// `GET /debug/store`.
     fn store(&self, node: NodeId) -> impl Future<Output = Result<StoreDump, SessionError>> + Send;
 
-    /// `GET /debug/trace` of the leader.
+    /// `GET /debug/trace` on the leader.
     fn leader_trace(
         &self,
         query: TraceQuery,
     ) -> impl Future<Output = Result<TraceDump<LeaderRecord>, SessionError>> + Send;
 
-    /// `GET /debug/trace` of a follower.
+    /// `GET /debug/trace` on a follower.
     fn follower_trace(
         &self,
         node: NodeId,
         query: TraceQuery,
     ) -> impl Future<Output = Result<TraceDump<FollowerRecord>, SessionError>> + Send;
 
-    /// Opens as many connections to the leader for writes as will be used. In this process there are none.
+    /// Opens write connections to the leader in advance. In-process clients need none.
     fn open_for_writes(&self, _connections: usize) -> impl Future<Output = Result<(), SessionError>> + Send {
         std::future::ready(Ok(()))
     }
 
-    /// Finds the nodes here from now on. Nodes in this process stay where they are.
+    /// Updates the node addresses. In-process nodes have none.
     fn redirect(&self, _endpoints: &Endpoints) {}
 }
 
-/// The error of a question to a node.
+/// The error for a failed `GET` request.
 pub(crate) fn unanswered(node: NodeId, path: &str, reason: impl Into<String>) -> SessionError {
     SessionError::new(node, format!("GET {path}"), reason)
 }
 
-/// The answer to a `PUT`, whatever its status.
+/// Interprets the response to a `PUT`.
 pub(super) fn from_response(status: u16, body: &[u8]) -> WriteAnswer {
     if status == 200 {
         return match serde_json::from_slice(body) {
-            Ok(accepted) => done(status, &accepted),
+            Ok(accepted) => acknowledged(status, &accepted),
             Err(error) => {
-                WriteAnswer { http_status: Some(status), ..WriteAnswer::none(format!("malformed answer: {error}")) }
+                WriteAnswer { http_status: Some(status), ..WriteAnswer::none(format!("malformed response: {error}")) }
             }
         };
     }
     match serde_json::from_slice(body) {
-        Ok(said) => refused(status, &said),
+        Ok(error) => rejected(status, &error),
         Err(_) => WriteAnswer { http_status: Some(status), ..WriteAnswer::failed(format!("status {status}")) },
     }
 }
 
-/// The answer of a leader that has acknowledged a write.
-fn done(status: u16, done: &PutDone) -> WriteAnswer {
+fn acknowledged(status: u16, acknowledged: &PutDone) -> WriteAnswer {
     WriteAnswer {
         http_status: Some(status),
-        version: Some(Version::new(done.version)),
-        acks: Some(done.acks),
+        version: Some(Version::new(acknowledged.version)),
+        acks: Some(acknowledged.acks),
         ..WriteAnswer::ok()
     }
 }
 
-/// The answer of a leader that has refused a write.
-fn refused(status: u16, said: &ErrorBody) -> WriteAnswer {
+fn rejected(status: u16, error: &ErrorBody) -> WriteAnswer {
     WriteAnswer {
         http_status: Some(status),
-        version: said.version.map(Version::new),
-        acks: said.acks,
-        ..WriteAnswer::failed(format!("{}: {}", said.error, said.message))
+        version: error.version.map(Version::new),
+        acks: error.acks,
+        ..WriteAnswer::failed(format!("{}: {}", error.error, error.message))
     }
 }
 
-/// Calls the nodes below HTTP. Clones share them.
+/// Calls in-process nodes directly, bypassing HTTP. Clones share the nodes.
 #[derive(Debug, Clone)]
 pub struct DirectClient {
     nodes: Arc<BTreeMap<NodeId, Node>>,
@@ -115,8 +113,7 @@ pub struct DirectClient {
 }
 
 impl DirectClient {
-    /// A client of these nodes whose writes the leader answers within `write_limit`
-    /// on `clock`.
+    /// Creates a client. `write_limit` is the leader's write timeout, measured on `clock`.
     #[must_use]
     pub fn new(nodes: BTreeMap<NodeId, Node>, clock: Clock, write_limit: Duration) -> Self {
         Self { nodes: Arc::new(nodes), clock, write_limit: write_limit + ANSWER_MARGIN }
@@ -127,7 +124,7 @@ impl DirectClient {
     }
 }
 
-/// The answer to `query`; the first of these records has the number `first`.
+/// Builds the response to `query`. `first` is the sequence number of the first record.
 fn trace_dump<R>(node: &Node, query: TraceQuery, (first, records): (u64, Vec<R>)) -> TraceDump<R> {
     let config = node.config();
     TraceDump {
@@ -159,12 +156,12 @@ impl Client for DirectClient {
         let started_us = self.clock.now_us();
         let write = Write { key: write.key.to_string(), value: write.value.clone(), id: Some(write.id.get()) };
         match self.clock.timeout(self.write_limit, leader.put(write, started_us)).await {
-            Ok(Ok(accepted)) => done(200, &accepted),
+            Ok(Ok(accepted)) => acknowledged(200, &accepted),
             Ok(Err(error)) => {
                 let (status, body) = api::quorum_refusal(error);
-                refused(status.as_u16(), &body)
+                rejected(status.as_u16(), &body)
             }
-            Err(_elapsed) => WriteAnswer::none("no answer in time"),
+            Err(_elapsed) => WriteAnswer::none("the request timed out"),
         }
     }
 
@@ -194,7 +191,7 @@ impl Client for DirectClient {
                 let end = if query.ended { leader.trace().first_pending(query.from) } else { u64::MAX };
                 Ok(trace_dump(node, query, leader.records(query.from, end, usize::MAX)))
             }
-            Node::Follower(_) => Err(unanswered(NodeId::Leader, "/debug/trace", "it is a follower")),
+            Node::Follower(_) => Err(unanswered(NodeId::Leader, "/debug/trace", "the node is a follower")),
         }
     }
 
@@ -203,7 +200,7 @@ impl Client for DirectClient {
             found @ Node::Follower(follower) => {
                 Ok(trace_dump(found, query, follower.records(query.from, u64::MAX, usize::MAX)))
             }
-            Node::Leader(_) => Err(unanswered(node, "/debug/trace", "it is a leader")),
+            Node::Leader(_) => Err(unanswered(node, "/debug/trace", "the node is a leader")),
         }
     }
 }

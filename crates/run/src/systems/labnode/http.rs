@@ -1,4 +1,4 @@
-//! The client over HTTP.
+//! The HTTP client for labnode.
 
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
@@ -21,22 +21,21 @@ use crate::systems::connections::{NodeUrls, chain, plain_client, url_encoded};
 use crate::systems::session::{PlannedWrite, SessionError, WriteAnswer};
 use labctl_core::model::{Endpoints, NodeId, ignore_poison};
 
-/// How long a node may take for a health answer.
-const HEALTH_LIMIT: Duration = Duration::from_secs(2);
-/// How long a connection may be idle and still be used again. A node closes one after
-/// [`labnode::server::HEADER_DEADLINE`]: a request that is sent on it just then fails although
-/// nothing is wrong, and whether the write was applied is unknown.
-const IDLE_LIMIT: Duration = Duration::from_secs(10);
-/// How long a node may take to send a dump whole.
-const DUMP_LIMIT: Duration = Duration::from_secs(60);
+const HEALTH_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long an idle connection may be reused. A node closes idle connections after
+/// [`labnode::server::HEADER_DEADLINE`]. A write sent at that moment would have an unknown outcome even though the node
+/// is healthy.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The timeout for receiving a complete dump.
+const DUMP_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Where labctl says what it did when it met a limit of the machine.
-const PURPOSE: &str = "asking a node";
+/// The activity named in the error if labctl exhausts an operating system resource.
+const PURPOSE: &str = "connecting to a node";
 
-/// Talks to the nodes of one cluster. Clones share their connections.
+/// An HTTP client for the nodes of one cluster. Clones share their connections.
 #[derive(Debug, Clone)]
 pub struct LabNodeClient {
-    /// For everything but writes.
+    /// Used for all requests except writes to the leader.
     client: reqwest::Client,
     urls: Arc<NodeUrls>,
     writes: Arc<KeepAlive>,
@@ -44,12 +43,12 @@ pub struct LabNodeClient {
 }
 
 impl LabNodeClient {
-    /// A client of these nodes, whose writes the leader answers within `write_limit`.
+    /// Creates a client. `write_limit` is the leader's write timeout.
     ///
     /// # Errors
-    /// When the HTTP client cannot be set up.
+    /// Fails if the HTTP client cannot be created.
     pub fn new(endpoints: &Endpoints, write_limit: Duration) -> Result<Self, SessionError> {
-        Self::with_idle_limit(endpoints, write_limit, IDLE_LIMIT)
+        Self::with_idle_limit(endpoints, write_limit, IDLE_TIMEOUT)
     }
 
     fn with_idle_limit(endpoints: &Endpoints, write_limit: Duration, idle: Duration) -> Result<Self, SessionError> {
@@ -60,28 +59,28 @@ impl LabNodeClient {
     }
 
     async fn get<T: DeserializeOwned>(&self, node: NodeId, path: &str, limit: Duration) -> Result<T, SessionError> {
-        let found = self.get_if_there(node, path, limit).await?;
+        let found = self.get_optional(node, path, limit).await?;
         found.ok_or_else(|| unanswered(node, path, "status 404"))
     }
 
-    /// The answer's body. `None` if the status is 404.
-    async fn get_if_there<T: DeserializeOwned>(
+    /// Returns the parsed response body, or `None` for status 404.
+    async fn get_optional<T: DeserializeOwned>(
         &self,
         node: NodeId,
         path: &str,
         limit: Duration,
     ) -> Result<Option<T>, SessionError> {
-        let refuse = |reason: String| unanswered(node, path, reason);
+        let fail = |reason: String| unanswered(node, path, reason);
         let request = self.client.get(self.urls.url(node, path)).timeout(limit);
-        let response = request.send().await.map_err(|error| refuse(chain(&error)))?;
+        let response = request.send().await.map_err(|error| fail(chain(&error)))?;
         let status = response.status();
-        let body = response.bytes().await.map_err(|error| refuse(chain(&error)))?;
+        let body = response.bytes().await.map_err(|error| fail(chain(&error)))?;
         match status {
             StatusCode::NOT_FOUND => Ok(None),
             status if status.is_success() => {
-                serde_json::from_slice(&body).map(Some).map_err(|error| refuse(format!("malformed answer: {error}")))
+                serde_json::from_slice(&body).map(Some).map_err(|error| fail(format!("malformed response: {error}")))
             }
-            status => Err(refuse(format!("status {}", status.as_u16()))),
+            status => Err(fail(format!("status {}", status.as_u16()))),
         }
     }
 }
@@ -101,7 +100,7 @@ impl Client for LabNodeClient {
         match timeout(self.write_limit, self.writes.send(request)).await {
             Ok(Ok(answer)) => from_response(answer.status, &answer.body),
             Ok(Err(error)) => WriteAnswer { http_status: error.status, ..WriteAnswer::none(error.reason) },
-            Err(_elapsed) => WriteAnswer::none(format!("no answer within {} s", self.write_limit.as_secs_f64())),
+            Err(_elapsed) => WriteAnswer::none(format!("no response within {} s", self.write_limit.as_secs_f64())),
         }
     }
 
@@ -119,35 +118,35 @@ impl Client for LabNodeClient {
     }
 
     async fn open_for_writes(&self, connections: usize) -> Result<(), SessionError> {
-        let question = Request::get("/health").header(HOST, self.writes.address()).body(Full::default());
-        let question = question.map_err(|error| SessionError::new(NodeId::Leader, "connect", error.to_string()))?;
-        let opened = timeout(HEALTH_LIMIT, self.writes.open(connections, &question)).await;
+        let request = Request::get("/health").header(HOST, self.writes.address()).body(Full::default());
+        let request = request.map_err(|error| SessionError::new(NodeId::Leader, "connect", error.to_string()))?;
+        let opened = timeout(HEALTH_TIMEOUT, self.writes.open(connections, &request)).await;
         let reason = match opened {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(error)) => error.reason,
-            Err(_elapsed) => format!("no connection within {} s", HEALTH_LIMIT.as_secs()),
+            Err(_elapsed) => format!("no connection within {} s", HEALTH_TIMEOUT.as_secs()),
         };
         Err(SessionError::new(NodeId::Leader, "connect", reason))
     }
 
     async fn value(&self, node: NodeId, key: &str) -> Result<Option<Value>, SessionError> {
-        self.get_if_there(node, &format!("/kv/{}", url_encoded(key)), READ_LIMIT).await
+        self.get_optional(node, &format!("/kv/{}", url_encoded(key)), READ_LIMIT).await
     }
 
     async fn health(&self, node: NodeId) -> Result<Health, SessionError> {
-        self.get(node, "/health", HEALTH_LIMIT).await
+        self.get(node, "/health", HEALTH_TIMEOUT).await
     }
 
     async fn store(&self, node: NodeId) -> Result<StoreDump, SessionError> {
-        self.get(node, "/debug/store", DUMP_LIMIT).await
+        self.get(node, "/debug/store", DUMP_TIMEOUT).await
     }
 
     async fn leader_trace(&self, query: TraceQuery) -> Result<TraceDump<LeaderRecord>, SessionError> {
-        self.get(NodeId::Leader, &query.path(), DUMP_LIMIT).await
+        self.get(NodeId::Leader, &query.path(), DUMP_TIMEOUT).await
     }
 
     async fn follower_trace(&self, node: NodeId, query: TraceQuery) -> Result<TraceDump<FollowerRecord>, SessionError> {
-        self.get(node, &query.path(), DUMP_LIMIT).await
+        self.get(node, &query.path(), DUMP_TIMEOUT).await
     }
 
     fn redirect(&self, endpoints: &Endpoints) {
@@ -156,7 +155,7 @@ impl Client for LabNodeClient {
     }
 }
 
-/// The connections over which writes go to the leader.
+/// A pool of keep-alive connections for writes to the leader.
 #[derive(Debug)]
 struct KeepAlive {
     /// `host:port`.
@@ -165,17 +164,17 @@ struct KeepAlive {
 }
 
 impl KeepAlive {
-    /// None is open yet. One that was idle for `idle_limit` is not used again.
+    /// Creates an empty pool that discards connections after they have been idle for `idle_limit`.
     fn new(address: impl Into<String>, idle_limit: Duration) -> Self {
         Self { address: RwLock::new(address.into()), idle: IdleConnections::new(idle_limit) }
     }
 
-    /// The host and port that requests are to name.
+    /// The value of the `Host` header.
     fn address(&self) -> String {
         ignore_poison(self.address.read()).clone()
     }
 
-    /// Connects to this address from now on.
+    /// Switches to a new address and closes idle connections to the old one.
     fn redirect(&self, address: &str) {
         let mut current = ignore_poison(self.address.write());
         if *current != address {
@@ -184,26 +183,20 @@ impl KeepAlive {
         }
     }
 
-    /// Opens connections beforehand, and asks something over each: a mapped port of a container takes a connection before it
-    /// has one to the container.
-    ///
-    /// # Errors
-    /// [`NoHttpAnswer`] if one cannot be opened, or is not answered.
-    async fn open(&self, connections: usize, question: &Request<Full<Bytes>>) -> Result<(), NoHttpAnswer> {
+    /// Opens connections in advance and sends `request` over each. Connecting is not enough, because Docker's port
+    /// forwarder accepts a connection before it has connected to the container.
+    async fn open(&self, connections: usize, request: &Request<Full<Bytes>>) -> Result<(), NoHttpAnswer> {
         let address = self.address();
         let open = async || {
             let mut connection = HttpConnection::open(&address, PURPOSE).await?;
-            connection.exchange(question.clone()).await.map(|_| connection)
+            connection.exchange(request.clone()).await.map(|_| connection)
         };
         let opened = try_join_all((0..connections).map(|_| open())).await?;
         opened.into_iter().for_each(|connection| self.idle.put(connection));
         Ok(())
     }
 
-    /// Sends a request, and waits for the whole answer.
-    ///
-    /// # Errors
-    /// [`NoHttpAnswer`] if none came, or not all of it; the request is not sent again.
+    /// Sends a request and waits for the complete response. A failed request is never retried.
     async fn send(&self, request: Request<Full<Bytes>>) -> Result<HttpAnswer, NoHttpAnswer> {
         let mut connection = match self.idle.take() {
             Some(connection) => connection,
@@ -229,12 +222,11 @@ mod tests {
     use labctl_core::data::WriteOutcome;
     use labctl_core::model::WriteId;
 
-    /// How long the server of the tests leaves a connection idle.
+    /// The idle timeout of the test server.
     const SERVER_LIMIT: Duration = Duration::from_millis(400);
 
-    /// Answers requests, and closes a connection without an answer when a request comes later
-    /// than [`SERVER_LIMIT`] after the one before: as if it had closed it an instant earlier, with
-    /// the request already on its way.
+    /// Responds to requests, but closes the connection if one arrives after more than [`SERVER_LIMIT`] of idle time.
+    /// This imitates an idle timeout that fires while the request is in transit.
     async fn answer(mut stream: TcpStream) {
         let mut last: Option<Instant> = None;
         let mut buffer = [0; 4096];
@@ -249,7 +241,7 @@ mod tests {
         }
     }
 
-    /// How a write ends that follows another one after a pause longer than the server's limit.
+    /// The outcome of a write sent after a pause longer than the server's idle timeout.
     async fn write_after_a_pause(idle: Duration) -> WriteOutcome {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let leader = listener.local_addr().unwrap().to_string();
@@ -268,19 +260,19 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_that_the_node_may_be_closing_is_not_used_again() {
-        assert!(IDLE_LIMIT * 2 < HEADER_DEADLINE, "a node closes connections in use");
+    async fn idle_connections_expire_before_the_node_closes_them() {
+        assert!(IDLE_TIMEOUT * 2 < HEADER_DEADLINE, "a node closes connections in use");
         assert_eq!(write_after_a_pause(SERVER_LIMIT / 2).await, WriteOutcome::Ok);
-        // What happened with a limit above the server's, as reqwest's 90 s are.
+        // A client timeout above the server's, such as reqwest's default of 90 s, loses the response.
         assert_eq!(write_after_a_pause(SERVER_LIMIT * 100).await, WriteOutcome::Unknown);
     }
 
-    /// A peer that answers every request. Returns its address and counts the requests.
+    /// Starts a server that responds to every request. Returns its address and its request counter.
     async fn peer() -> (String, Arc<AtomicUsize>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let asked = Arc::new(AtomicUsize::new(0));
-        let count = Arc::clone(&asked);
+        let requests = Arc::new(AtomicUsize::new(0));
+        let count = Arc::clone(&requests);
         tokio::spawn(async move {
             while let Ok((mut stream, _)) = listener.accept().await {
                 let count = Arc::clone(&count);
@@ -292,19 +284,19 @@ mod tests {
                 });
             }
         });
-        (address, asked)
+        (address, requests)
     }
 
     #[tokio::test]
-    async fn connections_opened_beforehand_lead_to_where_the_leader_was_until_it_moves() {
-        let [(first, asked_first), (second, asked_second)] = [peer().await, peer().await];
-        let question = Request::get("/health").header("host", &first).body(Full::default()).unwrap();
+    async fn redirect_discards_connections_to_the_old_address() {
+        let [(first, first_requests), (second, second_requests)] = [peer().await, peer().await];
+        let request = Request::get("/health").header("host", &first).body(Full::default()).unwrap();
         let connections = KeepAlive::new(first, Duration::from_secs(10));
-        connections.open(3, &question).await.unwrap();
-        assert_eq!(asked_first.load(Ordering::Relaxed), 3);
+        connections.open(3, &request).await.unwrap();
+        assert_eq!(first_requests.load(Ordering::Relaxed), 3);
         connections.redirect(&second);
         assert!(connections.idle.take().is_none());
-        connections.open(1, &question).await.unwrap();
-        assert_eq!(asked_second.load(Ordering::Relaxed), 1);
+        connections.open(1, &request).await.unwrap();
+        assert_eq!(second_requests.load(Ordering::Relaxed), 1);
     }
 }

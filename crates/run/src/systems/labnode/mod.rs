@@ -1,4 +1,4 @@
-//! The lab's own replicated store: the crate `labnode`.
+//! Support for labnode, the reference implementation of the lab's replicated store.
 
 mod client;
 mod http;

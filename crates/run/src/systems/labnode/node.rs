@@ -1,4 +1,4 @@
-//! The lab's node as a system under test, and the variables by which a node is told of its experiment.
+//! labnode as a system under test, and the environment variables that configure its nodes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use labctl_core::model::{
     Lifecycle, LinkDelays, NodeId, NodeProgram, NodeSpec, Place, Quorum, Readiness, SystemName, Text, as_uniform_ms,
 };
 
-/// The lab's own replicated store in the list of systems. It has no settings.
+/// The `labnode` system kind. It has no settings.
 #[derive(Debug, Clone, Copy)]
 pub struct LabNodeKind;
 
@@ -32,24 +32,24 @@ impl SystemKind for LabNodeKind {
     }
 
     fn presence(&self, _: &SystemSettings) -> Presence {
-        Presence::Found(format!("version {VERSION}, in labctl itself"))
+        Presence::Found(format!("version {VERSION}, built into labctl"))
     }
 }
 
-/// What a node prints before its address once it listens.
+/// The prefix of the log line in which a node announces its address.
 const LISTENING: &str = "listening on ";
-/// How long a node may take until it listens.
+/// How long a node may take to start listening.
 const START_LIMIT: Duration = Duration::from_secs(10);
 
 /// The port on which a node listens in its container.
 const CONTAINER_PORT: u16 = 8000;
 
-/// The lab's own replicated store.
+/// The reference implementation of the lab's replicated store.
 #[derive(Debug, Clone, Copy)]
 pub struct LabNode;
 
 impl LabNode {
-    /// How its nodes run in containers.
+    /// The container configuration for its nodes.
     #[must_use]
     pub fn containers(self) -> ContainerSpec {
         ContainerSpec::Image(ImageSpec {
@@ -79,19 +79,19 @@ impl System for LabNode {
     fn nodes(&self, experiment: &Experiment, quorum: Quorum) -> Vec<NodeSpec> {
         let shared = environment(experiment, quorum);
         let node = |node: NodeId, role: Role, followers: Option<Text>| {
-            let own = [
+            let specific = [
                 ("ROLE", Text::from(role.to_string())),
                 ("NODE_NAME", Text::from(node.to_string())),
                 ("LISTEN_ADDR", Text::new().place(Place::Host).text(":").place(Place::Port)),
             ];
             let followers = followers.map(|followers| ("FOLLOWERS", followers));
-            let own = own.into_iter().chain(followers).map(|(name, text)| (name.to_owned(), text));
+            let specific = specific.into_iter().chain(followers).map(|(name, text)| (name.to_owned(), text));
             let shared = shared.iter().map(|(name, text)| (name.clone(), Text::from(text)));
             NodeSpec {
                 node,
                 program: NodeProgram::Labctl,
                 arguments: vec![Text::from("node")],
-                environment: shared.chain(own).collect(),
+                environment: shared.chain(specific).collect(),
                 files: BTreeMap::new(),
                 start_in: None,
                 readiness: Readiness::Announces(LISTENING.to_owned()),
@@ -127,7 +127,7 @@ impl System for LabNode {
     }
 
     fn connections_to_a_follower(&self, writes: u64) -> u64 {
-        // One more asks whether the follower was restarted.
+        // One extra connection polls the follower to detect restarts.
         writes.min(MAX_IN_FLIGHT as u64) + 1
     }
 
@@ -141,9 +141,9 @@ impl System for LabNode {
         Some(FailoverFacts {
             kind: FailoverKind::ReadBack,
             none_lost_from: None,
-            documented: "An acknowledged write has reached W followers. The follower with the newest write need not be one of \
-                         them, since copies overtake each other unless links are ordered. Followers of the lab's node cannot \
-                         be promoted, so the most advanced one is only read."
+            documented: "An acknowledged write has reached W followers. The follower with the newest write may not \
+             be one of them, because replication messages can arrive out of order unless links are ordered. labnode \
+             cannot promote a follower, so labctl only reads the most up-to-date one."
                 .to_owned(),
         })
     }
@@ -153,8 +153,8 @@ impl System for LabNode {
     }
 }
 
-/// The variables that describe an experiment to a node; the node's role, name, address and
-/// followers are not among them.
+/// The environment variables shared by all nodes of an experiment. Per-node variables (role, name, address and
+/// followers) are not included.
 #[must_use]
 pub fn environment(experiment: &Experiment, quorum: Quorum) -> BTreeMap<String, String> {
     let network = &experiment.network;
@@ -165,7 +165,7 @@ pub fn environment(experiment: &Experiment, quorum: Quorum) -> BTreeMap<String, 
         ("REPLICATION_ORDER", network.order.to_string()),
         ("REPLICATION_CATCH_UP", network.catch_up.to_string()),
         ("REPLICATION_LINK", experiment.link_order().to_string()),
-        // Blank is as good as not set.
+        // labnode treats an empty variable as unset.
         ("REPLICATION_COHERENCE_MS", network.coherence_ms.map(|ms| ms.to_string()).unwrap_or_default()),
         ("DELAY_SEED", experiment.seed.to_string()),
         ("TRACE_CAPACITY", String::new()),
@@ -174,8 +174,8 @@ pub fn environment(experiment: &Experiment, quorum: Quorum) -> BTreeMap<String, 
     pairs.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
-/// The variables that describe the delays. Those that are not needed are blank, which is as good
-/// as not set, so that none of the user's own takes their place.
+/// The environment variables for the delays. Unused ones are set to an empty string, so that nodes do not inherit
+/// values from the user's shell.
 fn delays(experiment: &Experiment) -> Vec<(&'static str, String)> {
     let network = &experiment.network;
     let (min, max, delay) = match as_uniform_ms(&network.delay) {
@@ -184,7 +184,7 @@ fn delays(experiment: &Experiment) -> Vec<(&'static str, String)> {
     };
     let common = network.common_link();
     let links = network.links(experiment.followers.get());
-    let differing = |text: &dyn Fn(&LinkDelays) -> Option<String>| {
+    let overrides = |text: &dyn Fn(&LinkDelays) -> Option<String>| {
         let named = NodeId::followers(experiment.followers)
             .zip(&links)
             .filter_map(|(follower, link)| Some(format!("{follower}={}", text(link)?)));
@@ -195,10 +195,10 @@ fn delays(experiment: &Experiment) -> Vec<(&'static str, String)> {
         ("MAX_DELAY_MS", max),
         ("DELAY", delay),
         ("ACK_DELAY", common.ack.as_ref().map(ToString::to_string).unwrap_or_default()),
-        ("FOLLOWER_DELAYS", differing(&|link| (link.write != common.write).then(|| link.write.to_string()))),
+        ("FOLLOWER_DELAYS", overrides(&|link| (link.write != common.write).then(|| link.write.to_string()))),
         (
             "FOLLOWER_ACK_DELAYS",
-            differing(&|link| (link.ack != common.ack).then(|| link.ack.as_ref().map(ToString::to_string))?),
+            overrides(&|link| (link.ack != common.ack).then(|| link.ack.as_ref().map(ToString::to_string))?),
         ),
     ]
 }
@@ -212,7 +212,7 @@ mod tests {
     use labctl_core::config::{FollowerNetwork, Network};
     use labctl_core::model::{CatchUp, LinkOrder};
 
-    /// What the leader of such a network makes of its environment.
+    /// The leader's environment for `network`, and the configuration that it parses from it.
     fn leader(network: Network) -> (BTreeMap<String, String>, NodeConfig) {
         let experiment = Experiment { network, followers: 3.try_into().unwrap(), ..Experiment::default() };
         let environment = environment(&experiment, 1.try_into().unwrap());
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_has_the_links_of_the_configuration() {
+    fn link_settings_round_trip_through_the_environment() {
         let far = FollowerNetwork {
             delay: Some("lognormal(90,0.1)".parse().unwrap()),
             ack_delay: Some("empirical(1,2,2.5)".parse().unwrap()),
@@ -234,7 +234,7 @@ mod tests {
             ("f2", FollowerNetwork { extra_ms: 1500.0.try_into().unwrap(), ..FollowerNetwork::default() }),
             ("f3", far),
         ];
-        let follower = overrides.map(|(name, own)| (name.to_owned().try_into().unwrap(), own));
+        let follower = overrides.map(|(name, specific)| (name.to_owned().try_into().unwrap(), specific));
         let network = Network {
             delay: "mixture(0.38*pareto(1.05,1.51),0.62*exponential(5.46448087431694))".parse().unwrap(),
             ack_delay: Some("uniform(0.1,0.2)".parse().unwrap()),
@@ -248,16 +248,16 @@ mod tests {
         assert_eq!(config.links, network.links(3));
         assert_eq!(config.catch_up, CatchUp::Snapshot);
         assert_eq!((config.link_order, config.coherence), (LinkOrder::Ordered, Some(Duration::from_micros(2_500))));
-        // A follower that this cluster does not have is none of the nodes' business.
+        // Overrides for followers outside the cluster are not passed to the nodes.
         let more = [("f5".to_owned().try_into().unwrap(), FollowerNetwork::default())].into();
         assert_eq!(leader(Network { follower: more, ..network }).1.links.len(), 3);
     }
 
     #[test]
-    fn a_plain_network_says_its_bounds() {
+    fn uniform_delay_uses_the_min_and_max_variables() {
         let (environment, config) = leader(Network::default());
         assert_eq!((environment["MIN_DELAY_MS"].as_str(), environment["MAX_DELAY_MS"].as_str()), ("0", "1000"));
-        // Blank, so that those of the user's shell do not get through.
+        // Empty values override any set in the user's shell.
         assert!(
             ["DELAY", "ACK_DELAY", "FOLLOWER_DELAYS", "FOLLOWER_ACK_DELAYS"]
                 .iter()
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_is_found_in_a_log_whatever_stands_before_it() {
+    fn resource_exhaustion_is_found_after_a_log_prefix() {
         let log = format!("INFO starts\n 12:00 ERROR {MARK}reaching a follower: no descriptor\nINFO more\n");
         assert_eq!(LabNode.limit_met(log.as_bytes()).as_deref(), Some("reaching a follower: no descriptor"));
         assert_eq!(LabNode.limit_met(b"WARN replication to f1 fails: connection refused\n"), None);

@@ -1,4 +1,4 @@
-//! Sessions with the lab's nodes.
+//! The [`Session`] implementation for labnode.
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -14,10 +14,10 @@ use crate::systems::session::{
 use labctl_core::config::Experiment;
 use labctl_core::model::{CatchUp, Endpoints, Followers, LinkOrder, Micros, NodeId, StoreDump, Version};
 
-/// The version of the lab's node: the crates of the workspace share one.
+/// The version of labnode, which all crates in the workspace share.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// A session through a client.
+/// A labnode session over an HTTP or in-process [`Client`].
 #[derive(Debug)]
 pub struct LabSession<C> {
     client: C,
@@ -28,7 +28,7 @@ pub struct LabSession<C> {
 }
 
 impl<C: Client> LabSession<C> {
-    /// A session with the nodes of an experiment; `clock` is the load's.
+    /// Creates a session. `clock` must be the load generator's clock.
     pub fn new(client: C, experiment: &Experiment, clock: Clock) -> Self {
         Self {
             client,
@@ -40,14 +40,14 @@ impl<C: Client> LabSession<C> {
     }
 }
 
-/// How long a leader may take: a replication ends within its timeout, and a follower is given up
-/// after [`CATCH_UP_ATTEMPTS`] more. A follower that is back is noticed because it is asked every
-/// [`CATCH_UP_POLL_INTERVAL`]; a question from before may hang for a replication timeout.
+/// Derives the timeouts from the leader's retry policy. Each replication attempt ends within the replication timeout,
+/// and the leader gives up on a follower after [`CATCH_UP_ATTEMPTS`] retries. It polls for recovered followers every
+/// [`CATCH_UP_POLL_INTERVAL`], but an earlier poll may block for one replication timeout.
 fn settle_limits(experiment: &Experiment) -> SettleLimits {
     let network = &experiment.network;
     let timeout = match experiment.link_order() {
         LinkOrder::Independent => network.replication_timeout_s.duration(),
-        // What has left cannot be taken back, and may be answered one more timeout later.
+        // A message already sent cannot be cancelled, and its response may take another timeout.
         LinkOrder::Ordered => 2 * network.replication_timeout_s.duration(),
     };
     match network.catch_up {
@@ -59,7 +59,7 @@ fn settle_limits(experiment: &Experiment) -> SettleLimits {
     }
 }
 
-/// What a leader says is in flight, its followers by their own names.
+/// Extracts pending replication from the leader's health report, mapping follower URLs to node names.
 fn in_flight(health: &Health) -> PendingCopies {
     let name = |url: &String| match (0..).zip(&health.followers).find(|(_, follower)| *follower == url) {
         Some((index, _)) => NodeId::Follower(index).to_string(),
@@ -135,7 +135,7 @@ mod tests {
     use labctl_core::config::Network;
 
     #[test]
-    fn a_leader_that_catches_up_has_the_time_that_it_promises() {
+    fn settle_timeouts_cover_all_catch_up_attempts() {
         let limits = |catch_up| {
             let network = Network { catch_up, ..Network::default() };
             settle_limits(&Experiment { network, ..Experiment::default() })

@@ -1,5 +1,5 @@
-//! The nodes' traces: taken in parts, since a long load makes more records than a node keeps, and converted to times from the
-//! run's start. What cannot be right is refused.
+//! Collects and validates node traces, and converts their timestamps to time since the start of the run. Traces are
+//! fetched incrementally because a long run produces more records than a node retains.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -20,17 +20,17 @@ use labctl_core::model::{
 #[path = "traces_tests.rs"]
 mod tests;
 
-/// How often in a row a clock is read: the first exchange wakes the node, and the fastest one counts.
+/// Clock readings per comparison. The first wakes the node, and the one with the shortest round trip is used.
 const EXCHANGES: usize = 4;
 
-/// What has been taken of the traces of a cluster's nodes.
+/// The trace records fetched so far, per node.
 #[derive(Debug, Default)]
 pub(super) struct TakenTraces(Mutex<BTreeMap<NodeId, TakenTrace>>);
 
-/// The beginning of one trace, with times on its node's clock.
+/// The fetched prefix of one trace, with timestamps on the node's clock.
 #[derive(Debug, Default)]
 struct TakenTrace {
-    /// The number of the first record that was not taken.
+    /// The sequence number of the next record to fetch.
     next: u64,
     trace: Trace,
     /// Empty if the node runs on this machine.
@@ -38,10 +38,10 @@ struct TakenTrace {
 }
 
 impl TakenTrace {
-    fn add_copies(&mut self, answer: TraceDump<LeaderRecord>) {
-        (self.next, self.trace.dropped) = (answer.next, self.trace.dropped + answer.dropped);
+    fn add_copies(&mut self, dump: TraceDump<LeaderRecord>) {
+        (self.next, self.trace.dropped) = (dump.next, self.trace.dropped + dump.dropped);
         let mut keys = Keys::default();
-        self.trace.copies.extend(answer.records.into_iter().map(|record| ReplicationRow {
+        self.trace.copies.extend(dump.records.into_iter().map(|record| ReplicationRow {
             write: WriteId::new(record.write),
             version: Version::new(record.version),
             key: keys.share(&record.key),
@@ -54,10 +54,10 @@ impl TakenTrace {
         }));
     }
 
-    fn add_arrivals(&mut self, follower: NodeId, answer: TraceDump<FollowerRecord>) {
-        (self.next, self.trace.dropped) = (answer.next, self.trace.dropped + answer.dropped);
+    fn add_arrivals(&mut self, follower: NodeId, dump: TraceDump<FollowerRecord>) {
+        (self.next, self.trace.dropped) = (dump.next, self.trace.dropped + dump.dropped);
         let mut keys = Keys::default();
-        self.trace.arrivals.extend(answer.records.into_iter().map(|record| ArrivalRow {
+        self.trace.arrivals.extend(dump.records.into_iter().map(|record| ArrivalRow {
             follower,
             version: Version::new(record.version),
             key: keys.share(&record.key),
@@ -69,7 +69,7 @@ impl TakenTrace {
 }
 
 impl TakenTraces {
-    /// Takes the records of a node that have ended. After an error it can be asked again.
+    /// Fetches a node's completed records. It is safe to retry after an error.
     pub(super) async fn take<C: Client>(&self, client: &C, node: NodeId) -> Result<(), SessionError> {
         self.fetch(client, node, true).await
     }
@@ -84,28 +84,28 @@ impl TakenTraces {
             let asked_us = clock.now_us().into();
             let theirs_us = client.health(node).await?.now_us.into();
             let exchange = ClockExchange { asked_us, theirs_us, answered_us: clock.now_us().into() };
-            self.with(node, |taken| taken.exchanges.push(exchange));
+            self.with(node, |fetched| fetched.exchanges.push(exchange));
         }
         Ok(())
     }
 
-    /// Takes the rest of a node's trace, and returns all of it.
-    async fn whole<C: Client>(&self, client: &C, node: NodeId) -> Result<Trace, SessionError> {
+    /// Fetches the remaining records and returns the complete trace.
+    async fn finish<C: Client>(&self, client: &C, node: NodeId) -> Result<Trace, SessionError> {
         self.fetch(client, node, false).await?;
-        Ok(self.with(node, |taken| {
-            taken.next = 0;
-            std::mem::take(&mut taken.trace)
+        Ok(self.with(node, |fetched| {
+            fetched.next = 0;
+            std::mem::take(&mut fetched.trace)
         }))
     }
 
     async fn fetch<C: Client>(&self, client: &C, node: NodeId, ended: bool) -> Result<(), SessionError> {
-        let query = TraceQuery { from: self.with(node, |taken| taken.next), ended };
+        let query = TraceQuery { from: self.with(node, |fetched| fetched.next), ended };
         if node.is_leader() {
-            let answer = client.leader_trace(query).await?;
-            self.with(node, |taken| taken.add_copies(answer));
+            let dump = client.leader_trace(query).await?;
+            self.with(node, |fetched| fetched.add_copies(dump));
         } else {
-            let answer = client.follower_trace(node, query).await?;
-            self.with(node, |taken| taken.add_arrivals(node, answer));
+            let dump = client.follower_trace(node, query).await?;
+            self.with(node, |fetched| fetched.add_arrivals(node, dump));
         }
         Ok(())
     }
@@ -115,80 +115,81 @@ impl TakenTraces {
     }
 }
 
-/// The run's own time line.
+/// Converts node timestamps to time since the start of the run.
 pub(super) struct Timeline<'a> {
     pub(super) clock: &'a Clock,
-    /// When the run began, on that clock.
+    /// The start of the run on `clock`.
     pub(super) start_us: Micros,
-    /// How many followers there are.
     pub(super) followers: Followers,
 }
 
 impl Timeline<'_> {
-    /// A node's trace: what was taken of it before, and the rest.
+    /// Returns a node's complete trace, including records fetched earlier.
     ///
     /// # Errors
-    /// When the node does not answer, or says what cannot be.
+    /// Fails if the node does not respond or returns invalid records.
     pub(super) async fn trace<C: Client>(
         &self,
         client: &C,
         node: NodeId,
-        taken: &TakenTraces,
+        fetched: &TakenTraces,
     ) -> Result<Trace, SessionError> {
-        let trace = taken.whole(client, node).await?;
+        let trace = fetched.finish(client, node).await?;
         let (offset_us, exhausted) = self.clock_and_limit(client, node).await?;
         let trace = Trace { exhausted, ..trace };
-        let converted = match taken.with(node, |taken| taken.exchanges.clone()).as_slice() {
+        let converted = match fetched.with(node, |fetched| fetched.exchanges.clone()).as_slice() {
             [] => self.convert(trace, |at_us| at_us - offset_us),
             exchanges => self.convert_by_estimate(trace, exchanges),
         };
         converted.map_err(|reason| malformed(node, "/debug/trace", &reason))
     }
 
-    /// How far a node's clock is ahead of ours: 0 where its reading falls between ours from
-    /// before and after, as on one machine it does; else by the middle of the round trip. With
-    /// it the limit of its machine that the node met, if any.
+    /// Returns the node's clock offset and the resource that it exhausted, if any.
+    ///
+    /// The offset is zero if the node's reading falls within the request's round trip, as it does on a single machine.
+    /// Otherwise it is measured from the midpoint of the round trip.
     async fn clock_and_limit<C: Client>(
         &self,
         client: &C,
         node: NodeId,
     ) -> Result<(Micros, Option<String>), SessionError> {
         let before = self.clock.now_us();
-        let Health { now_us: theirs, exhausted, .. } = client.health(node).await?;
+        let Health { now_us: remote, exhausted, .. } = client.health(node).await?;
         let after = self.clock.now_us();
-        if (before..=after).contains(&theirs) {
+        if (before..=after).contains(&remote) {
             return Ok((Micros::ZERO, exhausted));
         }
-        let ours = Micros::from(before.midpoint(after));
-        let ahead = i64::try_from(theirs).map(|theirs| Micros::new(theirs) - ours);
-        let offset_us = ahead.map_err(|_| malformed(node, "/health", &format!("its clock reads {theirs} us")))?;
+        let local = Micros::from(before.midpoint(after));
+        let ahead = i64::try_from(remote).map(|remote| Micros::new(remote) - local);
+        let offset_us = ahead.map_err(|_| malformed(node, "/health", &format!("its clock reads {remote} us")))?;
         Ok((offset_us, exhausted))
     }
 
-    /// Converts the trace of a node on another machine, and notes the greatest error of its times.
+    /// Converts the trace of a node on another machine and records the maximum timestamp error.
     fn convert_by_estimate(&self, trace: Trace, exchanges: &[ClockExchange]) -> Result<Trace, String> {
         let estimate = NodeClock::estimate(exchanges).zip(exchanges.first());
         let (clock, first) =
-            estimate.ok_or("its clock jumped during the run, as that of a machine that was suspended")?;
+            estimate.ok_or("the node's clock jumped during the run; its machine may have been suspended")?;
         let at_first = clock.at(first.theirs_us);
-        let most_us = Cell::new(at_first.error_us);
+        let max_error_us = Cell::new(at_first.error_us);
         let trace = self.convert(trace, |at_us| {
             let ClockFacts { offset_us, error_us } = clock.at(at_us);
-            most_us.set(most_us.get().max(error_us));
+            max_error_us.set(max_error_us.get().max(error_us));
             at_us - offset_us
         })?;
-        Ok(Trace { clock: Some(ClockFacts { error_us: most_us.get(), ..at_first }), ..trace })
+        Ok(Trace { clock: Some(ClockFacts { error_us: max_error_us.get(), ..at_first }), ..trace })
     }
 
-    /// Counts the times of a trace from the run's start, and sorts its copies. `to_ours` converts a reading of the node's clock.
-    fn convert(&self, trace: Trace, to_ours: impl Fn(Micros) -> Micros) -> Result<Trace, String> {
+    /// Makes timestamps relative to the start of the run and sorts the replication records. `to_local` converts a
+    /// timestamp from the node's clock to labctl's.
+    fn convert(&self, trace: Trace, to_local: impl Fn(Micros) -> Micros) -> Result<Trace, String> {
         let relative = |at_us: Micros| {
-            let ours = Some(to_ours(at_us) - self.start_us).filter(|ours| ours.abs() <= TIME_LIMIT);
-            ours.ok_or_else(|| format!("a record's time of {at_us} us lies over ten years from the run"))
+            let local = Some(to_local(at_us) - self.start_us).filter(|local| local.abs() <= TIME_LIMIT);
+            local.ok_or_else(|| format!("timestamp {at_us} us is more than ten years from the run"))
         };
         let copy = |row: ReplicationRow| {
             if let Some(index) = row.follower.follower_index().filter(|_| !row.follower.is_in(self.followers)) {
-                return Err(format!("there is no follower of index {index}"));
+                return Err(format!("there is no follower with index {index}"));
             }
             if let Some(delay_us) = row.ack_delay_us.max(Some(row.delay_us)).filter(|delay| *delay > TIME_LIMIT) {
                 return Err(format!("a delay of {delay_us} us is over ten years"));
@@ -205,7 +206,6 @@ impl Timeline<'_> {
     }
 }
 
-/// The error of an answer that says what cannot be.
 fn malformed(node: NodeId, path: &str, reason: &str) -> SessionError {
-    unanswered(node, path, format!("malformed answer: {reason}"))
+    unanswered(node, path, format!("malformed response: {reason}"))
 }

@@ -54,7 +54,7 @@ fn record(follower: u32, delay_us: u64, sent_us: Option<u64>, acked_us: Option<u
 }
 
 #[test]
-fn times_are_from_the_runs_start_by_our_clock() {
+fn timestamps_are_relative_to_the_run_start() {
     let clock = Clock::at_zero();
     let rows = timeline(&clock).copies(dump(vec![record(2, 7, Some(5_500), Some(6_000))]), Micros::new(500)).unwrap();
     assert_eq!(
@@ -62,13 +62,13 @@ fn times_are_from_the_runs_start_by_our_clock() {
         (NodeId::Follower(2), Some(Micros::new(4_000)), Some(Micros::new(4_500)))
     );
     assert_eq!((rows[0].delay_us, rows[0].ack_delay_us), (TimeSpan::new(7), Some(TimeSpan::new(3))));
-    // Warm-up lies before the start.
+    // Warm-up writes have negative timestamps.
     let rows = timeline(&clock).copies(dump(vec![record(0, 7, Some(400), None)]), Micros::ZERO).unwrap();
     assert_eq!((rows[0].sent_us, rows[0].acked_us), (Some(Micros::new(-600)), None));
 }
 
 #[test]
-fn an_arrival_that_brings_a_follower_up_to_date_is_told_from_a_write() {
+fn catch_up_arrivals_are_marked() {
     let clock = Clock::at_zero();
     let arrival = |catch_up| FollowerRecord { version: 1, key: "k0".to_owned(), applied: true, catch_up, at_us: 2_000 };
     let rows = timeline(&clock).arrivals(dump(vec![arrival(false), arrival(true)]), Micros::ZERO).unwrap();
@@ -79,10 +79,10 @@ fn an_arrival_that_brings_a_follower_up_to_date_is_told_from_a_write() {
 }
 
 #[test]
-fn what_cannot_be_is_refused_and_named() {
+fn invalid_records_are_rejected_with_a_reason() {
     let clock = Clock::at_zero();
     let refused = |record| timeline(&clock).copies(dump(vec![record]), Micros::ZERO).unwrap_err();
-    assert_eq!(refused(record(3, 0, None, None)), "there is no follower of index 3");
+    assert_eq!(refused(record(3, 0, None, None)), "there is no follower with index 3");
     assert_eq!(refused(record(0, 1 << 63, None, None)), format!("a delay of {} us is over ten years", 1_u64 << 63));
     for at_us in [u64::MAX, 1 << 63, i64::MAX as u64, 2 * TIME_LIMIT.get()] {
         assert!(refused(record(0, 0, Some(at_us), None)).contains(&Micros::from(at_us).to_string()));
@@ -91,7 +91,7 @@ fn what_cannot_be_is_refused_and_named() {
     }
 }
 
-/// A dump as a node that is not ours may send it, through all that labctl does with one.
+/// Parses and converts an untrusted trace. Returns whether it is accepted.
 fn read(bytes: &[u8], offset_us: i64) -> bool {
     let clock = Clock::at_zero();
     let timeline = timeline(&clock);
@@ -103,18 +103,18 @@ fn read(bytes: &[u8], offset_us: i64) -> bool {
 }
 
 #[test]
-fn the_corpus_is_judged_as_its_names_say() {
+fn only_the_good_corpus_files_are_accepted() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/corpus/traces");
-    let mut judged = 0;
+    let mut checked = 0;
     for path in fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
         let name = path.file_name().unwrap().to_string_lossy().into_owned();
         assert_eq!(read(&fs::read(&path).unwrap(), 0), name.starts_with("good-"), "{name}");
-        judged += 1;
+        checked += 1;
     }
-    assert!(judged > 5);
+    assert!(checked > 5);
 }
 
-/// A node of two followers and a leader without delays whose traces keep ten records.
+/// Configures a node of a cluster with two followers, no delays and a trace capacity of ten records.
 fn config(role: &str) -> NodeConfig {
     NodeConfig::from_vars(|name| {
         let value = match name {
@@ -131,7 +131,7 @@ fn config(role: &str) -> NodeConfig {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_trace_that_is_taken_in_time_is_whole_though_its_node_keeps_less() {
+async fn incremental_fetching_exceeds_the_trace_capacity() {
     let clock = Clock::at_zero();
     let followers = [0, 1].map(|_| Arc::new(Follower::new(config("follower"), clock)));
     let transport = Arc::new(DirectTransport::new(followers.to_vec()));
@@ -151,13 +151,13 @@ async fn a_trace_that_is_taken_in_time_is_whole_though_its_node_keeps_less() {
             taken.take(&client, NodeId::Follower(0)).await.unwrap();
         }
     }
-    let trace = taken.whole(&client, NodeId::Leader).await.unwrap();
+    let trace = taken.finish(&client, NodeId::Leader).await.unwrap();
     let versions: Vec<u64> = trace.copies.iter().map(|row| row.version.get()).collect();
     assert_eq!((trace.dropped, versions), (0, (1..=20).flat_map(|version| [version; 2]).collect()));
-    // Nine were taken, and ten of the other eleven are kept.
-    let trace = taken.whole(&client, NodeId::Follower(0)).await.unwrap();
+    // Nine records were fetched, and the node retains ten of the other eleven.
+    let trace = taken.finish(&client, NodeId::Follower(0)).await.unwrap();
     assert_eq!((trace.dropped, trace.arrivals.len()), (1, 19));
-    let trace = taken.whole(&client, NodeId::Follower(1)).await.unwrap();
+    let trace = taken.finish(&client, NodeId::Follower(1)).await.unwrap();
     assert_eq!((trace.dropped, trace.arrivals.len()), (10, 10));
 }
 
