@@ -1,5 +1,6 @@
 //! The command line, as types.
 
+mod conformance;
 mod init;
 mod predict;
 mod runs;
@@ -14,10 +15,11 @@ use std::str::FromStr;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
+pub use self::conformance::Conformance;
 pub use self::init::{DelayUnit, DelayedBy, Init, Interface, QuorumTold};
 pub use self::predict::{Advise, Explore};
 pub use self::runs::{
-    Aside, CheckConsistency, Compare, CompareFormat, Conformance, Jobs, Probe, ReportArgs, Run, StalenessArgs, Up,
+    Aside, CheckConsistency, Compare, CompareFormat, Jobs, Probe, ReportArgs, Run, StalenessArgs, Up,
 };
 use crate::config::ExperimentName;
 use crate::model::{Accepted as _, Millis, Quorum, RunAs, StopSignal};

@@ -1,21 +1,20 @@
 //! `labctl conformance`: holds nodes to the contract of the lab.
 
-mod class;
-mod judge;
-
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::bail;
 use tokio_util::sync::CancellationToken;
 
-use self::judge::{Judge, command, drawn_seed};
 use super::experiments;
-use super::output::{say, say_json, table_of_words, write_file};
+use super::output::{note, say, say_json, table_of_words, write_file};
 use super::probe::find;
 use super::signals::{self, Activity};
 use crate::commands::cli::{Conformance, Exit, Format, Paths};
 use crate::config::{CheckName, Config, Experiment, Marking};
+use crate::conformance::class::{self, in_short};
+use crate::conformance::judge::{Judge, START, command, drawn_seed};
 use crate::conformance::{CHECKS, Check, CheckVerdict, MarkedNodes, NodeReport, NodeVerdict, OUTPUTS, OutputFormat};
 use crate::model::{as_uniform_ms, uniform_ms};
 
@@ -36,11 +35,23 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
     let nodes = match &args.class {
         Some(class) => {
             let [name] = names else { bail!("--class judges all submissions by one experiment or system: name one") };
-            let class =
-                class::Class { paths, args, name, of: find(&config, name)?.1, submissions: class, cancel: &cancel };
+            let class = class::Class {
+                config: &paths.config,
+                deadline: args.deadline,
+                seed: args.seed,
+                resume: args.resume,
+                write: &args.write,
+                backend: args.backend,
+                only: &args.only,
+                notify: |text| note!("{text}"),
+                name,
+                of: find(&config, name)?.1,
+                submissions: class,
+                cancel: &cancel,
+            };
             let nodes = class.judge(&written).await?;
             if args.format == Format::Text {
-                class::tell(&nodes, &config.marking);
+                tell_class(&nodes, &config.marking);
             }
             nodes
         }
@@ -79,7 +90,7 @@ async fn judge_named(
         if bounds.is_some() && experiment.network.follower.is_empty() {
             experiment.network.delay = uniform_ms(0, LONGEST_DELAY_MS).map_err(anyhow::Error::msg)?;
         }
-        let judge = Judge { name, experiment, deadline, cancel };
+        let judge = Judge { name, experiment, deadline, notify: |text| note!("{text}"), cancel };
         let checks = judge.tried(&chosen(&args.only), seed).await?;
         let report = NodeReport { node: asked.clone(), repeat: command(asked, args.folder.as_deref()), checks };
         if args.format == Format::Text {
@@ -144,4 +155,23 @@ fn tell(node: &NodeReport) {
     }
     let (passed, all) = node.passed();
     say!("\n{}: {}, {passed} of {all} checks passed", node.node, node.verdict().word());
+}
+
+/// Prints a row a submission, and the check that most of them fail.
+fn tell_class(nodes: &[NodeReport], marking: &Marking) {
+    let mut failed = BTreeMap::new();
+    for check in nodes.iter().flat_map(|node| &node.checks) {
+        if check.is_required && matches!(&check.verdict, CheckVerdict::Fails(broken) if broken.sent != START) {
+            *failed.entry(check.check).or_insert(0_usize) += 1;
+        }
+    }
+    if let Some((check, times)) = failed.iter().max_by_key(|(_, times)| **times) {
+        say!("{times} of {} fail {check}, more than any other check.\n", nodes.len());
+    }
+    let rows = nodes.iter().map(|node| {
+        let (points, most) = node.points(marking);
+        [node.node.clone(), node.verdict().word().to_owned(), format!("{points} of {most}"), in_short(node)]
+    });
+    say!("{}", table_of_words(["submission", "verdict", "points", "what fails, or why it is not judged"], rows));
+    say!("\nReasons: --write markdown=FILE, or a file each: --write 'markdown=judged/{{node}}.md'");
 }

@@ -255,7 +255,7 @@ fn vpl(of: MarkedNodes<'_>) -> String {
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
-    use crate::conformance::CHECKS;
+    use crate::CHECKS;
     use labctl_core::config::CheckName;
 
     fn written(name: &str, marking: &Marking) -> String {

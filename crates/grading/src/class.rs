@@ -1,6 +1,6 @@
 //! `labctl conformance --class`: judges one submission after the other, each in a separate process, so that one cannot stop the others.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
@@ -15,13 +15,11 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::judge::{START, command, drawn_seed};
-use crate::clusters::{ClusterError, built_images, remove_images};
-use crate::commands::cli::{Conformance, Paths};
-use crate::commands::output::{note, say, table_of_words};
-use crate::config::{BackendChoice, Experiment, Marking};
-use crate::conformance::{BrokenRule, CheckVerdict, NodeReport, not_judged};
-use crate::model::Hosting;
-use crate::systems::system_of;
+use crate::{BrokenRule, CheckVerdict, NodeReport, not_judged};
+use labctl_clusters::{ClusterError, built_images, remove_images};
+use labctl_core::config::{BackendChoice, CheckName, Experiment};
+use labctl_core::model::Hosting;
+use labctl_run::systems::system_of;
 
 /// How long a submission may take.
 const LIMIT: Duration = Duration::from_mins(2);
@@ -36,15 +34,21 @@ const WITHOUT_NETWORK: [&str; 4] = ["unshare", "--user", "--map-root-user", "--n
 const LIMITED: &str = "ulimit -d 2097152; ulimit -f 2097152; exec \"$@\"";
 
 /// A class, and by what it is judged.
-pub(super) struct Class<'a> {
-    pub(super) paths: &'a Paths,
-    pub(super) args: &'a Conformance,
+pub struct Class<'a> {
+    pub config: &'a Path,
+    pub deadline: Option<Duration>,
+    pub seed: Option<u64>,
+    pub resume: bool,
+    pub write: &'a [String],
+    pub backend: Option<BackendChoice>,
+    pub only: &'a [CheckName],
     /// As the user named the experiment or the system.
-    pub(super) name: &'a str,
-    pub(super) of: Experiment,
+    pub name: &'a str,
+    pub of: Experiment,
     /// A folder of folders, or a list of repositories.
-    pub(super) submissions: &'a Path,
-    pub(super) cancel: &'a CancellationToken,
+    pub submissions: &'a Path,
+    pub notify: fn(&str),
+    pub cancel: &'a CancellationToken,
 }
 
 /// What one student handed in.
@@ -64,15 +68,15 @@ enum Place {
 
 impl Class<'_> {
     /// Judges all, and has `written` write the files after each.
-    pub(super) async fn judge(
+    pub async fn judge(
         &self,
         written: &dyn Fn(&[NodeReport]) -> anyhow::Result<()>,
     ) -> anyhow::Result<Vec<NodeReport>> {
         let submissions = submissions(self.submissions)?;
         let mut nodes = self.earlier()?;
         let start = self.start().await?;
-        let deadline = self.args.deadline.map(|limit| Instant::now() + limit);
-        let seed = self.args.seed.unwrap_or_else(drawn_seed);
+        let deadline = self.deadline.map(|limit| Instant::now() + limit);
+        let seed = self.seed.unwrap_or_else(drawn_seed);
         let all = submissions.len();
         let kept_images = block_in_place(built_images);
         for (number, submission) in (1..).zip(submissions) {
@@ -85,7 +89,11 @@ impl Class<'_> {
             let (passed, checks) = node.passed();
             block_in_place(|| remove_images(built_images().difference(&kept_images)));
             let seconds = begun.elapsed().as_secs();
-            note!("{}: {}, {passed} of {checks} ({number} of {all}, {seconds} s)", node.node, node.verdict().word());
+            (self.notify)(&format!(
+                "{}: {}, {passed} of {checks} ({number} of {all}, {seconds} s)",
+                node.node,
+                node.verdict().word()
+            ));
             nodes.push(node);
             written(&nodes)?;
         }
@@ -94,10 +102,10 @@ impl Class<'_> {
 
     /// What an earlier run has judged, if that is to be kept.
     fn earlier(&self) -> anyhow::Result<Vec<NodeReport>> {
-        if !self.args.resume {
+        if !self.resume {
             return Ok(Vec::new());
         }
-        let json = self.args.write.iter().find_map(|write| write.strip_prefix("json="));
+        let json = self.write.iter().find_map(|write| write.strip_prefix("json="));
         let file = json.context("--resume goes on with what --write json=FILE has: say which file")?;
         match fs::read(file) {
             Ok(bytes) => {
@@ -114,7 +122,7 @@ impl Class<'_> {
             bail!("{}: its nodes run already, and labctl starts none out of a submission", self.name);
         };
         let labctl = std::env::current_exe().context("cannot tell where labctl itself is")?;
-        let backend = self.args.backend.unwrap_or(self.of.backend);
+        let backend = self.backend.unwrap_or(self.of.backend);
         let mut start = Vec::new();
         if backend == BackendChoice::Process || containers.is_none() {
             let up = Command::new(WITHOUT_NETWORK[0])
@@ -126,22 +134,22 @@ impl Class<'_> {
                 start.extend(WITHOUT_NETWORK.map(str::to_owned));
                 format!("ip link set lo up; {LIMITED}")
             } else {
-                note!(
+                (self.notify)(&format!(
                     "this machine cannot keep programs off the network (`unshare --net`, `ip`): submissions can reach it"
-                );
+                ));
                 LIMITED.to_owned()
             };
             start.extend(["sh".to_owned(), "-c".to_owned(), script, "labctl".to_owned()]);
         }
-        if !self.paths.config.is_file() {
+        if !self.config.is_file() {
             bail!("--class needs an experiments.toml that says how submissions start: `labctl init` writes one");
         }
-        let config = std::path::absolute(&self.paths.config)?;
+        let config = std::path::absolute(self.config)?;
         start.extend([labctl.display().to_string(), "--config".to_owned(), config.display().to_string()]);
         start.extend(
             ["conformance", self.name, "--format", "json", "--backend", &backend.to_string()].map(str::to_owned),
         );
-        start.extend(self.args.only.iter().flat_map(|check| ["--only".to_owned(), check.to_string()]));
+        start.extend(self.only.iter().flat_map(|check| ["--only".to_owned(), check.to_string()]));
         Ok(start)
     }
 
@@ -315,27 +323,8 @@ async fn cloned(address: &str) -> Result<TempDir, String> {
     }
 }
 
-/// Prints a row a submission, and the check that most of them fail.
-pub(super) fn tell(nodes: &[NodeReport], marking: &Marking) {
-    let mut failed = BTreeMap::new();
-    for check in nodes.iter().flat_map(|node| &node.checks) {
-        if check.is_required && matches!(&check.verdict, CheckVerdict::Fails(broken) if broken.sent != START) {
-            *failed.entry(check.check).or_insert(0_usize) += 1;
-        }
-    }
-    if let Some((check, times)) = failed.iter().max_by_key(|(_, times)| **times) {
-        say!("{times} of {} fail {check}, more than any other check.\n", nodes.len());
-    }
-    let rows = nodes.iter().map(|node| {
-        let (points, most) = node.points(marking);
-        [node.node.clone(), node.verdict().word().to_owned(), format!("{points} of {most}"), in_short(node)]
-    });
-    say!("{}", table_of_words(["submission", "verdict", "points", "what fails, or why it is not judged"], rows));
-    say!("\nReasons: --write markdown=FILE, or a file each: --write 'markdown=judged/{{node}}.md'");
-}
-
 /// The names of the checks that a node fails, or why it is not judged.
-fn in_short(node: &NodeReport) -> String {
+pub fn in_short(node: &NodeReport) -> String {
     let required = || node.checks.iter().filter(|check| check.is_required);
     let fails = required().filter_map(|check| match &check.verdict {
         CheckVerdict::Fails(broken) => Some((check.check.to_string(), broken)),

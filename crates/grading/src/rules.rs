@@ -6,8 +6,8 @@ use futures_util::future::join_all;
 
 use super::bench::{Acknowledged, Bench, shortened};
 use super::verdict::{BrokenRule, CheckVerdict};
-use crate::systems::PlannedWrite;
 use labctl_core::model::{Act, NodeId, WriteOutcome};
+use labctl_run::systems::PlannedWrite;
 
 /// How soon a leader can say that it has too few followers.
 const SOON: Duration = Duration::from_secs(1);

@@ -11,15 +11,14 @@ use futures_util::future::BoxFuture;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::clusters::{ClusterError, ClusterSpec};
-use crate::commands::nodes::{FaultInjector, SharedCluster, choose_backend, end_of_a_node, explain};
-use crate::commands::output::note;
-use crate::config::{Experiment, ExperimentName, FaultAction, FaultEvent, MAX_SEED};
-use crate::conformance::{Bench, Check, CheckReport, CheckVerdict, CheckedQuorum, NodePower};
-use crate::load::{Injector as _, await_ready};
-use crate::model::{Act, NodeId, Quorum, QuorumControl, StopRequest};
-use crate::programs::shell_word;
-use crate::systems::{Clock, SessionError, System, system_of};
+use crate::{Bench, Check, CheckReport, CheckVerdict, CheckedQuorum, NodePower};
+use labctl_clusters::{ClusterError, ClusterSpec};
+use labctl_core::config::{Experiment, ExperimentName, FaultAction, FaultEvent, MAX_SEED};
+use labctl_core::model::{Act, NodeId, Quorum, QuorumControl, StopRequest};
+use labctl_core::programs::shell_word;
+use labctl_run::load::{Injector as _, await_ready};
+use labctl_run::nodes::{FaultInjector, SharedCluster, choose_backend, end_of_a_node, explain};
+use labctl_run::systems::{Clock, SessionError, System, system_of};
 
 /// How often a check that fails is made in all, each time with new nodes and another seed.
 const TRIES: usize = 3;
@@ -27,29 +26,30 @@ const TRIES: usize = 3;
 const CHECK_LIMIT: Duration = Duration::from_mins(2);
 
 /// Another one each time.
-pub(super) fn drawn_seed() -> u64 {
+pub fn drawn_seed() -> u64 {
     let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::from(since_1970.subsec_micros())
 }
 
 /// The command that judges a node again.
-pub(super) fn command(name: &str, folder: Option<&Path>) -> String {
+pub fn command(name: &str, folder: Option<&Path>) -> String {
     let folder = folder.map(|folder| format!(" --in {}", shell_word(&folder.to_string_lossy()))).unwrap_or_default();
     format!("labctl conformance {}{folder}", shell_word(name))
 }
 
 /// Starts the nodes of one experiment as often as the checks need it.
-pub(super) struct Judge<'a> {
-    pub(super) name: ExperimentName,
-    pub(super) experiment: Experiment,
+pub struct Judge<'a> {
+    pub name: ExperimentName,
+    pub experiment: Experiment,
     /// When to judge no further.
-    pub(super) deadline: Option<Instant>,
-    pub(super) cancel: &'a CancellationToken,
+    pub deadline: Option<Instant>,
+    pub notify: fn(&str),
+    pub cancel: &'a CancellationToken,
 }
 
 impl Judge<'_> {
     /// Makes all checks, and those that fail again with new nodes and other seeds.
-    pub(super) async fn tried(&self, checks: &[&'static Check], seed: u64) -> anyhow::Result<Vec<CheckReport>> {
+    pub async fn tried(&self, checks: &[&'static Check], seed: u64) -> anyhow::Result<Vec<CheckReport>> {
         let unmade = |check: &&'static Check| check.report(CheckVerdict::not_judged("time ran out"));
         let mut reports: Vec<CheckReport> = checks.iter().map(unmade).collect();
         for seed in (seed..).take(TRIES) {
@@ -101,8 +101,8 @@ impl Judge<'_> {
         let nodes = system.nodes(&experiment, quorum);
         let own_delays = system.capabilities().own_delays;
         let spec = ClusterSpec::new(&self.name, &experiment, quorum, nodes, system.dialer(), own_delays);
-        let backend = choose_backend(system.as_ref(), &experiment, &spec.nodes, None, self.cancel).await?;
-        note!("{} at W = {quorum}, backend {}", self.name, backend.name());
+        let backend = choose_backend(system.as_ref(), &experiment, &spec.nodes, None, self.notify, self.cancel).await?;
+        (self.notify)(&format!("{} at W = {quorum}, backend {}", self.name, backend.name()));
         let cluster = SharedCluster::new(backend.cluster(spec)?);
         let judged = match self.on_cluster(checks, system.as_ref(), &experiment, quorum, &cluster).await {
             Err(error) => Err(explain(error, &cluster, self.cancel).await),
@@ -181,7 +181,7 @@ const OF_THE_MACHINE: [&str; 6] = [
 ];
 
 /// What is sent to nodes that do not even start.
-pub(super) const START: &str = "the start of all nodes";
+pub const START: &str = "the start of all nodes";
 /// Most characters of a line that a node has printed.
 const MOST_OF_A_LINE: usize = 300;
 

@@ -2,7 +2,9 @@
 
 mod bench;
 mod checks;
+pub mod class;
 mod formats;
+pub mod judge;
 mod rules;
 mod verdict;
 

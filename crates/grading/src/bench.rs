@@ -8,9 +8,9 @@ use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 
 use super::verdict::CheckVerdict;
-use crate::systems::{Clock, PlannedWrite, Session};
 use labctl_core::config::Experiment;
 use labctl_core::model::{Act, NodeId, Quorum, WriteId, WriteOutcome, named_stream};
+use labctl_run::systems::{Clock, PlannedWrite, Session};
 
 /// How much longer than the longest delay a copy may take to arrive.
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(5);
