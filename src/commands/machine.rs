@@ -1,6 +1,5 @@
 //! The machine and the checkout that a run happens in, and what the machine lets labctl and its nodes have open.
 
-use std::fs;
 use std::path::Path;
 use std::process::Command;
 use std::sync::mpsc;
@@ -13,6 +12,7 @@ use crate::config::Experiment;
 use crate::data::{GitFacts, HostFacts};
 use crate::model::NodeSpec;
 use crate::systems::System;
+use labctl_core::platform;
 
 /// What bears on latencies here.
 pub(super) fn facts() -> HostFacts {
@@ -27,7 +27,7 @@ pub(super) fn facts() -> HostFacts {
 
 /// A line of `/proc/meminfo` in MiB. `None` if it does not tell.
 fn memory_mib(name: &str) -> Option<u64> {
-    let meminfo = fs::read_to_string("/proc/meminfo").ok()?;
+    let meminfo = platform::read_proc("meminfo").ok()?;
     let line = meminfo.lines().find_map(|line| line.strip_prefix(name))?;
     line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok().map(|kib| kib / 1024)
 }
@@ -71,8 +71,6 @@ fn ask_git() -> Option<GitFacts> {
 const BASE: u64 = 64;
 /// For each child process: its log, two pipes, and the port that is kept for it while it is down.
 const PER_CHILD: u64 = 4;
-/// No run needs more; with very many, programs that labctl starts may be slow to start.
-const MAX_RAISED: u64 = 65_536;
 
 /// A limit of this machine that a run would meet or has met.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -98,7 +96,7 @@ pub(super) enum LimitError {
 /// inherit that. Where it does not work, [`check_open_files`] tells.
 pub(super) fn raise_open_files() {
     let mut limit = getrlimit(Resource::Nofile);
-    let raised = limit.maximum.unwrap_or(MAX_RAISED).min(MAX_RAISED);
+    let raised = limit.maximum.unwrap_or(platform::MAX_OPEN_FILES).min(platform::MAX_OPEN_FILES);
     limit.current = limit.current.map(|current| current.max(raised));
     if let Err(error) = setrlimit(Resource::Nofile, limit) {
         tracing::warn!("cannot raise the limit of open files: {error}");

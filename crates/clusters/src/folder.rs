@@ -12,13 +12,12 @@ use rustix::process::geteuid;
 use tempfile::TempPath;
 
 use super::{Fate, Owner};
+use labctl_core::platform;
 
 /// What the names of all temporary folders begin with.
 const PREFIX: &str = "labctl-";
 /// What follows the name of a folder in the name of its mark.
 const MARK: &str = "owner";
-/// The folder of a Linux machine whose files are in memory.
-pub(super) const MEMORY: &str = "/dev/shm";
 /// How often removing a folder is tried, and the pause in between: a process that was just killed
 /// may still have been writing.
 const TRIES: u32 = 20;
@@ -41,7 +40,7 @@ impl OwnedFolder {
         Self::new_in(&env::temp_dir())
     }
 
-    /// The same in another folder: [`MEMORY`].
+    /// Like [`Self::new`], but inside `place`.
     pub(super) fn new_in(place: &Path) -> io::Result<Self> {
         let (suffix, owner) = (format!(".{MARK}"), Owner::this().to_string());
         let mark =
@@ -84,7 +83,7 @@ impl OrphanedFolder {
 
 /// Every folder of this user whose labctl is known not to run any more.
 pub(super) fn orphaned() -> Vec<OrphanedFolder> {
-    let places = [env::temp_dir(), PathBuf::from(MEMORY)];
+    let places = Vec::from_iter(std::iter::once(env::temp_dir()).chain(platform::memory_dir().map(PathBuf::from)));
     let entries = places.iter().flat_map(fs::read_dir).flatten().flatten();
     let marks = entries.map(|entry| entry.path()).filter(|path| {
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();

@@ -10,6 +10,7 @@ use super::docker::set_variables;
 use super::{Cluster, ClusterError, ClusterSpec};
 use labctl_core::config::{BackendChoice, backends};
 use labctl_core::model::{Act, BackendFacts, Endpoints, Hosting, NodeId, NodeProgram, RunsAs};
+use labctl_core::platform;
 
 macro_rules! kinds {
     ($($(#[$help:meta])+ $name:ident runs $runs_as:ident by $module:ident::$kind:ident;)+) => {
@@ -59,8 +60,10 @@ pub fn predict_backend(choice: BackendChoice, hosting: &Hosting, there: &[Backen
     let is_named = |(named, _): &&Entry| *named == choice;
     let named = BACKENDS.iter().any(|entry| is_named(&entry));
     let is_asked_for = |entry: &&Entry| if named { is_named(entry) } else { entry.0.is_automatic() };
-    let mut wanted = BACKENDS.iter().filter(is_asked_for);
-    let (_, kind) = wanted.find(|entry| is_possible(entry, hosting) && there.contains(&entry.0))?;
+    let wanted = BACKENDS.iter().filter(is_asked_for);
+    let (_, kind) = wanted
+        .filter(|entry| is_possible(entry, hosting) && there.contains(&entry.0))
+        .min_by_key(|entry| needs_source_build(entry))?;
     Some(kind.title())
 }
 
@@ -83,6 +86,10 @@ fn first_there(
         }
         let others: Vec<&Entry> = untried.clone().collect();
         let is_last = !others.iter().any(|other| is_possible(other, hosting));
+        if !is_last && needs_source_build(entry) {
+            passed_over = Some(SOURCE_BUILD.to_owned());
+            continue;
+        }
         let only_one = || others.first().filter(|_| is_last).map(|other| impossible(other));
         let reason = passed_over.or_else(only_one).unwrap_or_else(|| entry.1.reason_for_auto().to_owned());
         match entry.1.prepare(request, Some(reason)) {
@@ -91,6 +98,15 @@ fn first_there(
         }
     }
     Err(ClusterError::Setup(passed_over.unwrap_or_default()))
+}
+
+/// Why `auto` prefers local processes on macOS.
+const SOURCE_BUILD: &str =
+    "a macOS binary cannot run in a Linux container; `--backend compose` compiles the node in a container instead";
+
+/// Whether the backend would first have to pull a Rust image and compile the node, which takes minutes.
+fn needs_source_build((choice, _): &Entry) -> bool {
+    !platform::RUNS_IN_CONTAINERS && choice.runs_as() == Some(RunsAs::Containers)
 }
 
 /// Whether the system says how its nodes run there.

@@ -4,6 +4,7 @@
 use std::fmt;
 use std::fs;
 
+use labctl_core::platform;
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
 
@@ -75,14 +76,16 @@ impl Owner {
 impl Place {
     fn here() -> Self {
         let read = |path| fs::read_to_string(path).map(|text| text.trim().to_owned()).unwrap_or_default();
-        let namespace = fs::read_link("/proc/self/ns/pid").map(|link| link.to_string_lossy().into_owned());
+        let namespace = platform::proc_dir()
+            .and_then(|proc| fs::read_link(proc.join("self/ns/pid")))
+            .map(|link| link.to_string_lossy().into_owned());
         // `pid:[4026531836]`
         let number = |link: String| link.chars().filter(char::is_ascii_digit).collect();
         let machine = Some(read("/etc/machine-id")).filter(|id| !id.is_empty());
         let name = || rustix::system::uname().nodename().to_string_lossy().replace('/', "-");
         Self {
             namespace: namespace.map(number).unwrap_or_default(),
-            boot: read("/proc/sys/kernel/random/boot_id"),
+            boot: platform::read_proc("sys/kernel/random/boot_id").unwrap_or_default().trim().to_owned(),
             machine: machine.unwrap_or_else(name),
         }
     }
@@ -101,7 +104,7 @@ fn is_running(pid: u32, when: Option<u64>) -> bool {
 /// The 22nd field of `/proc/PID/stat` (proc_pid_stat(5)). The second, the program's name, may
 /// hold spaces and parentheses.
 fn started(pid: u32) -> Option<u64> {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    let stat = platform::read_proc(&format!("{pid}/stat")).ok()?;
     let (_, after_name) = stat.rsplit_once(')')?;
     after_name.split_whitespace().nth(19)?.parse().ok()
 }

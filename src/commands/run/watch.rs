@@ -2,7 +2,6 @@
 //! times in which labctl stood still.
 
 use std::convert::Infallible;
-use std::fs;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -21,6 +20,7 @@ use crate::data::{GapFacts, GapKind, LoadCost, WriteOutcome, WriteRow};
 use crate::load::Progress;
 use crate::model::{Micros, Quorum, TimeSpan, ignore_poison};
 use crate::systems::Clock;
+use labctl_core::platform;
 
 /// How long the nodes are left alone after they were looked at: asking a Docker engine takes processor time from the
 /// measurement.
@@ -139,7 +139,7 @@ impl MachineTicks {
     fn read() -> Option<Self> {
         // Programs of a lower priority than ours give way to us.
         let is_first = getpriority_process(None).is_ok_and(|nice| nice <= 0);
-        Self::parse(&fs::read_to_string("/proc/stat").ok()?, is_first)
+        Self::parse(&platform::read_proc("stat").ok()?, is_first)
     }
 
     /// The first line: user, nice, system, idle, iowait, irq, softirq, steal. What follows is part of user. The time of programs
@@ -185,11 +185,7 @@ struct Reading {
 
 impl Reading {
     fn take(clock: &Clock) -> Self {
-        let (awake, all) = (clock_gettime(ClockId::Monotonic), clock_gettime(ClockId::Boottime));
-        // Both count from the machine's start: never negative.
-        let elapsed = |time| Duration::try_from(time).unwrap_or_default();
-        let slept = elapsed(all).saturating_sub(elapsed(awake));
-        Self { now_us: clock.now_us().into(), slept_us: slept.into() }
+        Self { now_us: clock.now_us().into(), slept_us: platform::suspended_time().into() }
     }
 
     /// The gaps between this reading and one that was to follow after [`TICK`].

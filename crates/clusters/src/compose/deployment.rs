@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
-use std::env::consts::OS;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -18,6 +17,7 @@ use super::user_run;
 use crate::docker::{Call, Docker, Programs};
 use crate::{ClusterError, Tell};
 use labctl_core::model::{ContainerSpec, ImageSource, ImageSpec, NodeId, NodeSpec, ProjectSpec, sha256};
+use labctl_core::platform;
 
 /// How long it may take to pull an image.
 const PULL_LIMIT: Duration = Duration::from_mins(15);
@@ -62,7 +62,7 @@ impl Deployment {
         let folder = current_folder()?;
         // Elsewhere it takes minutes, of which the user is told now.
         let own = || own_image.get(&docker, tell, cancel);
-        let built = if OS == "linux" { None } else { Some(own()?) };
+        let built = if platform::RUNS_IN_CONTAINERS { None } else { Some(own()?) };
         let inside = Inside::find(&docker, cancel);
         let mut user_images = BTreeMap::new();
         let image = match &containers {

@@ -1,7 +1,6 @@
 //! labctl in a container itself, on whose engine the nodes run: it joins their networks, and its files are elsewhere to the engine.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::net::IpAddr;
 use std::path::Path;
 
@@ -12,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 use super::project::Container;
 use crate::ClusterError;
 use crate::docker::Docker;
+use labctl_core::platform;
 
 /// The container in which labctl runs.
 #[derive(Debug, Clone)]
@@ -35,7 +35,7 @@ struct Mount {
 impl Inside {
     /// `None` where labctl runs in no container, or in one of another engine.
     pub(super) fn find(docker: &Docker, cancel: &CancellationToken) -> Option<Self> {
-        let id = container_id(&fs::read_to_string("/proc/self/mountinfo").ok()?)?;
+        let id = container_id(&platform::read_proc("self/mountinfo").ok()?)?;
         let question = ["inspect", "--type", "container", "--format", "{{json .Mounts}}", &id];
         let told = docker.question().args(question).read(cancel).ok()?;
         Some(Self { mounts: serde_json::from_str(&told).ok()?, id, joined: BTreeSet::new() })

@@ -15,12 +15,10 @@ use crate::docker::{Call, Docker};
 use crate::folder::OwnedFolder;
 use crate::{ClusterError, Tell};
 use labctl_core::model::sha256;
+use labctl_core::platform;
 
 /// The image's name.
 const NAME: &str = "labctl-node";
-
-/// This program, also where another file has taken its place meanwhile.
-const THIS: &str = "/proc/self/exe";
 
 /// How long it may take to put the program into an image.
 const BUILD_LIMIT: Duration = Duration::from_mins(2);
@@ -55,7 +53,7 @@ pub struct BuiltImage {
 
 impl Default for OwnImage {
     fn default() -> Self {
-        Self::of(THIS.into())
+        Self::of(platform::own_executable())
     }
 }
 
@@ -70,9 +68,10 @@ impl OwnImage {
         if let Some(built) = self.built.get() {
             return Ok(built.clone());
         }
-        let built = match OS {
-            "linux" => around(&self.program, docker, cancel)?,
-            _ => from_source(docker, tell, cancel)?,
+        let built = if platform::RUNS_IN_CONTAINERS {
+            around(&self.program, docker, cancel)?
+        } else {
+            from_source(docker, tell, cancel)?
         };
         Ok(self.built.get_or_init(|| built).clone())
     }
@@ -185,7 +184,7 @@ fn loader(elf: &[u8]) -> Option<PathBuf> {
 
 /// The libraries that this process has loaded, and those that it may load later.
 fn loaded_libraries() -> io::Result<BTreeSet<PathBuf>> {
-    let loaded = libraries(&fs::read_to_string("/proc/self/maps")?);
+    let loaded = libraries(&platform::read_proc("self/maps")?);
     let folders: BTreeSet<_> = loaded.iter().filter_map(|file| file.parent()).collect();
     let later = folders.into_iter().flat_map(|folder| FOR_NAMES.map(|name| folder.join(name)));
     let later: Vec<PathBuf> = later.filter(|file| file.is_file()).collect();

@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 use rustix::process::geteuid;
 
 use crate::ClusterError;
-use crate::folder::{MEMORY, OwnedFolder};
+use crate::folder::OwnedFolder;
 use labctl_core::model::{NodeProgram, NodeSpec, NodeUser, RunAs, Storage};
+use labctl_core::platform;
 
 /// The file that lists the users of a machine (passwd(5)).
 const USERS: &str = "/etc/passwd";
@@ -45,7 +46,9 @@ impl NodeFolders {
         let storage = match spec.lifecycle.storage {
             None => PathBuf::new(),
             Some(Storage::Disk) => made(own.join(STORAGE), user)?,
-            Some(Storage::Memory) => below(&mut self.memory, Path::new(MEMORY), &name, user)?,
+            Some(Storage::Memory) => {
+                below(&mut self.memory, platform::memory_dir().map_err(ClusterError::temporary)?, &name, user)?
+            }
         };
         Ok(NodeFolder { own, storage })
     }

@@ -8,6 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 use rustix::process::Pid;
 
 use super::family;
+use labctl_core::platform;
 
 /// Whether some process listens on this port of the machine that neither is `root` nor descends from
 /// it. False where that cannot be told: without `/proc`, or if a process of another user may be the one.
@@ -41,7 +42,7 @@ fn listening(port: u16) -> BTreeSet<u64> {
 
 /// Every socket that listens: its address and inode.
 fn listeners() -> Vec<(SocketAddr, u64)> {
-    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|table| fs::read_to_string(table).unwrap_or_default());
+    let tables = ["net/tcp", "net/tcp6"].map(|table| platform::read_proc(table).unwrap_or_default());
     tables.iter().flat_map(|table| table.lines()).filter_map(listener).collect()
 }
 
@@ -69,7 +70,7 @@ fn host_of(text: &str) -> Option<IpAddr> {
 
 /// The inodes of a process's sockets.
 fn open_sockets(pid: Pid) -> io::Result<BTreeSet<u64>> {
-    let descriptors = fs::read_dir(format!("/proc/{}/fd", pid.as_raw_nonzero()))?;
+    let descriptors = fs::read_dir(platform::proc_dir()?.join(format!("{}/fd", pid.as_raw_nonzero())))?;
     let targets = descriptors.flatten().filter_map(|descriptor| fs::read_link(descriptor.path()).ok());
     let inode = |target: String| target.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok();
     Ok(targets.filter_map(|target| inode(target.to_str()?.to_owned())).collect())

@@ -4,6 +4,7 @@
 //! takes the place of what is oldest. Behind the ring stands how many bytes were printed in all, once
 //! they are more than the file holds.
 
+use labctl_core::platform;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
@@ -13,7 +14,6 @@ const HEAD_BYTES: u64 = 1024 * 1024;
 /// How much is kept of the end.
 const TAIL_BYTES: u64 = 1024 * 1024;
 /// How much room the file has from the beginning, so that a node that fills the disk can still say so.
-#[cfg(target_os = "linux")]
 const RESERVED_BYTES: u64 = 256 * 1024;
 /// As long as no more is printed, the file is what was printed.
 const HELD_BYTES: u64 = HEAD_BYTES + TAIL_BYTES;
@@ -32,8 +32,7 @@ impl BoundedLog {
 
     /// Takes room on the disk for the first lines, where the file system can.
     pub(super) fn reserve(&self) {
-        #[cfg(target_os = "linux")]
-        let _ = rustix::fs::fallocate(&self.file, rustix::fs::FallocateFlags::KEEP_SIZE, 0, RESERVED_BYTES);
+        let _ = platform::preallocate(&self.file, RESERVED_BYTES);
     }
 
     /// How many bytes were printed in all.

@@ -38,6 +38,7 @@ use super::{Cluster, ClusterError, ClusterSpec, port_after};
 use labctl_core::model::{
     Act, BackendFacts, Endpoints, NodeId, NodeProgram, NodeSpec, Place, ProxyOrder, Readiness, Text,
 };
+use labctl_core::platform;
 use labctl_core::programs::find_program;
 
 /// The name of this backend in files and messages.
@@ -174,19 +175,23 @@ impl ProcessCluster {
     }
 
     /// The program of a proxy in front of the node at `target`.
-    fn proxy(&self, link: &ProxiedLink, target: SocketAddr) -> Program {
+    fn proxy(&self, link: &ProxiedLink, target: SocketAddr) -> Result<Program, ClusterError> {
         let anywhere = "127.0.0.1:0";
-        let beside = format!("127.0.0.2:{}", target.port());
-        let listen = if link.has_port_of_node() { &beside } else { anywhere };
-        let variables = link.environment(&target.to_string(), listen, anywhere);
-        Program {
+        let listen = if link.has_port_of_node() {
+            let host = platform::second_loopback().map_err(|error| ClusterError::Setup(error.to_string()))?;
+            format!("{host}:{}", target.port())
+        } else {
+            anywhere.to_owned()
+        };
+        let variables = link.environment(&target.to_string(), &listen, anywhere);
+        Ok(Program {
             path: self.labctl.clone(),
             arguments: vec![network::PROXY_COMMAND.to_owned()],
             variables: variables.into_iter().map(|(name, value)| (name.into(), value.into())).collect(),
             readiness: Readiness::Announces(network::LISTENING.to_owned()),
             start_limit: network::PROXY_START_LIMIT,
             supervisor: None,
-        }
+        })
     }
 
     /// Starts a node, and waits until it listens.
@@ -202,7 +207,7 @@ impl ProcessCluster {
             let target =
                 if link.is_for_clients() { self.address(&link.to().to_string()) } else { self.peer_address(link.to()) };
             let Some(target) = target.filter(|_| !self.running.contains_key(&name)) else { continue };
-            let program = self.proxy(&link, target);
+            let program = self.proxy(&link, target)?;
             // Kept even where it does not start, so that its log can be read.
             self.running.insert(name.clone(), Running::new(name.clone(), None)?);
             let proxy = self.find(&name)?;

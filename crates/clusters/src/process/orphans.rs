@@ -14,6 +14,7 @@ use rustix::process::{Pid, Signal, getpid, kill_process};
 use super::protocol::COMMAND;
 use crate::folder::orphaned;
 use crate::{Fate, Owner};
+use labctl_core::platform;
 
 /// The variable that tells which labctl has started a process.
 pub(super) const OWNER: &str = "LABCTL_OWNER";
@@ -92,7 +93,7 @@ struct Process {
 
 impl Process {
     fn read(pid: Pid) -> Option<Self> {
-        let process = PathBuf::from(format!("/proc/{}", pid.as_raw_nonzero()));
+        let process = platform::proc_dir().ok()?.join(pid.as_raw_nonzero().to_string());
         // Those of other users cannot be read, and are none of labctl's.
         let environment = fs::read(process.join("environ")).ok()?;
         let variable = |name: &str| {
@@ -121,7 +122,7 @@ impl Process {
 
 /// Every process that can be looked at.
 fn processes() -> Vec<Process> {
-    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let entries = platform::proc_dir().and_then(fs::read_dir).into_iter().flatten().flatten();
     let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok().and_then(Pid::from_raw));
     pids.filter_map(Process::read).collect()
 }

@@ -24,6 +24,7 @@ use super::log::BoundedLog;
 use super::protocol::{NodeOrder, Notice, Supervision};
 use crate::error::status_text;
 use labctl_core::model::{RunAs, StopSignal};
+use labctl_core::platform;
 
 /// How long the last of the node's output may take to be read.
 const DRAIN_LIMIT: Duration = Duration::from_secs(2);
@@ -34,7 +35,7 @@ const KILL_LIMIT: Duration = Duration::from_secs(10);
 /// How often they are killed meanwhile, since others may have been started.
 const KILL_PAUSE: Duration = Duration::from_millis(2);
 /// The kernel's list of shared memory (proc_sysvipc_shm(5)).
-const SEGMENTS: &str = "/proc/sysvipc/shm";
+const SEGMENTS: &str = "sysvipc/shm";
 
 /// What happens to a supervisor.
 pub(super) enum SupervisorEvent {
@@ -57,7 +58,7 @@ pub(super) fn start<T>(
     let (sender, events) = mpsc::channel();
     // Before there is a process that a signal could leave behind.
     report_signals(sender.clone())?;
-    family::adopt()?;
+    platform::adopt_orphans()?;
     let started = spawn()?;
     report_ends(sender.clone());
     Ok((started, sender, events))
@@ -226,7 +227,7 @@ fn kill_all(child: Pid, events: &Receiver<SupervisorEvent>) -> bool {
 /// Removes the shared memory that one of these processes has made, and that no process uses: databases have some
 /// (shm_overview(7), System V), and only their orderly end removes it.
 fn remove_segments(creators: &[Pid]) {
-    let segments = fs::read_to_string(SEGMENTS).unwrap_or_default();
+    let segments = platform::read_proc(SEGMENTS).unwrap_or_default();
     let creators: Vec<i32> = creators.iter().map(|pid| pid.as_raw_nonzero().get()).collect();
     for id in segments.lines().filter_map(|line| unused(line, &creators)) {
         // There is no call for it without `unsafe`. What cannot be removed is a few bytes until the machine ends.

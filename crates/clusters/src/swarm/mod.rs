@@ -20,6 +20,7 @@ use super::{
     Backend, BackendKind, BackendRequest, Cleared, Cluster, ClusterError, ClusterSpec, Deployment, Docker, OwnImage,
     PlayCluster, Programs, Refusal, Tell,
 };
+use labctl_core::platform;
 
 const ONLY_RUN: &str = "backend swarm publishes no port, so only `labctl run` reaches its nodes; add --backend compose";
 
@@ -43,7 +44,7 @@ impl BackendKind for SwarmKind {
         let BackendRequest { nodes, tell, cancel, .. } = *request;
         let refuse = |why: &str| ClusterError::Setup(why.to_owned());
         let (settings, containers) = request.swarm.zip(request.containers).ok_or_else(|| refuse(ONLY_RUN))?;
-        if OS != "linux" {
+        if !platform::RUNS_IN_CONTAINERS {
             return Err(refuse(
                 "backend swarm needs a labctl for Linux: run it on a manager, or in its container image",
             )

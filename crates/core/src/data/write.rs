@@ -12,6 +12,7 @@ use super::aside::{Earlier, why_kept};
 use super::staging::{self, sync_folder};
 use super::{ArrivalRow, DataError, FaultRow, ReadRow, ReplicationRow, RunData, Snapshot, WriteRow, at_once};
 use crate::model::Columns;
+use crate::platform::exchange;
 
 impl RunData {
     /// Writes the run to `path`, replacing an earlier one in a single step. An earlier one that holds something labctl did not
@@ -151,22 +152,4 @@ fn replace(staged: &Path, path: &Path) -> io::Result<()> {
         let _ = fs::rename(&aside, path);
     })?;
     fs::remove_dir_all(&aside)
-}
-
-/// Swaps two names; false where the file system cannot.
-#[cfg(target_os = "linux")]
-fn exchange(a: &Path, b: &Path) -> io::Result<bool> {
-    use rustix::fs::{CWD, RenameFlags, renameat_with};
-    use rustix::io::Errno;
-    match renameat_with(CWD, a, CWD, b, RenameFlags::EXCHANGE) {
-        Ok(()) => Ok(true),
-        Err(Errno::INVAL | Errno::NOSYS | Errno::NOTSUP) => Ok(false),
-        Err(error) => Err(error.into()),
-    }
-}
-
-/// Swaps two names; false where the file system cannot.
-#[cfg(not(target_os = "linux"))]
-fn exchange(_: &Path, _: &Path) -> io::Result<bool> {
-    Ok(false)
 }

@@ -1,0 +1,61 @@
+//! The macOS implementation. `linux.rs` documents the purpose of each item.
+
+use std::fs::File;
+use std::net::{Ipv4Addr, TcpListener};
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+use std::time::{Duration, Instant};
+use std::{env, io};
+
+use rustix::time::{ClockId, clock_gettime};
+
+pub const RUNS_IN_CONTAINERS: bool = false;
+
+pub const ADOPTS_ORPHANS: bool = false;
+
+/// `OPEN_MAX`. `setrlimit` may reject a higher value even if the hard limit is unlimited.
+pub const MAX_OPEN_FILES: u64 = 10_240;
+
+pub fn proc_dir() -> io::Result<&'static Path> {
+    Err(unsupported("/proc is not available on macOS"))
+}
+
+pub fn memory_dir() -> io::Result<&'static Path> {
+    Err(unsupported("in-memory storage is not supported on macOS; use disk storage"))
+}
+
+/// Fails unless the user has added the address, because macOS configures only 127.0.0.1.
+pub fn second_loopback() -> io::Result<Ipv4Addr> {
+    let address = Ipv4Addr::new(127, 0, 0, 2);
+    let advice = "this system needs the loopback address 127.0.0.2; add it with `sudo ifconfig lo0 alias 127.0.0.2`";
+    TcpListener::bind((address, 0)).map(|_| address).map_err(|_| unsupported(advice))
+}
+
+pub fn own_executable() -> PathBuf {
+    env::current_exe().unwrap_or_else(|_| "labctl".into())
+}
+
+/// Does nothing, because launchd inherits all orphans. Callers signal the process group instead.
+pub fn adopt_orphans() -> io::Result<()> {
+    Ok(())
+}
+
+/// On macOS, `CLOCK_MONOTONIC` advances during sleep and [`Instant`] does not.
+pub fn suspended_time() -> Duration {
+    static FIRST_CALL: LazyLock<Instant> = LazyLock::new(Instant::now);
+    let awake = FIRST_CALL.elapsed();
+    Duration::try_from(clock_gettime(ClockId::Monotonic)).unwrap_or_default().saturating_sub(awake)
+}
+
+pub fn preallocate(_: &File, _: u64) -> io::Result<()> {
+    Err(unsupported("preallocation is not supported on macOS"))
+}
+
+/// Always returns false, so the caller falls back to two renames.
+pub fn exchange(_: &Path, _: &Path) -> io::Result<bool> {
+    Ok(false)
+}
+
+fn unsupported(message: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::Unsupported, message)
+}

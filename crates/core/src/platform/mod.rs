@@ -1,0 +1,23 @@
+//! The operating system interfaces that differ between Linux and macOS.
+//!
+//! `linux.rs` and `macos.rs` define the same items. Where macOS has no equivalent, a function returns
+//! [`io::ErrorKind::Unsupported`] or documents its fallback.
+
+#[cfg(target_os = "linux")]
+mod linux;
+#[cfg(not(target_os = "linux"))]
+mod macos;
+mod processes;
+
+use std::{fs, io};
+
+#[cfg(target_os = "linux")]
+pub use linux::*;
+#[cfg(not(target_os = "linux"))]
+pub use macos::*;
+pub use processes::{ProcessEntry, ProcessState, process_table};
+
+/// Reads a file under `/proc`, such as `meminfo`. Unsupported on macOS.
+pub fn read_proc(file: &str) -> io::Result<String> {
+    fs::read_to_string(proc_dir()?.join(file))
+}

@@ -1,0 +1,98 @@
+//! The process table, read from `/proc` or, where that is missing, from `ps`.
+
+use std::process::{Command, Stdio};
+use std::{fs, io};
+
+use rustix::process::Pid;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ProcessEntry {
+    pub pid: Pid,
+    pub state: ProcessState,
+    pub parent: Pid,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProcessState {
+    /// Running or sleeping.
+    Running,
+    /// Stopped by a signal or a debugger.
+    Stopped,
+    /// Exited, but not yet reaped by its parent.
+    Zombie,
+}
+
+/// Lists every process that has a parent. The list is empty if the table cannot be read.
+pub fn process_table() -> Vec<ProcessEntry> {
+    from_proc().or_else(|_| from_ps()).unwrap_or_default()
+}
+
+fn from_proc() -> io::Result<Vec<ProcessEntry>> {
+    let entries = fs::read_dir("/proc")?.flatten().filter_map(|directory| {
+        directory.file_name().to_str()?.parse::<i32>().ok()?;
+        parse_stat(&fs::read_to_string(directory.path().join("stat")).ok()?)
+    });
+    Ok(entries.collect())
+}
+
+fn from_ps() -> io::Result<Vec<ProcessEntry>> {
+    let columns = ["-A", "-o", "pid=", "-o", "state=", "-o", "ppid="];
+    let mut ps = Command::new("/bin/ps").args(columns).stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
+    let table = ps.stdout.take().map(io::read_to_string).transpose();
+    // A supervisor reaps all of its children on another thread, so this wait may fail.
+    let _ = ps.wait();
+    let table = table?.unwrap_or_default();
+    let entries = table.lines().filter_map(|line| parse_fields(line.split_whitespace()));
+    // Otherwise `ps` itself would appear as a running child of this process.
+    Ok(entries.filter(|entry| entry.pid != Pid::from_child(&ps)).collect())
+}
+
+/// Parses `PID (NAME) STATE PARENT ...` (proc_pid_stat(5)). The name may contain spaces and parentheses.
+fn parse_stat(stat: &str) -> Option<ProcessEntry> {
+    let (before, after) = stat.rsplit_once(')')?;
+    parse_fields(before.split(' ').take(1).chain(after.split_whitespace()))
+}
+
+fn parse_fields<'a>(mut fields: impl Iterator<Item = &'a str>) -> Option<ProcessEntry> {
+    let pid = Pid::from_raw(fields.next()?.parse().ok()?)?;
+    let state = match fields.next()?.chars().next()? {
+        'T' | 't' => ProcessState::Stopped,
+        'Z' | 'X' | 'x' => ProcessState::Zombie,
+        _ => ProcessState::Running,
+    };
+    Some(ProcessEntry { pid, state, parent: Pid::from_raw(fields.next()?.parse().ok()?)? })
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use super::*;
+
+    fn entry(state: ProcessState) -> Option<ProcessEntry> {
+        Some(ProcessEntry { pid: Pid::from_raw(12)?, state, parent: Pid::from_raw(7)? })
+    }
+
+    #[test]
+    fn parses_stat_files_with_any_process_name() {
+        assert_eq!(parse_stat("12 (a b) c) S 7 12 12 0"), entry(ProcessState::Running));
+        assert_eq!(parse_stat("12 (x) T 7 12"), entry(ProcessState::Stopped));
+        assert_eq!(parse_stat("12 (x) Z 7 12"), entry(ProcessState::Zombie));
+        assert_eq!(parse_stat("1 (init) S 0 1"), None);
+        assert_eq!(parse_stat(""), None);
+    }
+
+    #[test]
+    fn ignores_the_state_modifiers_of_bsd_ps() {
+        assert_eq!(parse_fields("  12 Ts+    7".split_whitespace()), entry(ProcessState::Stopped));
+    }
+
+    #[test]
+    #[cfg_attr(target_os = "linux", ignore = "needs ps")]
+    fn ps_lists_a_child_with_its_parent() {
+        let mut child = Command::new("cat").stdin(Stdio::piped()).spawn().unwrap();
+        let (pid, table) = (Pid::from_child(&child), from_ps());
+        child.wait().unwrap();
+        let expected = ProcessEntry { pid, state: ProcessState::Running, parent: rustix::process::getpid() };
+        assert!(table.unwrap().contains(&expected));
+    }
+}
