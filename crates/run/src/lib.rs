@@ -1,4 +1,13 @@
-//! Runs a workload against a system, on real nodes or in virtual time.
+//! Runs a workload against a replicated store, on real nodes or in virtual time.
+//!
+//! [`systems`] contains one implementation per supported store. A [`systems::System`] describes how to start its nodes,
+//! and a [`systems::Session`] sends requests to them.
+//!
+//! [`load`] generates the workload, injects faults and records the results through any session. Start reading at
+//! [`load::record()`].
+//!
+//! [`sim`] runs the same workload against labnode in virtual time, and [`conformance`] checks whether a node implements
+//! the lab's replication protocol correctly.
 
 pub mod load;
 pub mod nodes;

@@ -1,8 +1,8 @@
-//! Sends a plan's writes, and notices a leader that has stopped answering them.
+//! Sends the planned writes and detects an unresponsive leader.
 //!
-//! In a closed loop a client waits for an answer before its next write; in an open one writes start at their own times, and latency
-//! counts from then. A system that is slow, or a client that is late, so cannot leave out the writes that would have suffered:
-//! G. Tene's "coordinated omission".
+//! In a closed loop, a client waits for each response before it sends its next write. In an open loop, writes are
+//! scheduled in advance and latency is measured from the scheduled time. This avoids coordinated omission (Gil Tene),
+//! in which a stalled system delays the very requests that would have revealed the stall.
 
 use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,16 +16,16 @@ use labctl_core::config::{Experiment, Fault, FaultKind};
 use labctl_core::data::{WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, Quorum, WriteId};
 
-/// Who is told of each write as the load goes on.
+/// Callbacks for the start and completion of each write.
 #[derive(Clone, Copy)]
 pub(super) struct Listeners<'a> {
-    /// Sees each write's number as it is sent, in their order.
+    /// Called as each write is sent, in ascending order of write number.
     pub(super) started: &'a (dyn Fn(WriteId) + Send + Sync),
-    /// Sees each row as its write ends.
+    /// Called as each write completes.
     pub(super) done: &'a (dyn Fn(&WriteRow) + Send + Sync),
 }
 
-/// Sends every write of the plan and returns one row each, by `write`. Times are on `clock`, relative to `start_us`.
+/// Sends every planned write and returns the rows ordered by write number. Times are relative to `start_us`.
 pub(super) async fn drive(
     session: &dyn Session,
     plan: &Plan,
@@ -50,7 +50,7 @@ pub(super) async fn drive(
     rows
 }
 
-/// One client of the session.
+/// Sends and times writes.
 #[derive(Clone, Copy)]
 struct Client<'a> {
     session: &'a dyn Session,
@@ -60,7 +60,7 @@ struct Client<'a> {
 }
 
 impl Client<'_> {
-    /// Starts each write at its time, or as soon after it as fewer than `concurrency` are in flight.
+    /// Starts each write at its scheduled time, or later if `concurrency` writes are already in flight.
     async fn send_at(&self, plan: &Plan, starts: &[Micros]) -> Vec<WriteRow> {
         let mut rows = Vec::with_capacity(plan.writes.len());
         let mut in_flight = FuturesUnordered::new();
@@ -70,7 +70,7 @@ impl Client<'_> {
             let mut is_due = false;
             while !is_due || in_flight.len() >= plan.concurrency {
                 tokio::select! {
-                    // Answers first, so that none waits for writes that are due together.
+                    // Handle responses first, so that a burst of due writes does not inflate their latency.
                     biased;
                     Some(row) = in_flight.next() => rows.push(row),
                     () = &mut due, if !is_due => is_due = true,
@@ -82,20 +82,20 @@ impl Client<'_> {
         rows
     }
 
-    /// Sends one write now. Its latency counts from when it was intended to start, if it was.
+    /// Sends one write. Latency is measured from `intended` if it is given, and from now otherwise.
     async fn send(&self, write: &PlannedWrite, intended: Option<Micros>) -> WriteRow {
         (self.listeners.started)(write.id);
         let sent_us = self.now() - self.start_us;
-        let answer = self.session.write(write).await;
-        let ended_us = answer.answered_us.unwrap_or_else(|| self.now()) - self.start_us;
+        let response = self.session.write(write).await;
+        let ended_us = response.answered_us.unwrap_or_else(|| self.now()) - self.start_us;
         let start_us = intended.unwrap_or(sent_us);
         let row = WriteRow {
             latency_us: ended_us.since(start_us),
-            outcome: answer.outcome,
-            http_status: answer.http_status,
-            version: answer.version,
-            acks: answer.acks,
-            error: answer.error,
+            outcome: response.outcome,
+            http_status: response.http_status,
+            version: response.version,
+            acks: response.acks,
+            error: response.error,
             sent_us: intended.map(|_| sent_us),
             ..WriteRow::unanswered(write.id, write.key, write.value.clone(), start_us)
         };
@@ -108,36 +108,36 @@ impl Client<'_> {
     }
 }
 
-/// The fewest unanswered writes in a row that abort a run: fewer may be a coincidence.
+/// The minimum number of consecutive unanswered writes that aborts a run. Fewer may be a transient failure.
 const MIN_UNANSWERED: u64 = 20;
 
-/// Counts writes without an answer in a row, so that a long load does not run into its time limits write by write.
+/// Counts consecutive unanswered writes, so that a run against a dead leader does not wait for every timeout.
 #[derive(Debug)]
 pub(super) struct LeaderWatchdog {
-    in_a_row: AtomicU64,
-    /// Unanswered writes in a row that abort the run. `None` if the experiment may leave writes without an answer on purpose.
+    consecutive: AtomicU64,
+    /// The count at which the run is aborted. `None` if the experiment expects unanswered writes.
     limit: Option<u64>,
 }
 
 impl LeaderWatchdog {
-    /// A watchdog that aborts the run after twice as many writes as may be in flight at once. Not where a fault takes the leader
-    /// away, or a follower, or where W is more than the followers: a leader may wait for an acknowledgement that cannot come.
+    /// Sets the limit to twice the concurrency. The watchdog is disabled if a fault makes a node unavailable or W
+    /// exceeds the follower count, because the leader may then wait indefinitely for an acknowledgement.
     pub(super) fn new(experiment: &Experiment) -> Self {
-        let takes_away = |fault: &Fault| fault.node.is_leader() || !matches!(fault.kind, FaultKind::Slow(_));
-        let is_out_of_reach = |quorum: &Quorum| quorum.get() > experiment.followers.get();
-        let planned = experiment.faults.iter().any(takes_away) || experiment.quorums.iter().any(is_out_of_reach);
+        let causes_outage = |fault: &Fault| fault.node.is_leader() || !matches!(fault.kind, FaultKind::Slow(_));
+        let is_unattainable = |quorum: &Quorum| quorum.get() > experiment.followers.get();
+        let planned = experiment.faults.iter().any(causes_outage) || experiment.quorums.iter().any(is_unattainable);
         let limit = u64::from(experiment.workload.concurrency.get()) * 2;
-        Self { in_a_row: AtomicU64::new(0), limit: (!planned).then_some(limit.max(MIN_UNANSWERED)) }
+        Self { consecutive: AtomicU64::new(0), limit: (!planned).then_some(limit.max(MIN_UNANSWERED)) }
     }
 
-    /// Takes note of a write's end; says how many had no answer when that are too many.
+    /// Records a completed write. Returns the number of consecutive unanswered writes once it reaches the limit.
     pub(super) fn after(&self, row: &WriteRow) -> Option<u64> {
         if row.outcome != WriteOutcome::Unknown {
-            self.in_a_row.store(0, Ordering::Relaxed);
+            self.consecutive.store(0, Ordering::Relaxed);
             return None;
         }
-        let in_a_row = self.in_a_row.fetch_add(1, Ordering::Relaxed) + 1;
-        self.limit.filter(|limit| in_a_row >= *limit).map(|_| in_a_row)
+        let consecutive = self.consecutive.fetch_add(1, Ordering::Relaxed) + 1;
+        self.limit.filter(|limit| consecutive >= *limit).map(|_| consecutive)
     }
 }
 
@@ -155,11 +155,10 @@ mod tests {
     use labctl_core::config::{Arrivals, Kill, Pacing, Trigger, Workload};
     use labctl_core::model::{Endpoints, NodeId, StoreDump, TimeSpan};
 
-    /// A store that takes 10 ms for a write, however many there are, and stalls from 1 s to 2 s: what it has by then, or gets
-    /// meanwhile, it answers 10 ms after that.
+    /// A store that takes 10 ms per write and stalls from 1 s to 2 s. Stalled writes complete 10 ms after the stall.
     struct Stalling {
         clock: Clock,
-        /// Writes in flight, and the most that were.
+        /// The current and the peak number of writes in flight.
         in_flight: Mutex<(usize, usize)>,
     }
 
@@ -214,8 +213,8 @@ mod tests {
         fn redirect(&self, _: &Endpoints) {}
     }
 
-    /// What a load of 300 writes comes to, and the most that were in flight.
-    async fn driven(pacing: Pacing, concurrency: i64) -> (Vec<WriteRow>, usize) {
+    /// Runs 300 writes and returns their rows and the peak number in flight.
+    async fn run_load(pacing: Pacing, concurrency: i64) -> (Vec<WriteRow>, usize) {
         let is_open = pacing == Pacing::Open;
         let workload = Workload {
             writes: 300.try_into().unwrap(),
@@ -229,8 +228,8 @@ mod tests {
         let session = Stalling { clock, in_flight: Mutex::default() };
         let listeners = Listeners { started: &|_| (), done: &|_| () };
         let rows = drive(&session, &Plan::new(&workload, 42), &clock, Micros::ZERO, listeners).await;
-        let most = session.in_flight.lock().unwrap().1;
-        (rows, most)
+        let peak = session.in_flight.lock().unwrap().1;
+        (rows, peak)
     }
 
     /// How many writes took longer than a tenth of a second.
@@ -239,26 +238,26 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn every_write_that_was_to_start_during_a_stall_waits_for_its_end() {
-        let (rows, most) = driven(Pacing::Open, 1_000).await;
+    async fn open_loop_latency_includes_a_stall() {
+        let (rows, peak) = run_load(Pacing::Open, 1_000).await;
         assert_eq!(rows.len(), 300);
         for (number, row) in (0..).zip(&rows) {
             assert_eq!((row.write.get(), row.start_us), (number, Micros::new(i64::try_from(number).unwrap() * 10_000)));
             assert!(row.late_by() < TimeSpan::new(2_000), "write {number}: {row:?}");
-            // Those that would end in the stall.
+            // Writes 99 to 198 would otherwise complete during the stall.
             let rest_us = if (99..199).contains(&number) { 2_000_000 - number * 10_000 } else { 0 };
             assert!(row.latency_us >= TimeSpan::new(rest_us + 10_000), "write {number}: {row:?}");
         }
-        // 91 writes were to start more than 0.1 s before the stall ends; tokio's timers may be late by a millisecond.
+        // 91 writes are scheduled more than 0.1 s before the stall ends. Tokio's timers may fire 1 ms late.
         assert!((90..=92).contains(&slow(&rows)), "{}", slow(&rows));
-        assert!((100..=102).contains(&most), "{most}");
+        assert!((100..=102).contains(&peak), "{peak}");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_wait_for_others_counts_where_no_more_may_be_in_flight() {
-        let (rows, most) = driven(Pacing::Open, 5).await;
-        assert_eq!((rows.len(), most), (300, 5));
-        // Those that were to start in the stall, and those that then stood behind them.
+    async fn open_loop_latency_includes_queueing() {
+        let (rows, peak) = run_load(Pacing::Open, 5).await;
+        assert_eq!((rows.len(), peak), (300, 5));
+        // The slow writes are those scheduled during the stall and those queued behind them.
         assert!(slow(&rows) >= 90, "{}", slow(&rows));
         let last_of_stall = &rows[195];
         assert!(last_of_stall.late_by() > TimeSpan::new(100_000), "{last_of_stall:?}");
@@ -266,12 +265,12 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_closed_loop_leaves_out_the_writes_that_a_stall_keeps_from_starting() {
-        let (rows, most) = driven(Pacing::Window, 1).await;
-        assert_eq!((rows.len(), most, slow(&rows)), (300, 1, 1));
+    async fn closed_loop_omits_writes_during_a_stall() {
+        let (rows, peak) = run_load(Pacing::Window, 1).await;
+        assert_eq!((rows.len(), peak, slow(&rows)), (300, 1, 1));
         assert!(rows.iter().all(|row| row.sent_us.is_none()));
-        let (rows, most) = driven(Pacing::Batch, 2).await;
-        assert_eq!((rows.len(), most, slow(&rows)), (300, 2, 2));
+        let (rows, peak) = run_load(Pacing::Batch, 2).await;
+        assert_eq!((rows.len(), peak, slow(&rows)), (300, 2, 2));
     }
 
     fn row(outcome: WriteOutcome) -> WriteRow {
@@ -280,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn only_writes_without_an_answer_in_a_row_count() {
+    fn watchdog_counts_only_consecutive_unanswered_writes() {
         let watchdog = LeaderWatchdog::new(&Experiment::default());
         for _ in 0..3 {
             assert!((0..19).all(|_| watchdog.after(&row(WriteOutcome::Unknown)).is_none()));
@@ -291,11 +290,11 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_does_not_answer_on_purpose_is_no_surprise() {
+    fn watchdog_is_disabled_when_an_outage_is_expected() {
         let fault = |node| Fault { at: Trigger::Write(1), node, kind: FaultKind::Kill(Kill {}), until: None };
         let faulty = |node| Experiment { faults: vec![fault(node)], ..Experiment::default() };
-        let out_of_reach = Experiment { quorums: vec![Quorum::constant(6)], ..Experiment::default() };
-        for experiment in [faulty(NodeId::Leader), faulty(NodeId::Follower(0)), out_of_reach] {
+        let unattainable = Experiment { quorums: vec![Quorum::constant(6)], ..Experiment::default() };
+        for experiment in [faulty(NodeId::Leader), faulty(NodeId::Follower(0)), unattainable] {
             let watchdog = LeaderWatchdog::new(&experiment);
             assert!((0..1_000).all(|_| watchdog.after(&row(WriteOutcome::Unknown)).is_none()), "{experiment:?}");
         }

@@ -1,4 +1,4 @@
-//! Has a follower take the place of a leader that has died, and reads what it holds.
+//! Performs a failover after the leader fails, and records the new leader's contents.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -12,23 +12,22 @@ use crate::systems::{Clock, LogPosition, Session, SessionError};
 use labctl_core::data::{FailoverRecord, SurvivorRow};
 use labctl_core::model::{FailoverFacts, FailoverKind, Followers, Micros, NodeId, TimeSpan};
 
-/// How long a node may take to answer one question: of the survivors one may hang.
-const ANSWER_LIMIT: Duration = Duration::from_secs(2);
-/// How long all of one step may take: to stand still, to elect, to acknowledge a first write.
-const STEP_LIMIT: Duration = Duration::from_secs(60);
-/// How often nodes are asked meanwhile.
+/// The timeout for one request. A surviving node may hang.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// The timeout for each phase: draining replication, the election, and the first write.
+const PHASE_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// That a fault has ended the leader for good.
+/// Notification that a fault has stopped the leader permanently.
 #[derive(Debug)]
 pub(super) struct LeaderDeath {
     /// When the fault began, on the load's clock.
     pub(super) begun_us: Micros,
-    /// Nodes that clients cannot reach since, the leader among them.
+    /// The nodes that clients cannot reach, including the leader.
     pub(super) hidden: BTreeSet<NodeId>,
 }
 
-/// The followers of a leader that may die.
+/// The followers that are candidates for failover.
 pub(super) struct Survivors<'a> {
     pub(super) session: &'a dyn Session,
     pub(super) clock: &'a Clock,
@@ -37,8 +36,8 @@ pub(super) struct Survivors<'a> {
 }
 
 impl Survivors<'_> {
-    /// Waits for the leader's death, and for a follower in its place. `None` if the load is over before. What goes wrong is
-    /// part of the record: it is what a client would have met. Times are from `start_us`.
+    /// Waits for the leader to fail, then performs the failover. Returns `None` if the load ends first. Errors are
+    /// recorded as results, because a client would have seen them too. Times are relative to `start_us`.
     pub(super) async fn take_over(
         self,
         death: oneshot::Receiver<LeaderDeath>,
@@ -55,31 +54,36 @@ impl Survivors<'_> {
             held: None,
             error: None,
         };
-        let asked: Vec<NodeId> = NodeId::followers(self.followers).filter(|node| !hidden.contains(node)).collect();
-        record.error = self.fill(&mut record, &asked, start_us).await.err().map(|error| error.to_string());
+        let candidates: Vec<NodeId> = NodeId::followers(self.followers).filter(|node| !hidden.contains(node)).collect();
+        record.error = self.fill(&mut record, &candidates, start_us).await.err().map(|error| error.to_string());
         Some(record)
     }
 
-    /// Does one step after the other, and notes each in the record.
-    async fn fill(&self, record: &mut FailoverRecord, asked: &[NodeId], start_us: Micros) -> Result<(), SessionError> {
-        record.survivors = self.standing_still(asked).await;
-        let came_to = |row: &SurvivorRow| (row.log, row.position);
-        let most = record.survivors.iter().map(came_to).max();
-        let most_advanced = record.survivors.iter().find(|row| Some(came_to(row)) == most).map(|row| row.node);
-        let nobody = || SessionError::new(NodeId::Leader, "who is left", "no follower could be asked");
+    /// Runs the phases of the failover and stores each result in `record`.
+    async fn fill(
+        &self,
+        record: &mut FailoverRecord,
+        candidates: &[NodeId],
+        start_us: Micros,
+    ) -> Result<(), SessionError> {
+        record.survivors = self.stable_positions(candidates).await;
+        let position = |row: &SurvivorRow| (row.log, row.position);
+        let highest = record.survivors.iter().map(position).max();
+        let most_advanced = record.survivors.iter().find(|row| Some(position(row)) == highest).map(|row| row.node);
+        let no_candidate = || SessionError::new(NodeId::Leader, "failover", "no follower is reachable");
         let chosen = match self.facts.kind {
             FailoverKind::ReadBack | FailoverKind::Promotion | FailoverKind::AnyNode => {
-                most_advanced.ok_or_else(nobody)?
+                most_advanced.ok_or_else(no_candidate)?
             }
-            FailoverKind::Election => self.elected(asked).await?,
+            FailoverKind::Election => self.elected(candidates).await?,
         };
         record.chosen = Some(chosen);
         if matches!(self.facts.kind, FailoverKind::Promotion | FailoverKind::AnyNode) {
-            self.in_time(STEP_LIMIT, chosen, "promote", self.session.promote(chosen)).await?;
+            self.with_timeout(PHASE_TIMEOUT, chosen, "promote", self.session.promote(chosen)).await?;
         }
         if self.facts.kind != FailoverKind::ReadBack {
             record.promoted_us = Some(self.now() - start_us);
-            let proven = self.prove(chosen).await;
+            let proven = self.verify_writable(chosen).await;
             record.first_ack_us = proven.is_ok().then(|| self.now() - start_us);
             record.held = Some(dump(self.session, chosen).await?);
             return proven;
@@ -88,15 +92,15 @@ impl Survivors<'_> {
         Ok(())
     }
 
-    /// How far each follower has come, once two answers in a row are the same: what the kernel had received of the dead
-    /// leader's last words may still be read. Those that do not answer are left out.
-    async fn standing_still(&self, asked: &[NodeId]) -> Vec<SurvivorRow> {
-        let deadline_us = self.now() + TimeSpan::from(STEP_LIMIT);
+    /// Polls the followers' log positions until they stop changing, because a follower may still be applying data from
+    /// its socket buffer. Unresponsive followers are omitted.
+    async fn stable_positions(&self, candidates: &[NodeId]) -> Vec<SurvivorRow> {
+        let deadline_us = self.now() + TimeSpan::from(PHASE_TIMEOUT);
         let mut before = None;
         loop {
-            let positions = join_all(asked.iter().map(|node| async move {
-                let asked = self.in_time(ANSWER_LIMIT, *node, "position", self.session.position(*node));
-                let LogPosition { log, position } = asked.await.ok()?;
+            let positions = join_all(candidates.iter().map(|node| async move {
+                let request = self.with_timeout(REQUEST_TIMEOUT, *node, "position", self.session.position(*node));
+                let LogPosition { log, position } = request.await.ok()?;
                 Some(SurvivorRow { node: *node, log, position })
             }));
             let now: Vec<SurvivorRow> = positions.await.into_iter().flatten().collect();
@@ -108,31 +112,32 @@ impl Survivors<'_> {
         }
     }
 
-    /// The first follower that says that it leads.
-    async fn elected(&self, asked: &[NodeId]) -> Result<NodeId, SessionError> {
-        let deadline_us = self.now() + TimeSpan::from(STEP_LIMIT);
+    /// Waits until a follower reports that it is the leader.
+    async fn elected(&self, candidates: &[NodeId]) -> Result<NodeId, SessionError> {
+        let deadline_us = self.now() + TimeSpan::from(PHASE_TIMEOUT);
         loop {
-            let answers = join_all(
-                asked.iter().map(|node| self.in_time(ANSWER_LIMIT, *node, "who leads", self.session.leads(*node))),
-            );
-            let leading = asked.iter().zip(answers.await).find(|(_, leads)| matches!(leads, Ok(true)));
+            let responses =
+                join_all(candidates.iter().map(|node| {
+                    self.with_timeout(REQUEST_TIMEOUT, *node, "leader election", self.session.leads(*node))
+                }));
+            let leading = candidates.iter().zip(responses.await).find(|(_, leads)| matches!(leads, Ok(true)));
             if let Some((node, _)) = leading {
                 return Ok(*node);
             }
             if self.now() > deadline_us {
-                let reason = format!("no follower says so within {} s", STEP_LIMIT.as_secs());
-                return Err(SessionError::new(NodeId::Leader, "who leads", reason));
+                let reason = format!("no leader was elected within {} s", PHASE_TIMEOUT.as_secs());
+                return Err(SessionError::new(NodeId::Leader, "leader election", reason));
             }
             self.clock.sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Has the new leader acknowledge a write.
-    async fn prove(&self, node: NodeId) -> Result<(), SessionError> {
-        let deadline_us = self.now() + TimeSpan::from(STEP_LIMIT);
+    /// Retries a write until the new leader acknowledges it.
+    async fn verify_writable(&self, node: NodeId) -> Result<(), SessionError> {
+        let deadline_us = self.now() + TimeSpan::from(PHASE_TIMEOUT);
         loop {
             let write = self.session.write_to(node, PROOF_KEY, "is there a leader");
-            match self.in_time(ANSWER_LIMIT, node, "write", write).await {
+            match self.with_timeout(REQUEST_TIMEOUT, node, "write", write).await {
                 Err(error) if self.now() > deadline_us || error.is_lasting => return Err(error),
                 Err(_) => self.clock.sleep(POLL_INTERVAL).await,
                 Ok(()) => return Ok(()),
@@ -140,16 +145,15 @@ impl Survivors<'_> {
         }
     }
 
-    /// The answer to a question, unless it takes too long.
-    async fn in_time<T>(
+    async fn with_timeout<T>(
         &self,
         limit: Duration,
         node: NodeId,
-        question: &str,
-        answer: impl Future<Output = Result<T, SessionError>>,
+        request: &str,
+        response: impl Future<Output = Result<T, SessionError>>,
     ) -> Result<T, SessionError> {
-        let late = || Err(SessionError::new(node, question, format!("no answer within {} s", limit.as_secs())));
-        self.clock.timeout(limit, answer).await.unwrap_or_else(|_elapsed| late())
+        let late = || Err(SessionError::new(node, request, format!("no answer within {} s", limit.as_secs())));
+        self.clock.timeout(limit, response).await.unwrap_or_else(|_elapsed| late())
     }
 
     fn now(&self) -> Micros {

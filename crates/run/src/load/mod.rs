@@ -1,4 +1,4 @@
-//! The load: what is written, when the next write starts, and what is kept of it.
+//! Generates the workload, injects faults and records the results of a run.
 
 mod driver;
 mod failover;
@@ -27,62 +27,60 @@ use labctl_core::data::{
 };
 use labctl_core::model::{ClockFacts, Micros, NodeId, Packed, TimeSpan};
 
-/// Who wants to know how a run is getting on. Called from within the measurement: an
-/// implementation notes what it is told, and does nothing else.
+/// Receives progress events. The methods are called from the measuring loop, so they must return quickly.
 pub trait Progress: Send + Sync {
-    /// The first write may be sent from now on.
+    /// Called just before the first write is sent.
     fn load_begins(&self) {}
     fn write_done(&self, row: &WriteRow);
-    /// Followers still say of the first key that was acknowledged that they do not have it, by a status that a path has too
-    /// which they lack.
+    /// Called when every follower keeps responding "not found" for the first acknowledged key, which may mean that the
+    /// followers have no read endpoint.
     fn followers_show_nothing(&self) {}
-    /// Every write was answered.
+    /// Called when every write has completed.
     fn load_ended(&self) {}
-    /// So much may still change a follower.
+    /// Called while replication drains, with the number of messages still in flight.
     fn settling(&self, in_flight: u64);
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunRecord {
     pub writes: Vec<WriteRow>,
-    /// The traces are too long for one document, and are sent in parts.
+    /// Traces are too large for one JSON document, so a remote client sends them separately.
     #[serde(skip)]
     pub replication: Packed<ReplicationRow>,
     #[serde(skip)]
     pub arrivals: Packed<ArrivalRow>,
     pub reads: Vec<ReadRow>,
     pub faults: Vec<FaultRow>,
-    /// Which follower took the leader's place after its death. `None` unless the experiment asks for that.
+    /// The result of the failover, if the experiment requested one.
     pub failover: Option<FailoverRecord>,
-    /// Nodes that could not be dumped afterwards: because of that, or because the system cannot.
+    /// Nodes without a final dump, either because of a fault or because the system cannot dump them.
     pub absent_nodes: Vec<NodeId>,
-    /// Nodes that could not be read though no fault had taken them away, and why.
+    /// Nodes that were not affected by a fault but could not be read, with the reason.
     pub unreadable: BTreeMap<NodeId, Unreadable>,
-    /// What the values of this run have and those of no other, where a store may hold others.
+    /// The suffix that distinguishes this run's values from data left by earlier runs.
     pub run_token: Option<String>,
     /// How many keys or messages nodes held before the first write.
     pub held_before: BTreeMap<NodeId, u64>,
-    /// What probing took of the followers. `None` if they were not probed.
+    /// The load that polling put on the followers. `None` if they were not polled.
     pub reading: Option<ReadingCost>,
-    /// The stores the moment the last write was answered.
+    /// The contents of each node when the last write completed.
     pub at_last_ack: Snapshot,
-    /// The stores once the run had settled.
+    /// The contents of each node after replication drained.
     pub settled: Snapshot,
     /// When the run began, on the load's clock.
     pub start_us: Micros,
-    /// From the start to the last answer.
+    /// The time from the start of the run to the last response.
     pub load_us: TimeSpan,
-    /// From the last answer until the run had settled.
+    /// The time from the last response until replication drained.
     pub settle_us: TimeSpan,
-    /// How long dumps had to stay equal for that. `None` if the system tells what is in flight.
+    /// How long the dumps had to remain unchanged. `None` if the system reports its in-flight messages instead.
     pub quiet_us: Option<TimeSpan>,
-    /// False if something was still in flight, or a follower out of reach that nothing was done
-    /// to, when waiting for it was given up.
+    /// False if the wait timed out with messages in flight or with an unexpectedly unreachable follower.
     pub is_settled: bool,
-    /// Trace records that nodes had to forget.
+    /// The number of trace records that nodes dropped because their buffers were full.
     pub trace_dropped: u64,
     pub clocks: BTreeMap<NodeId, ClockFacts>,
-    /// A node that met a limit of its machine, and which.
+    /// The name of a node that reached a resource limit, and a description of the limit.
     pub exhausted: Option<(String, String)>,
 }
 
@@ -111,10 +109,10 @@ impl RunRecord {
 pub enum RecordError {
     #[error(transparent)]
     Session(#[from] SessionError),
-    /// A fault could not be brought about.
+    /// A fault could not be injected.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
-    /// The leader has stopped answering, and nothing was done to it; `last` is what came of the last write.
-    #[error("leader: none of the last {writes} writes was answered; of the last: {last}")]
+    /// The leader stopped responding although no fault was injected. `last` is the error of the last write.
+    #[error("leader: none of the last {writes} writes was answered; last error: {last}")]
     Silent { writes: u64, last: String },
 }

@@ -1,4 +1,4 @@
-//! What a run writes: a pure function of the experiment, the same at every quorum.
+//! The writes of a run. They depend only on the experiment, so every quorum receives the same workload.
 
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::iter::repeat_n;
@@ -7,7 +7,7 @@ use crate::systems::PlannedWrite;
 use labctl_core::config::{Pacing, Workload};
 use labctl_core::model::{Keys, Micros, WriteId};
 
-/// Most connections that are opened before an open loop starts: most loads never have more in flight.
+/// The maximum number of connections opened before an open-loop workload starts. Few workloads need more.
 const MAX_WARM_CONNECTIONS: usize = 64;
 
 /// All writes of a run and when they start.
@@ -17,18 +17,18 @@ pub(super) struct Plan {
     pub(super) writes: Vec<PlannedWrite>,
     pub(super) concurrency: usize,
     pub(super) schedule: Schedule,
-    /// What the values of this run have and those of no other: see [`Plan::with_token`].
+    /// The suffix that identifies this run's values; see [`Plan::with_token`].
     token: Option<String>,
 }
 
 /// When the next write starts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Schedule {
-    /// As soon as one ends.
+    /// As soon as any write completes.
     Window,
-    /// Once all of a batch have ended.
+    /// When every write in the previous batch has completed.
     Batch,
-    /// At these times from the start of the load, by write, whether or not others have ended.
+    /// At a fixed offset per write from the start of the load, regardless of the writes in flight.
     Open(Vec<Micros>),
 }
 
@@ -39,10 +39,10 @@ impl Plan {
         Self::with_token(workload, seed, None)
     }
 
-    /// The plan of a workload: write i has the value `v<i>`, filled up with dots to `value_bytes`. A token of the run stands behind
-    /// the number, as in `v17kqzmbd`, for a store that may still hold what an earlier run wrote.
+    /// Plans a workload. Write i has the value `v<i>`, padded with dots to `value_bytes`. If the store may contain data
+    /// from earlier runs, `token` is appended to the number, as in `v17kqzmbd`.
     ///
-    /// Keys and times are drawn from the experiment's seed, if they are drawn at all.
+    /// Random keys and start times are derived from `seed`.
     pub(super) fn with_token(workload: &Workload, seed: u64, token: Option<String>) -> Self {
         let mut keys = Keys::default();
         let write = |(id, key): (u64, u32)| {
@@ -62,19 +62,18 @@ impl Plan {
         }
     }
 
-    /// What its values have and those of no other run, if they have a token.
     pub(super) fn token(&self) -> Option<&str> {
         self.token.as_deref()
     }
 
-    /// The write that has this value; values are unique to a write.
+    /// Finds the write that wrote `value`. Every write has a unique value.
     pub(super) fn write_of(&self, value: &str) -> Option<&PlannedWrite> {
         let (id, _) = number_and_token(value)?;
         self.writes.get(id).filter(|write| write.value == value)
     }
 
-    /// Whether a value is one that another run wrote. Never of a plan without a token, which cannot tell.
-    pub(super) fn is_of_another_run(&self, value: &str) -> bool {
+    /// Whether another run wrote `value`. Always false for a plan without a token.
+    pub(super) fn is_from_another_run(&self, value: &str) -> bool {
         let token = number_and_token(value).map(|(_, token)| token);
         self.token.is_some() && token.is_some_and(|token| self.token() != Some(token) && is_token(token))
     }
@@ -88,14 +87,14 @@ impl Plan {
     }
 }
 
-/// The letters of a token: without vowels they make no word, and `v` begins a value.
+/// The token alphabet. It omits vowels, so that tokens do not spell words, and `v`, which starts a value.
 const TOKEN_LETTERS: &[u8; 20] = b"bcdfghjklmnpqrstwxyz";
-/// How many of them it has: of 64 million tokens two runs hardly ever draw the same.
+/// Six letters give 64 million tokens, which makes collisions between runs negligible.
 const TOKEN_LENGTH: usize = 6;
 
-/// Draws the token of a run. Only letters: whatever a node takes for a value, `v17` and letters behind it are that too.
+/// Generates a random token. It contains only letters, so a node that accepts `v17` also accepts the longer value.
 pub(super) fn run_token() -> String {
-    // The standard library seeds each with randomness of the system, and with no seed of an experiment.
+    // The token must differ between runs with the same seed. `RandomState` is seeded by the operating system.
     let mut random = RandomState::new().build_hasher().finish();
     let letters = TOKEN_LETTERS.len() as u64;
     let mut letter = || {
@@ -106,14 +105,14 @@ pub(super) fn run_token() -> String {
     (0..TOKEN_LENGTH).map(|_| letter()).collect()
 }
 
-/// The number of the write whose value this is, and what stands behind it but for the dots. `None` of what no run writes.
+/// Splits a value into its write number and token, ignoring padding. `None` if the value has another format.
 fn number_and_token(value: &str) -> Option<(usize, &str)> {
     let text = value.strip_prefix('v')?.trim_end_matches('.');
     let (number, token) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     Some((number.parse().ok()?, token))
 }
 
-/// Whether a run may have this token; the values of some have none.
+/// Whether `text` is a valid token. The empty string is valid because some runs use no token.
 fn is_token(text: &str) -> bool {
     text.is_empty() || text.len() == TOKEN_LENGTH && text.bytes().all(|byte| TOKEN_LETTERS.contains(&byte))
 }
@@ -125,7 +124,7 @@ mod tests {
     use labctl_core::config::Experiment;
 
     #[test]
-    fn writes_go_round_the_keys_with_values_of_their_own() {
+    fn writes_cycle_through_keys_with_unique_values() {
         let plan = Plan::new(&Experiment::default().workload, 42);
         assert_eq!(plan.writes.len(), 100);
         assert_eq!((plan.concurrency, plan.schedule), (10, Schedule::Window));
@@ -138,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_filled_up_but_never_cut() {
+    fn values_are_padded_but_never_truncated() {
         let values = |value_bytes: i64| -> Vec<String> {
             let value_bytes = value_bytes.try_into().unwrap();
             let plan = Plan::new(&Workload { value_bytes, ..Workload::default() }, 42);
@@ -157,19 +156,19 @@ mod tests {
     }
 
     #[test]
-    fn a_token_tells_the_values_of_a_run_from_those_of_every_other() {
+    fn token_distinguishes_runs() {
         let plan = |token: Option<&str>| Plan::with_token(&Workload::default(), 42, token.map(str::to_owned));
         let own = plan(Some("kqzmbd"));
         assert_eq!(own.writes[17].value, "v17kqzmbd");
         assert_eq!(own.write_of("v17kqzmbd").map(|write| write.id.get()), Some(17));
         for earlier in ["v17", "v17bcdfgh", "v170bcdfgh...."] {
-            assert!(own.write_of(earlier).is_none() && own.is_of_another_run(earlier), "{earlier}");
+            assert!(own.write_of(earlier).is_none() && own.is_from_another_run(earlier), "{earlier}");
         }
         for other in ["v17kqzmbd", "v17kq", "v17KQZMBD", "v", "hello", ""] {
-            assert!(!own.is_of_another_run(other), "{other}");
+            assert!(!own.is_from_another_run(other), "{other}");
         }
-        assert!(!plan(None).is_of_another_run("v17kqzmbd"), "without a token nobody can tell");
-        let (one, another) = (run_token(), run_token());
-        assert!(is_token(&one) && one.len() == TOKEN_LENGTH && one != another, "{one} {another}");
+        assert!(!plan(None).is_from_another_run("v17kqzmbd"), "runs are indistinguishable without a token");
+        let (first, second) = (run_token(), run_token());
+        assert!(is_token(&first) && first.len() == TOKEN_LENGTH && first != second, "{first} {second}");
     }
 }

@@ -1,8 +1,8 @@
-//! Whether reads show what was written.
+//! Detects a misconfigured read request.
 //!
-//! A mapping whose `value` finds nothing in an answer makes every follower look as if it had nothing, so the first write that was
-//! acknowledged is read back, once. And a node says 404 of a path that it lacks as of a key that it lacks, so a run in which no
-//! follower ever shows any key does not tell whether they have anything.
+//! If the `value` filter of an HTTP mapping never matches, every follower appears to be empty. The first acknowledged
+//! write is therefore read back once. In addition, status 404 can mean either a missing key or a missing endpoint, so a
+//! run in which no follower ever returns a value is no evidence that the followers are empty.
 
 use std::time::Duration;
 
@@ -15,23 +15,23 @@ use labctl_core::config::Experiment;
 use labctl_core::data::{ReadOutcome, ReadRow, Snapshot};
 use labctl_core::model::{Capabilities, Followers, Key, NodeId};
 
-/// How much longer than the longest delay a write may stay unseen.
+/// Time allowed for a write to become visible, in addition to the maximum delay.
 const MARGIN: Duration = Duration::from_secs(2);
-/// How often the nodes are asked meanwhile.
+/// The interval between attempts to read the write back.
 const POLL: Duration = Duration::from_millis(20);
-/// How often followers are asked that may have no path for reads.
+/// The polling interval for followers that may have no read endpoint.
 const PATH_POLL: Duration = Duration::from_millis(200);
 
-/// Whether a run that makes reads has to try what they give: not of a system that tells by a trace what it holds, of a log,
-/// which has no keys, or where the experiment breaks the leader.
+/// Whether the check applies. It is skipped for systems with traces, for logs (which have no keys), and for experiments
+/// with a leader fault.
 pub(super) fn applies(capabilities: &Capabilities, experiment: &Experiment) -> bool {
-    let is_sound = experiment.faults.iter().all(|fault| !fault.node.is_leader());
-    !capabilities.trace && !capabilities.append_log && is_sound
+    let leader_is_healthy = experiment.faults.iter().all(|fault| !fault.node.is_leader());
+    !capabilities.trace && !capabilities.append_log && leader_is_healthy
 }
 
-/// Waits for the first acknowledged write of the load, and reads its key until a node shows a value of the plan. The leader is
-/// asked first, and usually shows one at once. Returns the key; `None` if nothing was acknowledged. An error when no node shows
-/// one in time: with the leader's last answer, and what was made of it.
+/// Reads the key of the first acknowledged write until some node returns a value from this run. The leader is tried
+/// first. Returns the key, or `None` if no write was acknowledged. On timeout, the error contains the leader's response
+/// and how it was interpreted.
 pub(super) async fn read_back(
     session: &dyn Session,
     plan: &Plan,
@@ -53,7 +53,7 @@ pub(super) async fn read_back(
         }
         clock.sleep(POLL).await;
     }
-    Err(unseen(session, write).await)
+    Err(invisible_write_error(session, write).await)
 }
 
 pub(super) fn limit(experiment: &Experiment) -> Duration {
@@ -64,42 +64,42 @@ fn is_planned(plan: &Plan, value: &str) -> bool {
     plan.write_of(value).is_some()
 }
 
-/// Why a write was not seen, by one more answer of the leader.
-async fn unseen(session: &dyn Session, write: &PlannedWrite) -> SessionError {
+/// Queries the leader once more to explain why the write is not visible.
+async fn invisible_write_error(session: &dyn Session, write: &PlannedWrite) -> SessionError {
     let (leader, key) = (NodeId::Leader, write.key.as_str());
-    let (question, why) = match session.explain(ProbeStep::Read(leader, key)).await {
-        Some(explained) => (explained.request.clone(), in_words(explained)),
-        None => (format!("read {key}"), what_came(session, key).await),
+    let (request, why) = match session.explain(ProbeStep::Read(leader, key)).await {
+        Some(explained) => (explained.request.clone(), describe(explained)),
+        None => (format!("read {key}"), describe_read(session, key).await),
     };
     let reason = format!("{:?} was written to {key} and acknowledged, and no read shows it: {why}", write.value);
-    SessionError::new(leader, question, reason).lasting()
+    SessionError::new(leader, request, reason).lasting()
 }
 
-/// An answer, and what each rule made of it.
-fn in_words(explained: Explained) -> String {
-    let told = match explained.result {
-        // It quotes rule and answer.
+/// Describes a response and the result of each mapping rule.
+fn describe(explained: Explained) -> String {
+    let outcome = match explained.result {
+        // The error already quotes the rule and the response.
         Err(reason) => return reason,
-        Ok(told) => told,
+        Ok(outcome) => outcome,
     };
     let mut parts: Vec<String> = explained.rules.iter().map(ToString::to_string).collect();
     if parts.is_empty() {
-        parts.push(told);
+        parts.push(outcome);
     }
     format!("{}; the answer was: {}", parts.join("; "), explained.answer)
 }
 
-/// The answer of a system that does not take its requests apart.
-async fn what_came(session: &dyn Session, key: &str) -> String {
+/// Describes the result of a read for a system that cannot explain its requests.
+async fn describe_read(session: &dyn Session, key: &str) -> String {
     match session.read(NodeId::Leader, key).await {
-        Ok(Some(found)) => format!("it gives {:?}", found.value),
-        Ok(None) => "it gives nothing".to_owned(),
+        Ok(Some(found)) => format!("the read returned {:?}", found.value),
+        Ok(None) => "the read returned no value".to_owned(),
         Err(error) => error.reason,
     }
 }
 
-/// Whether all followers say for so long that they do not have a key, by a status that says the same of a path.
-pub(super) async fn may_lack_path(
+/// Whether every follower responds with a "not found" status for the whole of `limit`.
+pub(super) async fn may_lack_endpoint(
     session: &dyn Session,
     followers: Followers,
     key: &str,
@@ -118,21 +118,26 @@ pub(super) async fn may_lack_path(
     true
 }
 
-/// Takes back what followers said of keys, if it is always that they have none: reads, and dumps, if those were made of reads.
-/// Returns the followers of which nothing is known then.
-pub(super) fn take_back(reads: &mut [ReadRow], dumps: [&mut Snapshot; 2], are_dumps_of_reads: bool) -> Vec<NodeId> {
+/// If no follower ever returned a value, marks their reads as failed and removes any dumps assembled from reads.
+/// Returns the affected followers.
+pub(super) fn discard_follower_results(
+    reads: &mut [ReadRow],
+    dumps: [&mut Snapshot; 2],
+    dumps_use_reads: bool,
+) -> Vec<NodeId> {
     let is_follower = |node: &NodeId| !node.is_leader();
-    let is_shown = |dumps: &Snapshot| dumps.iter().any(|(node, dump)| is_follower(node) && !dump.store.is_empty());
-    let has_shown = reads.iter().any(|row| row.outcome == ReadOutcome::Found);
-    if has_shown || are_dumps_of_reads && dumps.iter().any(|dumps| is_shown(dumps)) {
+    let has_follower_data =
+        |dumps: &Snapshot| dumps.iter().any(|(node, dump)| is_follower(node) && !dump.store.is_empty());
+    let found_value = reads.iter().any(|row| row.outcome == ReadOutcome::Found);
+    if found_value || dumps_use_reads && dumps.iter().any(|dumps| has_follower_data(dumps)) {
         return Vec::new();
     }
     for row in reads.iter_mut().filter(|row| row.outcome == ReadOutcome::Absent) {
         row.outcome = ReadOutcome::Failed;
-        row.error = Some("no follower ever showed any key: they may have no such path".to_owned());
+        row.error = Some("no follower returned any key; the read endpoint may be missing".to_owned());
     }
     let followers = dumps[1].keys().copied().filter(is_follower).collect();
-    if are_dumps_of_reads {
+    if dumps_use_reads {
         dumps.into_iter().for_each(|dumps| dumps.retain(|node, _| node.is_leader()));
     }
     followers
@@ -145,8 +150,8 @@ mod tests {
     use labctl_core::data::{ReadPurpose, StoreDump};
     use labctl_core::model::{Micros, Role, TimeSpan, WriteId};
 
-    /// What reading back comes to where a write is acknowledged, and how long it takes.
-    async fn told(session: &OneStore, acknowledged: Option<WriteId>) -> (Option<String>, u64) {
+    /// Returns the error of the check, if any, and its duration.
+    async fn outcome(session: &OneStore, acknowledged: Option<WriteId>) -> (Option<String>, u64) {
         let (clock, experiment) = (Clock::at_zero(), Experiment::default());
         let plan = Plan::new(&experiment.workload, experiment.seed);
         session.write(&plan.writes[3]).await;
@@ -157,21 +162,21 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_write_that_a_read_shows_takes_one_read() {
-        assert_eq!(told(&OneStore::default(), Some(WriteId::new(3))).await, (None, 0));
+    async fn visible_write_passes_immediately() {
+        assert_eq!(outcome(&OneStore::default(), Some(WriteId::new(3))).await, (None, 0));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_load_of_which_nothing_was_acknowledged_has_nothing_to_read_back() {
-        assert_eq!(told(&OneStore { is_blind: true, ..OneStore::default() }, None).await, (None, 0));
+    async fn check_is_skipped_without_an_acknowledged_write() {
+        assert_eq!(outcome(&OneStore { is_blind: true, ..OneStore::default() }, None).await, (None, 0));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_write_that_no_read_shows_is_told_once_a_copy_had_the_time_to_arrive() {
-        let (told, waited_us) = told(&OneStore { is_blind: true, ..OneStore::default() }, Some(WriteId::new(3))).await;
-        let expected =
-            "leader: read k3: \"v3\" was written to k3 and acknowledged, and no read shows it: it gives nothing";
-        assert_eq!(told.as_deref(), Some(expected));
+    async fn invisible_write_fails_after_the_maximum_delay() {
+        let (outcome, waited_us) =
+            outcome(&OneStore { is_blind: true, ..OneStore::default() }, Some(WriteId::new(3))).await;
+        let expected = "leader: read k3: \"v3\" was written to k3 and acknowledged, and no read shows it: the read returned no value";
+        assert_eq!(outcome.as_deref(), Some(expected));
         assert_eq!(waited_us, 3_000_000);
     }
 
@@ -191,32 +196,32 @@ mod tests {
         }
     }
 
-    fn dumps(of_follower: &[(&str, &str)]) -> Snapshot {
+    fn dumps(follower_entries: &[(&str, &str)]) -> Snapshot {
         let dump = |node: NodeId, held: &[(&str, &str)]| {
             let store = held.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
             (node, StoreDump { node: node.to_string(), role: Role::Follower, store, versions: Default::default() })
         };
-        [dump(NodeId::Leader, &[("k0", "v0")]), dump(NodeId::Follower(0), of_follower)].into()
+        [dump(NodeId::Leader, &[("k0", "v0")]), dump(NodeId::Follower(0), follower_entries)].into()
     }
 
     #[test]
-    fn what_followers_without_a_path_said_is_no_evidence() {
+    fn discards_results_of_followers_without_a_read_endpoint() {
         let (mut reads, mut first, mut last) = ([row(None)], dumps(&[]), dumps(&[]));
-        assert_eq!(take_back(&mut reads, [&mut first, &mut last], true), [NodeId::Follower(0)]);
+        assert_eq!(discard_follower_results(&mut reads, [&mut first, &mut last], true), [NodeId::Follower(0)]);
         assert_eq!((reads[0].outcome, reads[0].write), (ReadOutcome::Failed, None));
-        assert_eq!((first.len(), last.len()), (1, 1), "the leader's stay");
-        // A dump by a request of its own says what is there.
+        assert_eq!((first.len(), last.len()), (1, 1), "the leader's dumps are kept");
+        // A dump from a dedicated endpoint remains valid.
         let (mut first, mut last) = (dumps(&[]), dumps(&[("k0", "v0")]));
-        assert_eq!(take_back(&mut [row(None)], [&mut first, &mut last], false), [NodeId::Follower(0)]);
+        assert_eq!(discard_follower_results(&mut [row(None)], [&mut first, &mut last], false), [NodeId::Follower(0)]);
         assert_eq!(last.len(), 2);
     }
 
     #[test]
-    fn one_key_that_was_shown_proves_the_path() {
+    fn one_returned_value_confirms_the_endpoint() {
         let (mut first, mut last) = (dumps(&[]), dumps(&[]));
-        assert!(take_back(&mut [row(None), row(Some(0))], [&mut first, &mut last], true).is_empty());
+        assert!(discard_follower_results(&mut [row(None), row(Some(0))], [&mut first, &mut last], true).is_empty());
         let (mut first, mut last) = (dumps(&[]), dumps(&[("k0", "v0")]));
-        assert!(take_back(&mut [row(None)], [&mut first, &mut last], true).is_empty());
+        assert!(discard_follower_results(&mut [row(None)], [&mut first, &mut last], true).is_empty());
         assert_eq!(last.len(), 2);
     }
 }

@@ -1,4 +1,4 @@
-//! One run on a running cluster: warm up, load, settle, collect.
+//! Records one run on a running cluster: warm up, apply the load, wait for replication and collect the traces.
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -15,19 +15,19 @@ use crate::systems::{Clock, Session, SessionError};
 use labctl_core::config::Experiment;
 use labctl_core::model::{Followers, Micros, NodeId, TimeSpan};
 
-/// How often a node that does not answer yet is asked again.
+/// The interval between readiness checks.
 const READY_POLL: Duration = Duration::from_millis(20);
 
-/// How often clocks of other machines are compared during a run. Drift adds up to 125 µs to their error in between.
+/// The interval between clock comparisons with other machines. Drift adds up to 125 µs of error per interval.
 const CLOCK_POLL: Duration = Duration::from_millis(500);
 
-/// Waits until every node answers and takes part in replication, and prepares the system for a run; all waiting is on `clock`.
-/// An error is the last answer of a node that never became healthy, or the first that waiting cannot mend.
+/// Waits until every node responds and has joined replication, then prepares the system for a run. Returns the first
+/// permanent error, or the last error of a node that did not become ready in time.
 pub async fn await_ready(session: &dyn Session, followers: Followers, clock: &Clock) -> Result<(), SessionError> {
     let now = || Micros::from(clock.now_us());
     let deadline_us = now() + TimeSpan::from(session.ready_limit());
     for node in NodeId::all(followers) {
-        while let Err(error) = takes_part(session, node).await {
+        while let Err(error) = check_joined(session, node).await {
             if error.is_lasting || now() > deadline_us {
                 return Err(error);
             }
@@ -37,13 +37,13 @@ pub async fn await_ready(session: &dyn Session, followers: Followers, clock: &Cl
     session.prepare().await
 }
 
-async fn takes_part(session: &dyn Session, node: NodeId) -> Result<(), SessionError> {
+async fn check_joined(session: &dyn Session, node: NodeId) -> Result<(), SessionError> {
     session.ready(node).await?;
     session.joined(node).await
 }
 
-/// Runs the experiment's plan on a ready cluster, breaks what is to be broken meanwhile, and collects everything there is to
-/// know of it. An error when a node that nothing was done to does not answer any more, or a fault cannot be brought about.
+/// Runs the workload on a ready cluster, injects the configured faults and collects the results. Fails if a fault
+/// cannot be injected or a node stops responding unexpectedly.
 pub async fn record<I: Injector>(
     session: &dyn Session,
     experiment: &Experiment,
@@ -56,7 +56,7 @@ pub async fn record<I: Injector>(
     Ok(recorded)
 }
 
-/// As [`record`], of nodes on several machines: compares their clocks with ours before, during and after the load.
+/// Like [`record`], for nodes on other machines. Measures their clock offsets before, during and after the load.
 pub async fn record_across_machines<I: Injector>(
     session: &dyn Session,
     experiment: &Experiment,
@@ -68,7 +68,7 @@ pub async fn record_across_machines<I: Injector>(
     for node in nodes.clone() {
         session.compare_clock(node).await?;
     }
-    // Each node has its own turns, so that one which a fault has silenced holds up no other.
+    // Each node is polled independently, so that an unresponsive node does not delay the others.
     let compare = async |(node, turn): (NodeId, u32)| {
         clock.sleep(CLOCK_POLL * turn / (experiment.followers.get() + 1)).await;
         loop {
@@ -87,8 +87,7 @@ pub async fn record_across_machines<I: Injector>(
     Ok(recorded)
 }
 
-/// Runs the plan and takes both snapshots, but leaves the traces where they are. Returns the
-/// run's start on `clock` as well.
+/// Like [`record`], but does not collect traces. Also returns the start time of the run on `clock`.
 pub async fn observe<I: Injector>(
     session: &dyn Session,
     experiment: &Experiment,
@@ -105,7 +104,7 @@ pub async fn observe<I: Injector>(
         let loaded = steps.load(&mut faults, start_us).await?;
         steps.settle(&faults, start_us, loaded).await
     };
-    Ok((steps.observed(start_us, loaded_and_settled).await?, start_us))
+    Ok((steps.with_polling(start_us, loaded_and_settled).await?, start_us))
 }
 
 #[cfg(test)]
@@ -125,15 +124,15 @@ pub(super) mod tests {
     use labctl_core::data::WriteRow;
     use labctl_core::model::{Endpoints, Role, StoreDump};
 
-    /// A system of one store, which all nodes show; it keeps no trace and numbers no write.
+    /// A system whose nodes share one map. It has no traces or versions.
     #[derive(Default)]
     pub(in crate::load) struct OneStore {
         pub(in crate::load) held: Mutex<BTreeMap<String, String>>,
         pub(in crate::load) is_down: bool,
         /// Whether reads find nothing.
         pub(in crate::load) is_blind: bool,
-        /// Whether a node that is down stays so.
-        pub(in crate::load) is_barred: bool,
+        /// Whether the readiness error is permanent.
+        pub(in crate::load) fails_permanently: bool,
     }
 
     impl Session for OneStore {
@@ -155,7 +154,7 @@ pub(super) mod tests {
 
         fn ready(&self, node: NodeId) -> BoxFuture<'_, Result<(), SessionError>> {
             let refusal = SessionError::new(node, "ping", "connection refused");
-            let refusal = if self.is_barred { refusal.lasting() } else { refusal };
+            let refusal = if self.fails_permanently { refusal.lasting() } else { refusal };
             let answer = if self.is_down { Err(refusal) } else { Ok(()) };
             async move { answer }.boxed()
         }
@@ -184,7 +183,7 @@ pub(super) mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_node_that_never_answers_is_given_up() {
+    async fn readiness_check_times_out() {
         let clock = Clock::at_zero();
         let session = OneStore { is_down: true, ..OneStore::default() };
         let error = await_ready(&session, Followers::constant(3), &clock).await.unwrap_err();
@@ -194,15 +193,15 @@ pub(super) mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_waiting_cannot_mend_is_told_at_once() {
+    async fn permanent_error_is_returned_immediately() {
         let clock = Clock::at_zero();
-        let session = OneStore { is_down: true, is_barred: true, ..OneStore::default() };
+        let session = OneStore { is_down: true, fails_permanently: true, ..OneStore::default() };
         await_ready(&session, Followers::constant(3), &clock).await.unwrap_err();
         assert_eq!(clock.now_us(), 0);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_system_without_a_trace_is_loaded_and_recorded_all_the_same() {
+    async fn records_a_system_without_traces() {
         let (session, clock, experiment) = (OneStore::default(), Clock::at_zero(), Experiment::default());
         let recorded = record(&session, &experiment, &NoFaults, &clock, &Unwatched).await.unwrap();
         assert_eq!((recorded.writes.len(), recorded.settled.len(), recorded.is_settled), (100, 6, true));
@@ -211,7 +210,7 @@ pub(super) mod tests {
         assert_eq!((read.value.as_str(), &recorded.settled[&NodeId::Follower(4)].store["k9"]), ("v99", &read.value));
     }
 
-    /// Notes when the delays of the proxies begin, and how many writes the leader had got by then.
+    /// Records when the proxies' delay schedule starts, and how many keys had been written by then.
     struct Epochs<'a> {
         session: &'a OneStore,
         clock: Clock,
@@ -231,7 +230,7 @@ pub(super) mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_delays_of_proxies_begin_once_right_before_the_first_write() {
+    async fn proxy_delays_start_once_before_the_first_write() {
         let (session, clock) = (OneStore::default(), Clock::at_zero());
         let epochs = Epochs { session: &session, clock, begun: Mutex::default() };
         let recorded = record(&session, &Experiment::default(), &epochs, &clock, &Unwatched).await.unwrap();

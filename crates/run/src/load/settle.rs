@@ -1,5 +1,5 @@
-//! Waiting until nothing can change a node any more: as the leader says, or where it does not tell what is in flight, until the
-//! nodes stay as they are.
+//! Waits for replication to drain. If the system does not report its in-flight messages, waits until the nodes'
+//! contents stop changing.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,30 +10,29 @@ use crate::systems::{Clock, Quiet, Session, SessionError, SettleLimits};
 use labctl_core::data::{Snapshot, StoreDump};
 use labctl_core::model::{Micros, NodeId, TimeSpan};
 
-/// How often the leader is asked.
+/// The interval at which the leader is polled.
 const POLL: Duration = Duration::from_millis(5);
-/// What a leader may take beyond what it promises.
+/// Extra time allowed beyond the system's own timeouts.
 const MARGIN: Duration = Duration::from_secs(5);
 
-/// How often the nodes are dumped, at most.
+/// The default interval between dumps.
 const DUMP_POLL: Duration = Duration::from_millis(100);
-/// How many times as long as they must stay equal dumps are waited for, and how much longer than that. Each copy that arrives
-/// begins this anew.
-const QUIET_PATIENCE: u32 = 10;
+/// The timeout is this multiple of the quiet period plus [`QUIET_MARGIN`]. It restarts whenever replication makes
+/// progress.
+const QUIET_TIMEOUT_FACTOR: u32 = 10;
 const QUIET_MARGIN: Duration = Duration::from_secs(30);
 
-/// What faults have left behind when the load is over.
+/// The state of the injected faults at the end of the load.
 #[derive(Debug, Default)]
 pub(super) struct ExpectedAfterFaults {
-    /// Nodes under a fault that has begun and not ended.
+    /// Nodes with an active fault.
     pub(super) broken: BTreeSet<String>,
-    /// When a fault ended last, on the load's clock.
-    pub(super) mended_us: Option<Micros>,
+    /// The time of the most recent recovery, on the load's clock.
+    pub(super) recovered_us: Option<Micros>,
 }
 
-/// Waits until the run has settled: nothing is in flight, and each follower that cannot be
-/// reached is under a fault that has not ended. False if the leader makes no progress for longer
-/// than it promises.
+/// Waits until no message is in flight and every unreachable follower is explained by an active fault. Returns false if
+/// the leader stops making progress.
 pub(super) async fn settle(
     session: &dyn Session,
     expected: &ExpectedAfterFaults,
@@ -42,7 +41,7 @@ pub(super) async fn settle(
 ) -> Result<bool, SessionError> {
     let limits = session.settle_limits();
     let noticed_us = noticed_us(limits, expected);
-    let mut patience = Patience::new(limits.step, clock.now_us().into());
+    let mut timeout = ProgressDeadline::new(limits.step, clock.now_us().into());
     loop {
         let in_flight = session.in_flight().await?;
         progress.settling(in_flight.copies);
@@ -51,48 +50,48 @@ pub(super) async fn settle(
         if in_flight.copies == 0 && now_us >= noticed_us && unreachable.is_subset(&expected.broken) {
             return Ok(true);
         }
-        if !patience.lasts(in_flight.copies, unreachable, now_us.max(noticed_us)) {
+        if !timeout.keep_waiting(in_flight.copies, unreachable, now_us.max(noticed_us)) {
             return Ok(false);
         }
         clock.sleep(POLL).await;
     }
 }
 
-/// When the system has noticed that a node is back, even one to which no copy was lost.
+/// The time by which the system must have detected a recovered node, even if that node missed no writes.
 fn noticed_us(limits: SettleLimits, expected: &ExpectedAfterFaults) -> Micros {
-    let noticed = limits.notice.zip(expected.mended_us);
-    noticed.map_or(Micros::ZERO, |(notice, mended_us)| mended_us + TimeSpan::from(notice))
+    let noticed = limits.notice.zip(expected.recovered_us);
+    noticed.map_or(Micros::ZERO, |(notice, recovered_us)| recovered_us + TimeSpan::from(notice))
 }
 
-/// How long the leader is waited for.
+/// A deadline that is extended whenever replication makes progress.
 #[derive(Debug)]
-struct Patience {
-    /// The longest wait for a step forward.
+struct ProgressDeadline {
+    /// The maximum time without progress.
     limit_us: TimeSpan,
     deadline_us: Micros,
-    /// The least that was in flight.
-    least: u64,
-    /// Followers that could not be reached a moment ago.
+    /// The lowest in-flight count since the deadline was last extended.
+    minimum: u64,
+    /// Followers that were unreachable at the previous poll.
     unreachable: BTreeSet<String>,
-    /// Those that came back: each is waited for once, not whenever it comes and goes.
+    /// Followers that have recovered. Each extends the deadline only once, so a flapping node cannot block the run.
     returned: BTreeSet<String>,
 }
 
-impl Patience {
+impl ProgressDeadline {
     fn new(step: Duration, now_us: Micros) -> Self {
         let limit_us = TimeSpan::from(MARGIN + step);
         let (unreachable, returned) = (BTreeSet::new(), BTreeSet::new());
-        Self { limit_us, deadline_us: now_us + limit_us, least: u64::MAX, unreachable, returned }
+        Self { limit_us, deadline_us: now_us + limit_us, minimum: u64::MAX, unreachable, returned }
     }
 
-    /// Whether to wait on, given what the leader says at this time.
-    fn lasts(&mut self, in_flight: u64, unreachable: BTreeSet<String>, now_us: Micros) -> bool {
-        let mut is_forward = in_flight < self.least;
-        for back in self.unreachable.difference(&unreachable) {
-            is_forward |= self.returned.insert(back.clone());
+    /// Records the leader's status and returns whether to keep waiting.
+    fn keep_waiting(&mut self, in_flight: u64, unreachable: BTreeSet<String>, now_us: Micros) -> bool {
+        let mut has_progressed = in_flight < self.minimum;
+        for recovered in self.unreachable.difference(&unreachable) {
+            has_progressed |= self.returned.insert(recovered.clone());
         }
-        if is_forward {
-            self.least = in_flight;
+        if has_progressed {
+            self.minimum = in_flight;
             self.deadline_us = now_us + self.limit_us;
         }
         self.unreachable = unreachable;
@@ -100,8 +99,8 @@ impl Patience {
     }
 }
 
-/// Waits until the dumps of these nodes have stayed equal for long enough, and returns how long that was. `None` if they
-/// never do, or there is nothing to dump: then nothing is known.
+/// Waits until the dumps of `nodes` stop changing, and returns the quiet period that was required. Returns `None` on
+/// timeout or if there are no nodes to dump.
 pub(super) async fn settle_quietly(
     session: &dyn Session,
     nodes: &[NodeId],
@@ -114,37 +113,37 @@ pub(super) async fn settle_quietly(
         return Ok(None);
     }
     let now = || Micros::from(clock.now_us());
-    let patience = TimeSpan::from(quiet.differing * QUIET_PATIENCE + QUIET_MARGIN);
-    let mut deadline_us = now() + patience;
-    let mut held: Option<Snapshot> = None;
+    let timeout = TimeSpan::from(quiet.differing * QUIET_TIMEOUT_FACTOR + QUIET_MARGIN);
+    let mut deadline_us = now() + timeout;
+    let mut previous: Option<Snapshot> = None;
     let mut since_us = Micros::ZERO;
-    let mut least = u64::MAX;
+    let mut minimum = u64::MAX;
     loop {
-        let asked_us = now();
-        // What changes while the nodes are dumped must not count as older than it is.
+        let requested_us = now();
+        // Timestamp a change after the dump, so that the time spent dumping does not count as quiet.
         let dumped = snapshot(session, nodes, leftovers).await?;
         let (now_us, differing) = (now(), differing(&dumped));
         let needed = if differing == 0 { quiet.alike } else { quiet.differing };
-        if held.as_ref() != Some(&dumped) {
-            held = Some(dumped);
+        if previous.as_ref() != Some(&dumped) {
+            previous = Some(dumped);
             since_us = now_us;
         } else if now_us.since(since_us) >= needed.into() {
             return Ok(Some(needed));
         }
-        if differing < least {
-            least = differing;
-            deadline_us = now_us + patience;
+        if differing < minimum {
+            minimum = differing;
+            deadline_us = now_us + timeout;
         }
         if now_us > deadline_us {
             return Ok(None);
         }
         progress.settling(0);
-        // Copies may still be arriving: a node that takes long for a dump is left alone for as long.
-        clock.sleep(DUMP_POLL.min(quiet.alike).max(now_us.since(asked_us).to_duration())).await;
+        // Pause for at least as long as the dump took, so that dumping does not starve replication.
+        clock.sleep(DUMP_POLL.min(quiet.alike).max(now_us.since(requested_us).to_duration())).await;
     }
 }
 
-/// How many entries of the leader its followers lack or have otherwise. 0 without the leader's dump.
+/// Counts the follower entries that are missing or differ from the leader's. Returns 0 without a leader dump.
 fn differing(dumps: &Snapshot) -> u64 {
     let Some(leader) = dumps.get(&NodeId::Leader) else { return 0 };
     let lacks =
@@ -167,7 +166,7 @@ mod tests {
     use labctl_core::config::Workload;
     use labctl_core::model::{Endpoints, Followers, Role};
 
-    /// The longest that the system takes between two steps forward.
+    /// The system's maximum time without progress.
     const STEP: Duration = Duration::from_secs(2);
 
     fn named(nodes: &[&str]) -> BTreeSet<String> {
@@ -175,45 +174,45 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_has_the_time_that_it_promises() {
-        let lasts = |after_s: i64| {
-            let mut patience = Patience::new(STEP, Micros::ZERO);
-            assert!(patience.lasts(1, named(&[]), Micros::ZERO));
-            patience.lasts(1, named(&[]), Micros::new(after_s * 1_000_000))
+    fn deadline_is_the_system_timeout_plus_a_margin() {
+        let keep_waiting = |after_s: i64| {
+            let mut timeout = ProgressDeadline::new(STEP, Micros::ZERO);
+            assert!(timeout.keep_waiting(1, named(&[]), Micros::ZERO));
+            timeout.keep_waiting(1, named(&[]), Micros::new(after_s * 1_000_000))
         };
-        assert!(lasts(7) && !lasts(8));
+        assert!(keep_waiting(7) && !keep_waiting(8));
     }
 
     #[test]
-    fn a_node_that_is_back_is_noticed_in_time() {
-        let noticed = |notice, mended_us| {
-            noticed_us(SettleLimits { step: STEP, notice }, &ExpectedAfterFaults { broken: named(&[]), mended_us })
+    fn waits_for_recovery_to_be_detected() {
+        let noticed = |notice, recovered_us| {
+            noticed_us(SettleLimits { step: STEP, notice }, &ExpectedAfterFaults { broken: named(&[]), recovered_us })
         };
         assert_eq!(noticed(Some(STEP), Some(Micros::new(7))), Micros::new(2_000_007));
         assert_eq!((noticed(None, Some(Micros::new(7))), noticed(Some(STEP), None)), (Micros::ZERO, Micros::ZERO));
     }
 
     #[test]
-    fn steps_forward_renew_the_wait_and_coming_and_going_does_not() {
-        let mut patience = Patience::new(STEP, Micros::ZERO);
+    fn progress_extends_the_deadline_but_flapping_does_not() {
+        let mut timeout = ProgressDeadline::new(STEP, Micros::ZERO);
         let mut now_us = 0;
         for in_flight in (0..100).rev() {
             now_us += 6_000_000;
-            assert!(patience.lasts(in_flight, named(&[]), Micros::new(now_us)));
+            assert!(timeout.keep_waiting(in_flight, named(&[]), Micros::new(now_us)));
         }
-        // A follower that answers again is waited for anew, once.
-        assert!(patience.lasts(0, named(&["f2"]), Micros::new(now_us + 6_000_000)));
-        assert!(patience.lasts(10, named(&[]), Micros::new(now_us + 7_000_000)));
-        assert!(patience.lasts(10, named(&["f2"]), Micros::new(now_us + 13_000_000)));
-        assert!(!patience.lasts(10, named(&[]), Micros::new(now_us + 15_000_000)));
+        // A recovered follower extends the deadline once.
+        assert!(timeout.keep_waiting(0, named(&["f2"]), Micros::new(now_us + 6_000_000)));
+        assert!(timeout.keep_waiting(10, named(&[]), Micros::new(now_us + 7_000_000)));
+        assert!(timeout.keep_waiting(10, named(&["f2"]), Micros::new(now_us + 13_000_000)));
+        assert!(!timeout.keep_waiting(10, named(&[]), Micros::new(now_us + 15_000_000)));
     }
 
-    /// A leader with some keys, of which its follower gets one after the other, `every` apart.
+    /// A system whose follower receives one key per `every`.
     struct Slow {
         clock: Clock,
         keys: u64,
         every: Duration,
-        /// Whether the last of them never arrives.
+        /// Whether the last key is never replicated.
         loses_one: bool,
     }
 
@@ -254,7 +253,7 @@ mod tests {
         fn redirect(&self, _: &Endpoints) {}
     }
 
-    /// How long dumps had to stay equal in the end, and when that was reached, in whole seconds.
+    /// Returns the required quiet period and the elapsed time in seconds.
     async fn settled(keys: u64, every_ms: u64, loses_one: bool) -> (Option<Duration>, u64) {
         let (clock, every) = (Clock::at_zero(), Duration::from_millis(every_ms));
         let session = Slow { clock, keys, every, loses_one };
@@ -269,18 +268,18 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_follower_that_lacks_something_is_waited_for_longer_than_the_time_between_two_tries() {
-        // Two seconds without any change are no end while a copy is missing.
+    async fn missing_keys_require_a_longer_quiet_period() {
+        // A two-second pause does not end the wait while a key is missing.
         assert_eq!(settled(3, 2_000, false).await, (Some(Duration::from_secs(1)), 7));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_follower_that_still_gets_copies_is_waited_for_however_many_they_are() {
+    async fn keeps_waiting_while_replication_progresses() {
         assert_eq!(settled(100, 1_500, false).await, (Some(Duration::from_secs(1)), 151));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_copy_that_never_arrives_is_given_up() {
+    async fn stops_waiting_for_a_lost_write() {
         assert_eq!(settled(3, 100, true).await, (Some(Duration::from_secs(4)), 4));
     }
 }

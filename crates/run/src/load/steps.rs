@@ -1,4 +1,4 @@
-//! The steps of one run on a ready cluster, in their order.
+//! The phases of a run: warm-up, load, and waiting for replication to drain.
 
 use std::sync::Mutex;
 
@@ -20,7 +20,7 @@ use labctl_core::model::{
     Capabilities, FailoverFacts, FailoverKind, Key, Micros, NodeId, TimeSpan, WriteId, ignore_poison,
 };
 
-/// What all steps of a run share.
+/// State shared by the phases of a run.
 pub(super) struct RunSteps<'a> {
     session: &'a dyn Session,
     experiment: &'a Experiment,
@@ -32,7 +32,7 @@ pub(super) struct RunSteps<'a> {
     failover: Option<FailoverFacts>,
     state: watch::Sender<LoadState>,
     sent: SentWrites,
-    /// Whether the run has settled.
+    /// Set once replication has drained.
     is_over: watch::Sender<bool>,
 }
 
@@ -43,7 +43,7 @@ pub(super) struct Loaded {
 }
 
 impl<'a> RunSteps<'a> {
-    /// Finds out what the system can do, and what its nodes hold already.
+    /// Determines the system's capabilities and records any data that the nodes already contain.
     pub(super) async fn new(
         session: &'a dyn Session,
         experiment: &'a Experiment,
@@ -59,7 +59,7 @@ impl<'a> RunSteps<'a> {
         Self { session, experiment, clock, progress, plan, leftovers, capabilities, failover, state, sent, is_over }
     }
 
-    /// Breaks what is to be broken from the first write on, and opens connections. Returns when the load begins.
+    /// Injects the faults that precede the first write and opens connections. Returns the start time of the load.
     pub(super) async fn warm_up<I: Injector>(&self, faults: &mut FaultRun<'_, I>) -> Result<Micros, RecordError> {
         faults.before_load().await?;
         if !faults.is_hidden(NodeId::Leader) {
@@ -70,7 +70,7 @@ impl<'a> RunSteps<'a> {
         Ok(self.now())
     }
 
-    /// Sends every write, breaks meanwhile what is to be broken, and has a follower take the place of a leader that dies.
+    /// Runs the workload while injecting faults, and performs a failover if one is configured.
     pub(super) async fn load<I: Injector>(
         &self,
         faults: &mut FaultRun<'_, I>,
@@ -86,12 +86,12 @@ impl<'a> RunSteps<'a> {
         let failing_over = survivors.zip(faults.leader_death());
         let failing_over = failing_over.map(|(survivors, death)| survivors.take_over(death, start_us));
         let failing_over = async { Ok(OptionFuture::from(failing_over).await.flatten()) };
-        let breaking = async { Ok(faults.run(start_us, self.state.subscribe()).await?) };
-        let ((writes, last_ack_us), (), failover) = try_join3(self.drive(start_us), breaking, failing_over).await?;
+        let injecting = async { Ok(faults.run(start_us, self.state.subscribe()).await?) };
+        let ((writes, last_ack_us), (), failover) = try_join3(self.drive(start_us), injecting, failing_over).await?;
         Ok(Loaded { writes, last_ack_us, failover })
     }
 
-    /// Sends every write; returns their rows, and when the last was answered.
+    /// Sends every write. Returns the rows and the time of the last response.
     async fn drive(&self, start_us: Micros) -> Result<(Vec<WriteRow>, Micros), RecordError> {
         let (watchdog, last_error) = (LeaderWatchdog::new(self.experiment), Mutex::new(String::new()));
         let started = |write: WriteId| {
@@ -110,7 +110,7 @@ impl<'a> RunSteps<'a> {
             if row.outcome == WriteOutcome::Unknown {
                 *ignore_poison(last_error.lock()) = row.error.clone().unwrap_or_default();
             }
-            // A session that has ended answers no further write.
+            // After a permanent session failure, no further write can succeed.
             let ended = || (row.outcome == WriteOutcome::Unknown && self.session.failure().is_some()).then_some(1);
             if let Some(writes) = watchdog.after(row).or_else(ended) {
                 self.state.send_modify(|state| state.unanswered = Some(writes));
@@ -131,7 +131,7 @@ impl<'a> RunSteps<'a> {
         Ok((writes, last_ack_us))
     }
 
-    /// Takes a snapshot of the nodes, waits until nothing can change them any more, and takes another.
+    /// Takes one snapshot immediately and another after replication has drained.
     pub(super) async fn settle<I: Injector>(
         &self,
         faults: &FaultRun<'_, I>,
@@ -139,19 +139,21 @@ impl<'a> RunSteps<'a> {
         loaded: Loaded,
     ) -> Result<RunRecord, RecordError> {
         let session = self.session;
-        let is_asked = |node: &NodeId| !faults.is_hidden(*node) && session.can_dump(*node);
+        let can_dump = |node: &NodeId| !faults.is_hidden(*node) && session.can_dump(*node);
         let nodes = NodeId::all(self.experiment.followers);
-        let (asked, absent_nodes): (Vec<NodeId>, Vec<NodeId>) = nodes.partition(is_asked);
-        let at_last_ack = snapshot(session, &asked, &self.leftovers).await?;
+        let (dumpable, absent_nodes): (Vec<NodeId>, Vec<NodeId>) = nodes.partition(can_dump);
+        let at_last_ack = snapshot(session, &dumpable, &self.leftovers).await?;
         let mut quiet = session.quiet().map(|quiet| quiet.differing);
-        let goes_on = |facts: &FailoverFacts| matches!(facts.kind, FailoverKind::Election | FailoverKind::AnyNode);
-        let goes_on = self.failover.as_ref().is_some_and(goes_on);
+        let survives_leader =
+            |facts: &FailoverFacts| matches!(facts.kind, FailoverKind::Election | FailoverKind::AnyNode);
+        let survives_leader = self.failover.as_ref().is_some_and(survives_leader);
         let is_settled = match session.quiet() {
-            _ if faults.is_hidden(NodeId::Leader) && !goes_on => false,
+            _ if faults.is_hidden(NodeId::Leader) && !survives_leader => false,
             Some(limits) => {
-                let kept = settle_quietly(session, &asked, limits, &self.leftovers, self.clock, self.progress).await?;
-                quiet = kept.or(quiet);
-                kept.is_some()
+                let stable_for =
+                    settle_quietly(session, &dumpable, limits, &self.leftovers, self.clock, self.progress).await?;
+                quiet = stable_for.or(quiet);
+                stable_for.is_some()
             }
             None => settle(session, &faults.after_faults(), self.clock, self.progress).await?,
         };
@@ -167,7 +169,7 @@ impl<'a> RunSteps<'a> {
             run_token: self.plan.token().map(str::to_owned),
             held_before: self.leftovers.counts(),
             at_last_ack,
-            settled: snapshot(session, &asked, &self.leftovers).await?,
+            settled: snapshot(session, &dumpable, &self.leftovers).await?,
             start_us,
             load_us: loaded.last_ack_us.since(start_us),
             settle_us: settled_us.since(loaded.last_ack_us),
@@ -177,8 +179,8 @@ impl<'a> RunSteps<'a> {
         })
     }
 
-    /// Does the `work` of a run while readers ask the followers, and adds what they saw.
-    pub(super) async fn observed(
+    /// Runs `work` while polling the followers, and adds the polling results to its record.
+    pub(super) async fn with_polling(
         &self,
         start_us: Micros,
         work: impl Future<Output = Result<RunRecord, RecordError>>,
@@ -195,36 +197,36 @@ impl<'a> RunSteps<'a> {
             leftovers: &self.leftovers,
         };
         let probe = async { Ok(if is_probed { Some(readers.run(self.is_over.subscribe()).await) } else { None }) };
-        let (mut recorded, probed, may_have_no_path) = tokio::select! {
-            done = try_join3(work, probe, self.may_followers_have_no_path(is_probed)) => done?,
+        let (mut recorded, probed, lacks_endpoint) = tokio::select! {
+            done = try_join3(work, probe, self.followers_lack_read_endpoint(is_probed)) => done?,
             never = traces::take(self.session, self.experiment, self.state.subscribe()) => match never {},
         };
         if let Some((reads, cost)) = probed {
             (recorded.reads, recorded.reading) = (reads, Some(cost));
         }
-        if may_have_no_path {
+        if lacks_endpoint {
             recorded.forget_followers(self.session.dumps_by_reads());
         }
         Ok(recorded)
     }
 
-    /// Reads the first key that was acknowledged until a node shows it. Returns whether the followers, which never do, may have no
-    /// path for reads.
-    async fn may_followers_have_no_path(&self, is_probed: bool) -> Result<bool, RecordError> {
+    /// Checks that the first acknowledged write can be read back. Returns true if the followers appear to have no read
+    /// endpoint.
+    async fn followers_lack_read_endpoint(&self, is_probed: bool) -> Result<bool, RecordError> {
         let makes_reads = is_probed || self.session.dumps_by_reads();
         if !makes_reads || !read_back::applies(&self.capabilities, self.experiment) {
             return Ok(false);
         }
-        let shown: Option<Key> =
+        let visible: Option<Key> =
             read_back::read_back(self.session, self.plan, self.experiment, self.clock, self.state.subscribe()).await?;
-        let Some(key) = shown.filter(|_| self.experiment.faults.is_empty()) else { return Ok(false) };
+        let Some(key) = visible.filter(|_| self.experiment.faults.is_empty()) else { return Ok(false) };
         let limit = read_back::limit(self.experiment);
-        let may_have_none =
-            read_back::may_lack_path(self.session, self.experiment.followers, &key, limit, self.clock).await;
-        if may_have_none {
+        let lacks_endpoint =
+            read_back::may_lack_endpoint(self.session, self.experiment.followers, &key, limit, self.clock).await;
+        if lacks_endpoint {
             self.progress.followers_show_nothing();
         }
-        Ok(may_have_none)
+        Ok(lacks_endpoint)
     }
 
     fn now(&self) -> Micros {
@@ -233,17 +235,17 @@ impl<'a> RunSteps<'a> {
 }
 
 impl RunRecord {
-    /// Takes back what was recorded of followers that may have no path for reads.
-    fn forget_followers(&mut self, are_dumps_of_reads: bool) {
+    /// Discards the observations of followers that appear to have no read endpoint.
+    fn forget_followers(&mut self, dumps_use_reads: bool) {
         let dumps = [&mut self.at_last_ack, &mut self.settled];
-        let followers = read_back::take_back(&mut self.reads, dumps, are_dumps_of_reads);
-        self.absent_nodes.extend(followers.iter().filter(|_| are_dumps_of_reads));
+        let followers = read_back::discard_follower_results(&mut self.reads, dumps, dumps_use_reads);
+        self.absent_nodes.extend(followers.iter().filter(|_| dumps_use_reads));
         self.absent_nodes.sort_unstable();
         self.unreadable.extend(followers.into_iter().map(|node| (node, Unreadable::NothingShown)));
     }
 }
 
-/// Waits until too many writes in a row had no answer; says how many.
+/// Waits until the watchdog fires, and returns the number of consecutive unanswered writes.
 async fn unanswered(mut load: watch::Receiver<LoadState>) -> Option<u64> {
     load.wait_for(|state| state.unanswered.is_some()).await.ok()?.unanswered
 }

@@ -1,4 +1,4 @@
-//! Takes the nodes' traces over: after a run, and during a load that makes more records than a trace keeps.
+//! Collects the nodes' traces after a run, and also during a run that would overflow their trace buffers.
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -11,22 +11,22 @@ use crate::systems::{Session, SessionError};
 use labctl_core::config::Experiment;
 use labctl_core::model::{Micros, NodeId};
 
-/// A load of no more copies than this leaves the traces where they are until its end, so that nothing disturbs it: half of what
-/// the lab's leader keeps unless it is told otherwise.
+/// Up to this many replication messages, traces are collected only after the load, to avoid affecting latency. This is
+/// half of labnode's default trace capacity.
 const UNDISTURBED_COPIES: u64 = 500_000;
-/// After how many more copies the traces are taken over.
+/// The number of replication messages between collections.
 const STEP_COPIES: u64 = 25_000;
 
-/// After how many writes each time an experiment's traces are taken over, if they are.
+/// The number of writes between collections, or `None` if traces are collected only after the load.
 fn step(experiment: &Experiment) -> Option<u64> {
     let followers = u64::from(experiment.followers.get());
     let copies = u64::from(experiment.workload.writes.get()) * followers;
-    // The trace of a node that was killed is gone, and the next one's begins with the same numbers.
-    let is_taken = experiment.faults.is_empty() && copies > UNDISTURBED_COPIES;
-    is_taken.then_some((STEP_COPIES / followers.max(1)).max(1))
+    // A restarted node reuses its trace sequence numbers, so incremental collection is unsafe with faults.
+    let is_incremental = experiment.faults.is_empty() && copies > UNDISTURBED_COPIES;
+    is_incremental.then_some((STEP_COPIES / followers.max(1)).max(1))
 }
 
-/// Takes over the traces as the load goes on. It never ends.
+/// Collects traces periodically during the load. Never returns.
 pub(super) async fn take(
     session: &dyn Session,
     experiment: &Experiment,
@@ -40,13 +40,13 @@ pub(super) async fn take(
         };
         next = started + step;
         for node in NodeId::all(experiment.followers) {
-            // What could not be taken now is still there next time, or is counted as dropped in the end.
+            // After a failure, the records are either collected next time or counted as dropped.
             let _ = session.take_trace(node).await;
         }
     }
 }
 
-/// Adds what the nodes recorded of a run that began at `start_us`.
+/// Adds the nodes' traces to the record of a run that began at `start_us`.
 pub(super) async fn collect(
     session: &dyn Session,
     start_us: Micros,
@@ -74,7 +74,7 @@ mod tests {
     use labctl_core::config::Workload;
 
     #[test]
-    fn only_a_load_that_could_fill_a_trace_is_disturbed() {
+    fn only_large_workloads_collect_traces_incrementally() {
         let step_of = |writes: i64| {
             let workload = Workload { writes: writes.try_into().unwrap(), ..Workload::default() };
             step(&Experiment { workload, ..Experiment::default() })

@@ -1,4 +1,4 @@
-//! The nodes of a cluster inside this process, in virtual time.
+//! An in-process cluster that runs in virtual time.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,18 +34,17 @@ pub(super) struct SimSpec {
 }
 
 impl SimSpec {
-    /// A run with a sound leader.
+    /// A run with an unmodified leader.
     pub(super) fn new(name: &ExperimentName, experiment: &Experiment, quorum: Quorum) -> Self {
         Self { name: name.clone(), experiment: experiment.clone(), quorum, alter: |_, _, transport| transport }
     }
 
-    /// Refuses a system that has no code here.
+    /// Rejects systems that cannot be simulated.
     pub(super) fn check_system(&self) -> Result<(), SimError> {
-        let is_here = can_simulate(&self.experiment);
-        is_here.then_some(()).ok_or_else(|| SimError::System(self.experiment.system.name.clone()))
+        let is_supported = can_simulate(&self.experiment);
+        is_supported.then_some(()).ok_or_else(|| SimError::System(self.experiment.system.name.clone()))
     }
 
-    /// The followers, in order.
     pub(super) fn followers(&self) -> impl Iterator<Item = NodeId> {
         NodeId::followers(self.experiment.followers)
     }
@@ -60,8 +59,8 @@ pub(super) struct SimCluster {
 }
 
 impl SimCluster {
-    /// A cluster whose leader reaches its followers as `connect` says. With `arrivals` the leader keeps no trace, and the
-    /// followers have room for that many arrivals in theirs.
+    /// Creates a cluster with the transport that `connect` returns. If `arrivals` is given, it sets the followers'
+    /// trace capacity and disables the leader's trace.
     pub(super) fn new(
         spec: &SimSpec,
         clock: Clock,
@@ -74,7 +73,6 @@ impl SimCluster {
         Ok(Self { leader, followers })
     }
 
-    /// A client of these nodes.
     pub(super) fn client(&self, spec: &SimSpec, clock: Clock) -> DirectClient {
         let followers = (0..).zip(&self.followers);
         let mut nodes: BTreeMap<NodeId, Node> = followers
@@ -85,12 +83,12 @@ impl SimCluster {
     }
 }
 
-/// Leads to the followers' own code, without HTTP.
+/// A transport that calls the followers directly, without HTTP.
 pub(super) fn direct(followers: &[Arc<Follower>]) -> Arc<dyn Transport> {
     Arc::new(DirectTransport::new(followers.to_vec()))
 }
 
-/// A follower with nothing in its store, and with as much room in its trace as given.
+/// Creates an empty follower.
 pub(super) fn new_follower(
     spec: &SimSpec,
     node: NodeId,
@@ -101,7 +99,7 @@ pub(super) fn new_follower(
     Ok(Arc::new(Follower::new(config, clock)))
 }
 
-/// The same of a leader.
+/// Creates an empty leader.
 pub(super) fn new_leader(
     spec: &SimSpec,
     clock: Clock,
@@ -114,7 +112,7 @@ pub(super) fn new_leader(
     Ok(Arc::new(Leader::new(config, clock, transport)))
 }
 
-/// A node's settings, by the variables that a real one would find in its environment.
+/// Builds a node's configuration from the environment variables that a real node would receive.
 fn node_config(
     spec: &SimSpec,
     node: NodeId,

@@ -1,4 +1,4 @@
-//! Why a run in virtual time could not be made.
+//! Simulation errors.
 
 use std::io;
 
@@ -7,27 +7,22 @@ use crate::systems::SessionError;
 use labctl_clusters::ClusterError;
 use labctl_core::model::{NodeId, SystemName};
 
-/// Why a run in virtual time could not be made.
+/// The reason that a simulation failed.
 #[derive(Debug, thiserror::Error)]
 pub enum SimError {
-    /// A node refused its settings, or did not answer.
+    /// A node rejected its configuration or did not respond.
     #[error("{node}: {reason}")]
-    Node {
-        /// Which one.
-        node: NodeId,
-        /// What was seen.
-        reason: String,
-    },
-    /// The experiment measures a system that has no code here.
+    Node { node: NodeId, reason: String },
+    /// The experiment's system cannot be simulated.
     #[error("system {0} cannot run in virtual time")]
     System(SystemName),
-    /// A fault is for a node that the cluster does not have.
+    /// A fault names a node that is not in the cluster.
     #[error("there is no node {0}")]
     UnknownNode(NodeId),
     /// A fault could not be injected.
     #[error(transparent)]
     Fault(ClusterError),
-    /// The paused clock of tokio could not be set up.
+    /// The Tokio runtime could not be created.
     #[error("cannot start virtual time: {0}")]
     Runtime(#[source] io::Error),
     /// The run's configuration could not be written into its manifest.
@@ -50,7 +45,7 @@ impl From<RecordError> for SimError {
     }
 }
 
-/// A fault that could not be injected, as the load driver hears of it.
+/// Converts a failed fault injection to the error type that the load driver expects.
 impl From<SimError> for ClusterError {
     fn from(error: SimError) -> Self {
         match error {

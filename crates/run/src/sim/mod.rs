@@ -1,5 +1,5 @@
-//! Whole runs in virtual time: the nodes' own code, the same load, the same record of it. A
-//! run is a function of the experiment and the quorum alone.
+//! Runs experiments in virtual time, using the same node code, workload and recording as a real run. The result depends
+//! only on the experiment and the quorum.
 
 mod cluster;
 mod error;
@@ -31,8 +31,7 @@ use labctl_core::model::{BackendFacts, Micros, NodeId, Quorum, TimeSpan, VIRTUAL
 /// Runs one quorum of an experiment in virtual time.
 ///
 /// # Errors
-/// When the nodes refuse their settings or do not answer; `Interrupted` once `cancel` is
-/// cancelled.
+/// Fails if a node rejects its configuration or does not respond. Returns `Interrupted` if `cancel` is cancelled.
 pub fn simulate(
     name: &ExperimentName,
     experiment: &Experiment,
@@ -42,7 +41,7 @@ pub fn simulate(
     simulate_watched(name, experiment, quorum, &Unwatched, cancel)
 }
 
-/// As [`simulate`], with somebody who watches its progress.
+/// Like [`simulate`], with progress reporting.
 pub fn simulate_watched(
     name: &ExperimentName,
     experiment: &Experiment,
@@ -53,7 +52,7 @@ pub fn simulate_watched(
     record(&SimSpec::new(name, experiment, quorum), progress, cancel)
 }
 
-/// As [`simulate`], with a leader that is altered.
+/// Like [`simulate`], with a modified leader.
 pub fn simulate_altered(
     name: &ExperimentName,
     experiment: &Experiment,
@@ -64,12 +63,12 @@ pub fn simulate_altered(
     record(&SimSpec { alter, ..SimSpec::new(name, experiment, quorum) }, &Unwatched, cancel)
 }
 
-/// A run with what its leader printed; followers print nothing.
+/// Records a run together with the leader's log. Followers do not log anything.
 fn record(spec: &SimSpec, progress: &dyn Progress, cancel: &CancellationToken) -> Result<RunData, SimError> {
     let (run, printed) = captured(|| {
         in_virtual_time(async |clock| {
             let recorded = match spec.experiment.faults.as_slice() {
-                [] => on_whole_cluster(spec, clock, progress, cancel).await,
+                [] => run_without_faults(spec, clock, progress, cancel).await,
                 _ => faulty::run(spec, clock, progress, cancel).await,
             }?;
             run_data(spec, recorded, TimeSpan::new(clock.now_us()))
@@ -80,7 +79,7 @@ fn record(spec: &SimSpec, progress: &dyn Progress, cancel: &CancellationToken) -
     Ok(run)
 }
 
-async fn on_whole_cluster(
+async fn run_without_faults(
     spec: &SimSpec,
     clock: Clock,
     progress: &dyn Progress,
@@ -91,9 +90,8 @@ async fn on_whole_cluster(
     record_unless_cancelled(client, &spec.experiment, &NoFaults, &clock, progress, cancel).await
 }
 
-/// What `read` makes of the same run, given the run without its traces, the
-/// followers with them, and the run's start on their clock. Takes far less memory than a whole
-/// run: some 500 bytes a write.
+/// Simulates a run without copying its traces, which reduces memory use to about 500 bytes per write. `read` receives
+/// the run, the followers (which still hold their traces) and the start time on their clock.
 pub fn simulate_and<T>(
     name: &ExperimentName,
     experiment: &Experiment,
@@ -115,7 +113,7 @@ pub fn simulate_and<T>(
     result?
 }
 
-/// Progress that is not shown.
+/// Ignores progress events.
 struct Unwatched;
 
 impl Progress for Unwatched {
@@ -123,7 +121,7 @@ impl Progress for Unwatched {
     fn settling(&self, _: u64) {}
 }
 
-/// The run with its manifest, which nothing but the experiment bears on.
+/// Adds a manifest to the record. The manifest omits host details and dates, so that it is reproducible.
 fn run_data(spec: &SimSpec, recorded: RunRecord, wall_us: TimeSpan) -> Result<RunData, SimError> {
     let experiment = &spec.experiment;
     let config_sha256 = config_sha256(experiment).map_err(SimError::Configuration)?;

@@ -47,7 +47,7 @@ fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 #[test]
-fn one_seed_gives_the_same_bytes() {
+fn same_seed_produces_identical_files() {
     let folder = tempfile::tempdir().unwrap();
     let saved = |name: &str| {
         let path = folder.path().join(name);
@@ -62,7 +62,7 @@ fn one_seed_gives_the_same_bytes() {
 }
 
 #[test]
-fn half_a_minute_of_virtual_time_takes_no_time() {
+fn virtual_time_is_faster_than_real_time() {
     let start = Instant::now();
     let virtual_time: TimeSpan = (1..=5).map(|w| run(&Experiment::default(), w).manifest.wall_us).sum();
     assert!(virtual_time > TimeSpan::new(25_000_000), "{virtual_time}");
@@ -70,7 +70,7 @@ fn half_a_minute_of_virtual_time_takes_no_time() {
 }
 
 #[test]
-fn a_write_takes_exactly_its_wth_smallest_delay() {
+fn latency_equals_the_wth_smallest_delay() {
     for w in 1..=5 {
         let overheads = write_overheads(&run(&Experiment::default(), w));
         assert_eq!(overheads.len(), 100, "W = {w}");
@@ -79,7 +79,7 @@ fn a_write_takes_exactly_its_wth_smallest_delay() {
 }
 
 #[test]
-fn the_divergence_of_the_committed_experiment_is_known() {
+fn default_experiment_has_known_divergence() {
     let diverged = |w| {
         let run = run(&Experiment::default(), w);
         assert!(run.manifest.settled);
@@ -89,14 +89,14 @@ fn the_divergence_of_the_committed_experiment_is_known() {
 }
 
 #[test]
-fn followers_that_compare_versions_never_diverge() {
+fn version_checks_prevent_divergence() {
     let mut experiment = Experiment::default();
     experiment.network.order = ReplicationOrder::Version;
     assert_eq!(RunConsistency::of(&run(&experiment, 1)).settled.total.differing(), 0);
 }
 
 #[test]
-fn followers_behind_ordered_links_never_diverge_and_copies_arrive_in_the_order_of_versions() {
+fn ordered_links_preserve_order_and_prevent_divergence() {
     for seed in 0..40 {
         let experiment = ordered(seed);
         let w = i64::from(u32::try_from(seed % 5).unwrap()) + 1;
@@ -112,7 +112,7 @@ fn followers_behind_ordered_links_never_diverge_and_copies_arrive_in_the_order_o
 }
 
 #[test]
-fn the_prediction_of_ordered_links_is_what_the_nodes_own_code_does_over_many_seeds() {
+fn ordered_link_prediction_matches_simulation() {
     const SEEDS: u64 = 60;
     for (w, ack_delay) in [(1, None), (3, Some("uniform(0,200)")), (5, None)] {
         let with = |seed| {
@@ -142,7 +142,7 @@ fn the_prediction_of_ordered_links_is_what_the_nodes_own_code_does_over_many_see
 }
 
 #[test]
-fn an_ordered_link_makes_each_write_take_the_wth_smallest_of_departure_less_entry() {
+fn ordered_links_add_no_overhead() {
     for w in 1..=5 {
         let mut experiment = ordered(42);
         experiment.network.ack_delay = Some("uniform(0,50)".parse().unwrap());
@@ -153,7 +153,7 @@ fn an_ordered_link_makes_each_write_take_the_wth_smallest_of_departure_less_entr
 }
 
 #[test]
-fn without_delays_nothing_takes_time() {
+fn zero_delay_gives_zero_latency() {
     let mut experiment = Experiment::default();
     experiment.network.delay = uniform_ms(0, 0).unwrap();
     experiment.workload.writes = 2_000.try_into().unwrap();
@@ -164,7 +164,7 @@ fn without_delays_nothing_takes_time() {
 }
 
 #[test]
-fn the_limits_hold_in_virtual_time_and_the_log_tells() {
+fn timeouts_apply_and_are_logged() {
     let mut experiment = Experiment::default();
     experiment.network.replication_timeout_s = Timeout::try_from(0.5).unwrap();
     let run = run(&experiment, 5);
@@ -178,7 +178,7 @@ fn the_limits_hold_in_virtual_time_and_the_log_tells() {
 }
 
 #[test]
-fn a_cancelled_simulation_ends() {
+fn cancellation_interrupts_the_simulation() {
     let cancel = CancellationToken::new();
     cancel.cancel();
     let name = "quorum".parse().unwrap();
@@ -186,7 +186,7 @@ fn a_cancelled_simulation_ends() {
     assert!(matches!(ended, Err(SimError::Interrupted)));
 }
 
-/// The lab in an open loop of 200 writes a second, whose keys are drawn.
+/// The default experiment as an open loop with 200 writes/s and Zipf-distributed keys.
 fn open_loop() -> Experiment {
     let mut experiment = Experiment::default();
     experiment.workload.writes = 400.try_into().unwrap();
@@ -198,7 +198,7 @@ fn open_loop() -> Experiment {
 }
 
 #[test]
-fn a_write_of_an_open_loop_starts_at_its_time_with_its_key_at_every_quorum() {
+fn open_loop_schedule_is_independent_of_quorum() {
     let experiment = open_loop();
     let (starts, keys) = (experiment.workload.intended_starts(42).unwrap(), experiment.workload.key_numbers(42));
     for w in [1, 5] {
@@ -209,7 +209,7 @@ fn a_write_of_an_open_loop_starts_at_its_time_with_its_key_at_every_quorum() {
                 (*start_us, Some(*start_us), &Key::from(format!("k{key}")))
             );
         }
-        // Nothing but its own delays holds a write up.
+        // Latency consists only of the write's own replication delays.
         assert!(write_overheads(&run).iter().all(|write| write.overhead_us == Micros::ZERO), "W = {w}");
         let latency = Latency::of(&run);
         let (mean, predicted) = (latency.mean.unwrap(), latency.predicted.unwrap().mean_ms);
@@ -218,7 +218,7 @@ fn a_write_of_an_open_loop_starts_at_its_time_with_its_key_at_every_quorum() {
 }
 
 #[test]
-fn a_pool_that_is_too_small_holds_writes_up_and_nothing_is_predicted() {
+fn insufficient_concurrency_delays_writes_and_disables_prediction() {
     let mut experiment = open_loop();
     experiment.workload.concurrency = 20.try_into().unwrap();
     let run = run(&experiment, 5);
@@ -229,7 +229,7 @@ fn a_pool_that_is_too_small_holds_writes_up_and_nothing_is_predicted() {
 }
 
 #[test]
-fn the_model_plays_an_open_loop_as_the_simulation_does() {
+fn open_loop_model_matches_simulation() {
     for concurrency in [1_000, 20] {
         let mut experiment = open_loop();
         experiment.workload.concurrency = concurrency.try_into().unwrap();
@@ -238,7 +238,7 @@ fn the_model_plays_an_open_loop_as_the_simulation_does() {
         let pairs = RunConsistency::of(&run).settled.total;
         assert_eq!(expected.pairs, pairs.pairs());
         let load_ms = run.manifest.load_us.as_ms();
-        // One run is one draw of the model.
+        // A run is one sample from the model's distribution.
         assert!(
             expected.load_ms.low * 0.95 < load_ms && load_ms < expected.load_ms.high * 1.05,
             "{load_ms} {expected:?}"
@@ -249,7 +249,7 @@ fn the_model_plays_an_open_loop_as_the_simulation_does() {
 }
 
 #[test]
-fn theory_of_ordered_links_plays_the_moments_of_an_open_loop() {
+fn ordered_link_prediction_uses_the_open_loop_schedule() {
     let mut experiment = open_loop();
     experiment.network = ordered(42).network;
     let run = run(&experiment, 3);

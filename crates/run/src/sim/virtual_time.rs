@@ -1,4 +1,4 @@
-//! Runs work in virtual time, with what the nodes in it print, until it is done or cancelled.
+//! Runs futures in virtual time, with cancellation and log capture.
 
 use std::io::{self, Write};
 use std::sync::{Arc, Mutex};
@@ -14,13 +14,12 @@ use crate::systems::labnode::{Client, LabSession};
 use labctl_core::config::Experiment;
 use labctl_core::model::ignore_poison;
 
-/// How many units of tokio's time are one of virtual time. tokio's timers count milliseconds;
-/// stretched so they count microseconds, and no delay is rounded.
+/// The ratio of Tokio time to virtual time. It gives Tokio's millisecond timers microsecond resolution, so that delays
+/// are not rounded.
 const STRETCH: u32 = 1_000;
 
-/// Runs a future to its end on this thread, in virtual time: its clock stands still while
-/// anything can be done and then jumps to the next deadline. Tasks it has not waited for are
-/// dropped with it.
+/// Runs a future to completion on this thread. The clock is paused while any task is runnable and then jumps to the
+/// next deadline. Tasks that are still running at the end are dropped.
 pub(super) fn in_virtual_time<F: Future>(work: impl FnOnce(Clock) -> F) -> Result<F::Output, SimError> {
     let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
     let runtime = runtime.map_err(SimError::Runtime)?;
@@ -40,7 +39,7 @@ pub(super) async fn record_unless_cancelled<C: Client, I: Injector>(
     unless_cancelled(record(&session, experiment, injector, clock, progress), cancel).await
 }
 
-/// What `work` brings, unless it is cancelled.
+/// Awaits `work`, or returns `Interrupted` on cancellation.
 pub(super) async fn unless_cancelled<T>(
     work: impl Future<Output = Result<T, RecordError>>,
     cancel: &CancellationToken,
@@ -52,9 +51,9 @@ pub(super) async fn unless_cancelled<T>(
     }
 }
 
-/// Runs `work` and returns what the nodes in it printed, without times and colours.
+/// Runs `work` and captures its log output, without timestamps or colours.
 pub(super) fn captured<T>(work: impl FnOnce() -> T) -> (T, Vec<u8>) {
-    let printed = Printed::default();
+    let printed = LogBuffer::default();
     let writer = printed.clone();
     let subscriber = tracing_subscriber::fmt()
         .with_writer(move || writer.clone())
@@ -67,11 +66,11 @@ pub(super) fn captured<T>(work: impl FnOnce() -> T) -> (T, Vec<u8>) {
     (result, bytes)
 }
 
-/// Bytes that clones share.
+/// A log buffer that is shared between clones.
 #[derive(Clone, Default)]
-struct Printed(Arc<Mutex<Vec<u8>>>);
+struct LogBuffer(Arc<Mutex<Vec<u8>>>);
 
-impl Write for Printed {
+impl Write for LogBuffer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         ignore_poison(self.0.lock()).write(bytes)
     }

@@ -1,4 +1,4 @@
-//! Breaks things while the load runs, when the experiment says so, and keeps what was done when.
+//! Injects the experiment's faults on schedule and records their timeline.
 
 #[cfg(test)]
 mod tests;
@@ -17,42 +17,42 @@ use labctl_core::config::{Fault, FaultAction, Trigger};
 use labctl_core::data::FaultRow;
 use labctl_core::model::{Act, Micros, NodeId, TimeSpan, WriteId};
 
-/// Does to a cluster what a fault says.
+/// Applies fault actions to a cluster.
 pub trait Injector: Sync {
-    /// Carries one action out. A node that is to be reachable afterwards answers when this is done.
+    /// Applies one action. If the action restores a node, the node is ready when this returns.
     fn inject(&self, action: &FaultAction) -> impl Future<Output = Result<(), ClusterError>> + Send;
 
-    /// What faults.csv tells of an action beyond its kind.
+    /// The text of the `detail` column in faults.csv.
     fn detail(&self, action: &FaultAction) -> Option<String> {
         action.detail.clone()
     }
 
-    /// Has the delays of proxies begin now, if there are proxies.
+    /// Starts the delay schedule of the cluster's proxies, if it has any.
     fn start_epoch(&self) -> impl Future<Output = Result<(), ClusterError>> + Send {
         std::future::ready(Ok(()))
     }
 }
 
-/// For experiments in which nothing is broken.
+/// The injector for experiments without faults.
 #[derive(Debug, Clone, Copy)]
 pub struct NoFaults;
 
 impl Injector for NoFaults {
     async fn inject(&self, action: &FaultAction) -> Result<(), ClusterError> {
-        Err(ClusterError::Setup(format!("{action}: nothing can be broken here")))
+        Err(ClusterError::Setup(format!("{action}: this cluster does not support fault injection")))
     }
 }
 
-/// How far the load has come.
+/// The progress of the workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct LoadState {
-    /// How many writes have been started; they start in the order of their numbers.
+    /// The number of writes started. Writes start in ascending order.
     pub(super) started: u64,
-    /// Whether the last answer has come.
+    /// Whether the workload has completed.
     pub(super) over: bool,
     /// The write that was acknowledged first.
     pub(super) acknowledged: Option<WriteId>,
-    /// How many writes in a row had no answer, where that are too many.
+    /// The number of consecutive unanswered writes, set when the watchdog fires.
     pub(super) unanswered: Option<u64>,
 }
 
@@ -60,20 +60,20 @@ pub(super) struct LoadState {
 struct Step {
     at: Trigger,
     action: FaultAction,
-    /// The step that has to be done before.
+    /// The index of the step that must complete first.
     after: Option<usize>,
     done: bool,
 }
 
-/// What is to be done, and what was.
+/// The pending and completed fault actions of a run.
 pub(super) struct FaultRun<'a, I> {
     steps: Vec<Step>,
     injector: &'a I,
     clock: &'a Clock,
-    /// What was done; times are on the clock.
+    /// The completed actions, with absolute times on `clock`.
     timeline: Vec<FaultRow>,
     hidden: BTreeSet<NodeId>,
-    /// Who is told once of the leader's death.
+    /// Signals a permanent leader failure.
     on_death: Option<oneshot::Sender<LeaderDeath>>,
     death: Option<oneshot::Receiver<LeaderDeath>>,
 }
@@ -87,30 +87,30 @@ impl<'a, I: Injector> FaultRun<'a, I> {
             steps.push(begin);
             steps.extend(fault.until.map(|at| Step { at, action: fault.ending(), after, done: false }));
         }
-        let (tell, death) = oneshot::channel();
+        let (sender, death) = oneshot::channel();
         let (timeline, hidden) = (Vec::new(), BTreeSet::new());
-        Self { steps, injector, clock, timeline, hidden, on_death: Some(tell), death: Some(death) }
+        Self { steps, injector, clock, timeline, hidden, on_death: Some(sender), death: Some(death) }
     }
 
     pub(super) const fn injector(&self) -> &'a I {
         self.injector
     }
 
-    /// Tells once of the leader's death when it is in force. What comes is an error if the load is over before.
+    /// Takes the receiver that signals a permanent leader failure. The channel closes if the load ends first.
     pub(super) fn leader_death(&mut self) -> Option<oneshot::Receiver<LeaderDeath>> {
         self.death.take()
     }
 
-    /// Does what is to be in force from the first write on.
+    /// Injects the faults that must be active before the first write.
     pub(super) async fn before_load(&mut self) -> Result<(), ClusterError> {
         while let Some(index) = self.next(|step| step.at.is_before_load()) {
-            self.carry_out(index).await?;
+            self.apply(index).await?;
         }
         Ok(())
     }
 
-    /// Does each step when its time comes, one after the other, until the load is over. What
-    /// has not come up by then never happens; what has begun is finished.
+    /// Applies the steps sequentially as they become due. When the load ends, a step in progress is completed and the
+    /// remaining steps are skipped.
     pub(super) async fn run(
         &mut self,
         start_us: Micros,
@@ -123,10 +123,10 @@ impl<'a, I: Injector> FaultRun<'a, I> {
             }
             let now_us = self.now();
             if let Some(index) = self.next(|step| is_due(step.at, state.started, now_us.since(start_us))) {
-                self.carry_out(index).await?;
+                self.apply(index).await?;
                 continue;
             }
-            let next = self.steps.iter().filter(|step| self.is_open(step)).filter_map(|step| time_of(step.at)).min();
+            let next = self.steps.iter().filter(|step| self.is_pending(step)).filter_map(|step| time_of(step.at)).min();
             let wait = next.map(|at| (start_us + TimeSpan::from(at)).since(now_us).to_duration());
             tokio::select! {
                 biased;
@@ -139,17 +139,17 @@ impl<'a, I: Injector> FaultRun<'a, I> {
         Ok(())
     }
 
-    /// The first step, in the order of the file, that is open and fit.
-    fn next(&self, fit: impl Fn(&Step) -> bool) -> Option<usize> {
-        self.steps.iter().position(|step| self.is_open(step) && fit(step))
+    /// The first pending step that satisfies `predicate`, in configuration order.
+    fn next(&self, predicate: impl Fn(&Step) -> bool) -> Option<usize> {
+        self.steps.iter().position(|step| self.is_pending(step) && predicate(step))
     }
 
-    fn is_open(&self, step: &Step) -> bool {
+    fn is_pending(&self, step: &Step) -> bool {
         !step.done && step.after.and_then(|before| self.steps.get(before)).is_none_or(|before| before.done)
     }
 
-    async fn carry_out(&mut self, index: usize) -> Result<(), ClusterError> {
-        let is_for_good = !self.steps.iter().any(|step| step.after == Some(index));
+    async fn apply(&mut self, index: usize) -> Result<(), ClusterError> {
+        let is_permanent = !self.steps.iter().any(|step| step.after == Some(index));
         let Some(step) = self.steps.get_mut(index) else { return Ok(()) };
         step.done = true;
         let action = step.action.clone();
@@ -163,11 +163,11 @@ impl<'a, I: Injector> FaultRun<'a, I> {
         }
         if action.node.is_leader()
             && action.event.ends_the_node()
-            && is_for_good
-            && let Some(tell) = self.on_death.take()
+            && is_permanent
+            && let Some(sender) = self.on_death.take()
         {
-            // Nobody listens if no follower is to take its place.
-            let _ = tell.send(LeaderDeath { begun_us, hidden: self.hidden.clone() });
+            // There is no receiver unless the experiment requests a failover.
+            let _ = sender.send(LeaderDeath { begun_us, hidden: self.hidden.clone() });
         }
         self.timeline.push(FaultRow {
             begun_us,
@@ -183,22 +183,21 @@ impl<'a, I: Injector> FaultRun<'a, I> {
         self.clock.now_us().into()
     }
 
-    /// Whether a client can ask this node now.
+    /// Whether a fault currently prevents clients from reaching `node`.
     pub(super) fn is_hidden(&self, node: NodeId) -> bool {
         self.hidden.contains(&node)
     }
 
-    /// What the faults have left behind.
     pub(super) fn after_faults(&self) -> ExpectedAfterFaults {
         let has_ended = |begin| self.steps.iter().any(|step| step.after == Some(begin) && step.done);
         let begun = self.steps.iter().enumerate().filter(|(_, step)| step.after.is_none() && step.done);
         let broken = begun.filter(|(begin, _)| !has_ended(*begin)).map(|(_, step)| step.action.node.to_string());
         let ends = |row: &&FaultRow| row.kind.ended_by().is_none();
-        let mended = self.timeline.iter().filter(ends).map(|row| row.ended_us).max();
-        ExpectedAfterFaults { broken: broken.collect(), mended_us: mended }
+        let recovered = self.timeline.iter().filter(ends).map(|row| row.ended_us).max();
+        ExpectedAfterFaults { broken: broken.collect(), recovered_us: recovered }
     }
 
-    /// What was done, with times from the start of the load.
+    /// The completed actions, with times relative to the start of the load.
     pub(super) fn rows(&self, start_us: Micros) -> Vec<FaultRow> {
         let row = |row: &FaultRow| FaultRow {
             begun_us: row.begun_us - start_us,
@@ -223,7 +222,7 @@ fn time_of(at: Trigger) -> Option<Duration> {
     }
 }
 
-/// Waits on the clock; for ever without a time.
+/// Sleeps for `wait`, or forever if it is `None`.
 async fn sleep(clock: &Clock, wait: Option<Duration>) {
     match wait {
         Some(wait) => clock.sleep(wait).await,

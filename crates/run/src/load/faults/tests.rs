@@ -9,10 +9,10 @@ use labctl_core::config::{CutFrom, FaultKind, Kill, Partition, Pause, Slow, Stop
 use labctl_core::data::FaultEvent;
 use labctl_core::model::NodeId;
 
-/// How long the scripted cluster takes for anything.
-const TAKES: Duration = Duration::from_millis(200);
+/// The duration of every action on the scripted cluster.
+const ACTION_TIME: Duration = Duration::from_millis(200);
 
-/// A cluster that only notes what is done to it.
+/// A cluster that only records the actions applied to it.
 struct Scripted {
     clock: Clock,
     done: Mutex<Vec<(u64, String)>>,
@@ -24,7 +24,7 @@ impl Scripted {
         Self { clock: Clock::at_zero(), done: Mutex::default(), fails_at: None }
     }
 
-    /// What was done, and the millisecond at which it began.
+    /// The start time in milliseconds and the description of each action.
     fn done(&self) -> Vec<(u64, String)> {
         self.done.lock().unwrap().clone()
     }
@@ -34,7 +34,7 @@ impl Injector for Scripted {
     async fn inject(&self, action: &FaultAction) -> Result<(), ClusterError> {
         let text = action.to_string();
         self.done.lock().unwrap().push((self.clock.now_us() / 1000, text.clone()));
-        self.clock.sleep(TAKES).await;
+        self.clock.sleep(ACTION_TIME).await;
         match self.fails_at {
             Some(fails) if fails == text => Err(ClusterError::Setup("no".to_owned())),
             _ => Ok(()),
@@ -50,7 +50,7 @@ fn fault(node: &str, kind: FaultKind, begin: &str, end: Option<&str>) -> Fault {
     Fault { at: at(begin), node: node.parse().unwrap(), kind, until: end.map(at) }
 }
 
-/// A load that starts a write every 100 ms, the first at once, and is over after `writes` of them.
+/// Starts `writes` writes at intervals of 100 ms, the first immediately.
 async fn load(clock: &Clock, state: watch::Sender<LoadState>, writes: u64) {
     for write in 0..writes {
         state.send_modify(|state| state.started = write + 1);
@@ -59,7 +59,7 @@ async fn load(clock: &Clock, state: watch::Sender<LoadState>, writes: u64) {
     state.send_modify(|state| state.over = true);
 }
 
-/// Runs these faults beside a load of `writes` writes, from 1000 ms on.
+/// Injects `faults` during a load that starts at 1000 ms.
 async fn run<'a>(
     faults: &[Fault],
     cluster: &'a Scripted,
@@ -79,7 +79,7 @@ fn texts(steps: &[(u64, &str)]) -> Vec<(u64, String)> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_step_is_done_when_its_write_starts_or_its_time_comes() {
+async fn steps_trigger_on_write_number_or_time() {
     let cluster = Scripted::new();
     let faults = [
         fault("f5", FaultKind::Kill(Kill {}), "3", Some("7")),
@@ -95,7 +95,7 @@ async fn each_step_is_done_when_its_write_starts_or_its_time_comes() {
         (2500, "pause f1"),
         // Write 8 started long before, but the fault had not begun.
         (2700, "resume f1"),
-        // Its time came while the cluster was busy.
+        // This step became due while the previous one was in progress.
         (2900, "heal f2"),
     ];
     assert_eq!(cluster.done(), texts(&expected));
@@ -110,7 +110,7 @@ async fn each_step_is_done_when_its_write_starts_or_its_time_comes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_due_together_is_done_in_the_order_of_the_file() {
+async fn simultaneous_steps_run_in_configuration_order() {
     let cluster = Scripted::new();
     let faults = ["f3", "f1", "f2"].map(|node| fault(node, FaultKind::Pause(Pause {}), "2", None));
     run(&faults, &cluster, 20).await.1.unwrap();
@@ -118,7 +118,7 @@ async fn what_is_due_together_is_done_in_the_order_of_the_file() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_fault_from_the_start_is_there_before_the_first_write() {
+async fn initial_faults_precede_the_first_write() {
     let cluster = Scripted::new();
     let slow = fault("f3", FaultKind::Slow(Slow { delay_ms: 1500 }), "0", Some("4"));
     let paused = fault("f4", FaultKind::Pause(Pause {}), "0s", None);
@@ -131,7 +131,7 @@ async fn a_fault_from_the_start_is_there_before_the_first_write() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_end_of_the_load_is_the_end_of_it_but_what_has_begun_is_finished() {
+async fn end_of_load_completes_the_current_step_and_skips_the_rest() {
     let cluster = Scripted::new();
     let faults =
         [fault("f1", FaultKind::Kill(Kill {}), "4", Some("8")), fault("f2", FaultKind::Stop(Stop {}), "60s", None)];
@@ -144,16 +144,16 @@ async fn the_end_of_the_load_is_the_end_of_it_but_what_has_begun_is_finished() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_cannot_be_done_is_an_error() {
+async fn failed_injection_is_an_error() {
     let cluster = Scripted { fails_at: Some("restart f1"), ..Scripted::new() };
     let (run, ended) = run(&[fault("f1", FaultKind::Kill(Kill {}), "1", Some("5"))], &cluster, 20).await;
     assert_eq!(ended.unwrap_err().to_string(), "no");
-    // What did not come about is not in the timeline, and the node stays hidden.
+    // The failed restart is not in the timeline, and the node remains unreachable.
     assert!(run.rows(Micros::ZERO).len() == 1 && run.is_hidden(NodeId::Follower(0)));
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_faults_there_is_nothing_to_wait_for() {
+async fn returns_immediately_without_faults() {
     let clock = Clock::at_zero();
     let (_sender, state) = watch::channel(LoadState::default());
     FaultRun::new(&[], &NoFaults, &clock).run(Micros::ZERO, state).await.unwrap();

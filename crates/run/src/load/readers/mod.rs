@@ -1,11 +1,10 @@
-//! Probing readers: what each follower has, found out as a client can.
+//! Measures replication lag by polling the followers.
 //!
-//! Each follower is asked in a separate session, which asks for the keys of writes that it has not shown yet, again and
-//! again. An interval from the last answer without a write to the first with it holds its arrival. That is why asking
-//! begins with the write, not with its acknowledgement: what arrives before the acknowledgement would have no beginning.
+//! Each follower has one poller, which repeatedly reads the keys whose writes it has not yet seen. A write arrived
+//! between the last response without it and the first response with it. Polling starts when a write is sent, not when
+//! it is acknowledged, because an earlier arrival would otherwise have no lower bound.
 //!
-//! A system that reads several keys in one request is asked for all of them at once, and one whose state is a list of
-//! messages for the whole list: such a round costs one request, however many keys it asks for.
+//! If the system supports multi-key reads or stores a single log, one request covers many keys.
 
 use std::collections::BTreeMap;
 use std::iter::repeat_n;
@@ -26,52 +25,50 @@ use labctl_core::model::{Micros, NodeId, TimeSpan, WriteId, ignore_poison};
 #[expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]
 mod tests;
 
-/// Most requests in a second, of all followers together.
+/// The maximum request rate across all followers.
 const MAX_REQUESTS_PER_S: u32 = 4_000;
-/// Most requests to one follower at a time, and so most connections to it.
-const MAX_AT_ONCE: usize = 4;
-/// A reader asks for at most one half of its time.
-const PARTS_OF_TIME: u32 = 2;
-/// Answers that take this long on average cost a node, and a machine that runs several, what the writes need.
+/// The maximum number of concurrent requests, and therefore connections, per follower.
+const MAX_CONCURRENT: usize = 4;
+/// A poller has requests in flight for at most half of the time.
+const DUTY_CYCLE_DIVISOR: u32 = 2;
+/// Above this mean response time, polling competes noticeably with the writes for CPU.
 const COSTLY: Duration = Duration::from_micros(500);
-/// Where answers are costly all readers together ask for a fifth of the time, each one key at a time: what is asked at once
-/// is what writes queue behind.
-const PARTS_IF_COSTLY: u32 = 5;
-/// A key whose newest write is this many times as old as the time since it was last asked for waits: a copy that is late, or never
-/// comes, is asked for every hundredth of its age. At the interval that follows from the network this begins at twice the longest
-/// delay.
-const PARTS_OF_AGE: i64 = 100;
+/// When reads are costly, the pollers together are active for a fifth of the time. Each reads one key at a time,
+/// because writes would queue behind a burst of reads.
+const COSTLY_DUTY_CYCLE_DIVISOR: u32 = 5;
+/// A key is polled at most once per hundredth of the age of its newest unseen write, so polling backs off for late or
+/// lost writes. With the default interval, the backoff begins at twice the maximum delay.
+const BACKOFF_DIVISOR: i64 = 100;
 const MAX_KEYS_IN_A_REQUEST: usize = 500;
-/// So many reads without any answer, and a follower is asked no more until the last round: its system answers no reads.
-const MAX_IN_VAIN: usize = 200;
-/// Most reads of a run, of all followers together: 100 bytes each in memory and on disk.
+/// If this many reads fail and none succeeds, the follower is not polled again until the final round.
+const MAX_INITIAL_FAILURES: usize = 200;
+/// The maximum number of reads per run. Each takes about 100 bytes in memory and on disk.
 const MAX_READS: usize = 2_000_000;
 
-/// Writes that were sent, in their order, and whether the run is over.
+/// The writes sent so far, in order.
 #[derive(Debug, Default)]
 pub(super) struct SentWrites {
     writes: Mutex<Vec<WriteId>>,
 }
 
 impl SentWrites {
-    /// Takes note that a write is sent now.
     pub(super) fn push(&self, write: WriteId) {
         ignore_poison(self.writes.lock()).push(write);
     }
 
-    /// The writes from a number on.
+    /// Returns the writes starting at index `first`.
     fn since(&self, first: usize) -> Vec<WriteId> {
         ignore_poison(self.writes.lock()).get(first..).map_or_else(Vec::new, <[WriteId]>::to_vec)
     }
 }
 
-/// What all readers of a run share.
+/// State shared by the pollers of a run.
 pub(super) struct Readers<'a> {
     pub(super) session: &'a dyn Session,
     pub(super) plan: &'a Plan,
     pub(super) experiment: &'a Experiment,
     pub(super) clock: &'a Clock,
-    /// The run's start on that clock.
+    /// The start of the run on `clock`.
     pub(super) start_us: Micros,
     pub(super) sent: &'a SentWrites,
     /// Whether the system's state is one list of messages.
@@ -79,7 +76,7 @@ pub(super) struct Readers<'a> {
     pub(super) leftovers: &'a Leftovers<'a>,
 }
 
-/// What one round asks a follower.
+/// The kind of request used to poll a follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum RequestKind {
     EachKey,
@@ -89,16 +86,16 @@ enum RequestKind {
 }
 
 impl RequestKind {
-    /// How many keys are asked for before the next answer is waited for.
+    /// The number of keys per batch.
     const fn keys_at_a_time(self) -> usize {
         match self {
-            Self::EachKey => MAX_AT_ONCE,
+            Self::EachKey => MAX_CONCURRENT,
             Self::ManyKeys => MAX_KEYS_IN_A_REQUEST,
             Self::WholeLog => usize::MAX,
         }
     }
 
-    /// How many requests a round for this number of keys makes.
+    /// The number of requests needed to read `keys` keys.
     const fn requests(self, keys: usize) -> usize {
         match self {
             Self::EachKey => keys,
@@ -108,61 +105,59 @@ impl RequestKind {
 }
 
 impl Readers<'_> {
-    /// Reads until `over` turns true, and then each key with a write that was not seen once more. Returns what that took of the
-    /// followers, too.
+    /// Polls until `over` becomes true, then reads every key with an unseen write once more. Returns the reads and the
+    /// load that they caused.
     pub(super) async fn run(&self, over: watch::Receiver<bool>) -> (Vec<ReadRow>, ReadingCost) {
         let followers = self.experiment.followers.get();
         let readers = (0..followers).map(|index| Reader::new(self, index, followers).run(over.clone()));
         let (mut rows, mut cost) = (Vec::new(), ReadingCost::default());
-        for (of_one, cost_of_one) in join_all(readers).await {
-            rows.extend(of_one);
-            cost.requests += cost_of_one.requests;
-            cost.answering_us += cost_of_one.answering_us;
+        for (follower_rows, follower_cost) in join_all(readers).await {
+            rows.extend(follower_rows);
+            cost.requests += follower_cost.requests;
+            cost.answering_us += follower_cost.answering_us;
         }
         rows.sort_by_key(|row: &ReadRow| (row.start_us, row.session, row.read));
         (0..).zip(&mut rows).for_each(|(number, row)| row.read = number);
         (rows, cost)
     }
 
-    /// For how long a write is waited for: its own time limits, and then as long as a copy may take.
-    fn patience(&self) -> TimeSpan {
+    /// How long to poll for a write: the request timeout plus the replication timeout.
+    fn timeout(&self) -> TimeSpan {
         let network = &self.experiment.network;
         TimeSpan::from(network.global_request_timeout_s.duration() + network.replication_timeout_s.duration())
     }
 }
 
-/// What a follower has not shown of one key.
+/// The writes to one key that a follower has not yet returned.
 #[derive(Debug, Default)]
 struct Unseen {
-    /// When each of its writes was heard of.
+    /// The time at which the poller learned of each write.
     writes: BTreeMap<WriteId, Micros>,
-    /// When the key was last asked for.
-    asked: Option<Micros>,
+    /// When the key was last polled.
+    polled: Option<Micros>,
 }
 
 impl Unseen {
-    /// Whether to ask for the key now: something of it may still arrive, and has not been asked for a moment ago, measured by
-    /// how long it has been on its way.
-    fn is_due(&self, now: Micros, patience: TimeSpan) -> bool {
-        let newest = self.writes.values().filter(|heard| **heard + patience > now).max();
-        let age = |heard: Micros| (now - heard).get();
-        newest.is_some_and(|newest| self.asked.is_none_or(|asked| age(asked) * PARTS_OF_AGE >= age(*newest)))
+    /// Whether a write may still arrive and the backoff interval has elapsed.
+    fn is_due(&self, now: Micros, timeout: TimeSpan) -> bool {
+        let newest = self.writes.values().filter(|noticed| **noticed + timeout > now).max();
+        let age = |noticed: Micros| (now - noticed).get();
+        newest.is_some_and(|newest| self.polled.is_none_or(|polled| age(polled) * BACKOFF_DIVISOR >= age(*newest)))
     }
 }
 
 struct Reader<'a> {
-    of: &'a Readers<'a>,
+    shared: &'a Readers<'a>,
     index: u32,
     node: NodeId,
-    /// From one round to the next.
+    /// The time between rounds.
     interval: Duration,
     request_kind: RequestKind,
-    /// The least time from one request to the next.
+    /// The minimum time between requests.
     spacing: Duration,
-    most_reads: usize,
-    /// How many writes it has heard of.
-    heard: usize,
-    /// By key: what it has not seen.
+    max_reads: usize,
+    /// The number of sent writes already added to `unseen`.
+    noticed: usize,
     unseen: BTreeMap<&'a str, Unseen>,
     was_answered: bool,
     rows: Vec<ReadRow>,
@@ -170,22 +165,22 @@ struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    fn new(of: &'a Readers<'a>, index: u32, followers: u32) -> Self {
+    fn new(shared: &'a Readers<'a>, index: u32, followers: u32) -> Self {
         Self {
-            of,
+            shared,
             index,
             node: NodeId::Follower(index),
-            interval: of.experiment.probe_interval().duration(),
-            request_kind: if of.is_log {
+            interval: shared.experiment.probe_interval().duration(),
+            request_kind: if shared.is_log {
                 RequestKind::WholeLog
-            } else if of.session.reads_many() {
+            } else if shared.session.reads_many() {
                 RequestKind::ManyKeys
             } else {
                 RequestKind::EachKey
             },
             spacing: Duration::from_secs(1) * followers / MAX_REQUESTS_PER_S,
-            most_reads: MAX_READS / followers.max(1) as usize,
-            heard: 0,
+            max_reads: MAX_READS / followers.max(1) as usize,
+            noticed: 0,
             unseen: BTreeMap::new(),
             was_answered: false,
             rows: Vec::new(),
@@ -194,40 +189,40 @@ impl<'a> Reader<'a> {
     }
 
     async fn run(mut self, mut over: watch::Receiver<bool>) -> (Vec<ReadRow>, ReadingCost) {
-        // Readers take turns, so that they do not ask all nodes at the same instant.
-        let turn = self.interval * self.index / self.of.experiment.followers.get().max(1);
-        let mut next = self.now() + TimeSpan::from(turn);
+        // Stagger the pollers, so that they do not query all nodes at the same instant.
+        let offset = self.interval * self.index / self.shared.experiment.followers.get().max(1);
+        let mut next = self.now() + TimeSpan::from(offset);
         loop {
             tokio::select! {
                 biased;
                 _ = over.wait_for(|over| *over) => break,
-                () = self.of.clock.sleep_until_us(clock_us(next)) => {}
+                () = self.shared.clock.sleep_until_us(clock_us(next)) => {}
             }
             self.note_sent();
             let now = self.now();
-            let is_in_vain = !self.was_answered && self.rows.len() >= MAX_IN_VAIN;
-            let mut asked = if is_in_vain { Vec::new() } else { self.due_keys(now) };
+            let has_given_up = !self.was_answered && self.rows.len() >= MAX_INITIAL_FAILURES;
+            let mut polled = if has_given_up { Vec::new() } else { self.due_keys(now) };
             let is_costly = self.is_costly();
             if is_costly && self.request_kind == RequestKind::EachKey {
-                asked.sort_by_key(|key| self.unseen.get(key).and_then(|unseen| unseen.asked));
-                asked.truncate(1);
+                polled.sort_by_key(|key| self.unseen.get(key).and_then(|unseen| unseen.polled));
+                polled.truncate(1);
             }
-            let spaced: Duration = repeat_n(self.spacing, self.request_kind.requests(asked.len())).sum();
+            let spaced: Duration = repeat_n(self.spacing, self.request_kind.requests(polled.len())).sum();
             let pause = self.interval.max(spaced);
-            self.ask(&asked).await;
+            self.poll(&polled).await;
             let took = self.now().since(now).to_duration();
-            let followers = self.of.experiment.followers.get();
-            let parts = if is_costly { PARTS_IF_COSTLY * followers } else { PARTS_OF_TIME };
-            next = now + TimeSpan::from(pause.max(took * parts));
+            let followers = self.shared.experiment.followers.get();
+            let divisor = if is_costly { COSTLY_DUTY_CYCLE_DIVISOR * followers } else { DUTY_CYCLE_DIVISOR };
+            next = now + TimeSpan::from(pause.max(took * divisor));
         }
         self.note_sent();
         let unseen: Vec<&str> = self.unseen.keys().copied().collect();
-        self.ask(&unseen).await;
+        self.poll(&unseen).await;
         (self.rows, self.cost)
     }
 
-    /// Whether answers take so long that asking for them changes what is measured. A system that reads many keys in one request
-    /// is asked once a round anyway.
+    /// Whether reads are slow enough to affect the measurement. Multi-key reads are exempt, because they need only one
+    /// request per round.
     fn is_costly(&self) -> bool {
         let answering = self.cost.answering_us.to_duration();
         self.request_kind != RequestKind::ManyKeys
@@ -235,51 +230,53 @@ impl<'a> Reader<'a> {
     }
 
     fn now(&self) -> Micros {
-        Micros::from(self.of.clock.now_us())
+        Micros::from(self.shared.clock.now_us())
     }
 
-    /// Takes note of the writes that were sent meanwhile.
+    /// Adds the writes sent since the previous round to `unseen`.
     fn note_sent(&mut self) {
         let now = self.now();
-        let sent = self.of.sent.since(self.heard);
-        self.heard += sent.len();
+        let sent = self.shared.sent.since(self.noticed);
+        self.noticed += sent.len();
         for write in sent {
-            if let Some(planned) = usize::try_from(write.get()).ok().and_then(|index| self.of.plan.writes.get(index)) {
+            if let Some(planned) =
+                usize::try_from(write.get()).ok().and_then(|index| self.shared.plan.writes.get(index))
+            {
                 self.unseen.entry(&planned.key).or_default().writes.insert(write, now);
             }
         }
     }
 
-    /// Keys to ask for now.
     fn due_keys(&self, now: Micros) -> Vec<&'a str> {
-        let patience = self.of.patience();
-        self.unseen.iter().filter(|(_, unseen)| unseen.is_due(now, patience)).map(|(key, _)| *key).collect()
+        let timeout = self.shared.timeout();
+        self.unseen.iter().filter(|(_, unseen)| unseen.is_due(now, timeout)).map(|(key, _)| *key).collect()
     }
 
-    /// Asks for these keys, not for the rest of them once an answer does not come.
-    async fn ask(&mut self, keys: &[&'a str]) {
-        for some in keys.chunks(self.request_kind.keys_at_a_time()) {
-            if self.rows.len() + some.len() > self.most_reads {
+    /// Reads `keys` in batches, stopping after the first batch with a failure.
+    async fn poll(&mut self, keys: &[&'a str]) {
+        for batch in keys.chunks(self.request_kind.keys_at_a_time()) {
+            if self.rows.len() + batch.len() > self.max_reads {
                 return;
             }
             let now = self.now();
-            for key in some {
+            for key in batch {
                 if let Some(unseen) = self.unseen.get_mut(key) {
-                    unseen.asked = Some(now);
+                    unseen.polled = Some(now);
                 }
             }
-            let answers = match self.request_kind {
-                RequestKind::EachKey => join_all(some.iter().map(|key| self.read(key))).await,
-                RequestKind::ManyKeys => self.read_many(some).await,
-                RequestKind::WholeLog => self.read_log(some).await,
+            let responses = match self.request_kind {
+                RequestKind::EachKey => join_all(batch.iter().map(|key| self.read(key))).await,
+                RequestKind::ManyKeys => self.read_many(batch).await,
+                RequestKind::WholeLog => self.read_log(batch).await,
             };
-            // One request a key, or one for all keys.
-            let requests = if self.request_kind == RequestKind::EachKey { answers.len() } else { answers.len().min(1) };
+            // There is either one request per key or one request for the whole batch.
+            let requests =
+                if self.request_kind == RequestKind::EachKey { responses.len() } else { responses.len().min(1) };
             self.cost.requests += requests as u64;
-            self.cost.answering_us += answers.iter().take(requests).map(|row| row.latency_us).sum();
-            self.was_answered |= answers.iter().any(|row| row.outcome != ReadOutcome::Failed);
-            let has_failed = answers.iter().any(|row| row.outcome == ReadOutcome::Failed);
-            for row in answers {
+            self.cost.answering_us += responses.iter().take(requests).map(|row| row.latency_us).sum();
+            self.was_answered |= responses.iter().any(|row| row.outcome != ReadOutcome::Failed);
+            let has_failed = responses.iter().any(|row| row.outcome == ReadOutcome::Failed);
+            for row in responses {
                 self.note_seen(&row.key, row.write);
                 self.rows.push(ReadRow { read: self.rows.len() as u64, ..row });
             }
@@ -291,73 +288,74 @@ impl<'a> Reader<'a> {
 
     async fn read(&self, key: &str) -> ReadRow {
         let began = self.now();
-        let answer = self.of.session.read(self.node, key).await;
-        self.row(key, began, self.now(), answer)
+        let response = self.shared.session.read(self.node, key).await;
+        self.row(key, began, self.now(), response)
     }
 
-    /// Reads keys in one request. If it fails there is one row, of the first of them.
+    /// Reads `keys` in one request. A failure produces a single row, for the first key.
     async fn read_many(&self, keys: &[&str]) -> Vec<ReadRow> {
         let began = self.now();
-        let answer = self.of.session.read_many(self.node, keys).await;
+        let response = self.shared.session.read_many(self.node, keys).await;
         let ended = self.now();
-        match answer {
+        match response {
             Ok(found) => keys.iter().zip(found).map(|(key, found)| self.row(key, began, ended, Ok(found))).collect(),
             Err(error) => keys.first().map(|key| self.row(key, began, ended, Err(error))).into_iter().collect(),
         }
     }
 
-    /// Reads the list of messages. For each key there is a row for each message that was not seen before, in the order of the
-    /// list; if there is none, a row for the last message of the key.
+    /// Reads the whole log. Returns one row per new message, in log order within each key. A key without new messages
+    /// gets one row for its last message.
     async fn read_log(&self, keys: &[&str]) -> Vec<ReadRow> {
         let began = self.now();
-        let answer = self.of.session.dump(self.node).await;
+        let response = self.shared.session.dump(self.node).await;
         let ended = self.now();
-        let dump = match answer {
+        let dump = match response {
             Ok(dump) => dump,
             Err(error) => return keys.first().map(|key| self.row(key, began, ended, Err(error))).into_iter().collect(),
         };
         let mut messages: Vec<(&String, &String)> = dump.store.iter().collect();
-        // Place #10000 comes after #9999.
-        messages.sort_by_key(|(place, _)| (place.len(), *place));
-        let mut of_key: BTreeMap<&str, Vec<(WriteId, &String)>> = BTreeMap::new();
+        // Sort numerically: #10000 comes after #9999.
+        messages.sort_by_key(|(position, _)| (position.len(), *position));
+        let mut by_key: BTreeMap<&str, Vec<(WriteId, &String)>> = BTreeMap::new();
         for (_, message) in messages {
-            if let Some(write) = self.of.plan.write_of(message) {
-                of_key.entry(&write.key).or_default().push((write.id, message));
+            if let Some(write) = self.shared.plan.write_of(message) {
+                by_key.entry(&write.key).or_default().push((write.id, message));
             }
         }
         let found = |message: &String| Ok(Some(Found { value: message.clone(), version: None }));
         let rows = |key: &&str| {
-            let all = of_key.get(key).map_or(&[][..], Vec::as_slice);
+            let all = by_key.get(key).map_or(&[][..], Vec::as_slice);
             let is_new = |write: &WriteId| self.unseen.get(key).is_some_and(|unseen| unseen.writes.contains_key(write));
-            let mut shown: Vec<_> = all.iter().filter(|(write, _)| is_new(write)).map(|(_, one)| found(one)).collect();
+            let mut shown: Vec<_> =
+                all.iter().filter(|(write, _)| is_new(write)).map(|(_, message)| found(message)).collect();
             if shown.is_empty() {
                 shown.push(all.last().map_or(Ok(None), |(_, last)| found(last)));
             }
-            shown.into_iter().map(|answer| self.row(key, began, ended, answer)).collect::<Vec<_>>()
+            shown.into_iter().map(|response| self.row(key, began, ended, response)).collect::<Vec<_>>()
         };
         keys.iter().flat_map(rows).collect()
     }
 
-    /// What an answer says of one key. A value from before the run counts as none.
-    fn row(&self, key: &str, began: Micros, ended: Micros, answer: Result<Option<Found>, SessionError>) -> ReadRow {
+    /// Converts a response to a row. A value that predates the run counts as absent.
+    fn row(&self, key: &str, began: Micros, ended: Micros, response: Result<Option<Found>, SessionError>) -> ReadRow {
         let mut row = ReadRow {
             read: 0,
             purpose: ReadPurpose::Probe,
             session: self.index,
             node: self.node,
             key: key.into(),
-            start_us: began - self.of.start_us,
+            start_us: began - self.shared.start_us,
             latency_us: ended.since(began),
             outcome: ReadOutcome::Absent,
             write: None,
             version: None,
             error: None,
         };
-        match answer {
-            Ok(Some(found)) if !self.of.leftovers.has(self.node, key, &found.value) => {
+        match response {
+            Ok(Some(found)) if !self.shared.leftovers.has(self.node, key, &found.value) => {
                 (row.outcome, row.version) = (ReadOutcome::Found, found.version);
-                row.write = self.of.plan.write_of(&found.value).map(|write| write.id);
-                row.error = row.write.is_none().then(|| "a value that no write of this run wrote".to_owned());
+                row.write = self.shared.plan.write_of(&found.value).map(|write| write.id);
+                row.error = row.write.is_none().then(|| "the value was not written by this run".to_owned());
             }
             Ok(_) => {}
             Err(error) => (row.outcome, row.error) = (ReadOutcome::Failed, Some(error.to_string())),
@@ -365,7 +363,6 @@ impl<'a> Reader<'a> {
         row
     }
 
-    /// Takes note of a write that the follower has.
     fn note_seen(&mut self, key: &str, write: Option<WriteId>) {
         let (Some(write), Some(unseen)) = (write, self.unseen.get_mut(key)) else { return };
         unseen.writes.remove(&write);
@@ -375,7 +372,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// A moment as the clock has it.
+/// Converts a time to the clock's unsigned representation.
 fn clock_us(at: Micros) -> u64 {
     u64::try_from(at.get()).unwrap_or(0)
 }

@@ -10,10 +10,10 @@ use crate::systems::{PendingCopies, PlannedWrite, SettleLimits, Trace, WriteAnsw
 use labctl_core::config::Workload;
 use labctl_core::model::{Endpoints, Role, StoreDump};
 
-/// Followers that have each write some milliseconds after it was sent, and take some to answer.
+/// Followers with fixed replication delays and a fixed response time.
 struct Followers {
     clock: Clock,
-    /// By follower: how long a copy takes. `None`: its reads fail.
+    /// The replication delay per follower. `None` makes the follower's reads fail.
     delays_ms: Vec<Option<u64>>,
     answer_ms: u64,
     /// Whether one request may read several keys.
@@ -21,15 +21,15 @@ struct Followers {
     /// Value and time, by key.
     sent: Mutex<BTreeMap<String, Vec<(String, u64)>>>,
     requests: AtomicUsize,
-    asked_now: AtomicUsize,
-    asked_most: AtomicUsize,
+    in_flight: AtomicUsize,
+    peak_in_flight: AtomicUsize,
 }
 
 impl Followers {
     fn new(clock: Clock, delays_ms: &[Option<u64>], answer_ms: u64) -> Self {
-        let (sent, requests, asked_now, asked_most) = Default::default();
+        let (sent, requests, in_flight, peak_in_flight) = Default::default();
         let (delays_ms, reads_many) = (delays_ms.to_vec(), false);
-        Self { clock, delays_ms, answer_ms, reads_many, sent, requests, asked_now, asked_most }
+        Self { clock, delays_ms, answer_ms, reads_many, sent, requests, in_flight, peak_in_flight }
     }
 
     fn send(&self, write: &PlannedWrite) {
@@ -43,7 +43,7 @@ impl Followers {
         Some(self.arrived(sent.get(key), delay_ms).last().map(|(value, _)| value.clone()))
     }
 
-    /// Of writes that were sent, those that have arrived.
+    /// Filters `sent` to the writes that have arrived.
     fn arrived<'a>(
         &self,
         sent: Option<&'a Vec<(String, u64)>>,
@@ -53,13 +53,13 @@ impl Followers {
         sent.into_iter().flatten().filter(move |(_, at_us)| at_us + delay_ms * 1_000 <= now_us)
     }
 
-    /// A request and the time that it takes.
+    /// Counts a request and delays its response.
     async fn request<T>(&self, answer: impl FnOnce() -> T) -> T {
         self.requests.fetch_add(1, Ordering::Relaxed);
-        let now = self.asked_now.fetch_add(1, Ordering::Relaxed) + 1;
-        self.asked_most.fetch_max(now, Ordering::Relaxed);
+        let now = self.in_flight.fetch_add(1, Ordering::Relaxed) + 1;
+        self.peak_in_flight.fetch_max(now, Ordering::Relaxed);
         self.clock.sleep(Duration::from_millis(self.answer_ms)).await;
-        self.asked_now.fetch_sub(1, Ordering::Relaxed);
+        self.in_flight.fetch_sub(1, Ordering::Relaxed);
         answer()
     }
 
@@ -96,7 +96,7 @@ impl Session for Followers {
             let delay_ms = self.delays_ms[node.follower_index().unwrap()]
                 .ok_or_else(|| SessionError::new(node, "GET /", "refused"))?;
             let sent = self.sent.lock().unwrap();
-            let mut arrived: Vec<_> = sent.values().flat_map(|of_key| self.arrived(Some(of_key), delay_ms)).collect();
+            let mut arrived: Vec<_> = sent.values().flat_map(|writes| self.arrived(Some(writes), delay_ms)).collect();
             arrived.sort_by_key(|(_, at_us)| *at_us);
             let store = (1..).zip(arrived).map(|(place, (value, _))| (format!("#{place:04}"), value.clone())).collect();
             Ok(StoreDump { node: node.to_string(), role: Role::Follower, store, versions: BTreeMap::new() })
@@ -123,12 +123,12 @@ impl Session for Followers {
     fn redirect(&self, _: &Endpoints) {}
 }
 
-/// What readers read while these writes are sent, `every_ms` apart, and for `then_ms` after.
+/// Polls while writes are sent `every_ms` apart, and for another `then_ms` afterwards.
 async fn probe(followers: &Followers, workload: Workload, every_ms: u64, then_ms: u64) -> Vec<ReadRow> {
     probe_state(followers, workload, every_ms, then_ms, false).await
 }
 
-/// The same, of followers whose state is a list of messages or is not.
+/// Like [`probe`], optionally treating the followers as logs.
 async fn probe_state(
     followers: &Followers,
     workload: Workload,
@@ -170,20 +170,20 @@ fn workload(writes: i64, keys: i64) -> Workload {
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_arrival_lies_between_the_last_answer_without_the_write_and_the_first_with_it() {
+async fn polls_bracket_each_arrival() {
     let followers = Followers::new(Clock::at_zero(), &[Some(35), Some(200)], 0);
     let rows = probe(&followers, workload(5, 5), 30, 400).await;
     for write in 0..5_u64 {
         for (index, delay_ms) in [(0, 35), (1, 200)] {
             let arrived = Micros::from((write * 30 + delay_ms) * 1_000);
-            let of_copy =
+            let polls =
                 || rows.iter().filter(|row| row.node == NodeId::Follower(index) && *row.key == format!("k{write}"));
-            let with = of_copy().find(|row| row.write == Some(WriteId::new(write))).unwrap();
-            let without = of_copy().rfind(|row| row.outcome == ReadOutcome::Absent).unwrap();
+            let with = polls().find(|row| row.write == Some(WriteId::new(write))).unwrap();
+            let without = polls().rfind(|row| row.outcome == ReadOutcome::Absent).unwrap();
             assert!(without.start_us <= arrived && arrived <= with.end(), "{without:?} {with:?}");
             assert!(with.end() - without.start_us <= Micros::new(22_000), "{without:?} {with:?}");
-            let after = of_copy().filter(|row| row.start_us > with.start_us).count();
-            assert_eq!(after, 0, "nobody asks for what was seen");
+            let after = polls().filter(|row| row.start_us > with.start_us).count();
+            assert_eq!(after, 0, "polling stops once the write is seen");
         }
     }
     let numbers: BTreeSet<u64> = rows.iter().map(|row| row.read).collect();
@@ -191,58 +191,58 @@ async fn each_arrival_lies_between_the_last_answer_without_the_write_and_the_fir
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_follower_whose_reads_fail_is_asked_one_time_a_round_and_holds_nobody_up() {
+async fn failing_follower_is_throttled_and_does_not_delay_others() {
     let followers = Followers::new(Clock::at_zero(), &[None, Some(15)], 0);
     let rows = probe(&followers, workload(20, 20), 0, 200).await;
     let (failed, others): (Vec<_>, Vec<_>) = rows.iter().partition(|row| row.node == NodeId::Follower(0));
     assert!(failed.iter().all(|row| row.outcome == ReadOutcome::Failed && row.write.is_none()));
     assert_eq!(failed[0].error.as_deref(), Some("f1: GET k0: refused"));
-    assert!(failed.len() <= 22 * MAX_AT_ONCE, "{}", failed.len());
+    assert!(failed.len() <= 22 * MAX_CONCURRENT, "{}", failed.len());
     let failed = probe(&Followers::new(Clock::at_zero(), &[None], 0), workload(1, 1), 0, 60_000).await;
-    assert_eq!(failed.len(), MAX_IN_VAIN + 1, "asked no more but in the last round");
+    assert_eq!(failed.len(), MAX_INITIAL_FAILURES + 1, "only the final round follows the initial failures");
     let seen: BTreeSet<_> = others.iter().filter_map(|row| row.write).collect();
     assert_eq!(seen.len(), 20);
 }
 
 #[tokio::test(start_paused = true)]
-async fn reads_are_bounded_in_rate_and_at_a_time() {
+async fn polling_rate_and_concurrency_are_bounded() {
     let followers = Followers::new(Clock::at_zero(), &[Some(100_000); 5], 0);
     let rows = probe(&followers, workload(1_000, 1_000), 0, 2_000).await;
     let last_round = 5 * 1_000;
     assert!(rows.len() <= 2 * MAX_REQUESTS_PER_S as usize + 2 * last_round, "{}", rows.len());
     assert!(rows.len() >= MAX_REQUESTS_PER_S as usize, "{}", rows.len());
-    assert!(followers.asked_most.load(Ordering::Relaxed) <= 5 * MAX_AT_ONCE);
+    assert!(followers.peak_in_flight.load(Ordering::Relaxed) <= 5 * MAX_CONCURRENT);
 }
 
 #[tokio::test(start_paused = true)]
-async fn where_one_request_reads_many_keys_a_round_costs_one_and_the_interval_is_kept() {
+async fn multi_key_reads_maintain_the_interval() {
     let followers = Followers { reads_many: true, ..Followers::new(Clock::at_zero(), &[Some(300); 5], 1) };
     let rows = probe(&followers, workload(1_000, 1_000), 0, 600).await;
-    // 61 rounds at most of two requests for 500 keys each, and the last one.
+    // There are at most 61 rounds plus the final round, each with two requests of 500 keys.
     let requests = followers.requests.load(Ordering::Relaxed);
     assert!(requests <= 5 * 2 * 62, "{requests}");
     for follower in 0..5 {
-        let of_copy = || rows.iter().filter(|row| row.node == NodeId::Follower(follower) && row.key == "k777");
-        let with = of_copy().find(|row| row.write.is_some()).unwrap();
-        let without = of_copy().rfind(|row| row.outcome == ReadOutcome::Absent).unwrap();
+        let polls = || rows.iter().filter(|row| row.node == NodeId::Follower(follower) && row.key == "k777");
+        let with = polls().find(|row| row.write.is_some()).unwrap();
+        let without = polls().rfind(|row| row.outcome == ReadOutcome::Absent).unwrap();
         assert!(without.start_us <= Micros::new(300_000) && with.end() >= Micros::new(300_000));
         assert!(with.end() - without.start_us <= Micros::new(14_000), "{without:?} {with:?}");
     }
     let refused = Followers { reads_many: true, ..Followers::new(Clock::at_zero(), &[None], 0) };
     let rows = probe(&refused, workload(20, 20), 0, 100).await;
     let requests = refused.requests.load(Ordering::Relaxed);
-    assert_eq!(rows.len(), requests, "one row of a request that failed");
+    assert_eq!(rows.len(), requests, "one row per failed request");
     assert!(rows.iter().all(|row| row.outcome == ReadOutcome::Failed && row.key == "k0"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_list_of_messages_shows_each_message_once_in_its_order() {
+async fn log_messages_are_recorded_once_in_order() {
     let followers = Followers::new(Clock::at_zero(), &[Some(35)], 1);
-    // Three messages of one key arrive between two looks.
+    // Three messages for one key arrive between two polls.
     let rows = probe_state(&followers, workload(6, 2), 1, 200, true).await;
     let shown: Vec<u64> =
         rows.iter().filter(|row| row.key == "k0").filter_map(|row| row.write).map(WriteId::get).collect();
-    assert_eq!(shown, [0, 2, 4], "and nobody asks for what was seen");
+    assert_eq!(shown, [0, 2, 4], "each message is recorded once");
     let starts: BTreeSet<Micros> = rows.iter().filter(|row| row.write.is_some()).map(|row| row.start_us).collect();
     assert_eq!(starts.len(), 1, "{rows:?}");
     let absent = rows.iter().rfind(|row| row.outcome == ReadOutcome::Absent).unwrap();
@@ -250,45 +250,45 @@ async fn a_list_of_messages_shows_each_message_once_in_its_order() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_last_round_comes_when_all_is_over_and_a_write_is_not_waited_for_without_end() {
+async fn polling_times_out_and_ends_with_a_final_round() {
     let followers = Followers::new(Clock::at_zero(), &[Some(3_600_000)], 0);
     let rows = probe(&followers, workload(1, 1), 0, 60_000).await;
-    let patience = Experiment::default().network.replication_timeout_s.duration()
+    let timeout = Experiment::default().network.replication_timeout_s.duration()
         + Experiment::default().network.global_request_timeout_s.duration();
-    let rounds = usize::try_from(patience.as_millis() / 10).unwrap();
+    let rounds = usize::try_from(timeout.as_millis() / 10).unwrap();
     assert!(rows.len() <= rounds + 3, "{} of {rounds}", rows.len());
     assert_eq!(rows.last().unwrap().start_us, Micros::new(60_000_000));
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_late_is_asked_for_less_and_less_often_and_its_arrival_is_known_to_a_fiftieth() {
+async fn backoff_keeps_arrival_error_within_two_percent() {
     let followers = Followers::new(Clock::at_zero(), &[Some(900), Some(5_000)], 0);
     let rows = probe(&followers, workload(1, 1), 0, 6_000).await;
     for (index, delay_ms, width_ms) in [(0, 900, 20), (1, 5_000, 100)] {
-        let of_copy = || rows.iter().filter(|row| row.node == NodeId::Follower(index));
-        let with = of_copy().find(|row| row.write.is_some()).unwrap();
-        let without = of_copy().rfind(|row| row.outcome == ReadOutcome::Absent).unwrap();
+        let polls = || rows.iter().filter(|row| row.node == NodeId::Follower(index));
+        let with = polls().find(|row| row.write.is_some()).unwrap();
+        let without = polls().rfind(|row| row.outcome == ReadOutcome::Absent).unwrap();
         let arrived = Micros::new(delay_ms * 1_000);
         assert!(without.start_us <= arrived && arrived <= with.end(), "{without:?} {with:?}");
         assert!(with.end() - without.start_us <= Micros::new(width_ms * 1_000), "{without:?} {with:?}");
     }
-    // A hundred in the first second, and 100 ln 5 until the fifth; at each interval they would have been five hundred.
+    // Expect 100 polls in the first second and 100 ln 5 in the next four, compared with 500 without backoff.
     let asked = rows.iter().filter(|row| row.node == NodeId::Follower(1)).count();
     assert!((200..=270).contains(&asked), "{asked}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn followers_that_take_long_for_an_answer_are_asked_for_a_fifth_of_the_time_and_one_key_at_a_time() {
+async fn costly_reads_are_throttled() {
     let followers = Followers::new(Clock::at_zero(), &[Some(100_000); 5], 4);
     let rows = probe(&followers, workload(20, 20), 0, 10_000).await;
     let last_round = 5 * 20;
-    // Of 10 s, 2 s for requests of 4 ms; a first round with several at a time finds out how long they take.
+    // A fifth of 10 s allows 500 requests of 4 ms. The first round is not throttled.
     assert!((450..=600 + last_round).contains(&rows.len()), "{}", rows.len());
     let late = rows.iter().filter(|row| (1_000_000..9_900_000).contains(&row.start_us.get())).collect::<Vec<_>>();
     for follower in 0..5 {
-        let of_one: Vec<_> = late.iter().filter(|row| row.node == NodeId::Follower(follower)).collect();
-        assert!(of_one.windows(2).all(|pair| pair[0].end() + TimeSpan::new(90_000) <= pair[1].start_us));
-        let keys: BTreeSet<&str> = of_one.iter().map(|row| row.key.as_str()).collect();
-        assert_eq!(keys.len(), 20, "each has its turn");
+        let polls: Vec<_> = late.iter().filter(|row| row.node == NodeId::Follower(follower)).collect();
+        assert!(polls.windows(2).all(|pair| pair[0].end() + TimeSpan::new(90_000) <= pair[1].start_us));
+        let keys: BTreeSet<&str> = polls.iter().map(|row| row.key.as_str()).collect();
+        assert_eq!(keys.len(), 20, "every key is polled");
     }
 }

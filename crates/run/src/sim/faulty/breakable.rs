@@ -1,4 +1,4 @@
-//! A cluster in virtual time whose nodes can be killed, frozen, cut off and slowed.
+//! A simulated cluster whose nodes can be killed, paused, partitioned and slowed.
 
 use std::sync::{Arc, Mutex, MutexGuard, RwLock};
 
@@ -11,26 +11,25 @@ use crate::sim::error::SimError;
 use crate::systems::labnode::DirectClient;
 use labctl_core::model::{Act, NodeId, ignore_poison};
 
-/// A [`SimCluster`] that faults work on as they do on local processes.
+/// A [`SimCluster`] on which faults have the same effects as on local processes.
 pub(super) struct BreakableCluster {
     spec: SimSpec,
     clock: Clock,
-    /// How each follower is, and the leader's link to it.
+    /// The state of each follower and of the leader's link to it.
     pub(super) links: Vec<NodeLink>,
-    /// How the leader is, and its clients' link to it.
+    /// The state of the leader and of the clients' link to it.
     pub(super) leader_link: NodeLink,
-    now: Mutex<Now>,
+    current: Mutex<Instances>,
 }
 
-/// What a restart replaces.
-struct Now {
+/// The parts of the cluster that a restart replaces.
+struct Instances {
     nodes: SimCluster,
-    /// Leads from this leader to these followers.
+    /// Connects the current leader to the current followers.
     transport: BreakableTransport,
 }
 
 impl BreakableCluster {
-    /// A whole cluster.
     pub(super) fn new(spec: &SimSpec, clock: Clock) -> Result<Self, SimError> {
         let links: Vec<NodeLink> = spec.followers().map(|_| NodeLink::default()).collect();
         let followers = Arc::new(RwLock::new(direct(&[])));
@@ -39,39 +38,39 @@ impl BreakableCluster {
             *ignore_poison(transport.followers.write()) = direct(followers);
             Arc::new(transport.clone())
         })?;
-        let now = Mutex::new(Now { nodes, transport });
-        Ok(Self { spec: spec.clone(), clock, links, leader_link: NodeLink::default(), now })
+        let current = Mutex::new(Instances { nodes, transport });
+        Ok(Self { spec: spec.clone(), clock, links, leader_link: NodeLink::default(), current })
     }
 
-    /// A client of the nodes that there are now, whatever their condition.
+    /// A client for the current nodes that bypasses all faults.
     pub(super) fn client(&self) -> DirectClient {
-        self.now().nodes.client(&self.spec, self.clock)
+        self.current().nodes.client(&self.spec, self.clock)
     }
 
-    /// Does one thing to a node or to its links.
+    /// Applies one action to a node or its links.
     ///
     /// # Errors
-    /// When there is no such node, or one that is started again refuses its settings.
-    pub(super) fn carry_out(&self, node: NodeId, act: Act) -> Result<(), SimError> {
+    /// Fails if the node does not exist, or rejects its configuration on restart.
+    pub(super) fn apply(&self, node: NodeId, act: Act) -> Result<(), SimError> {
         match act {
             Act::Kill | Act::Stop => self.change(node, NodeState::die),
             Act::Start => self.restart(node),
-            Act::Freeze => self.change(node, |now| now.frozen = true),
-            Act::Thaw => self.change(node, |now| now.frozen = false),
+            Act::Freeze => self.change(node, |current| current.frozen = true),
+            Act::Thaw => self.change(node, |current| current.frozen = false),
             Act::Cut => self.change_links(node, LinkMode::Cut),
             Act::Mute => self.change_links(node, LinkMode::Mute),
             Act::Slow { added_ms } => self.change_links(node, LinkMode::Slow { added_ms }),
             Act::Pass => self.change_links(node, LinkMode::Pass),
-            Act::Hide => self.change_link(node, |now| now.hidden = true),
-            Act::Show => self.change_link(node, |now| now.hidden = false),
+            Act::Hide => self.change_link(node, |current| current.hidden = true),
+            Act::Show => self.change_link(node, |current| current.hidden = false),
         }
     }
 
-    fn now(&self) -> MutexGuard<'_, Now> {
-        ignore_poison(self.now.lock())
+    fn current(&self) -> MutexGuard<'_, Instances> {
+        ignore_poison(self.current.lock())
     }
 
-    /// The link to a node: the clients' to the leader, or the leader's to a follower.
+    /// The inbound link of a node: from the clients for the leader, and from the leader for a follower.
     fn link(&self, node: NodeId) -> Result<&NodeLink, SimError> {
         let found = match node {
             NodeId::Leader => Some(&self.leader_link),
@@ -80,41 +79,41 @@ impl BreakableCluster {
         found.ok_or(SimError::UnknownNode(node))
     }
 
-    /// Changes how a node looks to those that take the link to it.
+    /// Updates the state of a node's inbound link.
     fn change_link(&self, node: NodeId, change: impl Fn(&mut NodeState)) -> Result<(), SimError> {
         self.link(node)?.change(&change);
         Ok(())
     }
 
-    /// Changes all links between a node and others: the leader's own to its followers as well.
+    /// Sets the mode of all of a node's links. For the leader, this includes its links to the followers.
     fn change_links(&self, node: NodeId, mode: LinkMode) -> Result<(), SimError> {
-        let change = |now: &mut NodeState| now.mode = mode;
+        let change = |current: &mut NodeState| current.mode = mode;
         if node.is_leader() {
             self.links.iter().for_each(|link| link.change(change));
         }
         self.change_link(node, change)
     }
 
-    /// Changes a node.
+    /// Updates a node's state. For the leader, this also affects its outgoing messages.
     fn change(&self, node: NodeId, change: impl Fn(&mut NodeState)) -> Result<(), SimError> {
         if node.is_leader() {
-            self.now().transport.leader.change(&change);
+            self.current().transport.leader.change(&change);
         }
         self.change_link(node, change)
     }
 
-    /// Puts an empty node in the place of one that is down.
+    /// Replaces a stopped node with an empty one.
     fn restart(&self, node: NodeId) -> Result<(), SimError> {
-        let mut now = self.now();
+        let mut current = self.current();
         if let Some(index) = node.follower_index() {
             let follower = new_follower(&self.spec, node, self.clock, None)?;
-            now.nodes.followers.splice(index..=index, [follower]);
-            *ignore_poison(now.transport.followers.write()) = direct(&now.nodes.followers);
+            current.nodes.followers.splice(index..=index, [follower]);
+            *ignore_poison(current.transport.followers.write()) = direct(&current.nodes.followers);
         } else {
-            now.transport.leader = NodeLink::default();
-            now.nodes.leader = new_leader(&self.spec, self.clock, None, Arc::new(now.transport.clone()))?;
+            current.transport.leader = NodeLink::default();
+            current.nodes.leader = new_leader(&self.spec, self.clock, None, Arc::new(current.transport.clone()))?;
         }
-        drop(now);
-        self.change_link(node, |now| (now.down, now.frozen) = (false, false))
+        drop(current);
+        self.change_link(node, |current| (current.down, current.frozen) = (false, false))
     }
 }

@@ -1,4 +1,4 @@
-//! What can happen to a node in virtual time, and to what is sent to it.
+//! The fault state of a simulated node and its effect on messages.
 
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
@@ -12,34 +12,33 @@ use labctl_core::model::ignore_poison;
 /// The state of a node and of the link to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct NodeState {
-    /// The node does not run: connections are refused.
+    /// The node is not running, so connections are refused.
     pub(super) down: bool,
-    /// How often the node went down. What was on its way to it then is dropped, also if it is up again before that would
-    /// have arrived.
+    /// The number of times the node has stopped. A change drops the messages in transit, even if the node restarts
+    /// before they would have arrived.
     pub(super) deaths: u32,
-    /// The node runs, and does nothing.
+    /// The node is paused.
     pub(super) frozen: bool,
-    /// Nothing that clients ask gets through to the node.
+    /// Clients cannot reach the node.
     pub(super) hidden: bool,
-    /// What the link to the node does.
     pub(super) mode: LinkMode,
 }
 
-/// What a link does with what is sent over it.
+/// How a link treats messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum LinkMode {
     #[default]
     Pass,
     /// Messages to the node take `added_ms` longer.
     Slow { added_ms: u32 },
-    /// Nothing gets through, in neither direction.
+    /// Messages are blocked in both directions.
     Cut,
-    /// What the node answers does not get through.
+    /// The node's responses are blocked.
     Mute,
 }
 
 impl LinkMode {
-    /// How much longer what is sent to the node takes.
+    /// The extra delay for messages to the node.
     fn added(self) -> Duration {
         match self {
             Self::Slow { added_ms } => Duration::from_millis(added_ms.into()),
@@ -48,15 +47,15 @@ impl LinkMode {
     }
 }
 
-/// What was sent to a node that is down, or went down.
+/// The destination was down, or stopped while the message was in transit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("connection refused")]
 pub(super) struct Refused;
 
 /// The link to one node. Clones share it.
 ///
-/// Waiting tasks go on in the order in which they came: tokio's `watch` would wake them in a
-/// random one, and no run would be like another.
+/// Waiting tasks resume in FIFO order. Tokio's `watch` channel wakes tasks in random order, which would make runs
+/// irreproducible.
 #[derive(Debug, Clone, Default)]
 pub(super) struct NodeLink(Arc<Shared>);
 
@@ -67,7 +66,6 @@ struct Shared {
 }
 
 impl NodeState {
-    /// Ends the node.
     pub(super) fn die(&mut self) {
         self.down = true;
         self.deaths = self.deaths.saturating_add(1);
@@ -75,12 +73,11 @@ impl NodeState {
 }
 
 impl NodeLink {
-    /// Its state now.
     pub(super) fn state(&self) -> NodeState {
         *ignore_poison(self.0.state.lock())
     }
 
-    /// Breaks or mends it.
+    /// Updates the state and wakes the waiting tasks.
     pub(super) fn change(&self, change: impl FnOnce(&mut NodeState)) {
         let mut state = ignore_poison(self.0.state.lock());
         change(&mut state);
@@ -88,7 +85,7 @@ impl NodeLink {
         self.0.changed.notify_waiters();
     }
 
-    /// Waits until what is sent now gets to the node, which may be frozen.
+    /// Waits until a message sent now reaches the node. The node may be paused.
     ///
     /// # Errors
     /// [`Refused`] if the node is down, or goes down meanwhile.
@@ -100,60 +97,61 @@ impl NodeLink {
         let passed = async {
             self.healed().await?;
             clock.sleep(self.state().mode.added()).await;
-            // What was in flight when the link was cut stays there until it heals.
+            // A message that is in transit when a partition begins is held until the partition heals.
             self.healed().await
         };
         tokio::select! {
             biased;
-            _ = self.until(|now| now.deaths != deaths) => Err(Refused),
+            _ = self.until(|state| state.deaths != deaths) => Err(Refused),
             passed = passed => passed,
         }
     }
 
-    /// Waits until something gets through.
+    /// Waits until the link is not partitioned.
     pub(super) async fn healed(&self) -> Result<(), Refused> {
-        self.unless_down(|now| now.mode != LinkMode::Cut).await
+        self.unless_down(|state| state.mode != LinkMode::Cut).await
     }
 
-    /// Waits until what the node answers gets back.
+    /// Waits until the link delivers the node's responses.
     ///
     /// # Errors
     /// [`Refused`] if the node is down, or goes down meanwhile.
     pub(super) async fn answers_pass(&self) -> Result<(), Refused> {
         let NodeState { down, deaths, .. } = self.state();
-        let now =
-            self.until(|now| down || now.deaths != deaths || !matches!(now.mode, LinkMode::Cut | LinkMode::Mute)).await;
-        if down || now.deaths != deaths { Err(Refused) } else { Ok(()) }
+        let state = self
+            .until(|state| down || state.deaths != deaths || !matches!(state.mode, LinkMode::Cut | LinkMode::Mute))
+            .await;
+        if down || state.deaths != deaths { Err(Refused) } else { Ok(()) }
     }
 
-    /// Waits until the node does something.
+    /// Waits until the node is not paused.
     pub(super) async fn thawed(&self) -> Result<(), Refused> {
-        self.unless_down(|now| !now.frozen).await
+        self.unless_down(|state| !state.frozen).await
     }
 
-    /// Waits until what a client asks gets to the node, and it does something.
+    /// Waits until the node is reachable by clients and not paused.
     pub(super) async fn answers_clients(&self) -> Result<(), Refused> {
-        self.unless_down(|now| !now.hidden && !now.frozen).await
+        self.unless_down(|state| !state.hidden && !state.frozen).await
     }
 
     /// Waits until the node is down.
     pub(super) async fn broken(&self) {
-        self.until(|now| now.down).await;
+        self.until(|state| state.down).await;
     }
 
-    async fn unless_down(&self, fit: impl Fn(NodeState) -> bool) -> Result<(), Refused> {
-        let now = self.until(|now| now.down || fit(now)).await;
-        if now.down { Err(Refused) } else { Ok(()) }
+    async fn unless_down(&self, predicate: impl Fn(NodeState) -> bool) -> Result<(), Refused> {
+        let state = self.until(|state| state.down || predicate(state)).await;
+        if state.down { Err(Refused) } else { Ok(()) }
     }
 
-    async fn until(&self, fit: impl Fn(NodeState) -> bool) -> NodeState {
+    async fn until(&self, predicate: impl Fn(NodeState) -> bool) -> NodeState {
         loop {
             let mut changed = pin!(self.0.changed.notified());
-            // Before it is looked at, so that no change goes unseen.
+            // Register before reading the state, so that no change is missed.
             changed.as_mut().enable();
-            let now = self.state();
-            if fit(now) {
-                return now;
+            let state = self.state();
+            if predicate(state) {
+                return state;
             }
             changed.await;
         }

@@ -1,4 +1,4 @@
-//! Virtual time in which something breaks.
+//! Fault injection in virtual time.
 
 mod breakable;
 mod link_state;
@@ -26,7 +26,7 @@ use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, ExperimentName, FaultAction};
 use labctl_core::model::{Act, NodeId, Quorum, ignore_poison};
 
-/// Loads a cluster and breaks it meanwhile as its experiment says.
+/// Records a run with the experiment's faults.
 pub(super) async fn run(
     spec: &SimSpec,
     clock: Clock,
@@ -39,7 +39,7 @@ pub(super) async fn run(
     record_unless_cancelled(client, &spec.experiment, &injector, &clock, progress, cancel).await
 }
 
-/// Nodes in virtual time that can be asked and broken.
+/// A simulated cluster that accepts individual requests and faults.
 pub struct SimulatedNodes {
     session: LabSession<BreakableClient>,
     injector: SimFaultInjector,
@@ -47,10 +47,10 @@ pub struct SimulatedNodes {
 }
 
 impl SimulatedNodes {
-    /// Starts the nodes of an experiment with a leader that is altered, and lets `ask` ask them.
+    /// Starts the experiment's nodes, modifies the leader with `alter`, and runs `ask` against the cluster.
     ///
     /// # Errors
-    /// When the nodes refuse their settings.
+    /// Fails if a node rejects its configuration.
     pub fn ask<T>(
         name: &ExperimentName,
         experiment: &Experiment,
@@ -67,7 +67,7 @@ impl SimulatedNodes {
         })?
     }
 
-    /// Talks to the nodes.
+    /// The session for sending requests to the nodes.
     #[must_use]
     pub fn session(&self) -> &dyn Session {
         &self.session
@@ -79,24 +79,24 @@ impl SimulatedNodes {
         self.clock
     }
 
-    /// Does this to a node.
+    /// Applies a fault action to a node.
     ///
     /// # Errors
-    /// When there is no such node.
+    /// Fails if the node does not exist.
     pub fn apply(&self, node: NodeId, act: Act) -> Result<(), SimError> {
-        self.injector.carry_out(node, act)
+        self.injector.apply(node, act)
     }
 }
 
-/// Injects faults into a simulated cluster and gives its client the nodes there are afterwards.
+/// Injects faults into a simulated cluster and redirects the client to restarted nodes.
 struct SimFaultInjector {
     cluster: BreakableCluster,
     client: BreakableClient,
 }
 
 impl SimFaultInjector {
-    fn carry_out(&self, node: NodeId, act: Act) -> Result<(), SimError> {
-        self.cluster.carry_out(node, act)?;
+    fn apply(&self, node: NodeId, act: Act) -> Result<(), SimError> {
+        self.cluster.apply(node, act)?;
         self.client.replace(self.cluster.client());
         Ok(())
     }
@@ -104,17 +104,16 @@ impl SimFaultInjector {
 
 impl Injector for SimFaultInjector {
     async fn inject(&self, action: &FaultAction) -> Result<(), ClusterError> {
-        Ok(action.acts.iter().try_for_each(|act| self.carry_out(action.node, *act))?)
+        Ok(action.acts.iter().try_for_each(|act| self.apply(action.node, *act))?)
     }
 }
 
-/// Asks nodes through another client; its writes go through the link to the leader, and a follower is read only while it
-/// answers. Other questions get through: the fault injector knows which nodes not to ask. Clones share everything.
+/// A client whose reads and writes are subject to faults. Dumps and trace requests bypass faults, because the caller
+/// already skips unreachable nodes. Clones share their state.
 #[derive(Debug, Clone)]
 struct BreakableClient {
     inner: Arc<RwLock<DirectClient>>,
     link: NodeLink,
-    /// How each follower is.
     followers: Vec<NodeLink>,
     clock: Clock,
     write_limit: Duration,
@@ -131,7 +130,7 @@ impl BreakableClient {
         }
     }
 
-    /// Asks through this client from now on, also for every clone: a node was started again.
+    /// Redirects this client and all its clones after a node has restarted.
     fn replace(&self, inner: DirectClient) {
         *ignore_poison(self.inner.write()) = inner;
     }
@@ -140,7 +139,7 @@ impl BreakableClient {
         ignore_poison(self.inner.read()).clone()
     }
 
-    /// Gets a write to the leader and its answer back.
+    /// Sends a write over the leader's link and waits for the response.
     async fn exchange(&self, write: &PlannedWrite) -> Result<WriteAnswer, Refused> {
         self.link.pass(&self.clock).await?;
         self.link.thawed().await?;

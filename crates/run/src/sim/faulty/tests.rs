@@ -10,7 +10,7 @@ use labctl_core::config::{AfterLeaderDeath, Experiment, Pacing};
 use labctl_core::data::{ReplicationOutcome, ReplicationRow, RunData, WriteOutcome};
 use labctl_core::model::{CatchUp, LinkOrder, Micros, NodeId, Quorum, ReplicationOrder, TimeSpan, Version};
 
-/// The lab with these faults, as the manifest writes them.
+/// Runs the default experiment with `faults`, given in the manifest's JSON format.
 fn run(faults: serde_json::Value, w: i64, change: impl FnOnce(&mut Experiment)) -> RunData {
     let mut experiment = Experiment { faults: serde_json::from_value(faults).unwrap(), ..Experiment::default() };
     change(&mut experiment);
@@ -24,7 +24,7 @@ fn lab(faults: serde_json::Value, w: i64) -> RunData {
 }
 
 #[test]
-fn writes_of_an_open_loop_that_were_to_start_while_the_leader_stood_still_waited_for_it() {
+fn open_loop_latency_includes_a_leader_pause() {
     let pause = json!([{"at": "1s", "node": "leader", "kind": "pause", "until": "2s"}]);
     let run = run(pause, 1, |experiment| {
         experiment.network.delay = "uniform(1,5)".parse().unwrap();
@@ -46,41 +46,41 @@ fn writes_of_an_open_loop_that_were_to_start_while_the_leader_stood_still_waited
             assert!(row.latency_us < TimeSpan::new(10_000), "{row:?}");
         }
     }
-    // A hundred are to start in a second, give or take three standard deviations.
+    // Expect 100 writes per second, within three standard deviations.
     assert!((70..=130).contains(&waited), "{waited}");
 }
 
-/// How many writes ended how.
+/// Counts the successful, failed and unknown writes.
 fn outcomes(run: &RunData) -> (usize, usize, usize) {
     let count = |outcome| run.writes.iter().filter(|row| row.outcome == outcome).count();
     (count(WriteOutcome::Ok), count(WriteOutcome::Failed), count(WriteOutcome::Unknown))
 }
 
-/// When a follower's arrivals were, by version.
+/// The arrival time of each version at a follower.
 fn arrivals(run: &RunData, follower: NodeId) -> BTreeMap<Version, Micros> {
     run.arrivals.iter().filter(|row| row.follower == follower).map(|row| (row.version, row.at_us)).collect()
 }
 
 #[test]
-fn a_killed_follower_refuses_and_comes_back_empty() {
+fn killed_follower_refuses_connections_and_restarts_empty() {
     let run = lab(json!([{"at": 30, "node": "f5", "kind": "kill", "until": 70}]), 5);
     let (down_us, up_us) = (run.faults[0].begun_us, run.faults[1].begun_us);
     let (ok, failed, unknown) = outcomes(&run);
     assert!(ok > 40 && failed > 30 && unknown == 0, "{ok} {failed} {unknown}");
-    // The last to be refused lets write 70 begin, and so brings the follower back at once.
+    // The last refusal starts write 70, which restarts the follower in the same instant.
     for row in run.replication.iter().filter(|row| row.follower == NodeId::Follower(4) && row.sent_us != Some(up_us)) {
         let sent_us = row.sent_us.unwrap();
         let lost = (down_us..up_us).contains(&sent_us);
         assert_eq!(row.outcome == ReplicationOutcome::Failed, lost, "{row:?}");
     }
-    // Refused at once, not after the time limit.
+    // Connections are refused immediately, without waiting for the timeout.
     assert!(run.writes.iter().all(|row| row.latency_us < TimeSpan::new(1_000_000)));
-    // Its trace began again with it.
+    // The restart cleared the follower's trace.
     assert!(arrivals(&run, NodeId::Follower(4)).values().all(|at_us| *at_us >= up_us));
 }
 
 #[test]
-fn a_returned_follower_is_caught_up_with_where_the_leader_does_that() {
+fn restarted_follower_catches_up_if_enabled() {
     let crash = json!([{"at": 80, "node": "f5", "kind": "kill", "until": 95}]);
     let held = |catch_up| {
         let run = run(crash.clone(), 3, |experiment| {
@@ -97,17 +97,17 @@ fn a_returned_follower_is_caught_up_with_where_the_leader_does_that() {
 }
 
 #[test]
-fn a_run_settles_though_a_follower_is_cut_off_for_good() {
+fn run_settles_despite_a_permanent_partition() {
     let cut = json!([{"at": 95, "node": "f2", "kind": "partition", "from": "leader"}]);
     let run = run(cut, 3, |experiment| experiment.network.catch_up = CatchUp::Snapshot);
     assert!(run.manifest.settled);
-    // Three tries of two seconds after a replication that timed out.
+    // A replication timeout is followed by three catch-up attempts of two seconds each.
     assert!((6_000_000..9_000_000).contains(&run.manifest.settle_us.get()), "{}", run.manifest.settle_us);
 }
 
 #[test]
-fn a_follower_that_answers_again_after_the_tries_is_dumped_only_once_it_has_caught_up() {
-    // The load is over a few milliseconds after f2 is back; by then it was given up.
+fn final_dump_waits_for_late_catch_up() {
+    // The load ends a few milliseconds after f2 restarts, when the leader has already marked it unreachable.
     let crash = json!([{"at": 1, "node": "f2", "kind": "kill", "until": 99}]);
     let run = run(crash, 3, |experiment| {
         experiment.network.catch_up = CatchUp::Snapshot;
@@ -125,31 +125,31 @@ fn a_follower_that_answers_again_after_the_tries_is_dumped_only_once_it_has_caug
 }
 
 #[test]
-fn a_frozen_follower_applies_what_has_got_to_it_when_it_goes_on() {
+fn paused_follower_applies_buffered_messages_on_resume() {
     let run = lab(json!([{"at": 30, "node": "f1", "kind": "pause", "until": 70}]), 3);
     let (from_us, to_us) = (run.faults[0].begun_us, run.faults[1].begun_us);
     let arrived = arrivals(&run, NodeId::Follower(0));
     assert_eq!(arrived.len(), 100);
     assert!(arrived.values().all(|at_us| !(from_us..to_us).contains(at_us)));
     assert!(arrived.values().filter(|at_us| **at_us == to_us).count() > 10);
-    let given_up = |row: &ReplicationRow| row.outcome == ReplicationOutcome::Timeout;
-    assert!(run.replication.iter().filter(given_up).all(|row| row.follower == NodeId::Follower(0)));
+    let timed_out = |row: &ReplicationRow| row.outcome == ReplicationOutcome::Timeout;
+    assert!(run.replication.iter().filter(timed_out).all(|row| row.follower == NodeId::Follower(0)));
 }
 
 #[test]
-fn a_follower_that_is_cut_off_loses_what_the_leader_gives_up() {
+fn partitioned_follower_misses_timed_out_messages() {
     let run = lab(json!([{"at": 30, "node": "f2", "kind": "partition", "from": "leader", "until": "9s"}]), 5);
     let late = run.replication.iter().filter(|row| row.outcome == ReplicationOutcome::Timeout).collect::<Vec<_>>();
     assert!(!late.is_empty() && late.iter().all(|row| row.follower == NodeId::Follower(1)));
     let arrived = arrivals(&run, NodeId::Follower(1));
     assert!(late.iter().all(|row| !arrived.contains_key(&row.version)));
-    // A write that misses one copy of five waits for it until the time limit.
+    // A write that lacks one of five acknowledgements waits until the timeout.
     let failed = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Failed);
     assert!(failed.clone().count() > 0 && failed.clone().all(|row| row.latency_us == TimeSpan::new(2_000_000)));
 }
 
 #[test]
-fn what_is_sent_to_a_slow_follower_takes_so_much_longer() {
+fn slow_fault_adds_its_delay() {
     let run = lab(json!([{"at": 0, "node": "f3", "kind": "slow", "delay_ms": 500}]), 1);
     let arrived = arrivals(&run, NodeId::Follower(2));
     for row in run.replication.iter().filter(|row| row.follower == NodeId::Follower(2)) {
@@ -159,28 +159,28 @@ fn what_is_sent_to_a_slow_follower_takes_so_much_longer() {
 }
 
 #[test]
-fn a_mute_follower_gets_every_copy_and_the_leader_does_not_learn_of_it() {
+fn muted_follower_applies_writes_without_acknowledging() {
     for link in [LinkOrder::Independent, LinkOrder::Ordered] {
         let fault = json!([{"at": 30, "node": "f2", "kind": "mute", "until": "9s"}]);
         let run = run(fault, 5, |experiment| experiment.network.link = Some(link));
         let (mute_us, heard_us) = (run.faults[0].begun_us, run.faults[1].begun_us);
         let arrived = arrivals(&run, NodeId::Follower(1));
-        let (mut given_up, mut late) = (0, 0);
+        let (mut timed_out, mut late) = (0, 0);
         for row in run.replication.iter().filter(|row| row.follower == NodeId::Follower(1)) {
             let sent_us = row.sent_us.unwrap();
-            assert_eq!(arrived[&row.version], sent_us, "nothing holds up what the leader sends");
-            given_up += usize::from(row.outcome == ReplicationOutcome::Timeout);
+            assert_eq!(arrived[&row.version], sent_us, "the leader's messages are not delayed");
+            timed_out += usize::from(row.outcome == ReplicationOutcome::Timeout);
             let is_held =
                 (mute_us + TimeSpan::new(1)..heard_us).contains(&sent_us) && row.outcome == ReplicationOutcome::Acked;
             assert!(!is_held || row.acked_us.unwrap() >= heard_us, "{row:?}");
             late += usize::from(is_held);
         }
-        assert!(given_up > 0 && late > 0, "{given_up} {late}");
+        assert!(timed_out > 0 && late > 0, "{timed_out} {late}");
         let f2_alone =
             |row: ReplicationRow| row.outcome == ReplicationOutcome::Acked || row.follower == NodeId::Follower(1);
         assert!(run.replication.iter().all(f2_alone));
         let failed = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Failed);
-        // Over an ordered link the leader knows sooner: it closes the connection over which nothing is answered.
+        // On an ordered link, writes can fail sooner because the leader closes the unresponsive connection.
         let at_least = if link == LinkOrder::Ordered { TimeSpan::ZERO } else { TimeSpan::new(2_000_000) };
         assert!(failed.clone().count() > 0 && failed.clone().all(|row| row.latency_us >= at_least));
         assert!(run.manifest.settled);
@@ -188,7 +188,7 @@ fn a_mute_follower_gets_every_copy_and_the_leader_does_not_learn_of_it() {
 }
 
 #[test]
-fn a_killed_leader_sends_nothing_more_and_its_clients_do_not_know() {
+fn killed_leader_stops_sending_and_leaves_outcomes_unknown() {
     let run = lab(json!([{"at": 50, "node": "leader", "kind": "kill"}]), 3);
     let died_us = run.faults[0].begun_us;
     let (ok, failed, unknown) = outcomes(&run);
@@ -198,8 +198,7 @@ fn a_killed_leader_sends_nothing_more_and_its_clients_do_not_know() {
     assert!(run.arrivals.iter().all(|row| row.at_us <= died_us));
 }
 
-/// As [`lab`] at W = 1 with each key written once, a leader that is killed at this moment, and a follower that takes its
-/// place.
+/// Runs W = 1 with one write per key, kills the leader at `at`, and performs a failover.
 fn promoted(at: &serde_json::Value) -> RunData {
     run(json!([{"at": at, "node": "leader", "kind": "kill"}]), 1, |experiment| {
         experiment.workload.keys = 100.try_into().unwrap();
@@ -208,32 +207,32 @@ fn promoted(at: &serde_json::Value) -> RunData {
 }
 
 #[test]
-fn after_the_leaders_death_the_follower_with_the_newest_write_is_read_the_same_each_time() {
+fn failover_deterministically_selects_the_most_advanced_follower() {
     let run = promoted(&json!(50));
     let failover = run.failover.clone().unwrap();
     assert_eq!((failover.died_us, failover.error), (run.faults[0].begun_us, None));
     let newest = |node: &NodeId| run.settled[node].versions.values().copied().max().unwrap();
     let followers: Vec<NodeId> = NodeId::followers(run.manifest.config.followers).collect();
-    let told: Vec<(NodeId, u64)> = failover.survivors.iter().map(|row| (row.node, row.position)).collect();
-    assert_eq!(told, followers.iter().map(|node| (*node, newest(node))).collect::<Vec<_>>());
+    let positions: Vec<(NodeId, u64)> = failover.survivors.iter().map(|row| (row.node, row.position)).collect();
+    assert_eq!(positions, followers.iter().map(|node| (*node, newest(node))).collect::<Vec<_>>());
     let chosen = failover.chosen.unwrap();
     assert!(followers.iter().all(|node| newest(node) <= newest(&chosen)));
     assert_eq!(failover.held.as_ref(), run.settled.get(&chosen));
-    // No node of the lab's can be promoted.
+    // labnode does not support promotion.
     assert_eq!((failover.promoted_us, failover.first_ack_us), (None, None));
     assert!(promoted(&json!(50)) == run, "the same seed gives another run");
 }
 
 #[test]
-fn of_a_leader_that_outlives_the_load_nobody_takes_the_place() {
+fn no_failover_if_the_load_ends_first() {
     let run = promoted(&json!("3600s"));
     assert_eq!((run.failover, run.faults), (None, Vec::new()));
 }
 
 #[test]
-fn a_leader_that_was_started_again_begins_anew() {
+fn restarted_leader_resets_its_versions() {
     let run = lab(json!([{"at": 20, "node": "leader", "kind": "stop", "until": "3s"}]), 1);
-    // All that were sent meanwhile were refused at once.
+    // Writes sent while the leader was down were refused immediately.
     assert!(outcomes(&run).2 > 50);
     let run = self::run(json!([{"at": "1s", "node": "leader", "kind": "kill", "until": "1s"}]), 1, |experiment| {
         experiment.workload.writes = 200.try_into().unwrap();
@@ -245,7 +244,7 @@ fn a_leader_that_was_started_again_begins_anew() {
 }
 
 #[test]
-fn a_frozen_leader_answers_when_it_goes_on() {
+fn paused_leader_responds_on_resume() {
     let run = lab(json!([{"at": 50, "node": "leader", "kind": "pause", "until": "6s"}]), 1);
     let (frozen_us, thawed_us) = (run.faults[0].begun_us, run.faults[1].begun_us);
     assert_eq!(thawed_us, Micros::new(6_000_000));
@@ -255,7 +254,7 @@ fn a_frozen_leader_answers_when_it_goes_on() {
 }
 
 #[test]
-fn a_leader_that_is_cut_off_reaches_nobody() {
+fn partitioned_leader_reaches_no_node() {
     let run = lab(json!([{"at": 50, "node": "leader", "kind": "partition", "from": "all", "until": "3s"}]), 2);
     let (cut_us, healed_us) = (run.faults[0].begun_us, run.faults[1].begun_us);
     let during = |at_us: Micros| (cut_us + TimeSpan::new(1)..healed_us).contains(&at_us);
@@ -264,7 +263,7 @@ fn a_leader_that_is_cut_off_reaches_nobody() {
     assert!(run.manifest.settled);
 }
 
-/// As [`run`], with ordered links.
+/// Like [`run`], with ordered links.
 fn ordered(faults: serde_json::Value, w: i64) -> RunData {
     run(faults, w, |experiment| experiment.network.link = Some(LinkOrder::Ordered))
 }
@@ -275,7 +274,7 @@ fn versions(run: &RunData, follower: NodeId) -> Vec<u64> {
 }
 
 #[test]
-fn on_an_ordered_link_nothing_that_breaks_changes_the_order() {
+fn ordered_links_preserve_order_under_faults() {
     for fault in [
         json!([{"at": 30, "node": "f2", "kind": "partition", "from": "leader", "until": 70}]),
         json!([{"at": 30, "node": "f2", "kind": "partition", "from": "leader", "until": "9s"}]),
@@ -294,7 +293,7 @@ fn on_an_ordered_link_nothing_that_breaks_changes_the_order() {
 }
 
 #[test]
-fn what_has_left_over_an_ordered_link_arrives_after_the_cut_unless_its_connection_was_closed() {
+fn ordered_link_delivers_after_a_partition_unless_closed() {
     let f2 = |row: &ReplicationRow| row.follower == NodeId::Follower(1);
     let cut = |until: serde_json::Value| {
         ordered(json!([{"at": "800ms", "node": "f2", "kind": "partition", "from": "leader", "until": until}]), 3)
@@ -306,11 +305,11 @@ fn what_has_left_over_an_ordered_link_arrives_after_the_cut_unless_its_connectio
     for row in run.replication.iter().filter(f2) {
         assert_eq!(arrived.contains_key(&row.version), row.sent_us.is_some(), "{row:?}");
     }
-    // Some had been given up by then.
+    // Some messages had already timed out.
     let late = |row: &ReplicationRow| row.outcome == ReplicationOutcome::Timeout && row.sent_us.is_some();
     assert!(run.replication.iter().filter(f2).any(|row| late(&row)));
 
-    // Two seconds after the first copy that stayed unanswered had left, the connection is closed.
+    // The connection is closed two seconds after the first unacknowledged message was sent.
     let run = cut(json!("3900ms"));
     let arrived = arrivals(&run, NodeId::Follower(1));
     let departures = |row: ReplicationRow| row.sent_us.filter(|sent_us| *sent_us > Micros::new(800_000));
@@ -323,7 +322,7 @@ fn what_has_left_over_an_ordered_link_arrives_after_the_cut_unless_its_connectio
 }
 
 #[test]
-fn what_is_sent_over_an_ordered_link_to_a_slow_follower_is_no_slower_for_what_is_ahead_of_it() {
+fn slow_ordered_link_does_not_accumulate_delay() {
     let run = ordered(json!([{"at": 0, "node": "f3", "kind": "slow", "delay_ms": 500}]), 1);
     let arrived = arrivals(&run, NodeId::Follower(2));
     for row in run.replication.iter().filter(|row| row.follower == NodeId::Follower(2)) {
@@ -331,18 +330,18 @@ fn what_is_sent_over_an_ordered_link_to_a_slow_follower_is_no_slower_for_what_is
     }
 }
 
-/// As [`run`], with both orders of links.
-fn either(faults: &serde_json::Value, w: i64) -> [(LinkOrder, RunData); 2] {
+/// Runs once with independent links and once with ordered links.
+fn on_both_link_types(faults: &serde_json::Value, w: i64) -> [(LinkOrder, RunData); 2] {
     [LinkOrder::Independent, LinkOrder::Ordered]
         .map(|link| (link, run(faults.clone(), w, |experiment| experiment.network.link = Some(link))))
 }
 
 #[test]
-fn a_killed_leader_takes_along_what_is_queued_in_a_slow_or_cut_link() {
+fn leader_failure_discards_queued_messages() {
     let slow = json!({"at": 0, "node": "f3", "kind": "slow", "delay_ms": 500});
     let cut = json!({"at": 0, "node": "f3", "kind": "partition", "from": "leader", "until": "1s"});
     for fault in [slow, cut] {
-        for (link, run) in either(&json!([fault, {"at": 50, "node": "leader", "kind": "kill"}]), 2) {
+        for (link, run) in on_both_link_types(&json!([fault, {"at": 50, "node": "leader", "kind": "kill"}]), 2) {
             let died_us = run.faults.iter().find(|row| row.node == NodeId::Leader).unwrap().begun_us;
             assert!(run.arrivals.iter().all(|row| row.at_us <= died_us), "{link:?} {fault}");
         }
@@ -350,21 +349,21 @@ fn a_killed_leader_takes_along_what_is_queued_in_a_slow_or_cut_link() {
 }
 
 #[test]
-fn what_is_queued_in_a_slow_link_to_a_killed_follower_does_not_reach_the_one_in_its_place() {
+fn queued_messages_do_not_reach_a_restarted_follower() {
     let faults = json!([
         {"at": 0, "node": "f3", "kind": "slow", "delay_ms": 1000},
         {"at": "1s", "node": "f3", "kind": "kill", "until": "1100ms"},
     ]);
-    for (link, run) in either(&faults, 2) {
+    for (link, run) in on_both_link_types(&faults, 2) {
         let [died_us, back_us] = [1, 2].map(|i| run.faults[i].begun_us);
         assert_eq!((died_us, back_us), (Micros::new(1_000_000), Micros::new(1_100_000)));
-        // Each takes a second, so what arrives within that second had been sent before.
+        // Messages take one second, so any earlier arrival would have been sent before the restart.
         let arrived = arrivals(&run, NodeId::Follower(2));
         assert!(
             !arrived.is_empty() && arrived.values().all(|at_us| *at_us >= back_us + TimeSpan::new(1_000_000)),
             "{link:?}"
         );
-        // The leader is told at once.
+        // The leader sees the connection reset immediately.
         let reset = |row: &ReplicationRow| {
             row.follower == NodeId::Follower(2)
                 && row.outcome == ReplicationOutcome::Failed

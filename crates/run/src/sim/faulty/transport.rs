@@ -1,4 +1,4 @@
-//! How the leader reaches its followers in virtual time, through whatever is broken.
+//! The simulated replication transport, subject to faults.
 
 use std::sync::{Arc, Mutex, RwLock};
 
@@ -13,14 +13,14 @@ use tokio_util::sync::CancellationToken;
 use super::link_state::{NodeLink, Refused};
 use labctl_core::model::ignore_poison;
 
-/// What a leader sends, through whatever is broken.
+/// Delivers the leader's messages according to the state of each node and link.
 #[derive(Clone)]
 pub(super) struct BreakableTransport {
-    /// How this leader is: one that was killed never sends again, though its tasks run on.
+    /// The state of this leader instance. After a kill, its tasks keep running but can no longer send.
     pub(super) leader: NodeLink,
-    /// How each follower is, and the link to it.
+    /// The state of each follower and its link.
     pub(super) links: Vec<NodeLink>,
-    /// Leads to the followers that there are now, whatever has become of them.
+    /// The fault-free transport to the current follower instances.
     pub(super) followers: Arc<RwLock<Arc<dyn Transport>>>,
     pub(super) clock: Clock,
 }
@@ -34,7 +34,7 @@ impl BreakableTransport {
         Arc::clone(&*ignore_poison(self.followers.read()))
     }
 
-    /// Gets to a follower and back.
+    /// Performs one round trip to a follower.
     async fn exchange<T: Send + 'static>(
         &self,
         follower: usize,
@@ -42,13 +42,13 @@ impl BreakableTransport {
     ) -> Result<T, TransportError> {
         self.leader.thawed().await?;
         let link = self.link(follower)?;
-        // What is in flight is dropped with this future when the leader gives it up.
+        // If the leader times out, dropping this future also drops the message.
         link.pass(&self.clock).await?;
-        // With the leader ends what it had under way, also what waits in a slow or cut link.
+        // A leader failure discards its in-flight messages, including those held by a slow or partitioned link.
         if self.leader.state().down {
             return Err(Refused.into());
         }
-        // What has got to the machine of a frozen node waits there, whatever the leader does.
+        // A message that has reached a paused node stays in its socket buffer, even if the leader times out.
         let (answer, answered) = oneshot::channel();
         let (link, followers) = (link.clone(), Arc::clone(&self.followers));
         tokio::spawn(async move {
@@ -59,7 +59,7 @@ impl BreakableTransport {
                 link.answers_pass().await?;
                 answer
             };
-            // Nobody may be waiting any more.
+            // The leader may already have timed out.
             let _ = answer.send(exchanged.await);
         });
         let answer = answered.await.map_err(|_| Refused)?;
@@ -99,37 +99,36 @@ impl Transport for BreakableTransport {
     }
 }
 
-/// Where a connection leads, and through what.
+/// The destination and link of a connection.
 #[derive(Clone)]
 struct Route {
     transport: Arc<BreakableTransport>,
-    /// How the follower is, and the link to it.
     link: NodeLink,
     follower: usize,
 }
 
-/// A connection from the leader to one follower that keeps copies in order, whatever breaks.
+/// A connection from the leader to one follower that preserves message order under every fault.
 struct OrderedConnection {
     route: Route,
     closed: CancellationToken,
-    /// Ends when the copy that was sent last has arrived or is lost.
+    /// Completes when the most recent message has been delivered or lost.
     last: Mutex<oneshot::Receiver<()>>,
 }
 
 impl OrderedConnection {
     fn open(transport: Arc<BreakableTransport>, link: NodeLink, follower: usize) -> Arc<dyn Connection> {
-        // Nothing is ahead of the first copy.
+        // The first message has no predecessor, so its channel starts closed.
         let (_, nothing) = oneshot::channel();
         let route = Route { transport, link, follower };
         Arc::new(Self { route, closed: CancellationToken::new(), last: Mutex::new(nothing) })
     }
 
-    /// Lets a copy be the last in the queue; returns what ends the wait of the next one, and what
-    /// this one waits for.
+    /// Appends a message to the queue. Returns the sender that releases its successor and the receiver that waits for
+    /// its predecessor.
     fn queue(&self) -> (oneshot::Sender<()>, oneshot::Receiver<()>) {
-        let (arrived, turn) = oneshot::channel();
+        let (arrived, predecessor) = oneshot::channel();
         let mut last = ignore_poison(self.last.lock());
-        (arrived, std::mem::replace(&mut last, turn))
+        (arrived, std::mem::replace(&mut last, predecessor))
     }
 }
 
@@ -142,16 +141,16 @@ impl Connection for OrderedConnection {
             if self.closed.is_cancelled() {
                 return Err(Closed);
             }
-            let (arrived, turn) = self.queue();
+            let (arrived, predecessor) = self.queue();
             let (answer, answered) = oneshot::channel();
             let (route, closed, key, body) =
                 (self.route.clone(), self.closed.clone(), Arc::from(key), Arc::new(body.clone()));
             tokio::spawn(async move {
-                let exchanged = carry(&route, &closed, turn, &key, &body).await;
-                // The next copy goes on, if there is one.
+                let exchanged = deliver(&route, &closed, predecessor, &key, &body).await;
+                // Release the next message, if there is one.
                 let _ = arrived.send(());
-                let exchanged = answered_over(&route.link, &closed, exchanged).await;
-                // The leader may have given this one up.
+                let exchanged = deliver_response(&route.link, &closed, exchanged).await;
+                // The leader may already have timed out.
                 let _ = answer.send(exchanged);
             });
             let leader = self.route.transport.leader.clone();
@@ -176,8 +175,8 @@ impl Drop for OrderedConnection {
     }
 }
 
-/// Gets an answer back to the leader, unless the leader closes the connection before.
-async fn answered_over(
+/// Delivers a response to the leader, unless the connection is closed first.
+async fn deliver_response(
     link: &NodeLink,
     closed: &CancellationToken,
     exchanged: Result<Replicated, TransportError>,
@@ -191,18 +190,18 @@ async fn answered_over(
     Ok(answer)
 }
 
-/// Gets one copy to its follower, after those ahead of it.
-async fn carry(
+/// Delivers one message to the follower, after all earlier messages.
+async fn deliver(
     route: &Route,
     closed: &CancellationToken,
-    turn: oneshot::Receiver<()>,
+    predecessor: oneshot::Receiver<()>,
     key: &Arc<str>,
     body: &Arc<Replicate>,
 ) -> Result<Replicated, TransportError> {
     let passed = async {
         route.link.pass(&route.transport.clock).await?;
-        // Whether the one ahead arrived or is lost: it is no longer ahead.
-        let _ = turn.await;
+        // Continue whether the previous message was delivered or lost.
+        let _ = predecessor.await;
         Ok::<_, Refused>(())
     };
     tokio::select! {
@@ -210,11 +209,11 @@ async fn carry(
         () = closed.cancelled() => return Err(Closed.into()),
         passed = passed => passed?,
     }
-    // With the leader ends what it had under way.
+    // A leader failure discards its in-flight messages.
     if route.transport.leader.state().down {
         return Err(Refused.into());
     }
-    // What has got to the machine of a frozen node waits there, whatever the leader does.
+    // A message that has reached a paused node stays in its socket buffer, even if the leader times out.
     route.link.thawed().await?;
     route.transport.followers().replicate(route.follower, key, body).await
 }
