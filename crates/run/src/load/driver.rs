@@ -34,13 +34,15 @@ pub(super) async fn drive(
     listeners: Listeners<'_>,
 ) -> Vec<WriteRow> {
     let client = Client { session, clock, start_us, listeners };
-    let send = |write| client.send(write, None);
     let mut rows: Vec<WriteRow> = match &plan.schedule {
-        Schedule::Window => stream::iter(&plan.writes).map(send).buffer_unordered(plan.concurrency).collect().await,
+        Schedule::Window => {
+            let writes = stream::iter(0..plan.writes.len()).map(|index| client.send(&plan.writes[index], None));
+            writes.buffer_unordered(plan.concurrency).collect().await
+        }
         Schedule::Batch => {
             let mut rows = Vec::with_capacity(plan.writes.len());
             for batch in plan.writes.chunks(plan.concurrency) {
-                rows.extend(join_all(batch.iter().map(send)).await);
+                rows.extend(join_all(batch.iter().map(|write| client.send(write, None))).await);
             }
             rows
         }

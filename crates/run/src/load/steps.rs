@@ -7,7 +7,7 @@ use tokio::sync::watch;
 
 use super::driver::{LeaderWatchdog, Listeners, drive};
 use super::failover::Survivors;
-use super::faults::{FaultRun, Injector, LoadState};
+use super::faults::{FaultRun, LoadState};
 use super::plan::Plan;
 use super::readers::{Readers, SentWrites};
 use super::settle::{settle, settle_quietly};
@@ -60,22 +60,18 @@ impl<'a> RunSteps<'a> {
     }
 
     /// Injects the faults that precede the first write and opens connections. Returns the start time of the load.
-    pub(super) async fn warm_up<I: Injector>(&self, faults: &mut FaultRun<'_, I>) -> Result<Micros, RecordError> {
+    pub(super) async fn warm_up(&self, faults: &mut FaultRun<'_>) -> Result<Micros, RecordError> {
         faults.before_load().await?;
         if !faults.is_hidden(NodeId::Leader) {
             self.session.warm_up(self.plan.connections()).await?;
         }
-        faults.injector().start_epoch().await?;
+        faults.injector().start_delays().await?;
         self.progress.load_begins();
         Ok(self.now())
     }
 
     /// Runs the workload while injecting faults, and performs a failover if one is configured.
-    pub(super) async fn load<I: Injector>(
-        &self,
-        faults: &mut FaultRun<'_, I>,
-        start_us: Micros,
-    ) -> Result<Loaded, RecordError> {
+    pub(super) async fn load(&self, faults: &mut FaultRun<'_>, start_us: Micros) -> Result<Loaded, RecordError> {
         let is_promoted = self.experiment.after_leader_death == AfterLeaderDeath::Promote;
         let survivors = self.failover.as_ref().filter(|_| is_promoted).map(|facts| Survivors {
             session: self.session,
@@ -132,9 +128,9 @@ impl<'a> RunSteps<'a> {
     }
 
     /// Takes one snapshot immediately and another after replication has drained.
-    pub(super) async fn settle<I: Injector>(
+    pub(super) async fn settle(
         &self,
-        faults: &FaultRun<'_, I>,
+        faults: &FaultRun<'_>,
         start_us: Micros,
         loaded: Loaded,
     ) -> Result<RunRecord, RecordError> {

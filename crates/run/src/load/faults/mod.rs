@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::future::Future;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use tokio::sync::{oneshot, watch};
 
 use super::failover::LeaderDeath;
@@ -30,6 +31,27 @@ pub trait Injector: Sync {
     /// Starts the delay schedule of the cluster's proxies, if it has any.
     fn start_epoch(&self) -> impl Future<Output = Result<(), ClusterError>> + Send {
         std::future::ready(Ok(()))
+    }
+}
+
+/// The object-safe form of [`Injector`], which keeps the measuring loop free of type parameters.
+pub(super) trait DynInjector: Sync {
+    fn apply<'a>(&'a self, action: &'a FaultAction) -> BoxFuture<'a, Result<(), ClusterError>>;
+    fn describe(&self, action: &FaultAction) -> Option<String>;
+    fn start_delays(&self) -> BoxFuture<'_, Result<(), ClusterError>>;
+}
+
+impl<I: Injector> DynInjector for I {
+    fn apply<'a>(&'a self, action: &'a FaultAction) -> BoxFuture<'a, Result<(), ClusterError>> {
+        Box::pin(self.inject(action))
+    }
+
+    fn describe(&self, action: &FaultAction) -> Option<String> {
+        self.detail(action)
+    }
+
+    fn start_delays(&self) -> BoxFuture<'_, Result<(), ClusterError>> {
+        Box::pin(self.start_epoch())
     }
 }
 
@@ -66,9 +88,9 @@ struct Step {
 }
 
 /// The pending and completed fault actions of a run.
-pub(super) struct FaultRun<'a, I> {
+pub(super) struct FaultRun<'a> {
     steps: Vec<Step>,
-    injector: &'a I,
+    injector: &'a dyn DynInjector,
     clock: &'a Clock,
     /// The completed actions, with absolute times on `clock`.
     timeline: Vec<FaultRow>,
@@ -78,8 +100,8 @@ pub(super) struct FaultRun<'a, I> {
     death: Option<oneshot::Receiver<LeaderDeath>>,
 }
 
-impl<'a, I: Injector> FaultRun<'a, I> {
-    pub(super) fn new(faults: &[Fault], injector: &'a I, clock: &'a Clock) -> Self {
+impl<'a> FaultRun<'a> {
+    pub(super) fn new(faults: &[Fault], injector: &'a dyn DynInjector, clock: &'a Clock) -> Self {
         let mut steps = Vec::new();
         for fault in faults {
             let begin = Step { at: fault.at, action: fault.beginning(), after: None, done: false };
@@ -92,7 +114,7 @@ impl<'a, I: Injector> FaultRun<'a, I> {
         Self { steps, injector, clock, timeline, hidden, on_death: Some(sender), death: Some(death) }
     }
 
-    pub(super) const fn injector(&self) -> &'a I {
+    pub(super) const fn injector(&self) -> &'a dyn DynInjector {
         self.injector
     }
 
@@ -154,7 +176,7 @@ impl<'a, I: Injector> FaultRun<'a, I> {
         step.done = true;
         let action = step.action.clone();
         let begun_us = self.now();
-        self.injector.inject(&action).await?;
+        self.injector.apply(&action).await?;
         let ended_us = self.now();
         match Act::leave_reachable(&action.acts) {
             Some(true) => drop(self.hidden.remove(&action.node)),
@@ -173,7 +195,7 @@ impl<'a, I: Injector> FaultRun<'a, I> {
             begun_us,
             ended_us,
             kind: action.event,
-            detail: self.injector.detail(&action),
+            detail: self.injector.describe(&action),
             node: action.node,
         });
         Ok(())

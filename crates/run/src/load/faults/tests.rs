@@ -60,11 +60,7 @@ async fn load(clock: &Clock, state: watch::Sender<LoadState>, writes: u64) {
 }
 
 /// Injects `faults` during a load that starts at 1000 ms.
-async fn run<'a>(
-    faults: &[Fault],
-    cluster: &'a Scripted,
-    writes: u64,
-) -> (FaultRun<'a, Scripted>, Result<(), ClusterError>) {
+async fn run<'a>(faults: &[Fault], cluster: &'a Scripted, writes: u64) -> (FaultRun<'a>, Result<(), ClusterError>) {
     let clock = &cluster.clock;
     let mut run = FaultRun::new(faults, cluster, clock);
     run.before_load().await.unwrap();
