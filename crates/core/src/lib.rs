@@ -2,6 +2,7 @@
 
 pub mod config;
 pub mod data;
+pub mod input;
 pub mod model;
 pub mod platform;
 pub mod programs;

@@ -1,0 +1,18 @@
+//! Readers for the files that users supply.
+//!
+//! Such files come from editors, spreadsheets and terminals, so their encoding, line endings and separators vary. [`Table`]
+//! streams the rows of a delimited file, [`read_file`] loads any other file within a size limit, and [`excerpt`] makes a
+//! piece of the input safe to quote in an error message.
+
+mod decoder;
+mod excerpt;
+mod file;
+mod number;
+mod table;
+#[cfg(test)]
+mod tests;
+
+pub use excerpt::{excerpt, without_passwords};
+pub use file::{MIB, read_file, read_limited};
+pub use number::{NumberError, NumberFormat};
+pub use table::{Header, Row, Rows, Table, TableError};
