@@ -14,6 +14,7 @@ use crate::api;
 use crate::clock::Clock;
 use crate::config::{self, NodeConfig, Role, VariableError};
 use crate::node::Node;
+use crate::proxy::mesh::{self, MeshConfig};
 use crate::proxy::{self, ProxyConfig};
 use crate::server;
 use crate::transport::{HttpTransport, Transport};
@@ -86,14 +87,19 @@ pub fn run_proxy() -> ExitCode {
     startup::run(proxy_settings(), serve_proxy)
 }
 
-/// The link, where the proxy listens, and where it takes orders.
-type ProxySettings = (ProxyConfig, SocketAddr, SocketAddr);
+/// The link, the mesh that the proxy belongs to (if any), the listen address and the control address.
+type ProxySettings = (ProxyConfig, Option<MeshConfig>, SocketAddr, SocketAddr);
 
 fn proxy_settings() -> Result<ProxySettings, VariableError> {
-    Ok((ProxyConfig::from_vars(env_var)?, config::listen_addr(env_var)?, config::control_addr(env_var)?))
+    Ok((
+        ProxyConfig::from_vars(env_var)?,
+        MeshConfig::from_vars(env_var)?,
+        config::listen_addr(env_var)?,
+        config::control_addr(env_var)?,
+    ))
 }
 
-async fn serve_proxy((link, listen, control): ProxySettings, shutdown: Shutdown) -> io::Result<()> {
+async fn serve_proxy((link, mesh, listen, control): ProxySettings, shutdown: Shutdown) -> io::Result<()> {
     startup::raise_file_limit();
     let control = startup::bind(control)?;
     let listener = startup::bind(listen)?;
@@ -103,7 +109,10 @@ async fn serve_proxy((link, listen, control): ProxySettings, shutdown: Shutdown)
     let name = link.name.clone();
     // The target by which `RUST_LOG` has always known this line.
     info!(target: "labnode::program::proxy", "{name} listens on {address} and leads to {}", link.to);
-    proxy::run(listener, control, link, shutdown.requested(&name)).await;
+    match mesh {
+        Some(mesh) => mesh::run(listener, control, mesh, shutdown.requested(&name)).await,
+        None => proxy::run(listener, control, link, shutdown.requested(&name)).await,
+    }
     Ok(())
 }
 

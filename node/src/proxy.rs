@@ -13,7 +13,9 @@
 mod connection;
 mod control;
 mod flow;
+mod handshake;
 mod link;
+pub(crate) mod mesh;
 #[cfg(test)]
 mod tests;
 
@@ -26,6 +28,7 @@ pub use control::Order;
 use futures_util::FutureExt;
 use link::LinkState;
 pub use link::{ProxyConfig, WriteSource};
+pub use mesh::MeshOrder;
 use rand::Rng;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, watch};
@@ -64,7 +67,7 @@ impl Proxy {
     }
 
     /// Passes connections on and carries orders out, for ever.
-    async fn serve(mut self, mut orders: mpsc::Receiver<control::Request>) {
+    async fn serve(mut self, mut orders: mpsc::Receiver<control::Request<Order>>) {
         loop {
             tokio::select! {
                 biased;

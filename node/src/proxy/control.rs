@@ -73,15 +73,20 @@ impl Order {
     ///
     /// # Errors
     /// When the connection fails, or the proxy answers something else.
-    pub fn send(self, mut connection: impl Read + Write) -> io::Result<()> {
-        connection.write_all(format!("{self}\n").as_bytes())?;
-        let mut answer = String::new();
-        io::BufReader::new(connection).read_line(&mut answer)?;
-        match answer.trim_end() {
-            answer if answer == self.to_string() => Ok(()),
-            "" => Err(io::Error::other("the proxy closed the connection without an answer")),
-            answer => Err(io::Error::other(format!("the proxy answered {answer:?}"))),
-        }
+    pub fn send(self, connection: impl Read + Write) -> io::Result<()> {
+        send_line(&self.to_string(), connection)
+    }
+}
+
+/// Sends one line to a control port and waits for the proxy to echo it.
+pub(super) fn send_line(line: &str, mut connection: impl Read + Write) -> io::Result<()> {
+    connection.write_all(format!("{line}\n").as_bytes())?;
+    let mut answer = String::new();
+    io::BufReader::new(connection).read_line(&mut answer)?;
+    match answer.trim_end() {
+        answer if answer == line => Ok(()),
+        "" => Err(io::Error::other("the proxy closed the connection without an answer")),
+        answer => Err(io::Error::other(format!("the proxy answered {answer:?}"))),
     }
 }
 
@@ -92,10 +97,13 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 const MAX_LINE_BYTES: u64 = 64;
 
 /// An order, and whom to tell once it is in force.
-pub(super) type Request = (Order, oneshot::Sender<()>);
+pub(super) type Request<O> = (O, oneshot::Sender<()>);
 
 /// Takes orders from anyone who connects, for ever.
-pub(super) async fn serve(listener: TcpListener, orders: mpsc::Sender<Request>) {
+pub(super) async fn serve<O>(listener: TcpListener, orders: mpsc::Sender<Request<O>>)
+where
+    O: FromStr<Err = String> + fmt::Display + Copy + Send + Sync + 'static,
+{
     loop {
         let (party, orders) = (accept(&listener).await, orders.clone());
         tokio::spawn(async move {
@@ -121,11 +129,14 @@ pub(super) async fn accept(listener: &TcpListener) -> TcpStream {
 }
 
 /// Reads one order, has it put into force and says so.
-async fn obey(party: TcpStream, orders: &mpsc::Sender<Request>) -> io::Result<()> {
+async fn obey<O>(party: TcpStream, orders: &mpsc::Sender<Request<O>>) -> io::Result<()>
+where
+    O: FromStr<Err = String> + fmt::Display + Copy + Send + Sync + 'static,
+{
     let (from, mut to) = party.into_split();
     let mut line = String::new();
     BufReader::new(from.take(MAX_LINE_BYTES)).read_line(&mut line).await?;
-    let answer = match line.trim_end().parse::<Order>() {
+    let answer = match line.trim_end().parse::<O>() {
         Ok(order) => {
             let (in_force, told) = oneshot::channel();
             orders.send((order, in_force)).await.map_err(io::Error::other)?;
