@@ -1,5 +1,6 @@
 //! The command line, as types.
 
+mod advise;
 mod conformance;
 mod init;
 mod predict;
@@ -15,9 +16,10 @@ use std::str::FromStr;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
+pub use self::advise::Advise;
 pub use self::conformance::Conformance;
 pub use self::init::{DelayUnit, DelayedBy, Init, Interface, QuorumTold};
-pub use self::predict::{Advise, Explore};
+pub use self::predict::Explore;
 pub use self::runs::{
     Aside, CheckConsistency, Compare, CompareFormat, Jobs, Probe, ReportArgs, Run, StalenessArgs, Up,
 };
