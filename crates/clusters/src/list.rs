@@ -284,6 +284,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "auto prefers processes on macOS")]
     fn auto_takes_the_first_that_is_there_and_says_why() {
         let [both, only_containers, only_processes, neither] =
             [(true, true), (false, true), (true, false), (false, false)].map(|(one, other)| hosting(one, other));
@@ -315,7 +316,8 @@ mod tests {
     fn a_backend_is_foreseen_as_it_is_chosen() {
         let (everywhere, here) = (hosting(true, true), hosting(true, false));
         let all = &[BackendChoice::Compose, BackendChoice::Process, BackendChoice::Sim];
-        assert_eq!(predict_backend(BackendChoice::Auto, &everywhere, all), Some("Docker Compose"));
+        let preferred = if platform::RUNS_IN_CONTAINERS { "Docker Compose" } else { "local processes" };
+        assert_eq!(predict_backend(BackendChoice::Auto, &everywhere, all), Some(preferred));
         assert_eq!(predict_backend(BackendChoice::Auto, &here, all), Some("local processes"));
         assert_eq!(predict_backend(BackendChoice::Auto, &everywhere, &all[1..]), Some("local processes"));
         assert_eq!(predict_backend(BackendChoice::Process, &everywhere, all), Some("local processes"));

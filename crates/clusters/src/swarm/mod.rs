@@ -9,7 +9,6 @@ mod machines;
 mod stack;
 mod stack_file;
 
-use std::env::consts::OS;
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
