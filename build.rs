@@ -4,17 +4,8 @@ use std::process::Command;
 use std::{env, fs};
 
 /// What the program is made of. Other files change no program, so they are no reason to build it again.
-const SOURCES: [&str; 9] = [
-    "Cargo.lock",
-    "Cargo.toml",
-    "build.rs",
-    "crates",
-    "experiments.toml",
-    "node/Cargo.toml",
-    "node/src",
-    "src",
-    "templates",
-];
+const SOURCES: [&str; 8] =
+    ["Cargo.lock", "Cargo.toml", "build.rs", "crates", "node/Cargo.toml", "node/src", "src", "templates"];
 
 fn main() {
     SOURCES.iter().for_each(|path| println!("cargo:rerun-if-changed={path}"));

@@ -11,7 +11,7 @@ pub use labctl_explore as explore;
 pub use labctl_grading as conformance;
 pub use labctl_metrics as metrics;
 pub use labctl_report as report;
-pub use labctl_run::{load, sim, systems};
+pub use labctl_run::{catalog, load, sim, systems};
 
 /// The validated contents of `experiments.toml`, and the readers of other input files.
 pub mod config {

@@ -4,17 +4,15 @@ use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use anyhow::{Context, bail};
+use anyhow::{anyhow, bail};
 
 use super::output::{self, note, say};
+use crate::catalog;
 use crate::commands::cli::{Exit, ExperimentSelection, Paths};
 use crate::config::{Config, ConfigError, Experiment, ExperimentName, Network, Reads, SystemConfig};
 use crate::metrics::{LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, quantile_ranks};
 use crate::model::LinkOrder;
 use crate::systems::{KINDS, system_of};
-
-/// The project's own experiments.toml.
-pub(super) const BUILT_IN: &str = include_str!("../../experiments.toml");
 
 /// The file that is read unless `--config` names another one.
 pub(super) const FILE: &str = "experiments.toml";
@@ -33,14 +31,14 @@ pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
         bail!("{FILE}: no such file, but there is {similar}: rename it, or say --config {similar}");
     }
     note!("no {FILE} here: these are labctl's own experiments; `labctl init --lab` writes them down to be edited");
-    Ok(Config::from_bytes(BUILT_IN.into(), file, &KINDS)?)
+    Ok(Config::from_bytes(catalog::text().into(), file, &KINDS)?)
 }
 
 /// An experiment as the user's file has it today, whose limits judge saved runs. `None` if it is not there; a file that cannot be
 /// read is told and does not keep anybody from a report.
 pub(super) fn today(paths: &Paths, name: &ExperimentName) -> Option<Experiment> {
     match Config::read(&paths.config, &KINDS) {
-        Ok(mut config) => config.experiments.remove(name),
+        Ok(config) => lookup(&config, name).ok().flatten(),
         Err(ConfigError::Read { source, .. }) if source.kind() == ErrorKind::NotFound => None,
         Err(error) => {
             note!("no limits are judged: {error}");
@@ -59,28 +57,45 @@ fn similar_file(folder: &Path) -> Option<String> {
     names.filter(is_similar).min()
 }
 
-/// The experiments that `-e` selects; without it, the default one.
-pub(super) fn select<'c>(
-    config: &'c Config,
+/// The experiments that `-e` selects, or the default experiment. `all` means all experiments of `config`.
+pub(super) fn select(
+    config: &Config,
     selection: Option<&ExperimentSelection>,
-) -> anyhow::Result<Vec<(&'c ExperimentName, &'c Experiment)>> {
+) -> anyhow::Result<Vec<(ExperimentName, Experiment)>> {
     match selection {
-        Some(ExperimentSelection::All) => Ok(config.experiments.iter().collect()),
+        Some(ExperimentSelection::All) => Ok(config.experiments.clone().into_iter().collect()),
         Some(ExperimentSelection::Some(names)) => names.iter().map(|name| find(config, Some(name))).collect(),
         None => Ok(vec![find(config, None)?]),
     }
 }
 
-/// The experiment of this name; without one, the default.
-pub(super) fn find<'c>(
-    config: &'c Config,
-    name: Option<&ExperimentName>,
-) -> anyhow::Result<(&'c ExperimentName, &'c Experiment)> {
+/// The named experiment, or the default experiment.
+pub(super) fn find(config: &Config, name: Option<&ExperimentName>) -> anyhow::Result<(ExperimentName, Experiment)> {
     let name = name.unwrap_or(&config.default);
-    config.experiments.get_key_value(name).with_context(|| {
-        let names: Vec<&str> = config.experiments.keys().map(ExperimentName::as_str).collect();
-        format!("there is no experiment `{name}`; choose one of {}, or `all`", names.join(", "))
-    })
+    let experiment = lookup(config, name)?.ok_or_else(|| unknown(name, config.experiments.keys()))?;
+    Ok((name.clone(), experiment))
+}
+
+/// Looks for an experiment in the user's configuration, and then in the catalog.
+pub(super) fn lookup(config: &Config, name: &ExperimentName) -> Result<Option<Experiment>, ConfigError> {
+    let mut config = config.clone();
+    if let Some(entry) = catalog::find(name).filter(|_| !config.experiments.contains_key(name)) {
+        config.import(entry.text, Path::new(catalog::ORIGIN), &KINDS)?;
+    }
+    Ok(config.experiments.remove(name))
+}
+
+/// The error for a name that is neither in `defined` nor in the catalog.
+pub(super) fn unknown<'n>(
+    name: &ExperimentName,
+    defined: impl IntoIterator<Item = &'n ExperimentName>,
+) -> anyhow::Error {
+    let known = defined.into_iter().cloned().chain(catalog::entries().map(|entry| entry.name));
+    let distance = |other: &ExperimentName| strsim::damerau_levenshtein(name.as_str(), other.as_str());
+    match known.min_by_key(distance).filter(|closest| distance(closest) <= MOST_MISTYPED) {
+        Some(closest) => anyhow!("unknown experiment `{name}`; did you mean `{closest}`?"),
+        None => anyhow!("unknown experiment `{name}`; `labctl run --list` shows the available experiments"),
+    }
 }
 
 /// `labctl validate`: reads the configuration and says what is in it.

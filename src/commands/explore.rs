@@ -40,7 +40,7 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
         return merge(args).await;
     }
     let config = experiments::read(paths)?;
-    let (name, experiment) = experiments::find(&config, args.experiment.as_ref())?;
+    let (name, experiment) = &experiments::find(&config, args.experiment.as_ref())?;
     if !experiment.faults.is_empty() {
         bail!(
             "experiment {name}: explore simulates no faults; choose an experiment without them, or run \

@@ -27,7 +27,7 @@ const DOWN_LIMIT: Duration = Duration::from_secs(10);
 /// Starts a cluster. In containers it runs on by itself; processes run as long as labctl does.
 pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     let config = experiments::read(paths)?;
-    let (name, experiment) = experiments::find(&config, args.experiment.as_ref())?;
+    let (name, experiment) = &experiments::find(&config, args.experiment.as_ref())?;
     let backend = args.backend.unwrap_or(experiment.backend);
     // What is asked of the system is what the command line says.
     let experiment = &Experiment { backend, quorums: vec![args.quorum], ..experiment.at(args.quorum) };

@@ -105,8 +105,5 @@ fn experiments_run_in_turn_round_by_round() {
     let dry = lab.ok(&["run", "1", "--backend", "sim", "--rounds", "2", "--dry-run"]);
     assert!(dry.contains("W=1 -> data/rounds/2/W1"), "{dry}");
     let ended = lab.run(&["run", "1", "-e", "small,none", "--backend", "sim"]);
-    assert!(
-        ended.stderr.contains("there is no experiment `none`; choose one of small, versioned, or `all`"),
-        "{ended:?}"
-    );
+    assert!(ended.stderr.contains("unknown experiment `none`; `labctl run --list` shows"), "{ended:?}");
 }

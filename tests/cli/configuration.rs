@@ -4,7 +4,7 @@ use crate::lab::{Lab, SMALL};
 
 #[test]
 fn the_committed_experiments_are_sound() {
-    let lab = Lab::new(include_str!("../../experiments.toml"));
+    let lab = Lab::new(&labctl::catalog::text());
     insta::assert_snapshot!(lab.ok(&["validate"]));
 }
 
@@ -96,7 +96,7 @@ fn a_missing_file_and_a_missing_experiment_are_named() {
     assert!(ended.stderr.contains("no.toml: no such file"), "{}", ended.stderr);
     let ended = lab.run(&["run", "all", "-e", "smal"]);
     assert_eq!(ended.code, Some(2));
-    assert!(ended.stderr.contains("there is no experiment `smal`; choose one of small, versioned, or `all`"));
+    assert!(ended.stderr.contains("unknown experiment `smal`; did you mean `small`?"));
 }
 
 #[test]

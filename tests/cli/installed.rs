@@ -24,7 +24,8 @@ fn a_run_takes_the_built_in_experiments_and_says_so() {
     let listed = lab.ok(&["run", "--list"]);
     assert!(listed.lines().any(|line| line.starts_with("  quorum ") && line.ends_with("; the default")), "{listed}");
     lab.ok(&["init", "--lab"]);
-    assert_eq!(lab.read("experiments.toml"), include_str!("../../experiments.toml"));
+    assert_eq!(lab.read("experiments.toml"), labctl::catalog::LAB);
+    lab.ok(&["init", "-e", "all"]);
     assert_eq!(lab.ok(&["run", "--list"]), listed);
     let again = lab.run(&["run", "1", "--backend", "sim", "--resume"]);
     assert_eq!(again.code, Some(0), "{}", again.stderr);
@@ -45,5 +46,5 @@ fn what_was_written_or_named_otherwise_is_not_passed_over() {
     let again = lab.run(&["init", "--lab"]);
     assert!(again.stderr.contains("experiments.toml is there already"), "{}", again.stderr);
     let both = lab.run(&["init", "--lab", "--force", "--name", "other"]);
-    assert!(both.stderr.contains("leave out the flags that describe a system of yours"), "{}", both.stderr);
+    assert!(both.stderr.contains("remove the flags that describe your own system"), "{}", both.stderr);
 }

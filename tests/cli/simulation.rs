@@ -19,8 +19,7 @@ fn written_twice(experiment: &str) -> [Files; 2] {
         command
             .current_dir(folder.path())
             .env("TZ", zone)
-            .args(["run", "all", "--backend", "sim", "--experiment", experiment, "--config"])
-            .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/experiments.toml"))
+            .args(["run", "all", "--backend", "sim", "--experiment", experiment])
             .arg("--data")
             .arg(place.join("data"))
             .arg("--report")

@@ -8,7 +8,7 @@ use labctl::model::ReplicationOrder;
 use labctl::systems::KINDS;
 use labctl::systems::fake::FAKES;
 
-const COMMITTED: &str = include_str!("../../experiments.toml");
+static COMMITTED: std::sync::LazyLock<String> = std::sync::LazyLock::new(labctl::catalog::text);
 
 /// A file that names no other.
 fn parse_alone(input: &str) -> Result<Config, Vec<Problem>> {
@@ -25,7 +25,7 @@ fn network(line: &str) -> String {
 
 #[test]
 fn the_committed_file_holds_the_lab_and_its_counterexamples() {
-    let config = parse_alone(COMMITTED).unwrap();
+    let config = parse_alone(&COMMITTED).unwrap();
     assert_eq!(config.default.as_str(), "quorum");
     let get = |name: &str| &config.experiments[&name.parse::<ExperimentName>().unwrap()];
     assert_eq!(get("quorum"), &Experiment::default());
@@ -217,7 +217,7 @@ fn what_can_have_no_effect_is_warned_of() {
 
 #[test]
 fn what_may_have_an_effect_is_not_warned_of() {
-    assert_eq!(parse_alone(COMMITTED).unwrap().warnings, []);
+    assert_eq!(parse_alone(&COMMITTED).unwrap().warnings, []);
     let fault = |lines: &str| format!("[[experiment.a.fault]]\n{lines}\nuntil = \"15s\"\n");
     // Writes to a leader that does not answer take as long as their client waits.
     assert!(warnings(&fault("node = \"leader\"\nkind = \"pause\"\nat = \"14s\"")).is_empty());

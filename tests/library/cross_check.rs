@@ -1,8 +1,6 @@
 //! What the simulation records contradicts nothing, whatever breaks; what is changed in it is named.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
-use std::path::Path;
-
 use tokio_util::sync::CancellationToken;
 
 use labctl::config::{Config, Experiment, ExperimentName};
@@ -12,7 +10,7 @@ use labctl::model::{CatchUp, Micros, NodeId, Quorum, ReplicationOrder, TimeSpan,
 use labctl::sim::{can_simulate, simulate};
 
 fn lab() -> Config {
-    Config::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("experiments.toml"), &labctl::systems::KINDS).unwrap()
+    labctl::catalog::config().unwrap()
 }
 
 fn simulated(name: &ExperimentName, experiment: &Experiment, quorum: Quorum) -> RunData {

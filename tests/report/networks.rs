@@ -1,8 +1,6 @@
 //! Reports of networks whose delays are not uniform.
 
-use std::io;
-
-use labctl::config::{self, Experiment, ExperimentName};
+use labctl::config::{Experiment, ExperimentName};
 use labctl::data::RunData;
 use labctl::report::{self, Rendered};
 use labctl::sim::simulate;
@@ -18,8 +16,7 @@ fn rendered(name: &str) -> Rendered {
 /// Runs of a committed experiment with so few writes, in virtual time.
 fn simulated(name: &str) -> (ExperimentName, Vec<RunData>) {
     let name: ExperimentName = name.parse().unwrap();
-    let text = include_str!("../../experiments.toml");
-    let config = config::parse(text, &|_| Err(io::ErrorKind::NotFound.into()), &labctl::systems::KINDS).unwrap();
+    let config = labctl::catalog::config().unwrap();
     let mut experiment: Experiment = config.experiments[&name].clone();
     experiment.workload.writes = 60.try_into().unwrap();
     let run = |quorum: &labctl::model::Quorum| simulate(&name, &experiment, *quorum, &CancellationToken::new());

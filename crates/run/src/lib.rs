@@ -9,6 +9,7 @@
 //! [`sim`] runs the same workload against labnode in virtual time, and [`conformance`] checks whether a node implements
 //! the lab's replication protocol correctly.
 
+pub mod catalog;
 pub mod load;
 pub mod nodes;
 pub mod sim;

@@ -96,6 +96,9 @@ pub struct Init {
     /// Write labctl's own experiments, to be edited, and not those of a system of yours
     #[arg(long)]
     pub lab: bool,
+    /// Copy these built-in experiments, or `all`, to the end of the file, creating it if needed
+    #[arg(short, long, value_name = "NAME[,NAME...]")]
+    pub experiment: Option<super::ExperimentSelection>,
     /// Put the file in the place of one that is there
     #[arg(long)]
     pub force: bool,

@@ -61,6 +61,9 @@ pub struct Run {
     /// Say what would be run, and run nothing
     #[arg(long)]
     pub dry_run: bool,
+    /// Save the data only; `labctl report` can write the report and check the limits later
+    #[arg(long)]
+    pub no_report: bool,
     /// How results are printed
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,

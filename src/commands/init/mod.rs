@@ -1,6 +1,7 @@
 //! `labctl init`.
 
 mod ask;
+mod copy;
 mod questions;
 mod render;
 #[cfg(test)]
@@ -16,6 +17,7 @@ use self::ask::collect;
 use self::questions::Questions;
 use super::experiments;
 use super::output::say;
+use crate::catalog;
 use crate::commands::cli::{Exit, Init, Interface, Paths};
 use crate::config::{Problem, parse};
 use crate::systems::KINDS;
@@ -24,16 +26,11 @@ use crate::systems::KINDS;
 pub(super) fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {
     check_interface(args)?;
     let file = &paths.config;
+    if args.lab || args.experiment.is_some() {
+        return copy_built_in(file, args);
+    }
     if !args.force && file.symlink_metadata().is_ok() {
         return Err(is_there(file));
-    }
-    if args.lab {
-        if *args != (Init { lab: true, force: args.force, ..Init::default() }) {
-            bail!("--lab writes labctl's own experiments: leave out the flags that describe a system of yours");
-        }
-        write(file, experiments::BUILT_IN, args.force)?;
-        say!("wrote {}: `labctl run --list` says what is in it", file.display());
-        return Ok(Exit::Success);
     }
     let answers = if io::stdin().is_terminal() && io::stderr().is_terminal() {
         let (mut input, mut output) = (io::stdin().lock(), io::stderr());
@@ -53,6 +50,22 @@ pub(super) fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {
     say!("wrote {}", file.display());
     say!("next: labctl probe {}{config}   (one write, one read, one dump)", answers.name);
     say!("      labctl run all{config}    (the measurement, and its report)");
+    Ok(Exit::Success)
+}
+
+/// Handles `--lab`, which writes the starter file, and `--experiment`, which appends built-in experiments.
+fn copy_built_in(file: &Path, args: &Init) -> anyhow::Result<Exit> {
+    if *args != (Init { lab: args.lab, experiment: args.experiment.clone(), force: args.force, ..Init::default() }) {
+        bail!("--lab and --experiment copy built-in experiments; remove the flags that describe your own system");
+    }
+    let entries = copy::select(args.experiment.as_ref())?;
+    if args.lab || file.symlink_metadata().is_err() {
+        write(file, catalog::LAB, args.force)?;
+        say!("wrote {}", file.display());
+    }
+    if !entries.is_empty() {
+        copy::append(file, entries)?;
+    }
     Ok(Exit::Success)
 }
 

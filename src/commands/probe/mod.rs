@@ -71,6 +71,12 @@ pub(super) fn find(config: &Config, name: &str) -> anyhow::Result<(ExperimentNam
     if let Some((name, experiment)) = of_system {
         return Ok((name.clone(), experiment.clone()));
     }
+    if let Ok(name) = name.parse()
+        && let Some(built_in) = experiments::lookup(config, &name)?
+        && config.systems.keys().all(|system| system.as_str() != name.as_str())
+    {
+        return Ok((name, built_in));
+    }
     let system = config.systems.iter().find(|(table, _)| table.as_str() == name);
     match (system, name.parse()) {
         (Some((_, system)), Ok(name)) => Ok((name, default_experiment(system.clone(), &KINDS))),

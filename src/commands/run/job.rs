@@ -110,7 +110,7 @@ impl Job {
     }
 
     /// Says what would be run, and how long it would take by theory.
-    pub(super) fn describe(&self) -> String {
+    pub(super) fn describe(&self, with_report: bool) -> String {
         let network = &self.experiment.network;
         let mut text = format!(
             "experiment {}{}: {}; {}; {}; seed {}; backend {}",
@@ -134,7 +134,10 @@ impl Job {
         for quorum in &self.quorums {
             text += &format!("\n  W={quorum} -> {}", self.data.run(*quorum).display());
         }
-        text + &format!("\n  report -> {}", self.report.display())
+        if with_report {
+            text += &format!("\n  report -> {}", self.report.display());
+        }
+        text
     }
 
     /// Whether all its runs use the same nodes.

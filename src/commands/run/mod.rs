@@ -68,10 +68,10 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
         return Ok(Exit::Success);
     }
     let selected = experiments::select(&config, args.experiment.as_ref())?;
-    let names: BTreeSet<&ExperimentName> = selected.iter().map(|(name, _)| *name).collect();
+    let names: BTreeSet<&ExperimentName> = selected.iter().map(|(name, _)| name).collect();
     output::warn(paths, config.warnings.iter().filter(|warning| names.contains(&warning.experiment)));
     // Interleaves the rounds, so that drift affects all experiments alike.
-    let rounds = (1..=args.rounds).flat_map(|round| selected.iter().map(move |selected| (round, *selected)));
+    let rounds = (1..=args.rounds).flat_map(|round| selected.iter().map(move |selected| (round, selected)));
     // Nodes of another experiment would have to run beside them.
     let running = (selected.len() == 1).then(RunningNodes::default);
     let job = |round, name, experiment| Job::new(&config, name, experiment, paths, args, round, running.clone());
@@ -80,7 +80,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
         .collect::<anyhow::Result<Vec<_>>>()?;
     jobs.iter().filter(|job| job.round == 1).for_each(|job| job.warn_of_impossible());
     if args.dry_run {
-        jobs.iter().for_each(|job| say!("{}", job.describe()));
+        jobs.iter().for_each(|job| say!("{}", job.describe(!args.no_report)));
         return Ok(Exit::Success);
     }
     machine::raise_open_files();
@@ -89,8 +89,12 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     }
     let _lock = DataFolder::lock(&paths.data)?;
     jobs.iter().filter(|job| job.round == 1).try_for_each(|job| check_folder(job.data.path(), "runs"))?;
-    jobs.iter().try_for_each(|job| check_folder(&job.report, "the report"))?;
-    let _report_lock = report::lock(paths)?;
+    let _report_lock = if args.no_report {
+        None
+    } else {
+        jobs.iter().try_for_each(|job| check_folder(&job.report, "the report"))?;
+        Some(report::lock(paths)?)
+    };
     let activity = Activity::new(STARTING);
     let cancel = signals::cancel_on_signal(activity.clone())?;
     let mut finished = Vec::new();
@@ -129,7 +133,7 @@ async fn run_job(
     };
     run_quorums(job, &backend, args, cancel, activity, &mut finished).await?;
     let mut sound = Ok(());
-    if job.round == job.rounds {
+    if job.round == job.rounds && !args.no_report {
         activity.set("finishing the report");
         let (answer, written);
         (answer, written, sound) = write_report(job, paths).await?;

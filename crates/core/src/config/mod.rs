@@ -14,6 +14,7 @@ mod problem;
 mod reader;
 mod reads;
 pub mod saved_text;
+mod sections;
 mod setting;
 mod system;
 mod system_tables;
@@ -35,6 +36,7 @@ pub use problem::{ConfigError, Problem, Warning};
 pub use reader::{Fields, Problems};
 pub use reads::{ProbeInterval, Probing, Reads};
 pub use saved_text::refuse_pointer;
+pub use sections::{Section, sections};
 pub use setting::{Setting, choice, is_default, settings};
 pub use system::{SystemConfig, SystemSettings};
 pub use system_tables::{

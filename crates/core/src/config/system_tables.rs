@@ -112,9 +112,14 @@ pub(super) struct SystemTables<'k> {
 }
 
 impl<'k> SystemTables<'k> {
+    /// Wraps tables that have already been validated.
+    pub(super) fn new(tables: BTreeMap<SystemName, SystemConfig>, kinds: &'k dyn SystemKinds) -> Self {
+        Self { kinds, tables, unusable: Vec::new() }
+    }
+
     /// Reads every table, also those that no experiment uses.
     pub(super) fn read(fields: &mut Fields<'_>, kinds: &'k dyn SystemKinds, problems: &mut Problems<'_>) -> Self {
-        let mut systems = Self { kinds, tables: BTreeMap::new(), unusable: Vec::new() };
+        let mut systems = Self::new(BTreeMap::new(), kinds);
         let mut tables = fields.table("system", problems);
         for (key, value) in std::mem::take(&mut tables.table) {
             let name = key.get_ref().to_string();

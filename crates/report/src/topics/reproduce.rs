@@ -212,7 +212,6 @@ fn recipe(manifest: &Manifest) -> Result<String, toml::ser::Error> {
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
-    use std::path::Path;
 
     use tokio_util::sync::CancellationToken;
 
@@ -225,7 +224,7 @@ mod tests {
 
     #[test]
     fn a_recipe_is_a_configuration_file_that_gives_the_same_experiment() {
-        let lab = Config::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../experiments.toml"), &KINDS).unwrap();
+        let lab = labctl_run::catalog::config().unwrap();
         let mut one = Experiment::default();
         one.workload.writes = 1.try_into().unwrap();
         let quorum = Quorum::try_from(1).unwrap();

@@ -66,6 +66,24 @@ impl Config {
         config.systems.values_mut().chain(measured).for_each(|system| system.settings.set_file(path));
         Ok(config)
     }
+
+    /// Adds the experiments defined in `input`, applying this configuration's `[system.NAME]` tables to them. `origin`
+    /// names `input` in errors.
+    ///
+    /// # Errors
+    /// If an experiment is invalid or conflicts with the table of its system.
+    pub fn import(&mut self, input: &str, origin: &Path, kinds: &dyn SystemKinds) -> Result<(), ConfigError> {
+        let invalid = |problems| ConfigError::Invalid { path: origin.into(), problems };
+        let root = DeTable::parse(input).map_err(|error| invalid(vec![syntax_problem(input, &error)]))?;
+        let mut fields = Fields::new(root.into_inner(), 0..0, String::new(), Experiment::default().size());
+        let mut problems = Problems::new(input, &|name| fs::read(name));
+        let experiments = read_experiments(&mut fields, &SystemTables::new(self.systems.clone(), kinds), &mut problems);
+        if !problems.found.is_empty() {
+            return Err(invalid(problems.found));
+        }
+        self.experiments.extend(experiments);
+        Ok(())
+    }
 }
 
 /// The text of a file, which TOML wants in UTF-8.

@@ -110,12 +110,7 @@ const CRASHES: [(u64, u64); 7] = [(2, 4), (4, 1), (5, 0), (6, 2), (8, 1), (9, 1)
 
 /// An experiment as it is committed.
 fn committed(name: &str) -> labctl_core::config::Experiment {
-    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../experiments.toml");
-    labctl_core::config::Config::read(&path, &labctl_run::systems::KINDS)
-        .unwrap()
-        .experiments
-        .remove(&name.parse().unwrap())
-        .unwrap()
+    labctl_run::catalog::config().unwrap().experiments.remove(&name.parse().unwrap()).unwrap()
 }
 
 #[test]

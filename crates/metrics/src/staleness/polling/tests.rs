@@ -1,7 +1,7 @@
 //! The lab's node has a trace: what is seen from outside is held against it, in virtual time and of processes. Followers that
 //! mislead readers are found out, or what is seen of them is bounded, and no figure is wrong.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use tokio_util::sync::CancellationToken;
 
@@ -9,11 +9,10 @@ use super::*;
 use crate::copies::Arrival;
 use crate::statistics::bounds::Bounds;
 use crate::{Durability, Lag, Staleness};
-use labctl_core::config::{Config, Experiment, Probing};
+use labctl_core::config::{Experiment, Probing};
 use labctl_core::data::{DataFolder, WriteRow};
 use labctl_core::model::{Millis, NodeId, Quorum, ReadQuorum};
 use labctl_run::sim::simulate;
-use labctl_run::systems::KINDS;
 
 /// Times after the acknowledgement at which curves are compared.
 const AT_MS: [f64; 9] = [0.0, 1.0, 10.0, 50.0, 100.0, 200.0, 400.0, 800.0, 1_600.0];
@@ -39,8 +38,7 @@ struct Found {
 }
 
 fn experiment(name: &str, seed: u64) -> Experiment {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../experiments.toml");
-    let config = Config::read(&path, &KINDS).unwrap();
+    let config = labctl_run::catalog::config().unwrap();
     let mut experiment = config.experiments.iter().find(|(of, _)| of.to_string() == name).unwrap().1.clone();
     experiment.seed = seed;
     experiment.reads.probe = Probing::On;

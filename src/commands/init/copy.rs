@@ -1,0 +1,39 @@
+//! `labctl init --experiment`: copies built-in experiments into the user's file.
+
+use std::fs;
+use std::io::Write as _;
+use std::path::Path;
+
+use anyhow::Context;
+
+use crate::catalog;
+use crate::commands::cli::ExperimentSelection;
+use crate::commands::experiments::unknown;
+use crate::commands::output::say;
+use crate::config::{Config, Section};
+use crate::systems::KINDS;
+
+pub(super) fn select(selection: Option<&ExperimentSelection>) -> anyhow::Result<Vec<Section<'static>>> {
+    match selection {
+        None => Ok(Vec::new()),
+        Some(ExperimentSelection::All) => Ok(catalog::entries().collect()),
+        Some(ExperimentSelection::Some(names)) => {
+            names.iter().map(|name| catalog::find(name).ok_or_else(|| unknown(name, []))).collect()
+        }
+    }
+}
+
+/// Appends the entries that `file` does not define yet. The file is unchanged if the result would be invalid.
+pub(super) fn append(file: &Path, entries: Vec<Section<'_>>) -> anyhow::Result<()> {
+    let defined = Config::read(file, &KINDS)?.experiments;
+    let (kept, added): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| defined.contains_key(&entry.name));
+    let addition: String = added.iter().flat_map(|entry| ["\n", entry.text, "\n"]).collect();
+    let mut content = fs::read(file).with_context(|| format!("{}: cannot read", file.display()))?;
+    content.extend(addition.bytes());
+    Config::from_bytes(content, file, &KINDS).context("nothing was copied, because the result would be invalid")?;
+    let written = fs::File::options().append(true).open(file).and_then(|mut file| file.write_all(addition.as_bytes()));
+    written.with_context(|| format!("{}: cannot write", file.display()))?;
+    kept.iter().for_each(|entry| say!("kept `{}`, which {} already defines", entry.name, file.display()));
+    added.iter().for_each(|entry| say!("added `{}` to {}", entry.name, file.display()));
+    Ok(())
+}
