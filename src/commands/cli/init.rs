@@ -5,19 +5,19 @@ use clap::{Args, ValueEnum};
 use crate::config::ExperimentName;
 use crate::model::{Followers, Millis};
 
-/// `labctl init`. What is left out is asked for on a terminal.
+/// `labctl init`. On a terminal, it prompts for omitted values.
 #[derive(Debug, Clone, Default, PartialEq, Args)]
 pub struct Init {
     /// Name of your system and of its experiment [default: mine]
     #[arg(long, value_name = "NAME")]
     pub name: Option<ExperimentName>,
-    /// How many followers it has [default: 5]
+    /// Number of followers [default: 5]
     #[arg(long, value_name = "N")]
     pub followers: Option<Followers>,
     /// Command that starts one node as a local process, such as "python3 node.py {port}"
     #[arg(long, value_name = "COMMAND", help_heading = "How nodes start")]
     pub command: Option<String>,
-    /// Your Compose file, for nodes in containers; may stand beside --command
+    /// Compose file that runs the nodes in containers; can be combined with --command
     #[arg(long, value_name = "FILE", help_heading = "How nodes start")]
     pub compose: Option<String>,
     /// The leader's service in the Compose file [default: leader]
@@ -29,95 +29,95 @@ pub struct Init {
     /// The port on which each node listens in its container [default: 8080]
     #[arg(long, value_name = "PORT", requires = "compose", help_heading = "How nodes start")]
     pub container_port: Option<u16>,
-    /// Addresses of nodes that are running already, the leader's first
+    /// URLs of nodes that are already running, leader first
     #[arg(long, value_name = "URL,...", value_delimiter = ',', conflicts_with_all = ["command", "compose"],
           help_heading = "How nodes start")]
     pub urls: Vec<String>,
-    /// How a node is told where one follower is, such as '{host}:{port}' [default: http://{host}:{port}]
+    /// Format of each address in the follower list, such as '{host}:{port}' [default: http://{host}:{port}]
     #[arg(long, value_name = "FORM", conflicts_with = "urls", help_heading = "How nodes start")]
     pub follower_form: Option<String>,
-    /// The variables that tell a node its role, its followers and its port [default: ROLE,FOLLOWERS,PORT]
+    /// Environment variables for a node's role, follower list and port [default: ROLE,FOLLOWERS,PORT]
     #[arg(long, value_name = "ROLE,FOLLOWERS,PORT", conflicts_with = "urls", help_heading = "How nodes start")]
     pub node_variables: Option<String>,
-    /// What the leader and each follower are told of their role, such as true,false [default: leader,follower]
+    /// Values of the role variable, such as true,false [default: leader,follower]
     #[arg(long, value_name = "LEADER,FOLLOWER", conflicts_with = "urls", help_heading = "How nodes start")]
     pub roles: Option<String>,
-    /// Which interface the nodes have
+    /// HTTP API of the nodes
     #[arg(long, value_enum, value_name = "INTERFACE", help_heading = "Interface")]
     pub interface: Option<Interface>,
-    /// A write: method, path, and its JSON body if it has one, such as 'PUT /kv/{key} {"value": "{value}"}'
+    /// Write request: method, path and optional JSON body, such as 'PUT /kv/{key} {"value": "{value}"}'
     #[arg(long, value_name = "REQUEST", help_heading = "Interface")]
     pub write: Option<String>,
-    /// Statuses of a write that has its quorum [default: 200]
+    /// HTTP status codes of a write that reached its quorum [default: 200]
     #[arg(long, value_name = "STATUS,...", value_delimiter = ',', help_heading = "Interface")]
     pub status: Vec<u16>,
-    /// jq filter on the answer to a write: whether it has its quorum, such as '.status == "success"'
+    /// jq filter on the response that is true if a write reached its quorum, such as '.status == "success"'
     #[arg(long, value_name = "FILTER", help_heading = "Interface")]
     pub ok: Option<String>,
-    /// A read, such as 'GET /kv/{key}'; `none` if nodes answer none
+    /// Read request, such as 'GET /kv/{key}', or `none` if reads are unsupported
     #[arg(long, value_name = "REQUEST", help_heading = "Interface")]
     pub read: Option<String>,
-    /// jq filter on the answer to a read: the value [default: .value]
+    /// jq filter that extracts the value from a read response [default: .value]
     #[arg(long, value_name = "FILTER", help_heading = "Interface")]
     pub value: Option<String>,
-    /// What tells everything that a node holds, such as 'GET /dump'; `reads`: it is read key by key; `none`: nothing does
+    /// Request for all of a node's data, such as 'GET /dump'; `reads` to read each key; `none` if unsupported
     #[arg(long, value_name = "REQUEST", help_heading = "Interface")]
     pub dump: Option<String>,
-    /// jq filter on the answer to a dump: its entries, each with key and value [default: to_entries[]]
+    /// jq filter that extracts {key, value} entries from a dump response [default: to_entries[]]
     #[arg(long, value_name = "FILTER", help_heading = "Interface")]
     pub entries: Option<String>,
-    /// How the system is told W
+    /// How the write quorum W is configured
     #[arg(long, value_enum, value_name = "HOW", help_heading = "Quorum")]
     pub quorum: Option<QuorumTold>,
-    /// The variable that tells W to a node that starts [default: WRITE_QUORUM]
+    /// Environment variable that sets W at startup [default: WRITE_QUORUM]
     #[arg(long, value_name = "VARIABLE", help_heading = "Quorum")]
     pub quorum_variable: Option<String>,
-    /// The request that tells W to a leader that runs, such as 'POST /config {"quorum": "{quorum_number}"}'
+    /// Request that sets W on a running leader, such as 'POST /config {"quorum": "{quorum_number}"}'
     #[arg(long, value_name = "REQUEST", help_heading = "Quorum")]
     pub set_quorum: Option<String>,
-    /// Its number counts the leader: 1 means that no follower has to answer
+    /// The system's quorum includes the leader, so a quorum of 1 waits for no follower
     #[arg(long, help_heading = "Quorum")]
     pub counts_leader: bool,
-    /// Who delays copies
+    /// Which component delays replication messages
     #[arg(long, value_enum, value_name = "WHO", help_heading = "Delays")]
     pub delays: Option<DelayedBy>,
-    /// The shortest delay of a copy [default: 0]
+    /// Minimum replication delay [default: 0]
     #[arg(long, value_name = "MS", value_parser = super::millis, help_heading = "Delays")]
     pub min_delay_ms: Option<Millis>,
-    /// The longest delay of a copy [default: 1000]
+    /// Maximum replication delay [default: 1000]
     #[arg(long, value_name = "MS", value_parser = super::millis, help_heading = "Delays")]
     pub max_delay_ms: Option<Millis>,
-    /// The variables that tell both to a node that delays copies itself [default: MIN_DELAY_MS,MAX_DELAY_MS]
+    /// Environment variables for the delay range, with --delays own [default: MIN_DELAY_MS,MAX_DELAY_MS]
     #[arg(long, value_name = "MIN,MAX", help_heading = "Delays")]
     pub delay_variables: Option<String>,
-    /// The unit of these variables [default: ms]
+    /// Unit of the delay variables [default: ms]
     #[arg(long, value_enum, value_name = "UNIT", help_heading = "Delays")]
     pub delay_unit: Option<DelayUnit>,
-    /// Write labctl's own experiments, to be edited, and not those of a system of yours
+    /// Write the lab's experiment instead of configuring your own system
     #[arg(long)]
     pub lab: bool,
     /// Copy these built-in experiments, or `all`, to the end of the file, creating it if needed
     #[arg(short, long, value_name = "NAME[,NAME...]")]
     pub experiment: Option<super::ExperimentSelection>,
-    /// Put the file in the place of one that is there
+    /// Overwrite an existing file
     #[arg(long)]
     pub force: bool,
 }
 
-/// Which interface a node has.
+/// The HTTP API of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Interface {
-    /// The lab's: PUT and GET /kv/{key}, GET /debug/store, and its variables (ROLE, FOLLOWERS, ...)
+    /// The lab's API (PUT and GET /kv/{key}, GET /debug/store) and variables (ROLE, FOLLOWERS, ...)
     Lab,
-    /// Another one: say --write, --read, --dump
+    /// A custom API, described by --write, --read and --dump
     Paths,
 }
 
-/// How a system is told W; the words are those of experiments.toml.
+/// How a system's write quorum is configured. The names match those in `experiments.toml`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 #[value(rename_all = "snake_case")]
 pub enum QuorumTold {
-    /// By a variable when a node starts
+    /// By an environment variable at startup
     PerStart,
     /// By a request to the leader
     ByRequest,
@@ -125,12 +125,12 @@ pub enum QuorumTold {
     PerWrite,
 }
 
-/// Who delays the copies of a write.
+/// The component that delays replication messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum DelayedBy {
     /// The nodes themselves
     Own,
-    /// labctl, by proxies between the nodes
+    /// Proxies that labctl places between the nodes
     Proxies,
 }
 

@@ -1,4 +1,4 @@
-//! The command line, as types.
+//! Command-line arguments. The doc comments in this module are the help text and the source of `docs/reference.md`.
 
 mod advise;
 mod conformance;
@@ -26,20 +26,17 @@ pub use self::runs::{
 use crate::config::ExperimentName;
 use crate::model::{Accepted as _, Millis, Quorum, RunAs, StopSignal};
 
-/// What does a write quorum buy, and what does it cost? Measures both on a replicated
-/// key-value store and writes a report that anyone can reproduce.
+/// Measures how the write quorum affects latency, consistency and durability in a replicated key-value store
 #[derive(Debug, Parser)]
-#[command(version = env!("LABCTL_VERSION"), propagate_version = true, disable_help_subcommand = true, after_help = exit_codes())]
+#[command(version = env!("LABCTL_VERSION"), propagate_version = true, after_help = exit_codes())]
 pub struct Cli {
-    /// Where files are.
     #[command(flatten)]
     pub paths: Paths,
-    /// What to do.
     #[command(subcommand)]
     pub command: Command,
 }
 
-/// How labctl ends. The codes are public interface: the help, docs/reference.md and CI jobs rely on them.
+/// Exit codes. They are a public interface on which scripts and CI jobs rely.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Exit {
     Success = 0,
@@ -52,15 +49,15 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// Every code, in ascending order, with what it means.
+    /// Every code and its meaning, in ascending order.
     const ALL: [(Self, &'static str); 7] = [
-        (Self::Success, "done, and every expectation held"),
-        (Self::Expectation, "an expectation or a rule did not hold, no W passes the limits, or no write succeeded"),
-        (Self::Usage, "bad usage, configuration or data"),
-        (Self::Cluster, "the cluster could not be started or failed"),
-        (Self::Incomplete, "data is incomplete, a node could not be judged, or no W is known to pass the limits"),
-        (Self::Machine, "this machine: disk, memory, descriptors, permission, or output that could not be written"),
-        (Self::Interrupted, "interrupted; the cluster is down and earlier data intact"),
+        (Self::Success, "success"),
+        (Self::Expectation, "an expectation or check failed, no W meets the limits, or all writes failed unexpectedly"),
+        (Self::Usage, "invalid arguments, configuration or data"),
+        (Self::Cluster, "the cluster could not start, or failed during a run"),
+        (Self::Incomplete, "data is incomplete, a check was inconclusive, or no W is known to meet the limits"),
+        (Self::Machine, "a local resource failed: disk, memory, file descriptors, permissions or standard output"),
+        (Self::Interrupted, "interrupted; the cluster was stopped and earlier data is intact"),
     ];
 }
 
@@ -70,137 +67,134 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// The exit codes, a line each, for the end of `--help`.
+/// The list of exit codes at the end of `--help`.
 fn exit_codes() -> String {
     let lines = Exit::ALL.map(|(exit, meaning)| format!("\n  {:>3}  {meaning}", exit as u8));
     format!("Exit status:{}", lines.concat())
 }
 
-/// Where labctl reads and writes; all in the current folder unless told.
+/// Input and output locations, shared by all commands.
 #[derive(Debug, Clone, Args)]
 pub struct Paths {
-    /// The experiments
+    /// Configuration file
     #[arg(long, global = true, value_name = "FILE", default_value = "experiments.toml")]
     pub config: PathBuf,
-    /// Folder of the run directories
+    /// Directory for the measured data
     #[arg(long, global = true, value_name = "DIR", default_value = "data")]
     pub data: PathBuf,
-    /// Folder of the reports
+    /// Directory for reports
     #[arg(long, global = true, value_name = "DIR", default_value = "report")]
     pub report: PathBuf,
 }
 
-/// labctl's subcommands.
+/// The subcommands, in the order in which the help lists them.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Write an experiments.toml for your own system; asks for what no flag says
-    Init(Box<Init>),
-    /// Send one write, one read and one dump, and say what each rule of a mapping made of the answers
-    Probe(Probe),
-    /// Hold nodes to the contract of the lab, and say which rule they break
-    Conformance(Conformance),
-    /// Say which write quorum fits your network and your limits, without running anything
-    Advise(Box<Advise>),
-    /// Run an experiment: a fresh cluster for each write quorum, then the report
+    /// Run an experiment at each write quorum, and write the report
     Run(Run),
-    /// Compare every follower with its leader, from the saved data
+    /// Compare each follower's saved values with the leader's
     CheckConsistency(CheckConsistency),
-    /// Say how stale reads from followers are, from the saved data, beside what PBS predicts
-    Staleness(StalenessArgs),
-    /// Render the report again, from the saved data
+    /// Rebuild the report from saved data
     Report(ReportArgs),
-    /// List the earlier runs and reports that later ones have set aside, or remove them
-    Aside(Aside),
-    /// Put data folders side by side: latency, wrong copies, conditions; of three and more as systems in one table
+    /// Create an experiments.toml for the lab or for your own system
+    Init(Box<Init>),
+    /// Compare the settings, latency and consistency of saved experiments
     Compare(Compare),
-    /// Simulate an experiment over a grid of conditions, many seeds each, and report on it
+    /// Simulate an experiment over a grid of settings, with many seeds per point
     Explore(Box<Explore>),
-    /// Start a cluster to play with on ports 8080 to 8085
+    /// Estimate the probability of stale reads from saved data
+    Staleness(StalenessArgs),
+    /// Test a system's configuration with one write, one read and one dump
+    Probe(Probe),
+    /// Check that a node implementation meets the lab's requirements
+    Conformance(Conformance),
+    /// Recommend a write quorum for your network and limits, without running a cluster
+    Advise(Box<Advise>),
+    /// List or remove archived runs and reports
+    Aside(Aside),
+    /// Start a cluster for manual testing on ports 8080 to 8085
     Up(Up),
-    /// Stop the cluster of `labctl up`, and whatever a killed labctl left behind
+    /// Stop the cluster started by `labctl up`, and clean up after killed runs
     Down,
-    /// Check experiments.toml
+    /// Check experiments.toml for errors
     Validate,
-    /// Say what this machine has of Docker, Compose, ports and disk, and what to do about what is missing
+    /// Check for Docker, databases, free ports and disk space, and suggest fixes
     Doctor,
     /// Print a completion script for a shell
     Completions {
-        /// Which shell
+        /// Shell to generate the script for
         shell: Shell,
     },
     /// Write a manual page for each command
     #[command(hide = true)]
     Man {
-        /// The folder for them
+        /// Output directory
         folder: PathBuf,
     },
-    /// Be a node (ROLE, FOLLOWERS, ... in the environment); `run` starts its local processes so
+    /// Run a node configured by environment variables such as ROLE and FOLLOWERS (used by `run`)
     #[command(hide = true)]
     Node,
-    /// Be a proxy (PROXY_TO, ... in the environment): a link with delays, which faults cut or slow
+    /// Run a proxy that injects delays and faults, configured by variables such as PROXY_TO (used by `run`)
     #[command(hide = true)]
     Proxy,
-    /// Drive the load of one run, told on standard input; `run` does so in a container on a swarm
+    /// Generate the load for a run described on standard input (used by `run` on a swarm)
     #[command(hide = true)]
     Drive,
-    /// Run jq filters on answers, told on standard input; `run` reads the answers of foreign systems so
+    /// Apply jq filters to responses read from standard input (used by `run`)
     #[command(hide = true)]
     Filter,
-    /// Run a foreign program and end with it all that it has started; `run` starts its local processes so
+    /// Run an external program, and stop its child processes when it exits (used by `run`)
     #[command(hide = true)]
     Supervise {
-        /// The program talks with labctl over its standard streams, and ends once its input is closed
+        /// The program communicates over its standard streams and exits when its input is closed
         #[arg(long)]
         session: bool,
-        /// Who runs the program, as UID:GID
+        /// User to run the program as, in the form UID:GID
         #[arg(long)]
         user: Option<RunAs>,
-        /// The signal that asks the program to end
+        /// Signal that requests a graceful shutdown
         #[arg(long, default_value_t = StopSignal::Terminate)]
         stop_signal: StopSignal,
-        /// The program
+        /// Program to run
         program: OsString,
-        /// Its arguments
+        /// Arguments for the program
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<OsString>,
     },
 }
 
-/// How results are printed.
+/// Output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub enum Format {
-    /// For people
+    /// Plain text
     #[default]
     Text,
-    /// For programs
+    /// JSON
     Json,
 }
 
-/// Which quorums or experiments to take.
+/// An argument that is either `all` or a comma-separated list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Selection<T> {
-    /// Every one.
     All,
-    /// These, in this order.
+    /// The listed items, in the order given.
     Some(Vec<T>),
 }
 
-/// Which quorums to run.
 pub type QuorumSelection = Selection<Quorum>;
 
-/// Which experiments to take.
 pub type ExperimentSelection = Selection<ExperimentName>;
 
 impl<T: Ord + Clone + Display> Selection<T> {
-    /// Reads `all`, or a list without repeats.
-    fn read(text: &str, one: impl Fn(&str) -> Result<T, String>) -> Result<Self, String> {
+    /// Parses `all`, or a list without duplicates.
+    fn read(text: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<Self, String> {
         if text == "all" {
             return Ok(Self::All);
         }
         let mut seen = BTreeSet::new();
         let distinct = |part: &str| {
-            let one = one(part)?;
-            if seen.insert(one.clone()) { Ok(one) } else { Err(format!("{one} must be listed once, not twice")) }
+            let item = parse(part)?;
+            if seen.insert(item.clone()) { Ok(item) } else { Err(format!("{item} is listed twice")) }
         };
         text.split(',').map(distinct).collect::<Result<_, _>>().map(Self::Some)
     }
@@ -210,7 +204,7 @@ impl FromStr for QuorumSelection {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        Self::read(text, |part| part.parse::<Quorum>().map_err(|error| format!("{error}; or say `all`")))
+        Self::read(text, |part| part.parse::<Quorum>().map_err(|error| format!("{error}; use `all` for every quorum")))
     }
 }
 
@@ -222,7 +216,7 @@ impl FromStr for ExperimentSelection {
     }
 }
 
-/// A time in milliseconds.
+/// Parses a time in milliseconds.
 pub(super) fn millis(text: &str) -> Result<Millis, String> {
     let millis = text.parse::<f64>().ok().and_then(|number| Millis::try_from(number).ok());
     millis.ok_or_else(|| format!("must be {}", Millis::accepted()))
@@ -237,7 +231,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_definition_is_sound() {
+    fn the_clap_definition_is_valid() {
         Cli::command().debug_assert();
     }
 

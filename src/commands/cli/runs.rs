@@ -1,4 +1,4 @@
-//! The arguments of the commands that make runs or read saved ones.
+//! Arguments of the commands that run experiments or read their saved data.
 
 use std::num::NonZeroU32;
 use std::path::PathBuf;
@@ -10,7 +10,6 @@ use super::{ExperimentSelection, Format, QuorumSelection, millis};
 use crate::config::{BackendChoice, ExperimentName, MAX_SEED};
 use crate::model::{Millis, Quorum, ReadQuorum};
 
-/// Most rounds of `labctl run`.
 const MAX_ROUNDS: i64 = 100;
 
 /// How many quorums are measured at the same time.
@@ -27,44 +26,44 @@ impl FromStr for Jobs {
         if text == "auto" {
             return Ok(Self::Auto);
         }
-        text.parse().map(Self::Number).map_err(|_| "must be a whole number from 1 on, or auto".to_owned())
+        text.parse().map(Self::Number).map_err(|_| "must be a positive integer or `auto`".to_owned())
     }
 }
 
 /// `labctl run`.
 #[derive(Debug, Args)]
 pub struct Run {
-    /// `all` quorums of the experiment, or some: 3 or 1,3,5
+    /// Write quorums to run: `all` of the experiment's quorums, or a list such as 1,3,5
     #[arg(value_name = "all|W[,W...]", required_unless_present = "list")]
     pub quorums: Option<QuorumSelection>,
-    /// Say which experiments there are, and run nothing
+    /// List the available experiments and exit
     #[arg(long)]
     pub list: bool,
-    /// Which experiments; `all` runs every one [default: the file's default]
+    /// Experiments to run, or `all` for every experiment in the file [default: the file's default]
     #[arg(short, long, value_name = "NAME[,NAME...]")]
     pub experiment: Option<ExperimentSelection>,
     /// Where the nodes run [default: the experiment's]
     #[arg(long, value_enum, value_name = "BACKEND")]
     pub backend: Option<BackendChoice>,
-    /// Seed of every delay [default: the experiment's]
+    /// Seed for the delays and the workload [default: the experiment's]
     #[arg(long, value_parser = clap::value_parser!(u64).range(..=MAX_SEED))]
     pub seed: Option<u64>,
-    /// How often to run them, in turn: the first round of all experiments, then the second
+    /// Repeat the experiments N times, interleaved, with a new seed for each round
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=MAX_ROUNDS))]
     pub rounds: u32,
-    /// Keep the runs that are there and go on with the first missing one
+    /// Keep completed runs, and run only the missing quorums
     #[arg(long)]
     pub resume: bool,
-    /// Measure N quorums at the same time; auto: all, where that disturbs none
+    /// Measure N quorums in parallel; `auto` runs all in parallel if the expected CPU load is low
     #[arg(short, long, value_name = "N|auto", default_value = "auto")]
     pub jobs: Jobs,
-    /// Say what would be run, and run nothing
+    /// Print the plan without running it
     #[arg(long)]
     pub dry_run: bool,
     /// Save the data only; `labctl report` can write the report and check the limits later
     #[arg(long)]
     pub no_report: bool,
-    /// How results are printed
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
 }
@@ -72,10 +71,10 @@ pub struct Run {
 /// `labctl check-consistency`.
 #[derive(Debug, Args)]
 pub struct CheckConsistency {
-    /// Which experiments' data; `all` checks every one [default: the file's default]
+    /// Experiments to check, or `all` [default: the file's default]
     #[arg(short, long, value_name = "NAME[,NAME...]")]
     pub experiment: Option<ExperimentSelection>,
-    /// How results are printed
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
 }
@@ -83,16 +82,16 @@ pub struct CheckConsistency {
 /// `labctl staleness`.
 #[derive(Debug, Args)]
 pub struct StalenessArgs {
-    /// Which experiments' data; `all` takes every one [default: the file's default]
+    /// Experiments to analyze, or `all` [default: the file's default]
     #[arg(short, long, value_name = "NAME[,NAME...]")]
     pub experiment: Option<ExperimentSelection>,
-    /// How many followers a read asks: 1 or 1,3 [default: the experiment's]
+    /// Numbers of followers that a read queries, such as 1,3 [default: the experiment's]
     #[arg(long, value_name = "R[,R...]", value_delimiter = ',')]
     pub replicas: Vec<ReadQuorum>,
-    /// How many ms after a write's acknowledgement reads are made, beside at once: 100 or 0,100
+    /// Also evaluate reads that start this many milliseconds after a write is acknowledged
     #[arg(long, value_name = "MS[,MS...]", value_delimiter = ',', value_parser = millis)]
     pub at_ms: Vec<Millis>,
-    /// How results are printed
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
 }
@@ -100,10 +99,10 @@ pub struct StalenessArgs {
 /// `labctl report`.
 #[derive(Debug, Args)]
 pub struct ReportArgs {
-    /// Which experiments' data; `all` reports every one [default: the file's default]
+    /// Experiments to report on, or `all` [default: the file's default]
     #[arg(short, long, value_name = "NAME[,NAME...]")]
     pub experiment: Option<ExperimentSelection>,
-    /// How results are printed
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
 }
@@ -111,10 +110,10 @@ pub struct ReportArgs {
 /// `labctl aside`.
 #[derive(Debug, Args)]
 pub struct Aside {
-    /// Remove the one of this name in the list, or `all` that hold no files of yours
+    /// Remove the named archive, or `all` archives that contain only files written by labctl
     #[arg(long, value_name = "NAME|all")]
     pub remove: Option<PathBuf>,
-    /// How results are printed
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
 }
@@ -122,35 +121,35 @@ pub struct Aside {
 /// `labctl compare`.
 #[derive(Debug, Args)]
 pub struct Compare {
-    /// A folder that holds W1, W2, ...
+    /// Data directory that contains W1, W2, ...
     #[arg(value_name = "A")]
     pub left: PathBuf,
-    /// Another one: its runs are compared with those of A, W by W. With more of them all are set side by side as systems
+    /// Data directory to compare with A; with several, print an overview of all systems
     #[arg(value_name = "B", required_unless_present = "sim")]
     pub others: Vec<PathBuf>,
-    /// Instead of B the simulation of the same experiment and seed
+    /// Compare A with a simulation of the same experiment and seed
     #[arg(long, conflicts_with_all = ["others", "side_by_side", "figure"])]
     pub sim: bool,
-    /// Set two folders side by side as systems, too
+    /// Print the overview of systems even for two directories
     #[arg(long)]
     pub side_by_side: bool,
-    /// Draw latency against W of all folders into this PNG file
+    /// Plot latency against W for all directories in this PNG file
     #[arg(long, value_name = "FILE")]
     pub figure: Option<PathBuf>,
-    /// How results are printed
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: CompareFormat,
 }
 
-/// How a comparison is printed.
+/// Output format of `labctl compare`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub enum CompareFormat {
-    /// For people
+    /// Plain text
     #[default]
     Text,
-    /// For programs
+    /// JSON
     Json,
-    /// For a forge
+    /// Markdown
     Markdown,
 }
 
@@ -160,13 +159,13 @@ pub struct Up {
     /// The write quorum
     #[arg(value_name = "W")]
     pub quorum: Quorum,
-    /// Whose network to take [default: the file's default]
+    /// Experiment that defines the system and network [default: the file's default]
     #[arg(short, long, value_name = "NAME")]
     pub experiment: Option<ExperimentName>,
     /// Where the nodes run [default: the experiment's]
     #[arg(long, value_enum, value_name = "BACKEND")]
     pub backend: Option<BackendChoice>,
-    /// Put it in the place of the one that an earlier `labctl up` here has started
+    /// Replace the cluster started by an earlier `labctl up` in this directory
     #[arg(long)]
     pub replace: bool,
 }
@@ -174,7 +173,7 @@ pub struct Up {
 /// `labctl probe`.
 #[derive(Debug, Args)]
 pub struct Probe {
-    /// An experiment of experiments.toml, or one of its systems
+    /// Name of an experiment or of a `[system.NAME]` table
     #[arg(value_name = "NAME")]
     pub name: String,
     /// The write quorum [default: the experiment's first]
@@ -183,7 +182,7 @@ pub struct Probe {
     /// Where the nodes run [default: the experiment's]
     #[arg(long, value_enum, value_name = "BACKEND")]
     pub backend: Option<BackendChoice>,
-    /// How results are printed
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
 }

@@ -1,4 +1,4 @@
-//! `labctl run`.
+//! `labctl run`: turns each selected experiment into a job per round, runs its quorums, and writes the report.
 
 mod job;
 mod measure;
@@ -36,28 +36,28 @@ use crate::metrics::{NothingWritten, RunConsistency, Summary, Verdict};
 use crate::model::{Quorum, ignore_poison};
 use crate::report::Answer;
 
-/// What `--format json` prints of an experiment.
+/// The result of one round of an experiment, as printed by `--format json`.
 #[derive(Serialize)]
 struct Finished {
     experiment: ExperimentName,
-    /// Which of several rounds.
+    /// The round number, if there are several rounds.
     #[serde(skip_serializing_if = "Option::is_none")]
     round: Option<u32>,
     backend: &'static str,
     runs: Vec<Summary>,
     #[serde(serialize_with = "paths_as_text")]
     written: Vec<PathBuf>,
-    /// Quorums expected to end consistent that did not.
+    /// Quorums that were expected to end consistent but did not.
     expectations_missed: Vec<u32>,
-    /// Quorums at which no write succeeded, and nothing explains it.
+    /// Quorums at which every write failed unexpectedly.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     nothing_written: Vec<u32>,
-    /// What the limits ask for, if no W is known to pass them.
+    /// The exit code to use if no W is known to meet the limits.
     #[serde(skip)]
     limits: Option<Exit>,
 }
 
-/// What an interruption finishes while no node runs.
+/// The activity shown after an interruption while no node is running.
 const STARTING: &str = "ending";
 
 /// Runs the selected experiments one after the other.
@@ -72,7 +72,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     output::warn(paths, config.warnings.iter().filter(|warning| names.contains(&warning.experiment)));
     // Interleaves the rounds, so that drift affects all experiments alike.
     let rounds = (1..=args.rounds).flat_map(|round| selected.iter().map(move |selected| (round, selected)));
-    // Nodes of another experiment would have to run beside them.
+    // With several experiments, nodes kept between rounds would compete with the next experiment's nodes.
     let running = (selected.len() == 1).then(RunningNodes::default);
     let job = |round, name, experiment| Job::new(&config, name, experiment, paths, args, round, running.clone());
     let jobs = rounds
@@ -111,7 +111,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     Ok(if missed { Exit::Expectation } else { limits.unwrap_or(Exit::Success) })
 }
 
-/// Runs one round of an experiment's quorums, and renders its report after the last.
+/// Runs one round of an experiment, and writes the report after the last round.
 async fn run_job(
     job: &Arc<Job>,
     paths: &Paths,
@@ -132,11 +132,11 @@ async fn run_job(
         limits: None,
     };
     run_quorums(job, &backend, args, cancel, activity, &mut finished).await?;
-    let mut sound = Ok(());
+    let mut integrity = Ok(());
     if job.round == job.rounds && !args.no_report {
         activity.set("finishing the report");
         let (answer, written);
-        (answer, written, sound) = write_report(job, paths).await?;
+        (answer, written, integrity) = write_report(job, paths).await?;
         finished.written.extend(written);
         finished.limits = report::limits_exit(&answer);
         if args.format == Format::Text {
@@ -148,15 +148,15 @@ async fn run_job(
     if !finished.nothing_written.is_empty() {
         note!("no write succeeded: `labctl probe {}` shows one write, and what its answer was taken for", job.name);
     }
-    // An interruption during the report has promised to end labctl once it is written.
+    // An interruption during the report takes effect only now that the report is complete.
     if cancel.is_cancelled() {
         return Err(ClusterError::Interrupted.into());
     }
-    sound?;
+    integrity?;
     Ok(finished)
 }
 
-/// Clears up after a killed labctl, and finds out where the nodes are to run, and whether they can.
+/// Cleans up after killed runs, chooses a backend, and checks that the machine has enough resources.
 async fn prepare(job: &Job, cancel: &CancellationToken) -> anyhow::Result<Arc<dyn Backend>> {
     for path in job.data.clear_unfinished()? {
         note!("removed {}, a run that a labctl that was killed had not finished", path.display());
@@ -165,8 +165,8 @@ async fn prepare(job: &Job, cancel: &CancellationToken) -> anyhow::Result<Arc<dy
     let nodes = job.quorums.first().map(nodes).unwrap_or_default();
     let backend =
         nodes::choose_backend(job.system.as_ref(), &job.experiment, &nodes, Some(job.swarm.clone()), cancel).await?;
-    let (asked, cancel) = (Arc::clone(&backend), cancel.clone());
-    let cleared = spawn_blocking(move || asked.remove_orphans(&cancel)).await.context("removing what is left")??;
+    let (cleaner, cancel) = (Arc::clone(&backend), cancel.clone());
+    let cleared = spawn_blocking(move || cleaner.remove_orphans(&cancel)).await.context("removing what is left")??;
     for name in cleared.removed {
         note!("removed {name}, which a labctl that was killed had left behind");
     }
@@ -183,7 +183,7 @@ async fn prepare(job: &Job, cancel: &CancellationToken) -> anyhow::Result<Arc<dy
     Ok(backend)
 }
 
-/// Runs each quorum, and saves the runs in their order. If one fails, those before it are saved, and those after it are ended.
+/// Runs each quorum and saves the runs in order. If a run fails, earlier runs are saved and later runs are cancelled.
 async fn run_quorums(
     job: &Arc<Job>,
     backend: &Arc<dyn Backend>,
@@ -204,7 +204,7 @@ async fn run_quorums(
     let runs = stream::iter(kept.iter().zip(&job.quorums).enumerate()).map(|(number, (kept, quorum))| {
         let (kept, quorum, turn) = (*kept, *quorum, turns.turn(number));
         let (job, backend, cancel) = (Arc::clone(job), Arc::clone(backend), cancel_rest.clone());
-        // On a thread of its own: saving one run does not hold up another.
+        // Each run has its own thread, so that saving one run does not delay another.
         let run = spawn_blocking(move || {
             let run = || quorum::run_quorum(&job, quorum, backend.as_ref(), turn, &cancel);
             if kept { Ok(None) } else { Handle::current().block_on(run()).map(Some) }
@@ -229,7 +229,7 @@ async fn run_quorums(
     failed.map_or(Ok(()), Err)
 }
 
-/// Saves a run, or loads the one that is kept, and prints its line.
+/// Saves a new run, or loads a run kept by `--resume`, and prints its result line.
 fn save(
     job: &Job,
     quorum: Quorum,
@@ -243,7 +243,7 @@ fn save(
     let data = match run {
         None => RunData::load(&path)?,
         Some(data) => {
-            // Earlier runs stay where they are until this one is whole.
+            // Earlier results are archived only after the new run has been written completely.
             let staged = data.stage(&path)?;
             if let Some((earlier, aside)) = placement.set_unlike_aside()? {
                 note!(
@@ -275,16 +275,15 @@ fn save(
     Ok(())
 }
 
-/// Renders an experiment's report on a thread where that may take its time: meanwhile signals
-/// are answered.
+/// Writes the report on a blocking thread, so that signals are still handled.
 async fn write_report(job: &Job, paths: &Paths) -> anyhow::Result<(Answer, Vec<PathBuf>, Result<(), DataError>)> {
     let (name, data, folder, paths) = (job.name.clone(), job.first_round.clone(), job.report.clone(), paths.clone());
     let written = spawn_blocking(move || {
         let saved = report::read(name, data)?;
         saved.tell_left_out();
-        let sound = saved.check_sound();
+        let integrity = saved.check_sound();
         let (answer, written) = report::write(saved, &paths, &folder)?;
-        Ok((answer, written, sound))
+        Ok((answer, written, integrity))
     });
     written.await.context("rendering the report")?
 }
@@ -294,7 +293,7 @@ fn page(written: &[PathBuf]) -> String {
     page.map_or_else(String::new, |page| page.display().to_string())
 }
 
-/// Finds out before a run, not after it, that it or its report could not be written.
+/// Checks that `folder` is writable, so that a permission error appears before the run instead of after it.
 fn check_folder(folder: &Path, what: &str) -> anyhow::Result<()> {
     std::fs::create_dir_all(folder)
         .and_then(|()| tempfile::tempfile_in(folder))
