@@ -1,4 +1,4 @@
-# Runs the lab and publishes what it found; and everything a change has to pass.
+# Runs the lab and publishes its report, and runs all checks.
 name: lab
 
 on:
@@ -16,13 +16,15 @@ concurrency:
 
 env:
   CARGO_TERM_COLOR: always
+  RUSTUP_TOOLCHAIN: "1.95.0"
 
 jobs:
   lab:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
       - name: Run the lab
         run: cargo run --release -- run all
@@ -30,7 +32,7 @@ jobs:
         if: always()
         run: |
           if [ -f report/report.md ]; then
-            # A job summary can show no file of the checkout, so without the figures.
+            # A job summary cannot display local images.
             grep -v '^!\[' report/report.md >> "$GITHUB_STEP_SUMMARY"
           else
             echo 'The run wrote no report.' >> "$GITHUB_STEP_SUMMARY"
@@ -48,10 +50,35 @@ jobs:
           if-no-files-found: warn
 
   test:
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
-      - name: Format, lint, document, test, run
-        run: bash .ci/run
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "17" # Cassandra 5.0 does not start on later versions
+      - uses: mamba-org/setup-micromamba@v2
+      - run: bash .ci/run
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      - uses: Swatinem/rust-cache@v2
+      - run: cargo run --release -- run all
+      - run: cargo test --workspace
+
+  minimum-rust:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    env:
+      RUSTUP_TOOLCHAIN: "1.91.0"
+    steps:
+      - uses: actions/checkout@v5
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      - run: cargo check --workspace --locked

@@ -1,4 +1,4 @@
-# Publishes a release for each tag such as v0.2.0: an archive for Linux with its checksum, and a container image.
+# Publishes a release for each tag such as v0.2.0: archives for Linux and macOS with checksums, and a container image.
 name: release
 
 on:
@@ -13,30 +13,33 @@ jobs:
   release:
     strategy:
       matrix:
-        runner: [ubuntu-latest, ubuntu-24.04-arm]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     env:
+      RUSTUP_TOOLCHAIN: "1.95.0"
       GH_TOKEN: ${{ github.token }}
       IMAGE: ghcr.io/${{ github.repository }}
     steps:
       - uses: actions/checkout@v5
-      - name: The tag is the version
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - name: Check that the tag matches the version
         run: test "v$(cargo pkgid --package labctl | sed 's/.*[#@]//')" = "$GITHUB_REF_NAME"
       - name: Build the archive
         run: scripts/archive dist
       - name: Publish the archive
         run: |
           gh release create "$GITHUB_REF_NAME" --generate-notes || gh release view "$GITHUB_REF_NAME"
-          gh release upload "$GITHUB_REF_NAME" dist/*
+          gh release upload --clobber "$GITHUB_REF_NAME" dist/*
       - name: Publish the image
+        if: runner.os == 'Linux'
         run: |
           echo "$GH_TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
           scripts/image "${IMAGE,,}:${GITHUB_REF_NAME#v}-$(uname -m)"
           docker push "${IMAGE,,}:${GITHUB_REF_NAME#v}-$(uname -m)"
   image:
     needs: release
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     env:
       IMAGE: ghcr.io/${{ github.repository }}
     steps:
