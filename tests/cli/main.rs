@@ -3,8 +3,6 @@
 
 mod advising;
 mod aside;
-#[path = "../support/broken.rs"]
-mod broken;
 mod checking;
 mod comparing;
 mod configuration;
@@ -12,17 +10,11 @@ mod docker;
 mod documentation;
 mod environment;
 mod exploring;
-#[path = "../fake-docker/mod.rs"]
-#[allow(dead_code, reason = "the other user of the scripted Docker needs more of it")]
-mod fake_docker;
 mod faults;
 mod hardship;
 mod installed;
 mod interruption;
-mod lab;
 mod output;
-#[path = "../support/program.rs"]
-mod program;
 mod proxies;
 mod released;
 mod running;
@@ -31,3 +23,5 @@ mod staleness;
 mod stored;
 mod surroundings;
 mod untraced;
+
+use labctl_test_support::{broken, fake_docker, lab, program};

@@ -10,9 +10,10 @@ use std::time::{Duration, Instant};
 
 use labctl::config::Experiment;
 use labctl::report;
+use labctl_test_support::require;
 use serde_json::Value;
 
-use crate::{require, sample};
+use crate::sample;
 
 /// What a browser may take to show a page on a busy machine.
 const LIMIT: Duration = Duration::from_secs(120);
@@ -88,18 +89,14 @@ fn faults(seen: &Value) -> Vec<String> {
     faults
 }
 
-/// The browser, or a word about why there is no test.
-fn browser_or_skip() -> Option<PathBuf> {
-    let browser = browser();
-    if browser.is_none() {
-        require::missing("chromium", "there is none in the PATH, and CHROMIUM is not set");
-    }
-    browser
+fn require_browser() -> PathBuf {
+    browser().unwrap_or_else(|| require::missing("chromium", "it is not on the PATH, and CHROMIUM is not set"))
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn the_page_fits_wide_and_narrow_light_and_dark_and_fetches_nothing() {
-    let Some(browser) = browser_or_skip() else { return };
+    let browser = require_browser();
     let runs = sample::runs("quorum", &Experiment::default());
     let others = [("versioned".parse().unwrap(), sample::runs("versioned", &Experiment::default()))];
     let page = report::render(&runs, &others).unwrap().html;
@@ -114,8 +111,9 @@ fn the_page_fits_wide_and_narrow_light_and_dark_and_fetches_nothing() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn unusual_runs_fit_too() {
-    let Some(browser) = browser_or_skip() else { return };
+    let browser = require_browser();
     for (name, config) in sample::unusual() {
         let page = report::render(&sample::runs("quorum", &config), &[]).unwrap().html;
         assert_eq!(faults(&look(&browser, &page, 1280, false)), Vec::<String>::new(), "{name}");
@@ -123,8 +121,9 @@ fn unusual_runs_fit_too() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn the_harness_sees_what_is_wrong() {
-    let Some(browser) = browser_or_skip() else { return };
+    let browser = require_browser();
     let page = "<!DOCTYPE html><body><h1>One</h1><h3>Three</h3><div style='width:2000px'>wide</div>\
                 <img src='http://127.0.0.1:9/'><script>console.error(1)</script><svg viewBox='0 0 100 40' width='100'>\
                 <text x='10' y='20'>one</text><text x='12' y='20'>two</text><text x='95' y='20'>cut</text></svg>";

@@ -6,8 +6,6 @@ mod browser;
 mod edge;
 mod golden;
 mod networks;
-#[path = "../support/require.rs"]
-mod require;
 mod sample;
 mod schema;
 mod untraced;

@@ -2,13 +2,13 @@
 //! is left running.
 
 use std::fs;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::lab::{Ended, Lab};
-use crate::redis::{column, held, json, left_in};
-use crate::require::missing;
+use labctl_test_support::lab::{Ended, Lab, leftovers};
+use labctl_test_support::require;
+use labctl_test_support::results::{column, final_values, json};
 
 /// Two followers, no delays, and each key written once, so that no copy can overtake another of its key.
 const CONFIG: &str = r#"
@@ -69,14 +69,6 @@ for line in sys.stdin:
 END
 "#;
 
-pub(crate) fn is_installed() -> bool {
-    let found = Command::new("python3").arg("--version").output().is_ok();
-    if !found {
-        missing("python3", "python3 is not on the path");
-    }
-    found
-}
-
 /// A folder with an adapter.
 fn with(start: &str, write: &str, end: &str) -> Lab {
     let lab = Lab::new(CONFIG);
@@ -85,18 +77,9 @@ fn with(start: &str, write: &str, end: &str) -> Lab {
     lab
 }
 
-/// How a run ends that has to leave nothing.
-fn ended(lab: &Lab, args: &[&str]) -> Ended {
-    let temporary = lab.path("tmp");
-    fs::create_dir_all(&temporary).unwrap();
-    let ended: Ended = lab.command(args).env("TMPDIR", &temporary).output().unwrap().into();
-    assert_eq!(left_in(&temporary), Vec::<String>::new());
-    ended
-}
-
 /// The one line that a run ends with, after who says it.
 fn told(lab: &Lab) -> String {
-    let ended = ended(lab, &["run", "all"]);
+    let ended = lab.run_cleanly(&["run", "all"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     let lines: Vec<&str> = ended.stderr.lines().filter(|line| !line.contains(", backend ")).collect();
     assert_eq!(lines.len(), 1, "{}", ended.stderr);
@@ -108,30 +91,28 @@ fn told(lab: &Lab) -> String {
 const SOUND: &str = "write(request)";
 
 #[test]
+#[ignore = "needs python"]
 fn a_sound_adapter_is_measured_and_reported_and_leaves_nothing() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with("print('hello from', os.getpid(), file=sys.stderr)", SOUND, "");
-    let done = ended(&lab, &["run", "all"]);
+    let done = lab.run_cleanly(&["run", "all"]);
     assert_eq!(done.code, Some(0), "{}", done.stderr);
     assert_eq!(column(&lab.read("data/W1/writes.csv"), "outcome"), vec!["ok"; 40]);
-    assert_eq!(held(&lab, 1, "f1"), held(&lab, 1, "leader"));
+    assert_eq!(final_values(&lab, 1, "f1"), final_values(&lab, 1, "leader"));
     assert_eq!(json(&lab, "data/W1/manifest.json")["system"]["version"], "files 1");
     // One process for each write at a time, and one for each node.
     let log = lab.read("data/W1/logs/adapter.log");
     assert_eq!(log.matches("hello from").count(), 4 + 3, "{log}");
     for command in ["check-consistency", "report", "validate", "doctor"] {
-        assert_eq!(ended(&lab, &[command]).code, Some(0), "{command}");
+        assert_eq!(lab.run_cleanly(&[command]).code, Some(0), "{command}");
     }
     assert!(lab.ok(&["doctor"]).contains("mine (adapter): python3 adapter.py"));
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_session_begins_in_the_folder_of_experiments_toml() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with("", SOUND, "");
     fs::create_dir(lab.path("elsewhere")).unwrap();
     let mut command = lab.command(&["--config", "../experiments.toml", "run", "all"]);
@@ -141,10 +122,9 @@ fn a_session_begins_in_the_folder_of_experiments_toml() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn what_a_broken_adapter_says_is_quoted() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let adapter = "the adapter `python3 adapter.py`: ";
     let garbage = "it wrote a line that is no JSON (standard output is for answers, standard error for all else): ";
     let cases: &[(&str, &str, &str)] = &[
@@ -213,39 +193,36 @@ fn what_a_broken_adapter_says_is_quoted() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn an_adapter_that_does_not_end_is_ended_with_all_that_it_has_started() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let deaf = "signal.signal(signal.SIGTERM, signal.SIG_IGN); signal.signal(signal.SIGHUP, signal.SIG_IGN)\n\
                 for detach in (False, True): subprocess.Popen(['sleep', '600'], start_new_session=detach)\n\
                 if os.fork() == 0:\n    os.setsid()\n    if os.fork() == 0: time.sleep(600)\n    os._exit(0)";
     let began = Instant::now();
-    let done = ended(&with(deaf, SOUND, "time.sleep(600)"), &["run", "all"]);
+    let done = with(deaf, SOUND, "time.sleep(600)").run_cleanly(&["run", "all"]);
     assert_eq!(done.code, Some(0), "{}", done.stderr);
     assert!(began.elapsed() < Duration::from_secs(60));
 }
 
 #[test]
+#[ignore = "needs python"]
 fn megabytes_on_standard_error_are_read_and_their_end_is_kept() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with("", "sys.stderr.write('noise ' * 100_000 + '\\n'); write(request)", "");
-    let done = ended(&lab, &["run", "all"]);
+    let done = lab.run_cleanly(&["run", "all"]);
     assert_eq!(done.code, Some(0), "{}", done.stderr);
     let log = lab.read("data/W1/logs/adapter.log");
     assert!(log.contains("bytes left out]") && log.len() < 200_000, "{}", log.len());
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_write_that_is_never_answered_is_unknown_and_many_end_the_run() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let some = "write(request) if request['key'] not in ('k5', 'k11') else time.sleep(600)";
     let lab = with("", some, "");
-    let done = ended(&lab, &["run", "all"]);
+    let done = lab.run_cleanly(&["run", "all"]);
     assert_eq!(done.code, Some(0), "{}", done.stderr);
     let outcomes = column(&lab.read("data/W1/writes.csv"), "outcome");
     let unknown: Vec<usize> = (0..40).filter(|index| outcomes[*index] == "unknown").collect();
@@ -256,16 +233,15 @@ fn a_write_that_is_never_answered_is_unknown_and_many_end_the_run() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn what_an_adapter_says_of_a_write_is_what_became_of_it() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let answers = "number = int(request['key'][1:])\n        \
                    if number == 3: say(id=request['id'], outcome='failed', error='no quorum', acks=0)\n        \
                    elif number == 4: say(id=request['id'], error='connection lost')\n        \
                    else: write(request)";
     let lab = with("", answers, "");
-    assert_eq!(ended(&lab, &["run", "all"]).code, Some(0));
+    assert_eq!(lab.run_cleanly(&["run", "all"]).code, Some(0));
     let writes = lab.read("data/W1/writes.csv");
     let outcomes = column(&writes, "outcome");
     assert_eq!((outcomes[2].as_str(), outcomes[3].as_str(), outcomes[4].as_str()), ("ok", "failed", "unknown"));
@@ -273,10 +249,9 @@ fn what_an_adapter_says_of_a_write_is_what_became_of_it() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn one_process_that_overlaps_gets_all_requests_and_answers_in_any_order() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let start = "print('hello from', os.getpid(), file=sys.stderr)\nlock, many = threading.Lock(), threading.Barrier(4)\n\
                  def say(**fields):\n    with lock: print(json.dumps(fields), flush=True)\n\
                  def together(request):\n    many.wait(60)\n    time.sleep(int(request['key'][1:]) % 4 / 100)\n    write(request)";
@@ -286,17 +261,16 @@ fn one_process_that_overlaps_gets_all_requests_and_answers_in_any_order() {
         let patient = text.replace("global_request_timeout_s = 0.5", "global_request_timeout_s = 60");
         format!("{}overlap = true\n", patient.replace("concurrency = 4", "concurrency = 4\npacing = \"batch\""))
     });
-    let done = ended(&lab, &["run", "all"]);
+    let done = lab.run_cleanly(&["run", "all"]);
     assert_eq!(done.code, Some(0), "{}", done.stderr);
     assert_eq!(column(&lab.read("data/W1/writes.csv"), "outcome"), vec!["ok"; 40]);
     assert_eq!(lab.read("data/W1/logs/adapter.log").matches("hello from").count(), 1);
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_run_settles_once_an_adapter_reports_that_nothing_is_in_flight() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     // A write is at the leader alone, until somebody asks what is in flight: each question lets one copy arrive.
     let write = "under_way.append(request); (store('leader') / request['key']).write_text(request['value'])\n        \
                  say(id=request['id'], outcome='ok')\n    elif op == 'in_flight':\n        \
@@ -304,19 +278,18 @@ fn a_run_settles_once_an_adapter_reports_that_nothing_is_in_flight() {
                  say(id=request['id'], copies=len(under_way))";
     let lab = with("under_way = []", write, "");
     lab.edit("experiments.toml", |text| format!("{text}overlap = true\nsettles = \"reported\"\n"));
-    let done = ended(&lab, &["run", "all"]);
+    let done = lab.run_cleanly(&["run", "all"]);
     assert_eq!(done.code, Some(0), "{}", done.stderr);
     let manifest = json(&lab, "data/W1/manifest.json");
     assert_eq!((&manifest["settled"], &manifest["quiet_us"]), (&true.into(), &serde_json::Value::Null));
     assert_eq!(json(&lab, "data/W1/at-last-ack/f1.json")["store"], serde_json::json!({}));
-    assert_eq!((held(&lab, 1, "f1").len(), held(&lab, 1, "f1")), (40, held(&lab, 1, "leader")));
+    assert_eq!((final_values(&lab, 1, "f1").len(), final_values(&lab, 1, "f1")), (40, final_values(&lab, 1, "leader")));
 }
 
 #[test]
+#[ignore = "needs python"]
 fn an_adapter_that_answers_no_read_is_measured_without_readers_if_its_table_says_so() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with("", SOUND, "");
     lab.edit("experiments.toml", |text| text.replace("[experiment.mine.reads]\nprobe = \"off\"\n", ""));
     let line = told(&lab);
@@ -324,12 +297,12 @@ fn an_adapter_that_answers_no_read_is_measured_without_readers_if_its_table_says
                     has reads = false); it answered {\"id\":";
     assert!(line.contains(expected), "{line}");
     lab.edit("experiments.toml", |text| format!("{text}reads = false\n"));
-    let done = ended(&lab, &["run", "all"]);
+    let done = lab.run_cleanly(&["run", "all"]);
     assert_eq!(done.code, Some(0), "{}", done.stderr);
     assert_eq!(json(&lab, "data/W1/manifest.json")["system"]["capabilities"]["reads"], false);
     assert!(!lab.path("data/W1/reads.csv").exists());
     assert!(lab.read("report/report.md").contains("It cannot be read while writes are under way, so no reader asked"));
-    let probed = ended(&lab, &["probe", "mine"]);
+    let probed = lab.run_cleanly(&["probe", "mine"]);
     assert_eq!(probed.code, Some(0), "{}{}", probed.stdout, probed.stderr);
     lab.edit("experiments.toml", |text| {
         text.replace(
@@ -347,10 +320,9 @@ fn an_adapter_that_answers_no_read_is_measured_without_readers_if_its_table_says
 }
 
 #[test]
+#[ignore = "needs python"]
 fn adapters_die_with_a_labctl_that_is_killed() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let deaf = "signal.signal(signal.SIGTERM, signal.SIG_IGN)";
     let lab = with(deaf, "open('writing', 'w').close(); time.sleep(600)", "time.sleep(600)");
     let temporary = lab.path("tmp");
@@ -360,13 +332,13 @@ fn adapters_die_with_a_labctl_that_is_killed() {
     while !lab.path("writing").exists() && Instant::now() < deadline {
         thread::sleep(Duration::from_millis(10));
     }
-    assert!(left_in(&temporary).len() > 4, "no adapter runs");
+    assert!(leftovers(&temporary).len() > 4, "no adapter runs");
     labctl.kill().unwrap();
     labctl.wait().unwrap();
-    while !left_in(&temporary).is_empty() && Instant::now() < deadline {
+    while !leftovers(&temporary).is_empty() && Instant::now() < deadline {
         thread::sleep(Duration::from_millis(10));
     }
-    assert_eq!(left_in(&temporary), Vec::<String>::new());
+    assert_eq!(leftovers(&temporary), Vec::<String>::new());
 }
 
 #[test]

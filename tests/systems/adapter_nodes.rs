@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use crate::adapter::is_installed;
-use crate::lab::Lab;
-use crate::redis::{column, held, json};
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::{column, final_values, json};
 
 /// Both followers have to have a write, and a copy takes 30 ms. Each key is written once, so that no copy can overtake another
 /// of its key.
@@ -116,25 +116,23 @@ fn with(more: &str) -> Lab {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn an_adapter_reaches_the_nodes_that_labctl_starts_and_proxies_delay_them() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with("");
     let ended = lab.run(&["run", "all"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     let writes = lab.read("data/W2/writes.csv");
     assert_eq!(column(&writes, "outcome"), vec!["ok"; 24]);
     assert!(column(&writes, "latency_us").iter().all(|us| us.parse::<u64>().unwrap() >= 30_000), "{writes}");
-    assert_eq!(held(&lab, 2, "f2"), held(&lab, 2, "leader"));
+    assert_eq!(final_values(&lab, 2, "f2"), final_values(&lab, 2, "leader"));
     assert_eq!(json(&lab, "data/W2/manifest.json")["settled"], true);
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_node_that_was_killed_is_missed_and_comes_back() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with("[[experiment.mine.fault]]\nat = 8\nnode = \"f1\"\nkind = \"kill\"\nuntil = 16\n");
     let ended = lab.run(&["run", "all"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);

@@ -5,8 +5,8 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::adapter::is_installed;
-use crate::lab::{Ended, Lab};
+use labctl_test_support::lab::{Ended, Lab};
+use labctl_test_support::require;
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/adapter")
@@ -54,10 +54,9 @@ fn the_settings_on_the_page_are_those_of_the_example() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn the_example_answers_as_the_page_says() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = example();
     let shown = page();
     let sent = shown.lines().filter_map(|line| line.strip_prefix("> "));
@@ -80,10 +79,9 @@ fn the_example_answers_as_the_page_says() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_run_of_the_example_says_what_the_page_says() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = example();
     let expected = blocks(&page(), "console")[0].clone();
     let (command, expected) = expected.split_once('\n').unwrap();
@@ -99,10 +97,9 @@ fn a_run_of_the_example_says_what_the_page_says() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn the_error_on_the_page_is_what_a_broken_adapter_ends_with() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = example();
     lab.edit("adapter.py", |code| {
         code.replace("[\"value\"]", "[\"valu\"]").replace("except Exception", "except OSError")

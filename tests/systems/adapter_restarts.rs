@@ -1,10 +1,11 @@
 //! An adapter to nodes whose followers fetch a log from their leader, what they lack after a kill too, and whose leader has
 //! what it acknowledged on disk.
 
-use crate::adapter::is_installed;
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::{column, final_values, json};
+
 use crate::adapter_nodes::{CONFIG, START, lab_of};
-use crate::lab::Lab;
-use crate::redis::{column, held, json};
 
 /// A leader is gone for the writes 6 to 8: for as long as the adapter tries again.
 const LEADER_IS_KILLED: &str = "[[experiment.mine.fault]]\nat = 6\nnode = \"leader\"\nkind = \"kill\"\nuntil = 8\n";
@@ -123,10 +124,9 @@ fn done(lab: &Lab) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn proxies_stand_in_front_of_the_leader_where_followers_connect_to_it() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with("resync", "", "");
     let ended = lab.run(&["run", "all"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
@@ -134,35 +134,33 @@ fn proxies_stand_in_front_of_the_leader_where_followers_connect_to_it() {
     assert_eq!(column(&writes, "outcome"), vec!["ok"; 24]);
     assert!(column(&writes, "latency_us").iter().all(|us| us.parse::<u64>().unwrap() >= 30_000), "{writes}");
     for follower in ["f1", "f2"] {
-        assert_eq!(held(&lab, 2, follower), held(&lab, 2, "leader"), "{follower}");
+        assert_eq!(final_values(&lab, 2, follower), final_values(&lab, 2, "leader"), "{follower}");
     }
     assert_eq!(json(&lab, "data/W2/manifest.json")["settled"], true);
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_follower_that_was_killed_fetches_what_it_lacks() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with("resync", "", &LEADER_IS_KILLED.replace("leader", "f1"));
     let ended = lab.run(&["run", "all"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert_eq!(done(&lab), ["kill", "restart"]);
-    assert_eq!(held(&lab, 2, "f1"), held(&lab, 2, "leader"));
-    assert_eq!(held(&lab, 2, "f1").len(), 24);
+    assert_eq!(final_values(&lab, 2, "f1"), final_values(&lab, 2, "leader"));
+    assert_eq!(final_values(&lab, 2, "f1").len(), 24);
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_leader_that_was_killed_and_keeps_its_log_on_disk_loses_no_acknowledged_write() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with("durable", KEPT, LEADER_IS_KILLED);
     let ended = lab.run(&["run", "all"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert_eq!(done(&lab), ["kill", "restart"]);
     let writes = lab.read("data/W2/writes.csv");
-    let (leader, outcomes) = (held(&lab, 2, "leader"), column(&writes, "outcome"));
+    let (leader, outcomes) = (final_values(&lab, 2, "leader"), column(&writes, "outcome"));
     let acknowledged = column(&writes, "key").into_iter().zip(&outcomes).filter(|(_, outcome)| *outcome == "ok");
     let acknowledged: Vec<String> = acknowledged.map(|(key, _)| key).collect();
     assert!(!acknowledged.is_empty() && acknowledged.iter().all(|key| leader.contains_key(key)), "{writes}");
@@ -173,10 +171,9 @@ fn a_leader_that_was_killed_and_keeps_its_log_on_disk_loses_no_acknowledged_writ
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_leader_that_was_started_again_is_told_its_quorum_again() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with("durable", KEPT, LEADER_IS_KILLED);
     lab.edit("experiments.toml", |text| {
         text.replace("\"adapter.py\"]", "\"adapter.py\", \"by_request\"]\nquorum = \"by_request\"")

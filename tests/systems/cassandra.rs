@@ -2,10 +2,12 @@
 
 use std::process::Command;
 
-use crate::compose::has_engine;
-use crate::lab::Lab;
-use crate::redis::{assert_all_delayed, column, json};
-use crate::require::missing;
+use labctl_test_support::docker::build_image;
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::{column, json};
+
+use crate::redis::assert_all_delayed;
 
 /// Three replicas beside the coordinator, behind links of 20, 40 and 500 ms.
 const CONFIG: &str = r#"
@@ -26,19 +28,10 @@ concurrency = 3
 keys = 4
 "#;
 
-fn is_installed() -> bool {
-    let found = Command::new("cassandra").arg("-v").output().is_ok_and(|output| output.status.success());
-    if !found {
-        missing("cassandra", "cassandra is not on the path");
-    }
-    found
-}
-
 #[test]
+#[ignore = "needs cassandra"]
 fn a_write_waits_for_the_replicas_of_its_level_and_the_latest_time_stays() {
-    if !is_installed() {
-        return;
-    }
+    require::cassandra();
     let lab = Lab::new(CONFIG);
     // The second round uses the same nodes, and finds nothing of the first.
     let ended = lab.run(&["run", "all", "--rounds", "2"]);
@@ -62,14 +55,12 @@ fn a_write_waits_for_the_replicas_of_its_level_and_the_latest_time_stays() {
 }
 
 #[test]
+#[ignore = "needs cassandra and docker"]
 fn containers_have_the_configuration_that_processes_have() {
-    if !is_installed() || !has_engine() {
-        return;
-    }
+    require::cassandra();
+    require::docker();
     let name = format!("labctl-test-cassandra-{}", std::process::id());
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/image-from-cassandra");
-    let built = Command::new(script).arg(&name).output().unwrap();
-    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
+    build_image("image-from-cassandra", &[&name]);
     let config =
         CONFIG.replace("\"process\"", "\"compose\"").replace("[1, 3]", "[1]").replace("followers = 3", "followers = 1");
     let config = config.lines().filter(|line| !line.starts_with("f2") && !line.starts_with("f3")).collect::<Vec<_>>();

@@ -4,42 +4,31 @@ use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use labctl_test_support::docker::build_image;
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::{column, final_values, json};
+
 use crate::faults::{assert_caught_up, assert_counted, checked, done, fault, only_all, over_a_slow_link, wiped};
-use crate::lab::Lab;
-use crate::redis::{CONFIG, column, held, is_installed, json};
-use crate::require::missing;
+use crate::redis::CONFIG;
 
 /// An image of a program of this machine, which goes with the test.
 pub(crate) struct Image(pub(crate) String);
 
 impl Image {
-    /// `None` if there is no engine or no server.
-    pub(crate) fn build() -> Option<Self> {
-        is_installed().then(|| Self::of("redis-server")).flatten()
+    pub(crate) fn redis() -> Self {
+        require::redis();
+        Self::build("redis-server")
     }
 
-    /// The image of a program that is installed. `None` if there is no engine.
-    pub(crate) fn of(program: &str) -> Option<Self> {
+    /// The image of a program that is installed.
+    pub(crate) fn build(program: &str) -> Self {
         static COUNT: AtomicU32 = AtomicU32::new(0);
-        if !has_engine() {
-            return None;
-        }
         let name = format!("labctl-test-{program}-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/image-from-binary");
         let _one = one_at_a_time();
-        let built = Command::new(script).args([&name, program]).output().unwrap();
-        assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
-        Some(Self(name))
+        build_image("image-from-binary", &[&name, program]);
+        Self(name)
     }
-}
-
-/// Whether a Docker engine answers.
-pub(crate) fn has_engine() -> bool {
-    let answers = Command::new("docker").arg("info").output().is_ok_and(|output| output.status.success());
-    if !answers {
-        missing("docker", "no Docker engine answers");
-    }
-    answers
 }
 
 impl Drop for Image {
@@ -69,8 +58,9 @@ fn broken(image: &Image, what: &str) -> Lab {
 }
 
 #[test]
+#[ignore = "needs docker and redis"]
 fn containers_are_delayed_as_processes_are() {
-    let Some(image) = Image::build() else { return };
+    let image = Image::redis();
     let lab = lab(&image.0, "");
     lab.ok(&["run", "all"]);
     for (quorum, delay_ms) in [(1, 10), (3, 30)] {
@@ -83,8 +73,9 @@ fn containers_are_delayed_as_processes_are() {
 }
 
 #[test]
+#[ignore = "needs docker and redis"]
 fn a_replica_in_a_container_that_was_gone_or_cut_off_holds_in_the_end_what_its_leader_holds() {
-    let Some(image) = Image::build() else { return };
+    let image = Image::redis();
     for (what, expected) in [
         ("kind = \"kill\"", ["f3 kill SIGKILL", "f3 restart empty"]),
         ("kind = \"stop\"", ["f3 stop SIGTERM", "f3 restart empty"]),
@@ -108,8 +99,9 @@ fn a_replica_in_a_container_that_was_gone_or_cut_off_holds_in_the_end_what_its_l
 }
 
 #[test]
+#[ignore = "needs docker and redis"]
 fn a_leader_in_a_container_that_comes_back_empty_wipes_its_replicas() {
-    let Some(image) = Image::build() else { return };
+    let image = Image::redis();
     for kind in ["kill", "stop"] {
         let lab = broken(&image, &format!("kind = \"{kind}\"\nnode = \"leader\"\nat = 12\nuntil = 24"));
         over_a_slow_link(&lab);
@@ -118,8 +110,9 @@ fn a_leader_in_a_container_that_comes_back_empty_wipes_its_replicas() {
 }
 
 #[test]
+#[ignore = "needs docker and redis"]
 fn a_leader_in_a_container_that_was_frozen_or_cut_off_goes_on_where_it_was() {
-    let Some(image) = Image::build() else { return };
+    let image = Image::redis();
     for (what, expected) in [
         ("kind = \"pause\"", ["leader pause ", "leader resume "]),
         ("kind = \"partition\"\nfrom = \"all\"", ["leader partition from all", "leader heal from all"]),
@@ -134,15 +127,16 @@ fn a_leader_in_a_container_that_was_frozen_or_cut_off_goes_on_where_it_was() {
         assert!(column(&writes, "error").iter().any(|error| error == "no answer within 3 s"), "{writes}");
         assert_eq!(json(&lab, "data/W3/manifest.json")["settled"], true);
         for follower in ["f1", "f2", "f3"] {
-            assert_eq!(held(&lab, 3, follower), held(&lab, 3, "leader"), "{follower}");
+            assert_eq!(final_values(&lab, 3, follower), final_values(&lab, 3, "leader"), "{follower}");
         }
         assert!(said.contains("W=3  consistent: all 12 copies match"), "{said}");
     }
 }
 
 #[test]
+#[ignore = "needs docker and redis"]
 fn an_image_that_is_missing_is_told_in_a_line_and_auto_takes_the_program() {
-    let Some(_image) = Image::build() else { return };
+    let _image = Image::redis();
     let none = "127.0.0.1:1/labctl/none:1";
     let missing = format!("the image {none} is not on this machine and cannot be pulled");
     let ended = lab(none, "").run(&["run", "1"]);

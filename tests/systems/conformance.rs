@@ -2,10 +2,9 @@
 
 use std::fs;
 
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
 use serde_json::Value;
-
-use crate::adapter::is_installed;
-use crate::lab::Lab;
 
 const CONFIG: &str = r#"
 schema = 1
@@ -32,10 +31,8 @@ value = ".value"
 "#;
 
 /// The rules that a node of this mode breaks, and the exit code.
-fn broken_rules(mode: &str) -> Option<(Vec<String>, Option<i32>)> {
-    if !is_installed() {
-        return None;
-    }
+fn broken_rules(mode: &str) -> (Vec<String>, Option<i32>) {
+    require::python();
     let lab = Lab::new(&CONFIG.replace("sound", mode));
     let root = env!("CARGO_MANIFEST_DIR");
     for file in ["tests/systems/wrong_node.py", "examples/cheats/honest.py", "examples/shapes/lab.py"] {
@@ -47,26 +44,28 @@ fn broken_rules(mode: &str) -> Option<(Vec<String>, Option<i32>)> {
     let nodes: Value = serde_json::from_str(&ended.stdout).unwrap();
     let checks = nodes[0]["checks"].as_array().unwrap().iter();
     let fails = checks.filter(|check| check["verdict"] == "fails" && check["is_required"] == true);
-    Some((fails.map(|check| check["check"].as_str().unwrap().to_owned()).collect(), ended.code))
+    (fails.map(|check| check["check"].as_str().unwrap().to_owned()).collect(), ended.code)
 }
 
 fn assert_breaks(mode: &str, rules: &[&str], code: i32) {
-    if let Some((broken, ended)) = broken_rules(mode) {
-        assert_eq!((broken, ended), (rules.iter().map(ToString::to_string).collect(), Some(code)), "{mode}");
-    }
+    let (broken, ended) = broken_rules(mode);
+    assert_eq!((broken, ended), (rules.iter().map(ToString::to_string).collect(), Some(code)), "{mode}");
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_sound_node_passes() {
     assert_breaks("sound", &[], 0);
 }
 
 #[test]
+#[ignore = "needs python"]
 fn followers_that_cannot_be_read_are_not_accused() {
     assert_breaks("unreadable", &[], 4);
 }
 
 #[test]
+#[ignore = "needs python"]
 fn two_faults_together_are_both_found() {
     assert_breaks("cancels,any-role", &["replication", "one-leader"], 1);
 }
@@ -81,10 +80,9 @@ const CHEATS: [(&str, &str); 5] = [
 ];
 
 #[test]
+#[ignore = "needs python"]
 fn a_class_has_a_row_for_each_submission() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let cheats = format!("{}/examples/cheats", env!("CARGO_MANIFEST_DIR"));
     let lab = Lab::new("");
     let (config, list) = (format!("{cheats}/experiments.toml"), lab.path("class.csv"));

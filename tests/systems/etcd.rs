@@ -1,13 +1,12 @@
 //! etcd: `etcd` as local processes, and in containers from an image that is made of this machine's program.
 
-use std::process::Command;
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::{column, final_values, json};
 
 use crate::compose::Image;
 use crate::faults::{checked, done};
-use crate::lab::Lab;
-use crate::redis::{column, held, json};
 use crate::refusals::{of_script, run_of, told};
-use crate::require::missing;
 
 /// Two and four followers behind links of 30 ms.
 const CONFIG: &str = r#"
@@ -25,14 +24,6 @@ writes = 20
 concurrency = 5
 keys = 4
 "#;
-
-pub(crate) fn is_installed() -> bool {
-    let found = Command::new("etcd").arg("--version").output().is_ok();
-    if !found {
-        missing("etcd", "etcd is not on the path");
-    }
-    found
-}
 
 /// Three members whose links are so slow that the load lasts until the fault has ended; each write has a key of its own.
 fn with_fault(what: &str) -> Lab {
@@ -55,10 +46,10 @@ fn assert_delayed(lab: &Lab) {
         assert_eq!(manifest["config"]["followers"], 2 * quorum);
         assert!(manifest["system"]["version"].as_str().unwrap().starts_with("etcd 3."), "{manifest}");
         assert_eq!((&manifest["settled"], &manifest["leader_changes"]), (&true.into(), &serde_json::Value::Null));
-        let leader = held(lab, quorum, "leader");
+        let leader = final_values(lab, quorum, "leader");
         assert_eq!(leader.len(), 4);
         for follower in followers {
-            assert_eq!(held(lab, quorum, follower), leader, "W = {quorum}, {follower}");
+            assert_eq!(final_values(lab, quorum, follower), leader, "W = {quorum}, {follower}");
         }
         // The number of a key's last write in the dump is that of its acknowledgement.
         let versions = json(lab, &format!("data/W{quorum}/f1.json"))["versions"].clone();
@@ -74,10 +65,9 @@ fn assert_delayed(lab: &Lab) {
 }
 
 #[test]
+#[ignore = "needs etcd"]
 fn a_write_waits_for_the_majority_behind_links_of_one_delay() {
-    if !is_installed() {
-        return;
-    }
+    require::etcd();
     let lab = Lab::new(CONFIG);
     lab.ok(&["run", "all"]);
     assert_delayed(&lab);
@@ -86,11 +76,10 @@ fn a_write_waits_for_the_majority_behind_links_of_one_delay() {
 }
 
 #[test]
+#[ignore = "needs docker and etcd"]
 fn members_in_containers_are_delayed_as_processes_are_and_keep_their_data() {
-    if !is_installed() {
-        return;
-    }
-    let Some(image) = Image::of("etcd") else { return };
+    require::etcd();
+    let image = Image::build("etcd");
     let in_containers = |lab: &Lab| {
         let table = format!("[system.etcd]\nimage = \"{}\"\n", image.0);
         lab.edit("experiments.toml", |text| text.replace("\"process\"", "\"compose\"") + &table);
@@ -107,10 +96,9 @@ fn members_in_containers_are_delayed_as_processes_are_and_keep_their_data() {
 }
 
 #[test]
+#[ignore = "needs etcd"]
 fn a_follower_that_was_killed_stopped_or_frozen_catches_up() {
-    if !is_installed() {
-        return;
-    }
+    require::etcd();
     for (kind, expected) in [
         ("kill", ["f2 kill SIGKILL", "f2 restart with its data"]),
         ("stop", ["f2 stop SIGTERM", "f2 restart with its data"]),
@@ -126,10 +114,9 @@ fn a_follower_that_was_killed_stopped_or_frozen_catches_up() {
 }
 
 #[test]
+#[ignore = "needs etcd"]
 fn where_the_leader_dies_another_is_elected_and_the_report_says_so() {
-    if !is_installed() {
-        return;
-    }
+    require::etcd();
     let lab = with_fault("kind = \"kill\"\nnode = \"leader\"\nat = 5\nuntil = 15");
     let said = checked(&lab);
     assert_eq!(done(&lab, 1), ["leader kill SIGKILL", "leader restart with its data"]);
@@ -192,10 +179,9 @@ fn a_program_that_is_missing_or_no_etcd_is_told_before_anything_starts() {
 }
 
 #[test]
+#[ignore = "needs etcd"]
 fn a_member_that_is_too_old_or_refuses_to_start_is_told() {
-    if !is_installed() {
-        return;
-    }
+    require::etcd();
     let (line, log) = told(&run_of(CONFIG, "etcd", "echo 'etcd Version: 3.3.27'"));
     assert!(line.contains(" is version 3.3.27, and 3.4 is the oldest that works: install etcd-server"), "{line}");
     assert_eq!(log, "");

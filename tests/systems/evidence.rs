@@ -3,9 +3,11 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use crate::http::{NODE, is_installed};
-use crate::lab::{Ended, Lab};
-use crate::redis::{column, held, json};
+use labctl_test_support::lab::{Ended, Lab};
+use labctl_test_support::require;
+use labctl_test_support::results::{column, final_values, json};
+
+use crate::http::NODE;
 
 /// Two followers with the lab's interface and short delays.
 const CONFIG: &str = r#"
@@ -33,12 +35,11 @@ start_limit_s = 10
 "#;
 
 /// A folder with the node in Python, which misbehaves in this way. `None` without Python.
-fn lab(bad: &str, more: &str) -> Option<Lab> {
-    is_installed().then(|| {
-        let lab = Lab::new(&format!("{CONFIG}BAD = \"{bad}\"\n{more}"));
-        fs::write(lab.path("node.py"), NODE).unwrap();
-        lab
-    })
+fn lab(bad: &str, more: &str) -> Lab {
+    require::python();
+    let lab = Lab::new(&format!("{CONFIG}BAD = \"{bad}\"\n{more}"));
+    fs::write(lab.path("node.py"), NODE).unwrap();
+    lab
 }
 
 fn run(lab: &Lab, code: i32) -> Ended {
@@ -48,8 +49,9 @@ fn run(lab: &Lab, code: i32) -> Ended {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn what_an_earlier_run_left_in_a_store_never_passes_for_this_runs() {
-    let Some(lab) = lab("", "FILE = \"{name}.json\"\n") else { return };
+    let lab = lab("", "FILE = \"{name}.json\"\n");
     let first = run(&lab, 0);
     assert!(first.stdout.contains("  0 of 40 copies wrong"), "{}", first.stdout);
     assert!(!first.stderr.contains("not empty"), "{}", first.stderr);
@@ -62,21 +64,23 @@ fn what_an_earlier_run_left_in_a_store_never_passes_for_this_runs() {
     assert!(second.stderr.contains(told), "{}", second.stderr);
     let manifest = json(&lab, "data/W1/manifest.json");
     let token = manifest["run_token"].as_str().unwrap();
-    assert!(held(&lab, 1, "leader").values().all(|value| value.ends_with(token)));
-    assert_eq!((held(&lab, 1, "f2").len(), manifest["held_before"]["f2"].as_u64()), (0, Some(20)));
+    assert!(final_values(&lab, 1, "leader").values().all(|value| value.ends_with(token)));
+    assert_eq!((final_values(&lab, 1, "f2").len(), manifest["held_before"]["f2"].as_u64()), (0, Some(20)));
     assert!(!lab.read("report/report.md").contains("contradict"));
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_follower_that_gets_its_copies_at_the_second_try_is_waited_for() {
-    let Some(lab) = lab("retries", "") else { return };
+    let lab = lab("retries", "");
     let ended = run(&lab, 0);
     assert!(ended.stdout.contains("  0 of 40 copies wrong"), "{}", ended.stdout);
 }
 
 #[test]
+#[ignore = "needs python"]
 fn writes_that_all_failed_are_what_the_run_came_to() {
-    let Some(lab) = lab("refuses", "") else { return };
+    let lab = lab("refuses", "");
     let ended = run(&lab, 1);
     let reason = "status 501: <b>no 'PUT' here</b>";
     let line = format!("W=1  none of 20 writes succeeded; the first: {reason}\n");
@@ -89,8 +93,9 @@ fn writes_that_all_failed_are_what_the_run_came_to() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn followers_without_a_path_for_reads_are_not_taken_to_be_empty() {
-    let Some(lab) = lab("unread", "[system.mine.dump]\nby = \"reads\"\n") else { return };
+    let lab = lab("unread", "[system.mine.dump]\nby = \"reads\"\n");
     let ended = run(&lab, 0);
     assert!(ended.stderr.contains("W = 1: the leader shows what was written, and no follower"), "{}", ended.stderr);
     assert!(ended.stdout.contains("  no follower ever showed any key: copies not compared"), "{}", ended.stdout);
@@ -104,8 +109,9 @@ fn followers_without_a_path_for_reads_are_not_taken_to_be_empty() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn readers_leave_a_node_that_answers_slowly_to_the_writes() {
-    let Some(lab) = lab("", "") else { return };
+    let lab = lab("", "");
     let slow = "    def do_GET(self):\n        time.sleep(0.01)\n";
     lab.edit("node.py", |text| text.replacen("    def do_GET(self):\n", slow, 1));
     run(&lab, 0);
@@ -119,8 +125,9 @@ fn readers_leave_a_node_that_answers_slowly_to_the_writes() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_node_that_hangs_is_told_with_what_it_printed_and_one_that_listens_elsewhere_with_its_address() {
-    let Some(silent) = lab("silent", "") else { return };
+    let silent = lab("silent", "");
     silent.edit("experiments.toml", |text| text.replace("start_limit_s = 10", "start_limit_s = 2"));
     let ended = run(&silent, 3);
     assert!(ended.stderr.contains("\n    waiting for the database\n"), "{}", ended.stderr);
@@ -131,10 +138,9 @@ fn a_node_that_hangs_is_told_with_what_it_printed_and_one_that_listens_elsewhere
 }
 
 #[test]
+#[ignore = "needs python"]
 fn localhost_is_reached_on_either_address() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("node.py"), NODE).unwrap();
     let start = |role: &str, followers: &str| {

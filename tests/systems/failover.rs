@@ -1,10 +1,9 @@
 //! The leader dies, and a follower takes its place.
 
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::{column, final_values, json};
 use serde_json::Value;
-
-use crate::lab::Lab;
-use crate::redis::{column, held, is_installed, json};
-use crate::{etcd, postgres, postgres::programs};
 
 /// Twenty writes, each to a key of its own, behind links of a second: what is sent is not there for long.
 const CONFIG: &str = r#"
@@ -70,10 +69,10 @@ pub(crate) fn assert_elected(lab: &Lab) {
             "{manifest}"
         );
         assert_eq!(manifest["leader_changes"][0]["leader"], failover["chosen"]);
-        let chosen = held(lab, quorum, failover["chosen"].as_str().unwrap());
+        let chosen = final_values(lab, quorum, failover["chosen"].as_str().unwrap());
         assert!(!chosen.contains_key("labctl-failover"), "{chosen:?}");
         for follower in (1..=2 * quorum).map(|number| format!("f{number}")) {
-            assert_eq!(held(lab, quorum, &follower), chosen, "{follower}");
+            assert_eq!(final_values(lab, quorum, &follower), chosen, "{follower}");
         }
     }
     let report = lab.read("report/report.md");
@@ -81,20 +80,18 @@ pub(crate) fn assert_elected(lab: &Lab) {
 }
 
 #[test]
+#[ignore = "needs etcd"]
 fn an_elected_member_has_all_that_was_acknowledged() {
-    if !etcd::is_installed() {
-        return;
-    }
+    require::etcd();
     let lab = of_etcd();
     lab.ok(&["run", "all"]);
     assert_elected(&lab);
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_promoted_replica_lacks_what_was_acknowledged_at_w_0_and_nothing_at_w_1() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let lab = of_database("redis");
     // The promoted one has no replicas.
     lab.edit("experiments.toml", |text| format!("{text}[system.redis]\nmin_replicas_to_write = 1\n"));
@@ -146,10 +143,9 @@ appendfsync = "always"
 "#;
 
 #[test]
+#[ignore = "needs redis"]
 fn a_replica_that_was_cut_off_before_the_leader_came_back_is_not_promoted() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let lab = Lab::new(STARTED_TWICE);
     lab.ok(&["run", "all"]);
     let failover = failover(&lab, 1);
@@ -161,12 +157,11 @@ fn a_replica_that_was_cut_off_before_the_leader_came_back_is_not_promoted() {
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn a_promoted_standby_lacks_what_was_acknowledged_at_w_0_and_nothing_at_w_1() {
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     let lab = of_database("postgres");
-    let ended = postgres::ended(&lab, &["run", "all"]);
+    let ended = lab.run_cleanly(&["run", "all"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert_lost_at_w_0_alone(&lab);
 }
@@ -186,7 +181,7 @@ pub(crate) fn assert_lost_at_w_0_alone(lab: &Lab) {
         assert!(times.is_sorted(), "{failover}");
         assert_eq!(failover["survivors"].as_array().unwrap().len(), 3);
         let chosen = failover["chosen"].as_str().unwrap();
-        let kept = held(lab, quorum, chosen);
+        let kept = final_values(lab, quorum, chosen);
         assert!(!kept.contains_key("labctl-failover"), "{kept:?}");
         assert_eq!(serde_json::to_value(&kept).unwrap(), failover["held"]["store"]);
         let figures = figures(lab, quorum as usize);

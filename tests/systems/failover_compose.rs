@@ -1,9 +1,10 @@
 //! The leader dies in a container, and a follower takes its place.
 
-use crate::compose::{Image, has_engine};
-use crate::etcd;
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+
+use crate::compose::Image;
 use crate::failover::{assert_elected, assert_lost_at_w_0_alone, assert_read_back, of_database, of_etcd, of_the_lab};
-use crate::lab::Lab;
 use crate::postgres_compose::PostgresImage;
 
 /// Runs an experiment in containers, from this image if it is not the lab's node.
@@ -14,37 +15,37 @@ fn run(lab: &Lab, image: Option<(&str, &str)>) {
 }
 
 #[test]
+#[ignore = "needs docker and redis"]
 fn a_replica_in_a_container_is_promoted() {
-    let Some(image) = Image::build() else { return };
+    let image = Image::redis();
     let lab = of_database("redis");
     run(&lab, Some(("redis", &image.0)));
     assert_lost_at_w_0_alone(&lab);
 }
 
 #[test]
+#[ignore = "needs docker and postgres"]
 fn a_standby_in_a_container_is_promoted() {
-    let Some(image) = PostgresImage::build("failover") else { return };
+    let image = PostgresImage::build("failover");
     let lab = image.in_containers(of_database("postgres"));
     run(&lab, None);
     assert_lost_at_w_0_alone(&lab);
 }
 
 #[test]
+#[ignore = "needs docker and etcd"]
 fn a_member_in_a_container_is_elected() {
-    if !etcd::is_installed() {
-        return;
-    }
-    let Some(image) = Image::of("etcd") else { return };
+    require::etcd();
+    let image = Image::build("etcd");
     let lab = of_etcd();
     run(&lab, Some(("etcd", &image.0)));
     assert_elected(&lab);
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn of_the_labs_node_in_containers_the_most_advanced_follower_is_read() {
-    if !has_engine() {
-        return;
-    }
+    require::docker();
     let lab = of_the_lab();
     run(&lab, None);
     assert_read_back(&lab);

@@ -2,8 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use crate::lab::Lab;
-use crate::redis::{column, held, is_installed, json, with};
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::{column, final_values, json};
+
+use crate::redis::with;
 
 /// More of the configuration: a time limit of a second for writes, and a fault.
 pub(crate) fn fault(what: &str) -> String {
@@ -48,7 +51,7 @@ pub(crate) fn assert_counted(lab: &Lab) {
 /// A follower that came back holds what the leader holds, and the run has waited for it.
 pub(crate) fn assert_caught_up(lab: &Lab, said: &str) {
     assert_eq!(json(lab, "data/W3/manifest.json")["settled"], true);
-    assert_eq!(held(lab, 3, "f3"), held(lab, 3, "leader"));
+    assert_eq!(final_values(lab, 3, "f3"), final_values(lab, 3, "leader"));
     assert!(said.contains("W=3  consistent: all 12 copies match in this run"), "{said}");
     let report = lab.read("report/report.md");
     assert!(report.contains("| 3 | f3 | 4 | 0 | 0 | 0 | 0 | 0 | yes |"), "{report}");
@@ -60,10 +63,9 @@ pub(crate) fn only_all(lab: &Lab) {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_replica_that_was_killed_or_stopped_fetches_everything_again() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     for (kind, detail) in [("kill", "SIGKILL"), ("stop", "SIGTERM")] {
         let lab = with_fault(&format!("kind = \"{kind}\"\nnode = \"f3\"\nat = 8\nuntil = 20"));
         over_a_slow_link(&lab);
@@ -75,10 +77,9 @@ fn a_replica_that_was_killed_or_stopped_fetches_everything_again() {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_replica_that_was_paused_or_cut_off_goes_on_where_it_was() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let faults = [
         ("kind = \"pause\"", ["f3 pause ", "f3 resume "]),
         ("kind = \"partition\"\nfrom = \"leader\"", ["f3 partition from leader", "f3 heal from leader"]),
@@ -96,16 +97,15 @@ fn a_replica_that_was_paused_or_cut_off_goes_on_where_it_was() {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_replica_that_is_cut_off_for_good_is_not_waited_for() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let lab = with_fault("kind = \"partition\"\nfrom = \"leader\"\nnode = \"f3\"\nat = 15");
     let said = checked(&lab);
     for quorum in [1, 3] {
         assert_eq!(json(&lab, &format!("data/W{quorum}/manifest.json"))["settled"], true);
         // It can be read, and holds what it held.
-        assert_ne!(held(&lab, quorum, "f3"), held(&lab, quorum, "leader"), "W = {quorum}");
+        assert_ne!(final_values(&lab, quorum, "f3"), final_values(&lab, quorum, "leader"), "W = {quorum}");
         assert!(said.contains(&format!("W={quorum}  inconsistent")), "{said}");
     }
     assert_counted(&lab);
@@ -119,10 +119,9 @@ fn a_replica_that_is_cut_off_for_good_is_not_waited_for() {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_slow_link_to_a_replica_costs_the_writes_that_need_it() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let lab = with_fault("kind = \"slow\"\ndelay_ms = 200\nnode = \"f3\"\nat = 0");
     let said = checked(&lab);
     assert_eq!(done(&lab, 3), ["f3 slow +200 ms"]);
@@ -142,10 +141,9 @@ pub(crate) fn over_a_slow_link(lab: &Lab) {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_leader_that_is_killed_for_good_leaves_writes_without_an_answer_and_no_verdict() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let lab = with_fault("kind = \"kill\"\nnode = \"leader\"\nat = 12");
     over_a_slow_link(&lab);
     let said = checked(&lab);
@@ -168,9 +166,9 @@ pub(crate) fn wiped(lab: &Lab, fault: &str) {
     let done = done(lab, 3);
     assert!(done.len() == 2 && done[0].starts_with(fault) && done[1] == "leader restart empty", "{done:?}");
     assert_eq!(json(lab, "data/W3/manifest.json")["settled"], true);
-    let leader = held(lab, 3, "leader");
+    let leader = final_values(lab, 3, "leader");
     for follower in ["f1", "f2", "f3"] {
-        assert_eq!(held(lab, 3, follower), leader, "{follower}");
+        assert_eq!(final_values(lab, 3, follower), leader, "{follower}");
     }
     let writes = lab.read("data/W3/writes.csv");
     let [outcomes, values] = ["outcome", "value"].map(|name| column(&writes, name));
@@ -182,10 +180,9 @@ pub(crate) fn wiped(lab: &Lab, fault: &str) {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_leader_that_comes_back_empty_wipes_its_replicas_and_every_acknowledged_write_is_lost() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let lab = with_fault("kind = \"kill\"\nnode = \"leader\"\nat = 12\nuntil = 24");
     over_a_slow_link(&lab);
     wiped(&lab, "leader kill SIGKILL");

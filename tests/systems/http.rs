@@ -3,12 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::process::Command;
 
-use crate::lab::{Ended, Lab};
-use crate::program;
-use crate::redis::{column, held, json, left_in};
-use crate::require::missing;
+use labctl_test_support::lab::{Ended, Lab, leftovers};
+use labctl_test_support::results::{column, final_values, json};
+use labctl_test_support::{program, require};
 
 pub(crate) const NODE: &str = include_str!("node.py");
 
@@ -40,14 +38,6 @@ const DOUBLES: &str = r#"reduce range(40) as $i ("x"; . + .) | . == """#;
 const LAB: &str =
     "preset = \"lab\"\nstart = { command = [\"python3\", \"node.py\", \"{port}\"], start_limit_s = 20 }\n";
 
-pub(crate) fn is_installed() -> bool {
-    let found = Command::new("python3").arg("--version").output().is_ok();
-    if !found {
-        missing("python3", "python3 is not on the path");
-    }
-    found
-}
-
 /// A folder with the node in Python and a mapping.
 fn with(mapping: &str) -> Lab {
     let lab = Lab::new(&format!("{CONFIG}{mapping}"));
@@ -60,7 +50,7 @@ fn with(mapping: &str) -> Lab {
 fn ended(lab: &Lab, quorums: &str) -> Ended {
     let temporary = lab.path("tmp");
     let ended: Ended = lab.command(&["run", quorums]).env("TMPDIR", &temporary).output().unwrap().into();
-    assert_eq!(left_in(&temporary), Vec::<String>::new(), "{}", ended.stderr);
+    assert_eq!(leftovers(&temporary), Vec::<String>::new(), "{}", ended.stderr);
     ended
 }
 
@@ -135,10 +125,9 @@ fn experiment(name: &str, system: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_mapping_of_its_own_sets_a_quorum_by_request_reads_versions_and_dumps_key_by_key() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with(
         r#"
 quorum = "by_request"
@@ -169,17 +158,19 @@ by = "reads"
     let outcomes = |quorum: u32| column(&lab.read(&format!("data/W{quorum}/writes.csv")), "outcome");
     // One follower never acknowledges twice: the node answers 200 all the same, and the filter tells.
     assert_eq!((outcomes(1), outcomes(2)), (vec!["ok".to_owned(); 100], vec!["failed".to_owned(); 100]));
-    assert_eq!((held(&lab, 1, "leader").len(), held(&lab, 1, "f1")), (100, held(&lab, 1, "leader")));
+    assert_eq!(
+        (final_values(&lab, 1, "leader").len(), final_values(&lab, 1, "f1")),
+        (100, final_values(&lab, 1, "leader"))
+    );
     let manifest = json(&lab, "data/W1/manifest.json");
     assert_eq!(manifest["system"]["capabilities"]["quorum"], "by_request");
     assert_eq!(manifest["settled"], true);
 }
 
 #[test]
+#[ignore = "needs python"]
 fn an_append_log_is_compared_place_by_place() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with(
         r#"
 quorum = "per_write"
@@ -199,7 +190,7 @@ entries = ".[]"
     );
     let ran = ended(&lab, "1");
     assert_eq!(ran.code, Some(0), "{}", ran.stderr);
-    let leader = held(&lab, 1, "leader");
+    let leader = final_values(&lab, 1, "leader");
     assert_eq!((leader.len(), leader.keys().next().map(String::as_str)), (100, Some("#0001")));
     let told: serde_json::Value =
         serde_json::from_str(&lab.run(&["check-consistency", "--format", "json"]).stdout).unwrap();
@@ -207,10 +198,9 @@ entries = ".[]"
 }
 
 #[test]
+#[ignore = "needs python"]
 fn what_cannot_be_dumped_is_never_called_consistent() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with(
         r#"
 start = { command = ["python3", "node.py", "{port}"] }
@@ -230,20 +220,18 @@ json = { value = "{value}" }
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_leader_that_crashes_hangs_or_breaks_connections_is_told_in_one_line() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     refused("crash", &["leader: its process ended (exit status 7)"]);
     refused("hang", &["leader: it runs, but none of the last "]);
     refused("broken", &["leader: it runs, but none of the last "]);
 }
 
 #[test]
+#[ignore = "needs python"]
 fn an_answer_that_fits_no_rule_is_told_with_the_rule() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let entries = "GET /debug/store: status 200: entries = `.store | to_entries[]`: cannot ";
     refused("html", &[entries, "cannot index", "the answer was: <!DOCTYPE html>"]);
     refused("everything", &[entries, "the answer was: {\"status\": \"ok\"}"]);
@@ -251,10 +239,9 @@ fn an_answer_that_fits_no_rule_is_told_with_the_rule() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_read_that_never_finds_a_value_is_told_with_its_rule_although_null_is_an_answer() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with(&format!("{LAB}[system.mine.read]\nvalue = \".vlaue\"\n"));
     let ended = ended(&lab, "1");
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
@@ -264,10 +251,9 @@ fn a_read_that_never_finds_a_value_is_told_with_its_rule_although_null_is_an_ans
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_node_that_was_started_again_is_told_the_quorum_again() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let fault = "[[experiment.mine.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 5\nuntil = 6\n";
     let lab = with(&format!(
         "{LAB}quorum = \"by_request\"\n[system.mine.environment]\nWRITE_QUORUM = \"\"\nBAD = \"gate\"\n\
@@ -284,20 +270,18 @@ fn a_node_that_was_started_again_is_told_the_quorum_again() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn an_answer_without_an_end_is_given_up() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     refused("stream", &["writes was answered", "the answer is longer than 1 MiB"]);
     refused("drip", &["writes was answered", "the answer did not end within 2.5 s"]);
     refused("large", &["GET /debug/store: the answer is longer than 32 MiB"]);
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_node_that_is_slow_loud_stubborn_or_forks_is_measured_and_leaves_nothing() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     for how in ["slow", "noisy", "stubborn", "forks"] {
         let (lab, ended) = bad(how);
         assert_eq!(ended.code, Some(0), "{how}: {}", ended.stderr);
@@ -306,10 +290,9 @@ fn a_node_that_is_slow_loud_stubborn_or_forks_is_measured_and_leaves_nothing() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_node_that_listens_elsewhere_is_told() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = with(&LAB.replace("20 }", "1 }"));
     lab.edit("node.py", |text| format!("import os\nos.environ['BAD'] = 'elsewhere'\n{text}"));
     let ended = ended(&lab, "1");
@@ -318,10 +301,9 @@ fn a_node_that_listens_elsewhere_is_told() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_filter_that_never_ends_or_eats_memory_ends_the_run_and_not_labctl() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     for (filter, expected) in [
         ("def f: f; f", "the filter did not end within 5 s: `def f: f; f`"),
         (DOUBLES, &format!("the filter needed more than 1024 MiB of memory: `{DOUBLES}`")),

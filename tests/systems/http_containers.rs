@@ -3,10 +3,11 @@
 
 use std::fs;
 
-use crate::engine_left::{assert_nothing_left, folder_label};
-use crate::lab::{Ended, Lab};
-use crate::python_node::{BASE, has_image};
-use crate::redis::column;
+use labctl_test_support::docker::{assert_nothing_left, folder_label};
+use labctl_test_support::lab::{Ended, Lab};
+use labctl_test_support::results::column;
+
+use crate::python_node::{BASE, build_base_image};
 
 /// One follower, no delays, and each key written once.
 const CONFIG: &str = r#"
@@ -47,10 +48,9 @@ fn ended(how: &str) -> (Lab, Ended) {
 }
 
 #[test]
+#[ignore = "needs docker and python"]
 fn a_service_that_is_slow_loud_stubborn_or_forks_is_measured_and_leaves_nothing() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     for how in ["slow", "noisy", "stubborn", "forks"] {
         let (lab, ended) = ended(how);
         assert_eq!(ended.code, Some(0), "{how}: {}", ended.stderr);
@@ -59,10 +59,9 @@ fn a_service_that_is_slow_loud_stubborn_or_forks_is_measured_and_leaves_nothing(
 }
 
 #[test]
+#[ignore = "needs docker and python"]
 fn a_service_that_crashes_hangs_or_answers_nonsense_is_told_in_one_line() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     for (how, expected) in [
         ("crash", "leader: its container is not running (exited)"),
         ("hang", "leader: it runs, but none of the last 20 writes was answered"),

@@ -6,14 +6,15 @@ use std::process::Stdio;
 use std::thread;
 use std::time::Duration;
 
-use crate::lab::Lab;
-use crate::redis::{CONFIG, is_installed, left_in};
+use labctl_test_support::lab::{Lab, leftovers};
+use labctl_test_support::require;
+
+use crate::redis::CONFIG;
 
 #[test]
+#[ignore = "needs redis"]
 fn nothing_is_left_of_a_labctl_that_was_killed_amid_a_run_once_the_next_has_run() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let lab = Lab::new(CONFIG);
     let temporary = lab.path("tmp");
     fs::create_dir(&temporary).unwrap();
@@ -32,6 +33,6 @@ pub(crate) fn assert_nothing_left(lab: &Lab, temporary: &Path, moments_ms: &[u64
         labctl.wait().unwrap();
         let next = lab.command(&["down"]).env("TMPDIR", temporary).output().unwrap();
         assert!(next.status.success(), "{}", String::from_utf8_lossy(&next.stderr));
-        assert_eq!(left_in(temporary), Vec::<String>::new(), "after {moment_ms} ms");
+        assert_eq!(leftovers(temporary), Vec::<String>::new(), "after {moment_ms} ms");
     }
 }

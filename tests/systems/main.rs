@@ -1,5 +1,4 @@
-//! Real databases as systems under test, as labctl's user runs them. Where a server is not installed
-//! its tests say so and pass, unless `LABCTL_REQUIRE` names it.
+//! End-to-end tests of databases, HTTP nodes and adapters as systems under test. Most belong to the second tier.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod adapter;
@@ -9,8 +8,6 @@ mod adapter_restarts;
 mod cassandra;
 mod compose;
 mod conformance;
-#[path = "../support/engine_left.rs"]
-mod engine_left;
 mod etcd;
 mod evidence;
 mod failover;
@@ -19,21 +16,14 @@ mod faults;
 mod http;
 mod http_containers;
 mod kills;
-#[path = "../cli/lab.rs"]
-#[allow(dead_code, reason = "the other user of the folder needs more of it")]
-mod lab;
 mod outside;
 mod own_node_page;
 mod postgres;
 mod postgres_compose;
-#[path = "../support/program.rs"]
-mod program;
 mod python_node;
 mod redis;
 mod redis_settings;
 mod refusals;
-#[path = "../support/require.rs"]
-mod require;
 mod shapes;
 mod start;
 mod terminal;

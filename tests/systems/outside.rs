@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::{column, json};
 use serde_json::Value;
 
-use crate::adapter::is_installed;
 use crate::http::NODE;
-use crate::lab::Lab;
-use crate::redis::{column, json};
 use crate::shapes::measured;
 
 /// Three followers behind links of 60 ms, and each key written once.
@@ -57,10 +57,9 @@ const MISLEADS: &str = r#"
 "#;
 
 #[test]
+#[ignore = "needs python"]
 fn followers_that_mislead_readers_are_found_or_leave_bounds() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let lab = Lab::new(CONFIG);
     let question = "        key = self.path.removeprefix(\"/kv/\")\n";
     let leader = "if role == \"leader\":\n    open(\"leader.port\", \"w\").write(str(port))\n";
@@ -91,8 +90,9 @@ fn followers_that_mislead_readers_are_found_or_leave_bounds() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn every_message_of_a_list_is_seen_on_every_follower() {
-    let Some(shape) = measured("12-append-log") else { return };
+    let shape = measured("12-append-log");
     for quorum in 1..=3 {
         let reads = shape.read(&format!("data/W{quorum}/reads.csv"));
         let (nodes, writes) = (column(&reads, "node"), column(&reads, "write"));

@@ -3,7 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use crate::lab::Ended;
+use labctl_test_support::lab::Ended;
+
 use crate::python_node::Student;
 
 /// Where the page turns from local processes to containers.
@@ -66,14 +67,16 @@ fn follow(part: &str, student: &Student) {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn every_command_on_the_page_says_what_the_page_says() {
-    let Some(student) = Student::new() else { return };
+    let student = Student::new();
     follow(page().split_once(IN_CONTAINERS).unwrap().0, &student);
 }
 
 #[test]
+#[ignore = "needs docker and python"]
 fn every_command_on_the_page_says_in_containers_what_the_page_says() {
-    let Some(student) = Student::in_containers() else { return };
+    let student = Student::in_containers();
     follow(page().split_once(IN_CONTAINERS).unwrap().1, &student);
     student.assert_nothing_left();
 }

@@ -2,14 +2,16 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::{column, final_values, json};
 
 use crate::faults::{checked, done};
 use crate::kills::assert_nothing_left;
-use crate::lab::{Ended, Lab};
-use crate::redis::{assert_all_delayed, column, held, json, left_in};
+use crate::redis::assert_all_delayed;
 use crate::refusals::told;
-use crate::require::missing;
 
 /// Three standbys behind links of 10, 20 and 30 ms. A fault at write 8 meets those from write 4 on at the earliest, and these
 /// are fewer than the 20 without an answer that end a run: however long a server takes to come back.
@@ -33,40 +35,12 @@ concurrency = 5
 keys = 23
 "#;
 
-/// The folder of the programs that labctl takes, or one of them.
-pub(crate) fn programs() -> Option<PathBuf> {
-    let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
-    let found = versions.map(|version| version.path().join("bin")).filter(|bin| bin.join("initdb").is_file()).max();
-    if found.is_none() {
-        missing("postgres", "there is no PostgreSQL in /usr/lib/postgresql");
-    }
-    found
-}
-
 /// A folder with the configuration and a fault.
 pub(crate) fn slow_with_fault(what: &str) -> Lab {
     let lab = Lab::new(&format!("{CONFIG}[[experiment.postgres.fault]]\n{what}\n"));
     // W = 3 alone, over a link so slow that the load lasts until the fault is in force.
     lab.edit("experiments.toml", |text| text.replace("[1, 3]", "[3]").replace("ms = 30", "ms = 200"));
     lab
-}
-
-/// How a command ends that has to leave nothing, whoever runs the servers.
-pub(crate) fn ended(lab: &Lab, args: &[&str]) -> Ended {
-    let temporary = temporary(lab);
-    let ended: Ended = lab.command(args).env("TMPDIR", &temporary).output().unwrap().into();
-    assert_eq!(left_in(&temporary), Vec::<String>::new());
-    ended
-}
-
-/// A folder for temporary files that every user may enter.
-fn temporary(lab: &Lab) -> PathBuf {
-    let temporary = lab.path("tmp");
-    fs::create_dir_all(&temporary).unwrap();
-    for folder in [&lab.path(""), &temporary] {
-        fs::set_permissions(folder, fs::Permissions::from_mode(0o755)).unwrap();
-    }
-    temporary
 }
 
 fn outcomes(lab: &Lab, quorum: u32) -> Vec<String> {
@@ -76,9 +50,9 @@ fn outcomes(lab: &Lab, quorum: u32) -> Vec<String> {
 /// Asserts that every node holds the same in the end, and the leader every acknowledged write.
 pub(crate) fn assert_nothing_lost(lab: &Lab, said: &str) {
     assert_eq!(json(lab, "data/W3/manifest.json")["settled"], true);
-    let leader = held(lab, 3, "leader");
+    let leader = final_values(lab, 3, "leader");
     for follower in ["f1", "f2", "f3"] {
-        assert_eq!(held(lab, 3, follower), leader, "{follower}");
+        assert_eq!(final_values(lab, 3, follower), leader, "{follower}");
     }
     // Writes that never reached a leader that was gone are nowhere.
     let consistent = format!("W=3  consistent: all {} copies match in this run", 3 * leader.len());
@@ -91,12 +65,11 @@ pub(crate) fn assert_nothing_lost(lab: &Lab, said: &str) {
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn a_write_takes_as_long_as_the_link_of_the_standby_it_waits_for() {
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     let lab = Lab::new(CONFIG);
-    let run = ended(&lab, &["run", "all"]);
+    let run = lab.run_cleanly(&["run", "all"]);
     assert_eq!(run.code, Some(0), "{}", run.stderr);
     for (quorum, delay_ms) in [(1, 10), (3, 30)] {
         let manifest = assert_all_delayed(&lab, quorum, delay_ms, 23, 23);
@@ -112,15 +85,14 @@ fn a_write_takes_as_long_as_the_link_of_the_standby_it_waits_for() {
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn a_commit_that_waits_for_no_standby_is_said_to_be_one() {
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     let lab = Lab::new(&format!("{CONFIG}[system.postgres]\nsynchronous_commit = \"off\"\nstorage = \"tmpfs\"\n"));
     // The nearest standby is so far away that no write can have waited for it.
     lab.edit("experiments.toml", |text| text.replace("[1, 3]", "[3]").replace("= 10 }", "= 1500 }"));
     lab.edit("experiments.toml", |text| text.replace("ms = 20", "ms = 1500").replace("ms = 30", "ms = 1500"));
-    let run = ended(&lab, &["run", "all"]);
+    let run = lab.run_cleanly(&["run", "all"]);
     assert_eq!(run.code, Some(0), "{}", run.stderr);
     let latencies = column(&lab.read("data/W3/writes.csv"), "latency_us");
     assert!(latencies.iter().all(|us| us.parse::<u64>().unwrap() < 1_500_000), "{latencies:?}");
@@ -130,10 +102,9 @@ fn a_commit_that_waits_for_no_standby_is_said_to_be_one() {
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn a_standby_that_was_away_for_a_time_has_everything_in_the_end() {
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     for (fault, expected) in [
         ("kind = \"kill\"", ["f3 kill SIGKILL", "f3 restart with its data"]),
         ("kind = \"stop\"", ["f3 stop SIGINT", "f3 restart with its data"]),
@@ -153,10 +124,9 @@ fn a_standby_that_was_away_for_a_time_has_everything_in_the_end() {
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn a_leader_that_comes_back_has_every_acknowledged_write() {
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     for (kind, signal) in [("kill", "SIGKILL"), ("stop", "SIGINT")] {
         let lab = slow_with_fault(&format!("kind = \"{kind}\"\nnode = \"leader\"\nat = 12\nuntil = 20"));
         let said = checked(&lab);
@@ -169,10 +139,9 @@ fn a_leader_that_comes_back_has_every_acknowledged_write() {
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn a_leader_that_is_killed_for_good_leaves_every_acknowledged_write_on_a_standby() {
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     let lab = slow_with_fault("kind = \"kill\"\nnode = \"leader\"\nat = 12");
     let said = checked(&lab);
     assert_eq!(json(&lab, "data/W3/manifest.json")["absent_nodes"][0], "leader");
@@ -182,7 +151,7 @@ fn a_leader_that_is_killed_for_good_leaves_every_acknowledged_write_on_a_standby
     let writes = lab.read("data/W3/writes.csv");
     let [keys, values] = ["key", "value"].map(|name| column(&writes, name));
     for follower in ["f1", "f2", "f3"] {
-        let held = held(&lab, 3, follower);
+        let held = final_values(&lab, 3, follower);
         for ((key, value), outcome) in keys.iter().zip(&values).zip(&outcomes) {
             assert!(outcome != "ok" || held.get(key) == Some(value), "{follower} lacks {key}");
         }
@@ -190,24 +159,22 @@ fn a_leader_that_is_killed_for_good_leaves_every_acknowledged_write_on_a_standby
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn a_standby_that_is_cut_off_for_good_is_not_waited_for() {
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     let lab = slow_with_fault("kind = \"partition\"\nfrom = \"leader\"\nnode = \"f3\"\nat = 15");
     let said = checked(&lab);
     assert_eq!(json(&lab, "data/W3/manifest.json")["settled"], true);
-    assert_ne!(held(&lab, 3, "f3"), held(&lab, 3, "f1"));
+    assert_ne!(final_values(&lab, 3, "f3"), final_values(&lab, 3, "f1"));
     assert!(said.contains("W=3  inconsistent"), "{said}");
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn nothing_is_left_of_a_labctl_that_was_killed_once_the_next_has_run() {
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     let lab = Lab::new(CONFIG);
-    let temporary = temporary(&lab);
+    let temporary = lab.temp_dir();
     assert_nothing_left(&lab, &temporary, &[300, 1_200, 2_500, 4_000]);
 }
 
@@ -215,7 +182,7 @@ fn nothing_is_left_of_a_labctl_that_was_killed_once_the_next_has_run() {
 fn replaced(lab: &Lab, scripts: &[(&str, &str)]) -> PathBuf {
     let folder = lab.path("programs");
     fs::create_dir_all(&folder).unwrap();
-    let real = programs().unwrap_or_else(|| Path::new("/no/such").to_owned());
+    let real = require::postgres();
     for program in ["postgres", "initdb", "pg_basebackup", "pg_isready"] {
         let path = folder.join(program);
         match scripts.iter().find(|(name, _)| *name == program) {
@@ -235,20 +202,19 @@ fn refused(scripts: &[(&str, &str)]) -> (String, String) {
     let lab = Lab::new(CONFIG);
     let folder = replaced(&lab, scripts);
     lab.edit("experiments.toml", |text| format!("{text}[system.postgres]\nprograms = {folder:?}\n"));
-    told(&ended(&lab, &["run", "1"]))
+    told(&lab.run_cleanly(&["run", "1"]))
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn programs_that_are_missing_or_too_old_are_told_before_anything_starts() {
     let advice =
         "or say in [system.postgres] programs in which folder postgres, initdb, pg_basebackup and pg_isready are";
     let lab = Lab::new(&format!("{CONFIG}[system.postgres]\nprograms = \"/no/such\"\n"));
-    let (line, log) = told(&ended(&lab, &["run", "1"]));
+    let (line, log) = told(&lab.run_cleanly(&["run", "1"]));
     assert!(line.contains("there is no /no/such/postgres: install PostgreSQL") && line.ends_with(advice), "{line}");
     assert_eq!(log, "");
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     let (line, _) = refused(&[("postgres", "echo 'postgres (PostgreSQL) 12.22'")]);
     assert!(line.contains("postgres is PostgreSQL 12.22, and 13 is the oldest that works: install"), "{line}");
     let (line, _) = refused(&[("postgres", "echo hello")]);
@@ -256,10 +222,9 @@ fn programs_that_are_missing_or_too_old_are_told_before_anything_starts() {
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn a_server_that_refuses_to_start_is_told_with_the_end_of_its_log() {
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     let refuses = "case \"$1\" in --single|--version) exec REAL \"$@\";; esac\nexec REAL \"$@\" -c no_such_setting=1";
     let (line, log) = refused(&[("postgres", refuses)]);
     assert!(line.ends_with("W = 1: leader: it ended before it listened (exit status 1)"), "{line}");
@@ -270,10 +235,9 @@ fn a_server_that_refuses_to_start_is_told_with_the_end_of_its_log() {
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn a_password_that_is_wanted_is_told() {
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     let wants = "case \"$1\" in --single|--version) exec REAL \"$@\";; esac\n\
         echo 'host all all all password' >hba\necho 'host replication all all password' >>hba\n\
         exec REAL \"$@\" -c hba_file=\"$PWD/hba\"";
@@ -283,12 +247,11 @@ fn a_password_that_is_wanted_is_told() {
 }
 
 #[test]
+#[ignore = "needs postgres"]
 fn a_user_whom_this_machine_does_not_have_is_told() {
-    if programs().is_none() {
-        return;
-    }
+    require::postgres();
     let lab = Lab::new(&format!("{CONFIG}[system.postgres]\nrun_as = \"no-such-user\"\n"));
-    let (line, log) = told(&ended(&lab, &["run", "1"]));
+    let (line, log) = told(&lab.run_cleanly(&["run", "1"]));
     assert!(line.contains("the nodes do not run as root, and /etc/passwd lists no user no-such-user"), "{line}");
     assert_eq!(log, "");
 }

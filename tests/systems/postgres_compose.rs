@@ -2,27 +2,23 @@
 
 use std::process::Command;
 
-use crate::compose::has_engine;
+use labctl_test_support::docker::build_image;
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::column;
+
 use crate::faults::{checked, done};
-use crate::lab::Lab;
-use crate::postgres::{CONFIG, assert_nothing_lost, programs, slow_with_fault};
-use crate::redis::column;
+use crate::postgres::{CONFIG, assert_nothing_lost, slow_with_fault};
 
 /// An image of this machine's programs, which goes with the test.
 pub(crate) struct PostgresImage(String);
 
 impl PostgresImage {
-    /// `None` if there is no engine or no server.
-    pub(crate) fn build(name: &str) -> Option<Self> {
-        programs()?;
-        if !has_engine() {
-            return None;
-        }
+    pub(crate) fn build(name: &str) -> Self {
+        require::postgres();
         let name = format!("labctl-test-postgres-{name}-{}", std::process::id());
-        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/image-from-postgres");
-        let built = Command::new(script).arg(&name).output().unwrap();
-        assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
-        Some(Self(name))
+        build_image("image-from-postgres", &[&name]);
+        Self(name)
     }
 
     /// The same experiment in containers.
@@ -47,8 +43,9 @@ fn volumes(part: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs docker and postgres"]
 fn containers_are_delayed_as_processes_are_and_leave_no_volume() {
-    let Some(image) = PostgresImage::build("delays") else { return };
+    let image = PostgresImage::build("delays");
     let lab = image.in_containers(Lab::new(&CONFIG.replace("experiment.postgres", "experiment.pg-volumes")));
     lab.edit("experiments.toml", |text| text.replace("default = \"postgres\"", "default = \"pg-volumes\""));
     lab.ok(&["run", "all"]);
@@ -62,8 +59,9 @@ fn containers_are_delayed_as_processes_are_and_leave_no_volume() {
 }
 
 #[test]
+#[ignore = "needs docker and postgres"]
 fn what_broke_in_containers_holds_in_the_end_what_its_leader_holds() {
-    let Some(image) = PostgresImage::build("faults") else { return };
+    let image = PostgresImage::build("faults");
     for (node, kind, expected) in [
         ("f3", "kill", ["f3 kill SIGKILL", "f3 restart with its data"]),
         ("f3", "pause", ["f3 pause ", "f3 resume "]),

@@ -7,13 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
+use labctl_test_support::docker::{assert_nothing_left, build_image, folder_label};
+use labctl_test_support::lab::Ended;
+use labctl_test_support::{program, require};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::engine_left::{assert_nothing_left, folder_label};
-use crate::lab::Ended;
-use crate::program;
-use crate::require::missing;
 use crate::terminal::Terminal;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
@@ -27,9 +26,8 @@ pub(crate) struct Student {
 }
 
 impl Student {
-    /// `None` where no Python has what the node imports.
-    pub(crate) fn new() -> Option<Self> {
-        let python = python()?;
+    pub(crate) fn new() -> Self {
+        let python = python();
         let folder = tempfile::tempdir().unwrap();
         for file in ["node.py", "requirements.txt", "Dockerfile", "docker-compose.yml"] {
             fs::copy(Path::new(ROOT).join("examples/python-node").join(file), folder.path().join(file)).unwrap();
@@ -37,16 +35,15 @@ impl Student {
         let labctl = Path::new(program::labctl()).parent().unwrap().to_owned();
         let search = std::env::var_os("PATH").unwrap_or_default();
         let folders = [labctl, python].into_iter().chain(std::env::split_paths(&search));
-        Some(Self { folder, path: std::env::join_paths(folders).unwrap() })
+        Self { folder, path: std::env::join_paths(folders).unwrap() }
     }
 
-    /// The same with an image for its containers. `None` where there is no engine, or no such Python.
-    pub(crate) fn in_containers() -> Option<Self> {
-        let student = Self::new()?;
-        has_image().then(|| {
-            fs::write(student.folder.path().join(".env"), format!("BASE={BASE}\n")).unwrap();
-            student
-        })
+    /// Like `new`, and also builds the base image of the containers.
+    pub(crate) fn in_containers() -> Self {
+        let student = Self::new();
+        build_base_image();
+        fs::write(student.folder.path().join(".env"), format!("BASE={BASE}\n")).unwrap();
+        student
     }
 
     pub(crate) fn command(&self, program: &str, args: &[&str]) -> Command {
@@ -85,34 +82,22 @@ impl Student {
 }
 
 /// The folder of a Python that has what the node imports. `None` if none is found.
-fn python() -> Option<PathBuf> {
+fn python() -> PathBuf {
     let search = std::env::var_os("PATH").unwrap_or_default();
     let mut folders = std::env::split_paths(&search).chain(["/usr/bin".into()]);
     let imports = |folder: &PathBuf| {
         let asked = Command::new(folder.join("python3")).args(["-c", "import fastapi, httpx, uvicorn"]).output();
         asked.is_ok_and(|output| output.status.success())
     };
-    let found = folders.find(imports);
-    if found.is_none() {
-        missing("python3", "no python3 has fastapi, httpx and uvicorn");
-    }
-    found
+    folders
+        .find(imports)
+        .unwrap_or_else(|| require::missing("python3", "no installation has fastapi, httpx and uvicorn"))
 }
 
-/// Whether there is an engine, which has an image of this machine's Python then.
-pub(crate) fn has_image() -> bool {
-    static IMAGE: OnceLock<bool> = OnceLock::new();
-    *IMAGE.get_or_init(|| {
-        let engine = Command::new("docker").arg("info").output().is_ok_and(|output| output.status.success());
-        if !engine {
-            missing("docker", "no Docker engine answers");
-            return false;
-        }
-        let script = Path::new(ROOT).join("scripts/image-from-python");
-        let built = Command::new(script).args([BASE, "fastapi", "httpx", "uvicorn", "pip"]).output().unwrap();
-        assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
-        true
-    })
+/// Builds [`BASE`] once per test binary.
+pub(crate) fn build_base_image() {
+    static BUILT: OnceLock<()> = OnceLock::new();
+    BUILT.get_or_init(|| build_image("image-from-python", &[BASE, "fastapi", "httpx", "uvicorn", "pip"]));
 }
 
 /// What `labctl init` asks, and what is typed; `start` is how the nodes start.
@@ -142,8 +127,9 @@ fn dialogue(student: &Student, start: &[(&str, &str)]) {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn init_asks_on_a_terminal_and_its_file_is_run_as_local_processes() {
-    let Some(student) = Student::new() else { return };
+    let student = Student::new();
     dialogue(
         &student,
         &[
@@ -155,8 +141,9 @@ fn init_asks_on_a_terminal_and_its_file_is_run_as_local_processes() {
 }
 
 #[test]
+#[ignore = "needs docker and python"]
 fn init_asks_on_a_terminal_and_its_file_is_run_in_containers() {
-    let Some(student) = Student::in_containers() else { return };
+    let student = Student::in_containers();
     dialogue(
         &student,
         &[
@@ -172,8 +159,9 @@ fn init_asks_on_a_terminal_and_its_file_is_run_in_containers() {
 }
 
 #[test]
+#[ignore = "needs docker and python"]
 fn the_examples_own_file_is_run_in_containers() {
-    let Some(student) = Student::in_containers() else { return };
+    let student = Student::in_containers();
     let file = "experiments.toml";
     fs::copy(Path::new(ROOT).join("examples/python-node").join(file), student.folder.path().join(file)).unwrap();
     student.measure([1, 5], "compose");

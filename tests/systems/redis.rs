@@ -1,14 +1,9 @@
 //! Redis: `redis-server` as local processes.
 
-use std::collections::BTreeMap;
-use std::fs;
-use std::path::Path;
-use std::process::Command;
-
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::{column, final_values, json};
 use serde_json::Value;
-
-use crate::lab::Lab;
-use crate::require::missing;
 
 /// Three replicas behind links of 10, 20 and 30 ms.
 pub(crate) const CONFIG: &str = r#"
@@ -29,47 +24,9 @@ concurrency = 5
 keys = 4
 "#;
 
-pub(crate) fn is_installed() -> bool {
-    let found = Command::new("redis-server").arg("--version").output().is_ok();
-    if !found {
-        missing("redis", "redis-server is not on the path");
-    }
-    found
-}
-
-pub(crate) fn json(lab: &Lab, name: &str) -> Value {
-    serde_json::from_str(&lab.read(name)).unwrap()
-}
-
-/// A column of a CSV file without quotes.
-pub(crate) fn column(text: &str, name: &str) -> Vec<String> {
-    let mut lines = text.lines();
-    let index = lines.next().unwrap().split(',').position(|column| column == name).unwrap();
-    lines.map(|line| line.split(',').nth(index).unwrap().to_owned()).collect()
-}
-
-/// What a node held once the run had settled.
-pub(crate) fn held(lab: &Lab, quorum: u32, node: &str) -> BTreeMap<String, String> {
-    serde_json::from_value(json(lab, &format!("data/W{quorum}/{node}.json"))["store"].clone()).unwrap()
-}
-
 /// A folder with the configuration and more of it.
 pub(crate) fn with(more: &str) -> Lab {
     Lab::new(&format!("{CONFIG}{more}"))
-}
-
-/// What is left of labctls that had this folder for temporary files: its entries, and the processes that have the
-/// variable or are in a folder below. Some processes write over their environment.
-pub(crate) fn left_in(temporary: &Path) -> Vec<String> {
-    let entries = fs::read_dir(temporary).unwrap().map(|entry| entry.unwrap().path().display().to_string());
-    let variable = format!("TMPDIR={}", temporary.display());
-    let processes = fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(|entry| {
-        let environment = fs::read(entry.path().join("environ")).ok()?;
-        let has = environment.split(|byte| *byte == 0).any(|one| one == variable.as_bytes());
-        let is_below = fs::read_link(entry.path().join("cwd")).is_ok_and(|folder| folder.starts_with(temporary));
-        (has || is_below).then(|| format!("process {}", entry.file_name().display()))
-    });
-    entries.chain(processes).collect()
 }
 
 /// Asserts that a run of three followers acknowledged all its writes after the delay, has settled, and left its keys alike on
@@ -80,10 +37,10 @@ pub(crate) fn assert_all_delayed(lab: &Lab, quorum: u32, delay_ms: u64, writes: 
     for latency_us in column(&rows, "latency_us") {
         assert!(latency_us.parse::<u64>().unwrap() >= delay_ms * 1_000, "W = {quorum}: {latency_us}");
     }
-    let leader = held(lab, quorum, "leader");
+    let leader = final_values(lab, quorum, "leader");
     assert_eq!(leader.len(), keys);
     for follower in ["f1", "f2", "f3"] {
-        assert_eq!(held(lab, quorum, follower), leader, "W = {quorum}, {follower}");
+        assert_eq!(final_values(lab, quorum, follower), leader, "W = {quorum}, {follower}");
     }
     let manifest = json(lab, &format!("data/W{quorum}/manifest.json"));
     assert_eq!(manifest["settled"], true);
@@ -91,10 +48,9 @@ pub(crate) fn assert_all_delayed(lab: &Lab, quorum: u32, delay_ms: u64, writes: 
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_probe_writes_reads_and_dumps() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let probed = Lab::new(CONFIG).run(&["probe", "redis"]);
     assert_eq!(probed.code, Some(0), "{}{}", probed.stdout, probed.stderr);
     for part in ["leader: write", "leader: read", "leader: dump", "f1: read", "every answer is as the mapping says"] {
@@ -103,10 +59,9 @@ fn a_probe_writes_reads_and_dumps() {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_write_takes_as_long_as_the_link_of_the_replica_it_waits_for() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let lab = Lab::new(CONFIG);
     let ended = lab.run(&["run", "all"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);

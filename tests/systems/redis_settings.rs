@@ -1,8 +1,11 @@
 //! Settings of Redis that decide what an acknowledgement means.
 
+use labctl_test_support::lab::Lab;
+use labctl_test_support::require;
+use labctl_test_support::results::{column, final_values, json};
+
 use crate::faults::{checked, done, fault, over_a_slow_link};
-use crate::lab::Lab;
-use crate::redis::{CONFIG, column, held, is_installed, json, with};
+use crate::redis::{CONFIG, with};
 
 /// W = 3 behind a slow link, each write to a key of its own, with a fault and settings of the servers.
 fn with_settings(what: &str, settings: &str) -> Lab {
@@ -15,22 +18,21 @@ fn with_settings(what: &str, settings: &str) -> Lab {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_leader_that_keeps_a_log_of_its_writes_comes_back_with_them() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let lab = with_settings("kind = \"kill\"\nnode = \"leader\"\nat = 12\nuntil = 24", "appendonly = true");
     let said = checked(&lab);
     assert_eq!(done(&lab, 3), ["leader kill SIGKILL", "leader restart with its data"]);
     assert_eq!(json(&lab, "data/W3/manifest.json")["system"]["capabilities"]["restart"], "durable");
     let writes = lab.read("data/W3/writes.csv");
-    let leader = held(&lab, 3, "leader");
+    let leader = final_values(&lab, 3, "leader");
     let acknowledged = column(&writes, "outcome").into_iter().zip(column(&writes, "value"));
     for (_, value) in acknowledged.filter(|(outcome, _)| outcome == "ok") {
         assert!(leader.values().any(|kept| *kept == value), "{value}");
     }
     for follower in ["f1", "f2", "f3"] {
-        assert_eq!(held(&lab, 3, follower), leader, "{follower}");
+        assert_eq!(final_values(&lab, 3, follower), leader, "{follower}");
     }
     assert!(!said.contains("on no node any more"), "{said}");
     let report = lab.read("report/report.md");
@@ -38,10 +40,9 @@ fn a_leader_that_keeps_a_log_of_its_writes_comes_back_with_them() {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_leader_with_too_few_replicas_refuses_writes() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let lab = with_settings("kind = \"kill\"\nnode = \"f3\"\nat = 12", "min_replicas_to_write = 3");
     checked(&lab);
     let writes = lab.read("data/W3/writes.csv");

@@ -5,8 +5,10 @@ use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
 use std::time::{Duration, Instant};
 
-use crate::lab::{Ended, Lab};
-use crate::redis::{CONFIG, is_installed, left_in};
+use labctl_test_support::lab::{Ended, Lab};
+use labctl_test_support::require;
+
+use crate::redis::CONFIG;
 
 /// How a run ends whose servers are a script with these lines.
 fn run_with(script: &str) -> Ended {
@@ -15,7 +17,7 @@ fn run_with(script: &str) -> Ended {
 
 /// The same of a system with this configuration.
 pub(crate) fn run_of(config: &str, system: &str, script: &str) -> Ended {
-    ended(&of_script(config, system, script), &["run", "1"])
+    of_script(config, system, script).run_cleanly(&["run", "1"])
 }
 
 /// A folder with this configuration, in which the servers of a system are a script with these lines.
@@ -26,15 +28,6 @@ pub(crate) fn of_script(config: &str, system: &str, script: &str) -> Lab {
     fs::write(&program, format!("#!/bin/sh\n{script}\n")).unwrap();
     fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
     lab
-}
-
-/// How a command ends that has to leave nothing.
-fn ended(lab: &Lab, args: &[&str]) -> Ended {
-    let temporary = lab.path("tmp");
-    fs::create_dir_all(&temporary).unwrap();
-    let ended: Ended = lab.command(args).env("TMPDIR", &temporary).output().unwrap().into();
-    assert_eq!(left_in(&temporary), Vec::<String>::new());
-    ended
 }
 
 /// The line that tells an error, and the log below it.
@@ -53,7 +46,7 @@ fn a_server_that_is_not_there_or_too_old_is_told_before_anything_starts() {
     let lab = Lab::new(&format!("{CONFIG}[system.redis]\nprogram = \"no-such-server\"\n"));
     let advice = ": install redis-server or valkey-server, or say in [system.redis] program where it is";
     for args in [["run", "1"], ["up", "1"]] {
-        let (line, log) = told(&ended(&lab, &args));
+        let (line, log) = told(&lab.run_cleanly(&args));
         assert!(line.contains("no-such-server cannot be started: No such file") && line.ends_with(advice), "{line}");
         assert_eq!(log, "");
     }
@@ -66,20 +59,18 @@ fn a_server_that_is_not_there_or_too_old_is_told_before_anything_starts() {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_server_that_dies_at_its_start_is_told_with_the_end_of_its_log() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let (line, log) = told(&run_with("exec redis-server \"$@\" --no-such-setting 1"));
     assert!(line.ends_with("W = 1: leader: it ended before it listened (exit status 1)"), "{line}");
     assert!(log.contains("no-such-setting"), "{log}");
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_replica_that_refuses_to_start_is_told() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let replica = "case \"$*\" in *--replicaof*) echo I am no replica; exit 4;; esac\nexec redis-server \"$@\"";
     let (line, log) = told(&run_with(replica));
     assert!(line.ends_with("W = 1: f1: it ended before it listened (exit status 4)"), "{line}");
@@ -87,10 +78,9 @@ fn a_replica_that_refuses_to_start_is_told() {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_replica_that_never_comes_online_is_told() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let elsewhere = "case \"$*\" in *--replicaof*) exec redis-server \"$@\" --replicaof 127.0.0.1 1;; esac\nexec redis-server \"$@\"";
     let (line, log) = told(&run_with(elsewhere));
     assert!(line.contains("W = 1: f1: INFO replication: it does not come online"), "{line}");
@@ -98,10 +88,9 @@ fn a_replica_that_never_comes_online_is_told() {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_password_that_is_wanted_is_told() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     let begun = Instant::now();
     let (line, _) = told(&run_with("exec redis-server \"$@\" --requirepass x"));
     // Not after the time that a server has to get ready.
@@ -117,12 +106,11 @@ fn a_program_that_never_says_its_version_is_ended_and_told() {
 }
 
 #[test]
+#[ignore = "needs redis"]
 fn a_port_that_is_taken_is_told() {
-    if !is_installed() {
-        return;
-    }
+    require::redis();
     // Of `labctl up`, which has fixed ports; a run takes others. Somebody else may have the port already.
     let _taken = TcpListener::bind("127.0.0.1:8080");
-    let (line, _) = told(&ended(&Lab::new(CONFIG), &["up", "1"]));
+    let (line, _) = told(&Lab::new(CONFIG).run_cleanly(&["up", "1"]));
     assert!(line.contains("a port is taken; `labctl down` stops an earlier cluster"), "{line}");
 }

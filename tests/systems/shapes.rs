@@ -4,13 +4,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use labctl_test_support::lab::Ended;
+use labctl_test_support::results::column;
+use labctl_test_support::{program, require};
 use serde_json::Value;
 use tempfile::TempDir;
-
-use crate::adapter::is_installed;
-use crate::lab::Ended;
-use crate::program;
-use crate::redis::column;
 
 const SHAPES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/shapes");
 const WRITES: usize = 20;
@@ -83,12 +81,11 @@ impl Shape {
 }
 
 /// Runs a shape where there is Python.
-pub(crate) fn measured(name: &'static str) -> Option<Shape> {
-    is_installed().then(|| {
-        let shape = Shape::new(name);
-        shape.measure();
-        shape
-    })
+pub(crate) fn measured(name: &'static str) -> Shape {
+    require::python();
+    let shape = Shape::new(name);
+    shape.measure();
+    shape
 }
 
 #[test]
@@ -102,108 +99,109 @@ fn every_shape_has_a_test() {
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_quorum_that_is_capped() {
-    if let Some(shape) = measured("01-capped-quorum") {
-        FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
-        // One more than there are followers, which experiments.toml cannot say: the node takes it for three.
-        let capped = shape.labctl(&["run", "4", "--backend", "process"]);
-        assert_eq!(capped.code, Some(0), "{}", capped.stderr);
-        assert_eq!(column(&shape.read("data/W4/writes.csv"), "outcome"), ["ok"; WRITES]);
-        let told = "20 writes were acknowledged, though 3 followers can never acknowledge one 4 times";
-        assert!(capped.stderr.contains(told), "{}", capped.stderr);
-        assert!(shape.read("report/report.md").contains("though 20 writes were acknowledged"));
-    }
+    let shape = measured("01-capped-quorum");
+    FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
+    // One more than there are followers, which experiments.toml cannot say: the node takes it for three.
+    let capped = shape.labctl(&["run", "4", "--backend", "process"]);
+    assert_eq!(capped.code, Some(0), "{}", capped.stderr);
+    assert_eq!(column(&shape.read("data/W4/writes.csv"), "outcome"), ["ok"; WRITES]);
+    let told = "20 writes were acknowledged, though 3 followers can never acknowledge one 4 times";
+    assert!(capped.stderr.contains(told), "{}", capped.stderr);
+    assert!(shape.read("report/report.md").contains("though 20 writes were acknowledged"));
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_quorum_that_is_set_by_a_request_and_copies_that_are_cancelled() {
-    if let Some(shape) = measured("02-quorum-by-request") {
-        // At W = 3 nothing is left to cancel.
-        FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
-    }
+    let shape = measured("02-quorum-by-request");
+    // At W = 3 nothing is left to cancel.
+    FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_quorum_that_counts_the_leader() {
-    if let Some(shape) = measured("03-counts-the-leader") {
-        // It is told 4 at W = 3, and waits for all three followers.
-        FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
-    }
+    let shape = measured("03-counts-the-leader");
+    // It is told 4 at W = 3, and waits for all three followers.
+    FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
 }
 
 #[test]
+#[ignore = "needs python"]
 fn versions_of_each_key_and_a_reset() {
-    if let Some(shape) = measured("04-versions-and-reset") {
-        shape.assert_counts_each_key();
-    }
+    let shape = measured("04-versions-and-reset");
+    shape.assert_counts_each_key();
 }
 
 #[test]
+#[ignore = "needs python"]
 fn writes_that_are_all_answered_with_200() {
     measured("05-always-200");
 }
 
 #[test]
+#[ignore = "needs python"]
 fn answers_in_prose_and_followers_alone_that_tell_what_they_hold() {
-    if let Some(shape) = measured("06-prose") {
-        assert_eq!(shape.entries(1, "leader"), 5);
-    }
+    let shape = measured("06-prose");
+    assert_eq!(shape.entries(1, "leader"), 5);
 }
 
 #[test]
+#[ignore = "needs python"]
 fn delays_in_seconds_and_partial_success() {
-    if let Some(shape) = measured("07-partial-success") {
-        // 40 ms, and not 40 s.
-        assert!(shape.latencies_us(3).iter().all(|latency| *latency < 5_000_000));
-    }
+    let shape = measured("07-partial-success");
+    // 40 ms, and not 40 s.
+    assert!(shape.latencies_us(3).iter().all(|latency| *latency < 5_000_000));
 }
 
 #[test]
+#[ignore = "needs python"]
 fn delays_in_seconds_and_partial_failure() {
-    if let Some(shape) = measured("08-partial-failure") {
-        shape.assert_counts_each_key();
-    }
+    let shape = measured("08-partial-failure");
+    shape.assert_counts_each_key();
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_quorum_in_each_write() {
     measured("09-quorum-per-write");
 }
 
 #[test]
+#[ignore = "needs python"]
 fn one_delay_a_follower_that_never_changes() {
-    if let Some(shape) = measured("10-fixed-delay") {
-        for (quorum, least_us) in [(1, 10_000), (2, 20_000), (3, 30_000)] {
-            assert!(shape.latencies_us(quorum).iter().all(|latency| *latency >= least_us), "W = {quorum}");
-        }
+    let shape = measured("10-fixed-delay");
+    for (quorum, least_us) in [(1, 10_000), (2, 20_000), (3, 30_000)] {
+        assert!(shape.latencies_us(quorum).iter().all(|latency| *latency >= least_us), "W = {quorum}");
     }
 }
 
 #[test]
+#[ignore = "needs python"]
 fn one_follower_after_the_other_and_no_dump() {
-    if let Some(shape) = measured("11-one-after-the-other") {
-        for quorum in 1..=3 {
-            let least_us = 200_000 * u64::from(quorum);
-            assert!(shape.latencies_us(quorum).iter().all(|latency| *latency >= least_us), "W = {quorum}");
-            let held = FOLLOWERS.map(|follower| shape.entries(quorum, follower));
-            let expected = [1, 2, 3].map(|follower| if follower <= quorum { 5 } else { 0 });
-            assert_eq!(held, expected, "W = {quorum}: the others never get it");
-        }
+    let shape = measured("11-one-after-the-other");
+    for quorum in 1..=3 {
+        let least_us = 200_000 * u64::from(quorum);
+        assert!(shape.latencies_us(quorum).iter().all(|latency| *latency >= least_us), "W = {quorum}");
+        let held = FOLLOWERS.map(|follower| shape.entries(quorum, follower));
+        let expected = [1, 2, 3].map(|follower| if follower <= quorum { 5 } else { 0 });
+        assert_eq!(held, expected, "W = {quorum}: the others never get it");
     }
 }
 
 #[test]
+#[ignore = "needs python"]
 fn an_append_log_whose_order_is_the_state() {
-    if let Some(shape) = measured("12-append-log") {
-        ["leader", "f1", "f2", "f3"].iter().for_each(|node| assert_eq!(shape.entries(3, node), WRITES, "{node}"));
-    }
+    let shape = measured("12-append-log");
+    ["leader", "f1", "f2", "f3"].iter().for_each(|node| assert_eq!(shape.entries(3, node), WRITES, "{node}"));
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_probe_of_a_sound_mapping_ends_with_0_and_of_a_wrong_one_names_the_rule_and_its_place() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let shape = Shape::new("05-always-200");
     let sound = shape.labctl(&["probe", "always-200", "--backend", "process"]);
     assert_eq!(sound.code, Some(0), "{}{}", sound.stdout, sound.stderr);
@@ -226,10 +224,9 @@ fn a_probe_of_a_sound_mapping_ends_with_0_and_of_a_wrong_one_names_the_rule_and_
 }
 
 #[test]
+#[ignore = "needs python"]
 fn a_probe_accepts_versions_that_count_each_key_and_finds_one_that_never_grows() {
-    if !is_installed() {
-        return;
-    }
+    require::python();
     let shape = Shape::new("04-versions-and-reset");
     let probe = || shape.labctl(&["probe", "versions-and-reset", "--backend", "process"]);
     let sound = probe();

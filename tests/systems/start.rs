@@ -4,12 +4,13 @@
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use crate::lab::{Ended, Lab};
-use crate::program;
-use crate::redis::{column, json, left_in};
-use crate::require::missing;
+use labctl_test_support::docker::build_image;
+use labctl_test_support::lab::{Ended, Lab, leftovers};
+use labctl_test_support::program;
+use labctl_test_support::results::{column, json};
 
 const IMAGE: &str = "labctl-test-start";
 
@@ -58,17 +59,10 @@ services:
 const SERVICES: &str =
     "compose = { file = \"lab.yml\", leader = \"main\", followers = \"copy-{index}\", port = 8000 }\n";
 
-/// Whether there is an engine; the image, if so.
-fn has_image() -> bool {
-    let engine = Command::new("docker").arg("info").output().is_ok_and(|output| output.status.success());
-    if !engine {
-        missing("docker", "no Docker engine answers");
-        return false;
-    }
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/image-from-binary");
-    let built = Command::new(script).args([IMAGE, program::labctl()]).output().unwrap();
-    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
-    true
+/// Builds [`IMAGE`] once per test binary.
+fn build_base_image() {
+    static BUILT: OnceLock<()> = OnceLock::new();
+    BUILT.get_or_init(|| build_image("image-from-binary", &[IMAGE, program::labctl()]));
 }
 
 /// A lab whose files are in a folder of their own, and not in the one in which labctl runs.
@@ -85,7 +79,7 @@ fn run(lab: &Lab, arguments: &[&str]) -> Ended {
     let temporary = lab.path("tmp");
     let mut command = lab.command(&["--config", "theirs/experiments.toml"]);
     let ended: Ended = command.args(arguments).env("TMPDIR", &temporary).output().unwrap().into();
-    assert_eq!(left_in(&temporary), Vec::<String>::new(), "{}", ended.stderr);
+    assert_eq!(leftovers(&temporary), Vec::<String>::new(), "{}", ended.stderr);
     ended
 }
 
@@ -111,10 +105,9 @@ fn latencies_ms(lab: &Lab) -> Vec<f64> {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn services_of_a_users_compose_file_are_measured_with_proxies_between_them() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     // The nodes have no delay of their own: the preset's variables are taken back.
     let system = format!(
         "delays = \"proxies\"\n[system.mine.start]\n{SERVICES}[system.mine.environment]\nMIN_DELAY_MS = \"0\"\nMAX_DELAY_MS = \"0\"\n"
@@ -134,10 +127,9 @@ fn services_of_a_users_compose_file_are_measured_with_proxies_between_them() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_service_that_was_killed_is_found_again_where_it_listens_then() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     // Writes need both followers, and take long enough for the engine, which needs a second or so, to break something amid them.
     let fault = "[[experiment.mine.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 2\nuntil = 4\n";
     let lab = lab(&format!("[system.mine.start]\n{SERVICES}{fault}"), COMPOSE);
@@ -153,10 +145,9 @@ fn a_service_that_was_killed_is_found_again_where_it_listens_then() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn what_keeps_services_from_starting_is_one_line() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     let start = format!("[system.mine.start]\nstart_limit_s = 120\n{SERVICES}");
     let names = refusal(&lab(&start.replace("main", "leader"), COMPOSE), &["run", "all"]);
     let expected =

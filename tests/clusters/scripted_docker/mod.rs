@@ -1,9 +1,6 @@
-//! The Compose driver against a scripted `docker` (tests/fake-docker): what it calls, in which
+//! The Compose driver against a scripted `docker`: what it calls, in which
 //! order and with which variables, and what it makes of the answers.
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
-#[path = "../fake-docker/mod.rs"]
-mod fake_docker;
 mod image;
 mod removal;
 
@@ -11,13 +8,13 @@ use std::fs;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use fake_docker::Fake;
 use labctl::clusters::{
     Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, OwnImage, Owner, Programs, Unavailable,
 };
 use labctl::config::Experiment;
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
+use labctl_test_support::fake_docker::Fake;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 

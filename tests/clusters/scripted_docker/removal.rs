@@ -1,10 +1,10 @@
 //! How a cluster is removed, and what is found of one that was not.
 
 use labctl::clusters::{Cluster, Owner, projects_left};
+use labctl_test_support::fake_docker::Fake;
 use tokio_util::sync::CancellationToken;
 
-use crate::fake_docker::Fake;
-use crate::{ENGINE, RUNNING, cluster};
+use super::{ENGINE, RUNNING, cluster};
 
 #[test]
 fn what_compose_leaves_behind_is_removed_by_id() {

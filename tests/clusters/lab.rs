@@ -1,21 +1,29 @@
-//! The five checks of the lab, each on a cluster of its own.
+//! The five integration tests of the lab assignment, and one with a stopped follower.
+//!
+//! Each test starts its own cluster: in Docker if an engine responds, and as local processes otherwise.
 
-use labctl::clusters::{Cluster, ClusterSpec, ComposeCluster};
+use std::io::{self, Write as _};
+use std::path::Path;
+use std::sync::Once;
+
+use labctl::clusters::{Cluster, ClusterSpec, ComposeCluster, ProcessCluster};
 use labctl::config::Experiment;
 use labctl::data::{WriteOutcome, WriteRow};
 use labctl::load::{NoFaults, Progress, await_ready, record};
-use labctl::model::{NodeId, ReplicationOrder, Version, WriteId, uniform_ms};
+use labctl::model::{Act, NodeId, ReplicationOrder, Version, WriteId, uniform_ms};
 use labctl::systems::labnode::{Client, LabNode, LabNodeClient, LabSession};
 use labctl::systems::{PlannedWrite, System as _, WriteAnswer};
+use labctl_test_support::program;
 use labnode::clock::Clock;
 use labnode::wire::Role;
+use tokio::task::block_in_place;
 use tokio_util::sync::CancellationToken;
 
-use crate::engine::{deployment, docker};
+use crate::docker::engine::try_deployment;
 
 /// A cluster of the lab whose delays are short enough for a test.
 struct Lab {
-    cluster: ComposeCluster,
+    cluster: Box<dyn Cluster + Send>,
     client: LabNodeClient,
 }
 
@@ -26,23 +34,40 @@ fn experiment() -> Experiment {
     experiment
 }
 
+/// Creates a cluster on the available backend. The first call prints which backend that is.
+fn new_cluster(spec: ClusterSpec) -> Box<dyn Cluster + Send> {
+    static ANNOUNCE: Once = Once::new();
+    // The test harness would capture `eprintln!`.
+    let announce = |backend: &str| ANNOUNCE.call_once(|| writeln!(io::stderr(), "lab tests run on {backend}").unwrap());
+    match try_deployment() {
+        Ok(deployment) => {
+            announce("Docker Compose");
+            Box::new(ComposeCluster::new(deployment, spec))
+        }
+        Err(reason) => {
+            announce(&format!("local processes ({reason})"));
+            Box::new(ProcessCluster::new(spec, Path::new(program::labctl()), None))
+        }
+    }
+}
+
 impl Lab {
-    /// A running cluster. `None` if there is no engine.
-    async fn start(quorum: i64, experiment: &Experiment) -> Option<Self> {
+    /// Starts a cluster and waits until it is ready.
+    async fn start(quorum: i64, experiment: &Experiment) -> Self {
         let quorum = quorum.try_into().unwrap();
         let nodes = LabNode.nodes(experiment, quorum);
         let spec = ClusterSpec::new(&"checks".parse().unwrap(), experiment, quorum, nodes, LabNode.dialer(), true);
         let started = tokio::task::spawn_blocking(move || {
-            let mut cluster = ComposeCluster::new(deployment()?, spec);
+            let mut cluster = new_cluster(spec);
             let endpoints = cluster.up(&CancellationToken::new()).unwrap();
-            Some((cluster, endpoints))
+            (cluster, endpoints)
         });
-        let (cluster, endpoints) = started.await.unwrap()?;
+        let (cluster, endpoints) = started.await.unwrap();
         let client = LabNodeClient::new(&endpoints, experiment.network.global_request_timeout_s.duration()).unwrap();
         let clock = Clock::monotonic();
         let session = LabSession::new(client.clone(), experiment, clock);
         await_ready(&session, experiment.followers, &clock).await.unwrap();
-        Some(Self { cluster, client })
+        Self { cluster, client }
     }
 
     async fn write(&self, id: u64) -> WriteAnswer {
@@ -56,17 +81,11 @@ impl Lab {
             tokio::time::sleep(std::time::Duration::from_millis(5)).await;
         }
     }
-
-    fn container(&self, service: &str) -> String {
-        let project = format!("label=com.docker.compose.project={}", self.cluster.project());
-        let service = format!("label=com.docker.compose.service={service}");
-        docker(&["ps", "--quiet", "--filter", &project, "--filter", &service])
-    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_cluster_becomes_healthy() {
-    let Some(lab) = Lab::start(3, &experiment()).await else { return };
+    let lab = Lab::start(3, &experiment()).await;
     let leader = lab.client.health(NodeId::Leader).await.unwrap();
     assert_eq!((leader.role, leader.write_quorum, leader.followers.len()), (Role::Leader, 3, 5));
     for node in (0..5).map(NodeId::Follower) {
@@ -77,7 +96,7 @@ async fn the_cluster_becomes_healthy() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_leader_accepts_writes_and_answers_correctly() {
-    let Some(lab) = Lab::start(2, &experiment()).await else { return };
+    let lab = Lab::start(2, &experiment()).await;
     for id in 0..5 {
         let answer = lab.write(id).await;
         assert_eq!((answer.outcome, answer.http_status, answer.error), (WriteOutcome::Ok, Some(200), None));
@@ -91,7 +110,7 @@ async fn the_leader_accepts_writes_and_answers_correctly() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn followers_apply_replication() {
-    let Some(lab) = Lab::start(1, &experiment()).await else { return };
+    let lab = Lab::start(1, &experiment()).await;
     assert_eq!(lab.write(7).await.outcome, WriteOutcome::Ok);
     lab.settle().await;
     for name in (0..5).map(NodeId::Follower) {
@@ -102,7 +121,7 @@ async fn followers_apply_replication() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_impossible_quorum_fails_every_write_at_once() {
-    let Some(lab) = Lab::start(6, &experiment()).await else { return };
+    let lab = Lab::start(6, &experiment()).await;
     let answer = lab.write(0).await;
     assert_eq!((answer.outcome, answer.http_status), (WriteOutcome::Failed, Some(503)));
     assert!(answer.acks < Some(6), "{:?}", answer.acks);
@@ -112,9 +131,9 @@ async fn an_impossible_quorum_fails_every_write_at_once() {
 #[tokio::test(flavor = "multi_thread")]
 async fn with_a_follower_stopped_five_fails_and_four_succeeds() {
     for (quorum, expected) in [(5, WriteOutcome::Failed), (4, WriteOutcome::Ok)] {
-        let Some(lab) = Lab::start(quorum, &experiment()).await else { return };
+        let mut lab = Lab::start(quorum, &experiment()).await;
         assert_eq!(lab.write(0).await.outcome, WriteOutcome::Ok);
-        docker(&["stop", &lab.container("f3")]);
+        block_in_place(|| lab.cluster.inject(NodeId::Follower(2), &[Act::Stop], &CancellationToken::new())).unwrap();
         let answer = lab.write(1).await;
         assert_eq!(answer.outcome, expected, "W = {quorum}: {answer:?}");
         // A refusal comes as soon as it is certain, so some of the four may not have answered yet.
@@ -133,7 +152,7 @@ impl Progress for Quiet {
 async fn after_many_writes_followers_equal_the_leader() {
     let mut experiment = experiment();
     experiment.network.order = ReplicationOrder::Version;
-    let Some(lab) = Lab::start(1, &experiment).await else { return };
+    let lab = Lab::start(1, &experiment).await;
     let clock = Clock::monotonic();
     let recorded =
         record(&LabSession::new(lab.client.clone(), &experiment, clock), &experiment, &NoFaults, &clock, &Quiet)

@@ -10,9 +10,8 @@ use std::time::{Duration, Instant};
 use labctl::clusters::{ClusterSpec, ProcessCluster};
 use labctl::config::Experiment;
 use labctl::model::{Dialer, Lifecycle, NodeId, NodeProgram, NodeSpec, Place, Readiness, Text};
+use labctl_test_support::program;
 use tempfile::TempDir;
-
-use crate::program;
 
 /// Longer than anything in a test takes that is not meant to be awaited.
 pub(crate) const LONG: Duration = Duration::from_secs(60);

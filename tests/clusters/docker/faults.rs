@@ -8,24 +8,24 @@ use std::process::{Command, Output, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use labctl_test_support::broken::{self, Row};
+use labctl_test_support::docker::{assert_nothing_left, folder_label, left};
+use labctl_test_support::program;
 use tempfile::TempDir;
 
-use crate::broken::{self, Row};
-use crate::engine::deployment;
-use crate::engine_left::{assert_nothing_left, folder_label, left};
-use crate::program;
+use super::engine::deployment;
 
 /// A working folder with an experiment on containers.
 struct Lab(TempDir);
 
 impl Lab {
     /// A hundred and fifty writes to three followers, with delays of up to 100 ms. `None` if there is no engine.
-    fn new(quorums: &str, fault: &str) -> Option<Self> {
-        deployment()?;
+    fn new(quorums: &str, fault: &str) -> Self {
+        deployment();
         let folder = tempfile::tempdir().unwrap();
         let config = broken::config("compose", quorums, 150, 2.0, fault);
         fs::write(folder.path().join("experiments.toml"), config).unwrap();
-        Some(Self(folder))
+        Self(folder)
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -78,9 +78,10 @@ impl Lab {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_follower_that_is_killed_and_restarted() {
     let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f3\"\nkind = \"kill\"\nuntil = 100";
-    let Some(lab) = Lab::new("[3]", fault) else { return };
+    let lab = Lab::new("[3]", fault);
     lab.run(&["run", "all"]);
     assert_eq!(lab.done(), ["kill f3", "restart f3"]);
     let latencies = lab.latencies();
@@ -92,9 +93,10 @@ fn a_follower_that_is_killed_and_restarted() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_follower_that_is_paused_and_resumed() {
     let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f1\"\nkind = \"pause\"\nuntil = \"3s\"";
-    let Some(lab) = Lab::new("[3]", fault) else { return };
+    let lab = Lab::new("[3]", fault);
     lab.run(&["run", "all"]);
     assert_eq!(lab.done(), ["pause f1", "resume f1"]);
     // A frozen follower refuses nothing: what needs it waits for the replication timeout.
@@ -105,10 +107,11 @@ fn a_follower_that_is_paused_and_resumed() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_follower_that_is_cut_off_from_all_and_healed() {
     let fault =
         "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"partition\"\nfrom = \"all\"\nuntil = \"3s\"";
-    let Some(lab) = Lab::new("[3]", fault) else { return };
+    let lab = Lab::new("[3]", fault);
     lab.run(&["run", "all"]);
     assert_eq!(lab.done(), ["partition f2", "heal f2"]);
     assert!(lab.copies("f2", "timeout") > 0 && lab.copies("f2", "acked") >= 15);
@@ -118,9 +121,10 @@ fn a_follower_that_is_cut_off_from_all_and_healed() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_follower_that_is_mute_and_heard_again() {
     let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"mute\"\nuntil = \"3s\"";
-    let Some(lab) = Lab::new("[3]", fault) else { return };
+    let lab = Lab::new("[3]", fault);
     lab.run(&["run", "all"]);
     assert_eq!(lab.done(), ["mute f2", "heal f2"]);
     assert!(lab.copies("f2", "timeout") > 0 && lab.copies("f2", "acked") >= 15);
@@ -130,9 +134,10 @@ fn a_follower_that_is_mute_and_heard_again() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_leader_that_is_killed_leaves_writes_without_an_answer() {
     let fault = "[[experiment.broken.fault]]\nat = 30\nnode = \"leader\"\nkind = \"kill\"";
-    let Some(lab) = Lab::new("[3]", fault) else { return };
+    let lab = Lab::new("[3]", fault);
     lab.run(&["run", "all"]);
     assert_eq!(lab.done(), ["kill leader"]);
     let latencies = lab.latencies();
@@ -143,8 +148,9 @@ fn a_leader_that_is_killed_leaves_writes_without_an_answer() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn what_a_killed_labctl_leaves_is_cleared_by_the_next_and_finished_runs_stay() {
-    let Some(lab) = Lab::new("[1, 3]", "") else { return };
+    let lab = Lab::new("[1, 3]", "");
     lab.run(&["run", "1"]);
     let before = fs::read(lab.path("data/W1/writes.csv")).unwrap();
     let mut child = lab.command(&["run", "3"]).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();

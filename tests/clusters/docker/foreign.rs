@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::path::Path;
-use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -14,10 +12,11 @@ use labctl::model::{
     Act, ContainerSpec, Dialer, ImageSource, ImageSpec, Lifecycle, NodeId, NodeProgram, NodeSpec, Place, Readiness,
     Text, uniform_ms,
 };
+use labctl_test_support::docker::{assert_nothing_left, build_image, project_label};
+use labctl_test_support::require;
 use tokio_util::sync::CancellationToken;
 
-use crate::engine::{deployment, docker, own_image};
-use crate::engine_left::{assert_nothing_left, project_label};
+use super::engine::{deployment, docker, own_image};
 
 const F1: NodeId = NodeId::Follower(0);
 
@@ -79,8 +78,9 @@ fn asked(address: &str, question: &str, answer: impl Fn(&str) -> bool) -> String
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn nodes_and_the_proxies_of_all_links_come_up_break_and_go() {
-    let Some(deployment) = deployment() else { return };
+    let deployment = deployment();
     // The lab's node as somebody else's.
     let deployment = of_image(deployment, &deployment.image, &["node"], 8000);
     let listen = || ("LISTEN_ADDR", Text::new().place(Place::Host).text(":").place(Place::Port));
@@ -109,17 +109,11 @@ fn nodes_and_the_proxies_of_all_links_come_up_break_and_go() {
     assert_nothing_left(&project_label(cluster.project()));
 }
 
-/// An image of a program of this machine.
-fn image_of(name: &str, program: &str) {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/image-from-binary");
-    let built = Command::new(script).args([name, program]).output().unwrap();
-    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
-}
-
 #[test]
+#[ignore = "needs docker"]
 fn a_node_has_its_files_arguments_and_environment_as_they_stand() {
-    let Some(deployment) = deployment() else { return };
-    image_of("labctl-test-tail", "tail");
+    let deployment = deployment();
+    build_image("image-from-binary", &["labctl-test-tail", "tail"]);
     let deployment = of_image(deployment, "labctl-test-tail", &["tail", "-f"], 8000);
     let mut leader =
         node(NodeId::Leader, &[("A", Text::from("${A} $b"))], vec![Text::new().place(Place::Folder).text("/a $file")]);
@@ -160,8 +154,9 @@ fn a_node_has_its_files_arguments_and_environment_as_they_stand() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn an_image_that_is_nowhere_is_told_in_a_line() {
-    let Some(deployment) = deployment() else { return };
+    let deployment = deployment();
     let spec = ImageSpec {
         // No registry answers there.
         image: "127.0.0.1:1/labctl/none:1".to_owned(),
@@ -185,13 +180,11 @@ fn an_image_that_is_nowhere_is_told_in_a_line() {
 }
 
 #[test]
+#[ignore = "needs docker and redis"]
 fn a_real_database_from_this_machine_replicates_through_its_proxy() {
-    let Some(deployment) = deployment() else { return };
-    if Command::new("redis-server").arg("--version").output().is_err() {
-        crate::require::missing("redis", "there is no redis-server");
-        return;
-    }
-    image_of("labctl-test-redis", "redis-server");
+    let deployment = deployment();
+    require::redis();
+    build_image("image-from-binary", &["labctl-test-redis", "redis-server"]);
     let deployment = of_image(deployment, "labctl-test-redis", &["redis-server"], 6379);
     let common = |more: Vec<Text>| {
         let plain = ["--save", "", "--appendonly", "no", "--protected-mode", "no", "--repl-diskless-sync-delay", "0"];

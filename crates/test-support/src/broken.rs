@@ -1,13 +1,13 @@
-//! An experiment with faults, and the rows of what its runs wrote.
+//! An experiment with injected faults, and readers for the CSV files of its runs.
 
 use std::collections::BTreeMap;
 
-/// A row of a CSV file, by column.
-pub(crate) type Row = BTreeMap<String, String>;
+/// A CSV row, indexed by column name.
+pub type Row = BTreeMap<String, String>;
 
-/// `experiments.toml` with one experiment, `broken`: three followers, delays of up to 100 ms, and
-/// these `[[experiment.broken.fault]]` tables.
-pub(crate) fn config(backend: &str, quorums: &str, writes: u32, request_timeout_s: f64, faults: &str) -> String {
+/// Returns an `experiments.toml` with one experiment, `broken`, that has three followers and delays of up to 100 ms.
+/// `faults` contains its `[[experiment.broken.fault]]` tables.
+pub fn config(backend: &str, quorums: &str, writes: u32, request_timeout_s: f64, faults: &str) -> String {
     format!(
         r#"
 schema = 1
@@ -28,14 +28,14 @@ keys = 4
     )
 }
 
-/// The rows of a CSV file whose fields hold no comma.
-pub(crate) fn rows(text: &str) -> Vec<Row> {
+/// Parses a CSV file. Quoted fields are not supported.
+pub fn rows(text: &str) -> Vec<Row> {
     let mut lines = text.lines().map(|line| line.split(',').map(str::to_owned).collect::<Vec<_>>());
     let header = lines.next().unwrap();
     lines.map(|line| header.iter().cloned().zip(line).collect()).collect()
 }
 
-/// What the rows of `faults.csv` say was done, as `kind node`.
-pub(crate) fn done(rows: &[Row]) -> Vec<String> {
+/// Formats each row of `faults.csv` as `kind node`.
+pub fn done(rows: &[Row]) -> Vec<String> {
     rows.iter().map(|row| format!("{} {}", row["kind"], row["node"])).collect()
 }

@@ -1,11 +1,8 @@
 //! Nodes that know nothing of labctl, as local processes: what they start, print and leave behind.
-#![cfg(target_os = "linux")]
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod nodes;
-#[path = "../support/program.rs"]
-mod program;
 
+use std::ffi::OsString;
 use std::fs;
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
@@ -14,6 +11,7 @@ use std::time::Duration;
 
 use labctl::clusters::{Cluster, ClusterError, ProcessCluster};
 use labctl::model::{Act, NodeProgram, NodeSpec, Place, Text};
+use labctl_test_support::program;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio_util::sync::CancellationToken;
 
@@ -332,10 +330,8 @@ fn a_program_that_only_seems_to_listen_is_not_taken_for_the_node() {
     thief.join().unwrap();
 }
 
-/// Not a test by itself: the next one runs it in another process and kills that.
-#[test]
-fn owner_of_a_cluster_that_is_killed() {
-    let Some(folder) = std::env::var_os("LABCTL_TEST_SCRIPTS") else { return };
+/// Runs in a child process of the next test, which kills it.
+fn own_a_cluster_until_killed(folder: OsString) {
     let scripts = Scripts::at(folder.into());
     let mut cluster = cluster(vec![scripts.listening(LEADER, SPREADS), scripts.listening(F1, SPREADS)], false);
     cluster.up(&never()).unwrap();
@@ -344,7 +340,10 @@ fn owner_of_a_cluster_that_is_killed() {
 }
 
 #[test]
-fn nothing_is_left_of_a_labctl_that_was_killed_at_any_moment() {
+fn down_cleans_up_after_a_kill_at_any_moment() {
+    if let Some(folder) = std::env::var_os("LABCTL_TEST_SCRIPTS") {
+        return own_a_cluster_until_killed(folder);
+    }
     // The owner's folders for temporary files, and no other labctl's.
     let temporary = tempfile::tempdir().unwrap();
     let moments = (0..400).step_by(20).map(|ms| Some(Duration::from_millis(ms)));
@@ -352,7 +351,7 @@ fn nothing_is_left_of_a_labctl_that_was_killed_at_any_moment() {
     for moment in moments.chain([None]) {
         let scripts = Scripts::new();
         let mut owner = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "owner_of_a_cluster_that_is_killed"])
+            .args(["--exact", "--include-ignored", "process::down_cleans_up_after_a_kill_at_any_moment"])
             .env("LABCTL_TEST_SCRIPTS", scripts.folder())
             .env("TMPDIR", temporary.path())
             .stdout(Stdio::null())

@@ -6,11 +6,12 @@ use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
 use tokio_util::sync::CancellationToken;
 
-use crate::engine::deployment;
+use super::engine::deployment;
 
 #[test]
+#[ignore = "needs docker"]
 fn labctl_may_run_in_a_folder_with_a_dollar_sign_in_its_name() {
-    let Some(deployment) = deployment() else { return };
+    let deployment = deployment();
     let (experiment, quorum) = (Experiment::default(), 1.try_into().unwrap());
     let nodes = LabNode.nodes(&experiment, quorum);
     let spec = ClusterSpec::new(&"paths".parse().unwrap(), &experiment, quorum, nodes, LabNode.dialer(), true);

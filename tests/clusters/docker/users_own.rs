@@ -7,11 +7,11 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 use labctl::clusters::Cluster;
 use labctl::model::ProjectSpec;
+use labctl_test_support::docker::{assert_nothing_left, project_label};
 use tokio_util::sync::CancellationToken;
 
-use crate::engine::docker;
-use crate::engine_left::{assert_nothing_left, project_label};
-use crate::user_project::{cluster_of, composes, has_image, nodes, prepared, project, told};
+use super::engine::docker;
+use super::user_project::{build_base_image, cluster_of, composes, nodes, prepared, project, told};
 
 /// Nodes write to volumes and are on networks that are there already; one of them runs only with a profile, and is built under
 /// the name of an image that is there.
@@ -118,10 +118,9 @@ fn users_of(volume: &str) -> usize {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn volumes_networks_and_images_of_the_user_are_there_after_a_run_as_before_it() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     let (users, tools, never) = (Users::new("stay"), tempfile::tempdir().unwrap(), CancellationToken::new());
     let before = users.state();
     assert_eq!(before[..2], ["kept", "kept"]);
@@ -148,10 +147,9 @@ fn volumes_networks_and_images_of_the_user_are_there_after_a_run_as_before_it() 
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_run_writes_to_a_users_volume_only_if_asked_and_never_beside_another_container() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     let (users, tools, never) = (Users::new("kept"), tempfile::tempdir().unwrap(), CancellationToken::new());
     let before = users.state();
     let mut project = users.project();
@@ -179,10 +177,9 @@ fn a_run_writes_to_a_users_volume_only_if_asked_and_never_beside_another_contain
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn what_services_may_write_to_is_told_before_the_first_run() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     let (users, tools) = (Users::new("told"), tempfile::tempdir().unwrap());
     let mount = format!("{}:/data", users.folder.path().join("FOLDER").display());
     docker(&["run", "--detach", "-i", "--name", &users.named("app"), "-v", &mount, &users.named("image"), "cat"]);

@@ -9,11 +9,11 @@ use labctl::clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deplo
 use labctl::config::Experiment;
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
+use labctl_test_support::docker::{assert_nothing_left, left, project_label};
+use labctl_test_support::program;
 use tokio_util::sync::CancellationToken;
 
-use crate::engine::{deployment, docker};
-use crate::engine_left::{assert_nothing_left, left, project_label};
-use crate::program;
+use super::engine::{deployment, docker};
 
 fn cluster(deployment: &Deployment, followers: i64) -> ComposeCluster {
     let experiment = Experiment { followers: followers.try_into().unwrap(), ..Experiment::default() };
@@ -43,8 +43,9 @@ fn health(address: &str) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_cluster_comes_up_answers_and_goes_without_a_trace() {
-    let Some(deployment) = deployment() else { return };
+    let deployment = deployment();
     let size: u64 = docker(&["image", "inspect", "--format", "{{.Size}}", &deployment.image]).parse().unwrap();
     assert_eq!(size, std::fs::metadata(program::labctl()).unwrap().len(), "the image holds more than labctl");
 
@@ -74,8 +75,9 @@ fn a_cluster_comes_up_answers_and_goes_without_a_trace() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn more_followers_than_the_lab_has() {
-    let Some(deployment) = deployment() else { return };
+    let deployment = deployment();
     let mut cluster = cluster(deployment, 7);
     let endpoints = cluster.up(&CancellationToken::new()).unwrap();
     assert_eq!(health(&endpoints.leader)["followers"][6], "http://f7:8000");
@@ -86,8 +88,9 @@ fn more_followers_than_the_lab_has() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_killed_node_is_named() {
-    let Some(deployment) = deployment() else { return };
+    let deployment = deployment();
     let mut cluster = cluster(deployment, 1);
     cluster.up(&CancellationToken::new()).unwrap();
     let filter = format!("label=com.docker.compose.project={}", cluster.project());
@@ -99,8 +102,9 @@ fn a_killed_node_is_named() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn an_interrupted_start_leaves_nothing() {
-    let Some(deployment) = deployment() else { return };
+    let deployment = deployment();
     let mut cluster = cluster(deployment, 5);
     let project = cluster.project().to_owned();
     let cancel = CancellationToken::new();

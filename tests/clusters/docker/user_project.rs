@@ -7,6 +7,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+use std::sync::OnceLock;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -16,10 +17,10 @@ use labctl::model::{
     Act, ContainerSpec, Dialer, Lifecycle, NodeId, NodeProgram, NodeSpec, Place, ProjectSpec, Readiness, Text,
     uniform_ms,
 };
+use labctl_test_support::docker::{assert_nothing_left, project_label};
 use tokio_util::sync::CancellationToken;
 
-use crate::engine::{deployment, docker, own_image};
-use crate::engine_left::{assert_nothing_left, project_label};
+use super::engine::{deployment, docker, own_image};
 
 /// All that stands in the way of a second cluster, of another network, or of a kill; and a service that is no node.
 const FILE: &str = r#"
@@ -60,15 +61,14 @@ pub(crate) const LEADER: NodeId = NodeId::Leader;
 pub(crate) const F1: NodeId = NodeId::Follower(0);
 pub(crate) const F2: NodeId = NodeId::Follower(1);
 
-/// Makes an image of the lab's node as a user would have one, under a name that no other test takes away. False if there is no
-/// engine and none is required.
-pub(crate) fn has_image() -> bool {
-    deployment().is_some_and(|deployment| {
+/// Builds `labctl-test-lab`, an image of labnode that stands in for a user's image. No test removes it.
+pub(crate) fn build_base_image() {
+    static BUILT: OnceLock<String> = OnceLock::new();
+    BUILT.get_or_init(|| {
         let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("Dockerfile"), format!("FROM {}\nCMD [\"node\"]\n", deployment.image)).unwrap();
-        docker(&["build", "--tag", "labctl-test-lab", folder.path().to_str().unwrap()]);
-        true
-    })
+        fs::write(folder.path().join("Dockerfile"), format!("FROM {}\nCMD [\"node\"]\n", deployment().image)).unwrap();
+        docker(&["build", "--tag", "labctl-test-lab", folder.path().to_str().unwrap()])
+    });
 }
 
 /// A folder with the user's files.
@@ -174,10 +174,9 @@ pub(crate) fn composes(folder: &Path) -> Vec<Programs> {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_users_compose_file_runs_as_it_is_with_proxies_between_its_services() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     let (folder, tools, never) = (files(FILE), tempfile::tempdir().unwrap(), CancellationToken::new());
     for programs in composes(tools.path()) {
         let deployment = prepared(programs, project(folder.path())).unwrap();
@@ -213,10 +212,9 @@ fn a_users_compose_file_runs_as_it_is_with_proxies_between_its_services() {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn what_is_wrong_with_a_users_compose_file_is_one_line_that_says_what_there_is() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     let tools = tempfile::tempdir().unwrap();
     for programs in composes(tools.path()) {
         let refusal = |file: &str, change: &dyn Fn(&mut ProjectSpec)| {

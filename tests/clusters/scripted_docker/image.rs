@@ -8,10 +8,10 @@ use labctl::config::Experiment;
 use labctl::model::{ContainerSpec, Dialer, ImageSource, ImageSpec};
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
+use labctl_test_support::fake_docker::Fake;
 use tokio_util::sync::CancellationToken;
 
-use crate::ENGINE;
-use crate::fake_docker::Fake;
+use super::ENGINE;
 
 /// Answers to a successful build.
 const BUILDS: &str = r#"
@@ -80,7 +80,7 @@ fn built_for(own_delays: bool) -> Vec<String> {
         storage: "",
     };
     let containers = ContainerSpec::Image(image);
-    let deployment = Deployment { containers, image: "sha256:def".into(), ..crate::deployment(&fake) };
+    let deployment = Deployment { containers, image: "sha256:def".into(), ..super::deployment(&fake) };
     let (experiment, quorum) = (Experiment::default(), 2.try_into().unwrap());
     let nodes = LabNode.nodes(&experiment, quorum);
     let spec = ClusterSpec::new(&"x".parse().unwrap(), &experiment, quorum, nodes, Dialer::Leader, own_delays);

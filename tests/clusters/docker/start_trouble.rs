@@ -6,7 +6,7 @@ use std::path::Path;
 use labctl::clusters::{Cluster, Deployment};
 use tokio_util::sync::CancellationToken;
 
-use crate::user_project::{F1, F2, LEADER, cluster_of, composes, has_image, nodes, prepared, project};
+use super::user_project::{F1, F2, LEADER, build_base_image, cluster_of, composes, nodes, prepared, project};
 
 /// A deployment of a file, for either Compose.
 fn deployments(folder: &Path, file: &str) -> Vec<Deployment> {
@@ -15,10 +15,9 @@ fn deployments(folder: &Path, file: &str) -> Vec<Deployment> {
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_health_check_that_cannot_pass_is_told_with_its_service_and_what_it_said() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     let folder = tempfile::tempdir().unwrap();
     let file = r#"
 services:
@@ -38,10 +37,9 @@ services:
 }
 
 #[test]
+#[ignore = "needs docker"]
 fn a_node_that_listens_on_the_loopback_interface_of_its_container_is_told_with_the_port_there() {
-    if !has_image() {
-        return;
-    }
+    build_base_image();
     let folder = tempfile::tempdir().unwrap();
     let file = r#"
 services:

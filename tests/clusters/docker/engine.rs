@@ -1,0 +1,40 @@
+//! The engine that the tests run on.
+
+use std::process::Command;
+use std::sync::OnceLock;
+
+use labctl::clusters::{Deployment, Docker, OwnImage, Programs};
+use labctl::systems::labnode::LabNode;
+use labctl_test_support::{program, require};
+use tokio_util::sync::CancellationToken;
+
+/// The image of the labctl that tests start: this program is another.
+pub(crate) fn own_image() -> OwnImage {
+    OwnImage::of(program::labctl().into())
+}
+
+/// The engine and the node image, prepared once, or the reason why Docker is unavailable.
+pub(crate) fn try_deployment() -> &'static Result<Deployment, String> {
+    static DEPLOYMENT: OnceLock<Result<Deployment, String>> = OnceLock::new();
+    DEPLOYMENT.get_or_init(|| {
+        if !cfg!(target_os = "linux") {
+            return Err("only a Linux build of labctl can run in a container".to_owned());
+        }
+        let cancel = CancellationToken::new();
+        let docker = Docker::new(Programs::default(), &cancel).map_err(|reason| reason.to_string())?;
+        let log = |text: &str| eprintln!("{text}");
+        Ok(Deployment::prepare(docker, LabNode.containers(), &[], own_image(), &log, &cancel).unwrap())
+    })
+}
+
+/// Like [`try_deployment`], but fails the test if Docker is unavailable.
+pub(crate) fn deployment() -> &'static Deployment {
+    try_deployment().as_ref().unwrap_or_else(|reason| require::missing("docker", reason))
+}
+
+/// Runs `docker` and returns what it printed.
+pub(crate) fn docker(args: &[&str]) -> String {
+    let output = Command::new("docker").args(args).output().unwrap();
+    assert!(output.status.success(), "docker {args:?}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap().trim().to_owned()
+}

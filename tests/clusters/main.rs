@@ -1,0 +1,9 @@
+//! Tests of the backends that run nodes, and the five integration tests of the lab assignment.
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
+
+mod docker;
+mod lab;
+// These tests inspect `/proc` and use `setsid`.
+#[cfg(target_os = "linux")]
+mod process;
+mod scripted_docker;
