@@ -6,17 +6,17 @@ use serde::{Deserialize, Serialize};
 use super::setting::{choice, settings};
 use crate::model::RunsAs;
 
-/// Every backend: its help, its name, as what it runs nodes, and its code, a path in `cluster/`. `auto` takes the first
-/// of real nodes that this machine has.
+/// Invokes a macro with the list of backends. Each entry has the help text, the name, how nodes run, and the
+/// implementing type in `labctl-clusters`. `auto` chooses among the available backends that run real nodes locally.
 #[macro_export]
 macro_rules! backends {
-    ($of_each:ident) => {
-        $of_each! {
+    ($callback:ident) => {
+        $callback! {
             /// Docker Compose: one container per node
             Compose runs Containers by compose::ComposeKind;
             /// One local process per node
             Process runs Processes by process::ProcessKind;
-            /// The same node code in virtual time, inside labctl
+            /// Simulation: the same node code in virtual time
             Sim runs VirtualTime by sim::SimKind;
             /// Docker Swarm: containers on several machines
             Swarm runs Containers by swarm::SwarmKind;
@@ -32,13 +32,13 @@ macro_rules! choices {
         #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
         #[serde(rename_all = "snake_case")]
         pub enum BackendChoice {
-            /// Docker Compose if an engine answers, else local processes
+            /// Docker Compose if available, otherwise local processes
             Auto,
             $($(#[$help])+ $name,)+
         }
 
         impl BackendChoice {
-            /// As what the nodes run. `None` of `auto`, which looks at the machine first.
+            /// How the nodes run, or `None` for `auto`, which depends on the machine.
             pub const fn runs_as(self) -> Option<RunsAs> {
                 match self {
                     Self::Auto => None,
@@ -52,33 +52,34 @@ backends!(choices);
 choice!(BackendChoice);
 
 impl BackendChoice {
-    /// Whether it is the name of a backend that starts real nodes.
+    /// Whether this is a specific backend that starts real nodes.
     pub const fn starts_nodes(self) -> bool {
         matches!(self.runs_as(), Some(RunsAs::Containers | RunsAs::Processes))
     }
 
-    /// Whether the nodes run on several machines, each with its own clock. Others may work there: `auto` never takes such a backend.
+    /// Whether the nodes run on several machines with separate clocks. `auto` never chooses such a backend, because the
+    /// machines may be shared with other users.
     pub const fn spans_machines(self) -> bool {
         matches!(self, Self::Swarm)
     }
 
-    /// Whether `auto` tries it, in the order of the list.
+    /// Whether `auto` considers this backend.
     pub const fn is_automatic(self) -> bool {
         self.starts_nodes() && !self.spans_machines()
     }
 }
 
 settings! {
-    /// `[swarm]`: the machines of backend `swarm`. It is no part of an experiment.
+    /// `[swarm]`: the machines used by the `swarm` backend. These settings are not part of an experiment.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct SwarmSettings {
-        /// A registry to which labctl pushes images and from which all machines pull them: `HOST:PORT`, perhaps with a path.
+        /// The registry that distributes images to the machines: `HOST:PORT`, optionally with a path.
         registry: Option<String> = None;
-        /// Without a registry: the other engines, as `docker --host` takes them. labctl loads the images on each.
+        /// The other Docker engines, in the format of `docker --host`. Without a registry, labctl loads images on each.
         engines: Vec<String> = Vec::new();
-        /// The host names of the machines that get the nodes in turn, the leader first. Left out: all that are ready.
+        /// Host names to which nodes are assigned round-robin, leader first. If empty, all ready machines are used.
         machines: Vec<String> = Vec::new();
-        /// The label of a machine that says in which of `network.zones` it stands.
+        /// The Docker node label that assigns a machine to one of `network.zones`.
         zone_label: String = "zone".to_owned();
     }
 }

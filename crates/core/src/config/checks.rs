@@ -1,36 +1,36 @@
-//! Checks of settings that must fit one another, and warnings of those that make sense, but cannot have the effect they seem to have:
-//! their file is accepted all the same.
+//! Validates combinations of settings. Contradictions are errors; valid but ineffective settings are warnings.
 
 use std::time::Duration;
 
 use super::expect::{Successor, Survive};
 use super::experiment::{AfterLeaderDeath, Experiment};
 use super::faults::Trigger;
-use super::network::{Network, both_ways_ms};
+use super::network::{Network, round_trip_quantile_ms};
 use super::reader::{Problems, without_indexes};
 use super::workload::{KeyOrder, Pacing, Rate, Workload};
 use crate::model::{Accepted as _, Capabilities, Distribution, ExperimentName, LinkDelays, LinkOrder, NodeId, Quorum};
 
-/// The most that all values of a run may take together: labctl keeps them in memory, and so does
-/// each node.
+/// The maximum total size of a run's values. Both labctl and each node keep them in memory.
 const MAX_VALUES_BYTES: u64 = 1 << 30;
 
-/// Why the values of a workload are more than memory may hold. `None` if they are not.
+/// Returns an error message if the workload's values exceed the memory limit.
 pub fn refuse_values(workload: &Workload) -> Option<String> {
     let (writes, value_bytes) = (u64::from(workload.writes.get()), u64::from(workload.value_bytes.get()));
     (writes * value_bytes > MAX_VALUES_BYTES).then(|| {
-        let most = MAX_VALUES_BYTES / writes;
-        format!("the values of {writes} writes must be at most {most} bytes long (1 GiB in all), not {value_bytes}")
+        let max_bytes = MAX_VALUES_BYTES / writes;
+        format!(
+            "the values of {writes} writes must be at most {max_bytes} bytes long (1 GiB in all), not {value_bytes}"
+        )
     })
 }
 
-/// Reports a setting that does not fit others: its key, the others' keys, and what is wrong, to follow its key.
+/// Reports a conflict. The arguments are the key, the keys it conflicts with, and the text to print after the key.
 type Report<'a> = dyn FnMut(&str, &[&str], &str) + 'a;
 
-/// Reports every setting of an experiment that does not fit another. `path` leads to the experiment.
+/// Reports all conflicting settings of the experiment at `path`.
 pub(super) fn check(path: &str, experiment: &Experiment, problems: &mut Problems<'_>) {
     let mut report = |key: &str, others: &[&str], message: &str| {
-        // A setting with a wrong value is one mistake: the default in its place makes no second one.
+        // An invalid setting was replaced by its default, so a conflict with it would be a follow-on error.
         if !others.iter().any(|other| problems.is_wrong(&format!("{path}{other}"))) {
             let key = format!("{path}{key}");
             problems.add_at(&key, without_indexes(&key) + message);
@@ -55,19 +55,20 @@ pub(super) fn check(path: &str, experiment: &Experiment, problems: &mut Problems
         report(&format!("quorums[{index}]"), &["followers"], &message);
     }
     check_limits(experiment, &mut report);
-    for (index, expected) in expect.consistent_at.iter().enumerate().filter(|(_, one)| !quorums.contains(one)) {
+    for (index, expected) in expect.consistent_at.iter().enumerate().filter(|(_, w)| !quorums.contains(w)) {
         let known = quorums.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let message = format!(": each value must be among quorums ({known}), not {expected}");
         report(&format!("expect.consistent_at[{index}]"), &["quorums"], &message);
     }
     let followers = quorums.iter().map(followers_at).min().unwrap_or(experiment.followers);
-    for (index, asked) in reads.replicas.iter().enumerate().filter(|(_, asked)| asked.get() > followers.get()) {
-        let message = format!(": each value must be at most {followers}, the number of followers, not {asked}");
+    for (index, replicas) in reads.replicas.iter().enumerate().filter(|(_, replicas)| replicas.get() > followers.get())
+    {
+        let message = format!(": each value must be at most {followers}, the number of followers, not {replicas}");
         report(&format!("reads.replicas[{index}]"), &["followers"], &message);
     }
 }
 
-/// Settings that contradict the pacing or the order of keys, and values that are too long.
+/// Reports oversized values, and settings that conflict with the pacing or the key order.
 fn check_workload(workload: &Workload, report: &mut Report<'_>) {
     if let Some(limit) = refuse_values(workload) {
         report("workload.value_bytes", &["workload.writes"], &format!(": {limit}"));
@@ -90,7 +91,7 @@ fn check_workload(workload: &Workload, report: &mut Report<'_>) {
     }
 }
 
-/// Limits that no W can hold, or that say nothing.
+/// Reports limits that are impossible to meet or have no effect.
 fn check_limits(experiment: &Experiment, report: &mut Report<'_>) {
     let Experiment { expect, followers, network, .. } = experiment;
     for (key, limit) in [("expect.median_ms", expect.median_ms), ("expect.p99_ms", expect.p99_ms)] {
@@ -116,13 +117,12 @@ fn check_limits(experiment: &Experiment, report: &mut Report<'_>) {
     }
 }
 
-/// What the client waits beyond the time limit of a write.
+/// How long the client keeps waiting after a write's timeout.
 const CLIENT_MARGIN: Duration = Duration::from_secs(5);
-/// What the software may add to each write, so that no warning is wrong on a slow machine.
-const SOFTWARE: Duration = Duration::from_millis(100);
+/// A generous allowance for overhead per write, so that warnings remain correct on a slow machine.
+const OVERHEAD: Duration = Duration::from_millis(100);
 
-/// Warns of everything in an experiment that has no effect. `path` leads to the experiment.
-/// `capabilities` are those of its system, if that can be configured.
+/// Warns about ineffective settings in the experiment at `path`. `capabilities` is `None` if its system is invalid.
 pub(super) fn warn(
     name: &ExperimentName,
     path: &str,
@@ -131,12 +131,12 @@ pub(super) fn warn(
     problems: &mut Problems<'_>,
 ) {
     let mut warn = |key: String, message: String| problems.warn_at(&format!("{path}{key}"), name, message);
-    // A log waits for a slow follower, where the lab's node gives a copy up.
-    let gives_up_copies = capabilities.is_none_or(|capabilities| !capabilities.ordered_log);
-    let links = Links::new(&experiment.network, experiment.followers.get(), gives_up_copies);
-    for (node, least_ms) in NodeId::followers(experiment.followers).zip(&links.least_ms) {
-        if links.loses_all(*least_ms) {
-            warn(format!("network.follower.{node}"), links.lost(node, *least_ms));
+    // A replicated log waits for a slow follower, whereas labnode abandons the message.
+    let can_time_out = capabilities.is_none_or(|capabilities| !capabilities.ordered_log);
+    let links = Links::new(&experiment.network, experiment.followers.get(), can_time_out);
+    for (node, min_ms) in NodeId::followers(experiment.followers).zip(&links.min_ms) {
+        if links.always_times_out(*min_ms) {
+            warn(format!("network.follower.{node}"), links.timeout_message(node, *min_ms));
         }
     }
     for (index, quorum) in experiment.quorums.iter().enumerate() {
@@ -147,20 +147,23 @@ pub(super) fn warn(
     let load = longest_load(experiment);
     for (index, fault) in experiment.faults.iter().enumerate() {
         let place = format!("fault[{index}]");
-        let least_ms = fault.node.follower_index().and_then(|index| links.least_ms.get(index));
-        if let (Some(delay_ms), Some(least_ms)) = (fault.kind.added_delay_ms(), least_ms) {
-            let slow_ms = least_ms + f64::from(delay_ms);
-            if links.loses_all(slow_ms) && !links.loses_all(*least_ms) {
-                warn(place.clone(), format!("`{fault}`: while it lasts, {}", links.lost(fault.node, slow_ms)));
+        let min_ms = fault.node.follower_index().and_then(|index| links.min_ms.get(index));
+        if let (Some(delay_ms), Some(min_ms)) = (fault.kind.added_delay_ms(), min_ms) {
+            let slow_ms = min_ms + f64::from(delay_ms);
+            if links.always_times_out(slow_ms) && !links.always_times_out(*min_ms) {
+                warn(
+                    place.clone(),
+                    format!("`{fault}`: while it lasts, {}", links.timeout_message(fault.node, slow_ms)),
+                );
             }
         }
         for (moment, what) in [(Some(fault.at), "does not begin"), (fault.until, "does not end")] {
             if let Some(Trigger::After(elapsed)) = moment
                 && elapsed.duration() > load
             {
-                let (writes, at_once) = (experiment.workload.writes, experiment.workload.concurrency);
+                let (writes, concurrency) = (experiment.workload.writes, experiment.workload.concurrency);
                 let seconds = load.as_secs_f64();
-                let limit = format!("{writes} writes, {at_once} at a time, take at most {seconds:.1} s");
+                let limit = format!("{writes} writes, {concurrency} at a time, take at most {seconds:.1} s");
                 warn(place.clone(), format!("`{fault}` {what} while the load lasts: {limit}"));
             }
         }
@@ -169,18 +172,18 @@ pub(super) fn warn(
 
 /// The links to the followers.
 struct Links {
-    /// The shortest time of a copy and its acknowledgement, by follower.
-    least_ms: Vec<f64>,
-    /// Infinite if copies are never given up.
+    /// The minimum round-trip time to each follower.
+    min_ms: Vec<f64>,
+    /// Infinite if replication never times out.
     replication_timeout_ms: f64,
     request_timeout_ms: f64,
 }
 
 impl Links {
-    fn new(network: &Network, followers: u32, gives_up_copies: bool) -> Self {
+    fn new(network: &Network, followers: u32, can_time_out: bool) -> Self {
         Self {
-            least_ms: network.links(followers).iter().map(|link| both_ways_ms(link, 0.0)).collect(),
-            replication_timeout_ms: if gives_up_copies {
+            min_ms: network.links(followers).iter().map(|link| round_trip_quantile_ms(link, 0.0)).collect(),
+            replication_timeout_ms: if can_time_out {
                 network.replication_timeout_s.secs() * 1000.0
             } else {
                 f64::INFINITY
@@ -189,31 +192,31 @@ impl Links {
         }
     }
 
-    /// Whether copies that take at least this long all reach the replication timeout.
-    fn loses_all(&self, least_ms: f64) -> bool {
-        least_ms >= self.replication_timeout_ms
+    /// Whether every message with this minimum round-trip time exceeds the replication timeout.
+    fn always_times_out(&self, min_ms: f64) -> bool {
+        min_ms >= self.replication_timeout_ms
     }
 
-    fn lost(&self, follower: NodeId, least_ms: f64) -> String {
+    fn timeout_message(&self, follower: NodeId, min_ms: f64) -> String {
         format!(
-            "every copy to {follower} is given up: it takes at least {least_ms} ms, and replication_timeout_s is {}",
+            "every copy to {follower} is given up: it takes at least {min_ms} ms, and replication_timeout_s is {}",
             self.replication_timeout_ms / 1000.0
         )
     }
 
-    /// Why no write can have this many acknowledgements in time. `None` if one can.
+    /// The reason why no write can reach `quorum` in time, if any.
     fn out_of_reach(&self, quorum: Quorum) -> Option<String> {
         let needed = (quorum.get() as usize).checked_sub(1)?;
         let mut in_time: Vec<f64> =
-            self.least_ms.iter().copied().filter(|least_ms| *least_ms < self.replication_timeout_ms).collect();
+            self.min_ms.iter().copied().filter(|min_ms| *min_ms < self.replication_timeout_ms).collect();
         in_time.sort_by(f64::total_cmp);
         match in_time.get(needed) {
-            // Too few followers in all are reported elsewhere.
-            None if needed < self.least_ms.len() => {
+            // `check` reports a quorum that exceeds the follower count.
+            None if needed < self.min_ms.len() => {
                 Some(format!("only {} followers can answer within replication_timeout_s", in_time.len()))
             }
-            Some(least_ms) if *least_ms >= self.request_timeout_ms => Some(format!(
-                "it takes at least {least_ms} ms, and global_request_timeout_s is {}",
+            Some(min_ms) if *min_ms >= self.request_timeout_ms => Some(format!(
+                "it takes at least {min_ms} ms, and global_request_timeout_s is {}",
                 self.request_timeout_ms / 1000.0
             )),
             _ => None,
@@ -221,14 +224,13 @@ impl Links {
     }
 }
 
-/// An upper bound of the time that all writes take: writes start in their order and never fewer
-/// than `concurrency` at a time, so that there are at most writes / concurrency in a row, after the last one was to start if
-/// the loop is open.
+/// An upper bound on the workload's duration. Writes start in order, `concurrency` at a time, so at most writes /
+/// concurrency of them run consecutively. An open loop adds the scheduled start time of its last write.
 fn longest_load(experiment: &Experiment) -> Duration {
     let faults = &experiment.faults;
     let replication_timeout = experiment.network.replication_timeout_s.duration();
     let request_timeout = experiment.network.global_request_timeout_s.duration();
-    let one = if faults.iter().any(|fault| fault.node.is_leader()) {
+    let per_write = if faults.iter().any(|fault| fault.node.is_leader()) {
         request_timeout + CLIENT_MARGIN
     } else if faults.iter().all(|fault| fault.kind.ends_the_node()) {
         let end = |link: &LinkDelays| {
@@ -240,8 +242,8 @@ fn longest_load(experiment: &Experiment) -> Duration {
     } else {
         replication_timeout.min(request_timeout)
     };
-    let (writes, at_once) = (experiment.workload.writes.get(), experiment.workload.concurrency.get());
+    let (writes, concurrency) = (experiment.workload.writes.get(), experiment.workload.concurrency.get());
     let starts = experiment.workload.intended_starts(experiment.seed).unwrap_or_default();
     let last_start = starts.last().map_or(Duration::ZERO, |last| last.abs().to_duration());
-    last_start + (one + SOFTWARE) * writes.div_ceil(at_once)
+    last_start + (per_write + OVERHEAD) * writes.div_ceil(concurrency)
 }

@@ -1,5 +1,5 @@
-//! A delay in `experiments.toml`: a table with its `kind` and parameters. That of a write may also be `min_delay_ms` and `max_delay_ms`,
-//! as in the original lab.
+//! Reads delay distributions. A delay is a table with a `kind` and its parameters. The replication delay can also be
+//! given as `min_delay_ms` and `max_delay_ms`, as in the lab assignment.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -33,7 +33,7 @@ impl Setting for Option<Distribution> {
     }
 }
 
-/// Reads a table. Its keys depend on its kind, so that of an unknown kind the others are not judged.
+/// Reads a distribution. If its kind is unknown, the other keys are not checked.
 fn read_table(mut fields: Fields<'_>, problems: &mut Problems<'_>) -> Option<Distribution> {
     let kinds = one_of(&FAMILIES.iter().map(|family| family.name).collect::<Vec<_>>());
     fields.require("kind", &kinds, problems);
@@ -63,7 +63,7 @@ fn read_number(fields: &mut Fields<'_>, number: &Number, problems: &mut Problems
     Some(fields.parsed(number.key, &accepted, problems, parse)?.value)
 }
 
-/// The value. `None` if there is a message instead, which is reported.
+/// Returns the value, or reports the error and returns `None`.
 fn reported<T>(result: Result<T, String>, span: Range<usize>, path: &str, problems: &mut Problems<'_>) -> Option<T> {
     result.map_err(|message| problems.add(span, format!("{}: {message}", path.trim_end_matches('.')))).ok()
 }
@@ -107,7 +107,7 @@ fn read_quantiles(
     reported(distribution, file.span, &path, problems)
 }
 
-/// What `parts` must be.
+/// Describes the accepted values of `parts`.
 const PARTS: &str = "a list of tables, each with a weight and a distribution";
 
 fn read_parts(
@@ -147,12 +147,12 @@ ranged_integer!(
     WholeMillis(u32), "a delay in milliseconds", 0..=3_600_000
 );
 
-#[expect(clippy::expect_used, reason = "these bounds are sound")]
+#[expect(clippy::expect_used, reason = "these bounds are valid")]
 pub(super) fn lab_delay() -> Distribution {
     uniform_ms(0, 1000).expect("0 does not exceed 1000")
 }
 
-/// The delay of a write, in either form.
+/// The replication delay, given either as a distribution or as two bounds.
 impl Setting for Distribution {
     fn read(fields: &mut Fields<'_>, key: &'static str, lab: Self, problems: &mut Problems<'_>) -> Self {
         let bound = ["min_delay_ms", "max_delay_ms"].into_iter().find_map(|key| fields.table.get(key));
@@ -180,8 +180,8 @@ impl Setting for Distribution {
     }
 }
 
-/// The form in manifests. A uniform delay in whole milliseconds is written as its two bounds:
-/// that was the only form once, and the SHA-256 of an old configuration must stay the same.
+/// The serialized form. A uniform delay in whole milliseconds is written as two bounds, which preserves the SHA-256 of
+/// configurations that predate distributions.
 #[derive(Serialize, Deserialize)]
 struct Raw {
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -20,44 +20,44 @@ use crate::model::{Act, Followers, LinkOrder, NodeId, Quorum};
 pub const MAX_SEED: u64 = i64::MAX.cast_unsigned();
 
 settings! {
-    /// One experiment. The defaults are the lab as written.
+    /// One experiment. The defaults match the lab assignment.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub struct Experiment {
-        /// Which system is measured.
+        /// The system under test: a built-in kind, or the name of a `[system.NAME]` table.
         #[serde(default, skip_serializing_if = "is_default")]
         system: SystemConfig = SystemConfig::default();
-        /// The write quorums to run, in this order.
+        /// The write quorums W to run, in order. W is the number of followers that must acknowledge a write.
         quorums: Vec<Quorum> = (1..=5).map(Quorum::constant).collect();
         /// Number of followers.
         followers: Followers = Followers::constant(5), words "{} followers";
-        /// Whether each run has another number of followers, by its quorum; `followers` is then that of the largest.
+        /// Whether the follower count depends on the quorum. If so, `followers` is the count at the largest quorum.
         #[serde(default, skip_serializing_if = "is_default")]
         followers_by_quorum: FollowersByQuorum = FollowersByQuorum(false), words_if_changed "{}";
-        /// Seed of all randomness.
+        /// Seed for all random delays, keys and arrival times.
         seed: u64 = 42;
         /// Where the nodes run.
         backend: BackendChoice = BackendChoice::Auto;
-        /// Delays, time limits and replication order.
+        /// Delays, timeouts and replication order.
         network: Network = Network::default();
-        /// The load.
+        /// The writes to send.
         workload: Workload = Workload::default();
-        /// What must hold.
+        /// Expectations and limits that determine the exit code.
         expect: Expect = Expect::default();
-        /// What breaks, in the order of the file.
+        /// Faults to inject, in file order.
         #[serde(default, skip_serializing_if = "is_default")]
         faults: Vec<Fault> = Vec::new(), key "fault";
-        /// What is done once a fault has ended the leader for good.
+        /// The action to take after a fault has permanently stopped the leader.
         #[serde(default, skip_serializing_if = "is_default")]
         after_leader_death: AfterLeaderDeath = AfterLeaderDeath::Nothing, words_if_changed "after the leader's death: {}";
-        /// The reads whose staleness is told.
+        /// Settings for measuring stale reads.
         #[serde(default, skip_serializing_if = "is_default")]
         reads: Reads = Reads::default();
     }
 }
 
 impl Experiment {
-    /// The experiment as it is run at one quorum: with the followers that it has then.
+    /// The configuration of the run at `quorum`, whose follower count may depend on the quorum.
     pub fn at(&self, quorum: Quorum) -> Self {
         let mut run = self.clone();
         if self.followers_by_quorum.0 {
@@ -70,20 +70,19 @@ impl Experiment {
         Size { followers: self.followers, writes: self.workload.writes.get() }
     }
 
-    /// What the runs of one experiment have in common, of the configuration of one of them.
+    /// Recovers the configuration shared by all runs of an experiment from the configuration of any one run.
     pub fn common_config(&self) -> Self {
-        self.quorums.iter().max().map_or_else(|| self.clone(), |most| self.at(*most))
+        self.quorums.iter().max().map_or_else(|| self.clone(), |largest| self.at(*largest))
     }
 
-    /// The experiment with as many followers as each quorum needs, and with the quorums that clusters of usual sizes have
-    /// if it leaves them out.
+    /// Derives the follower count from each quorum. The default quorums correspond to clusters of 3, 5 and 7 nodes.
     pub(super) fn with_followers_by_quorum(self, quorums: Option<Vec<Quorum>>) -> Self {
         let quorums = quorums.unwrap_or_else(|| (1..=3).map(Quorum::constant).collect());
         Self { quorums, followers_by_quorum: FollowersByQuorum(true), ..self }.common_config()
     }
 
-    /// The order of the links: that of the file, or else the system's own. Those of the lab's node are
-    /// independent; every other system has a connection to each follower, which keeps the order.
+    /// The configured link order, or the system's default. labnode sends each message independently; other systems use
+    /// one connection per follower, which preserves order.
     pub fn link_order(&self) -> LinkOrder {
         self.network.link.unwrap_or_else(|| match is_default(&self.system) {
             true => LinkOrder::Independent,
@@ -91,31 +90,33 @@ impl Experiment {
         })
     }
 
-    /// After how long a follower is asked again which writes it has: as the file says, or else as fits the network.
+    /// The configured polling interval, or a default derived from the network delays.
     pub fn probe_interval(&self) -> ProbeInterval {
         self.reads.probe_ms.unwrap_or_else(|| ProbeInterval::fitting(&self.network.links(self.followers.get())))
     }
 
-    /// The nodes that faults end with SIGKILL.
+    /// The nodes that faults kill with SIGKILL.
     pub fn killed(&self) -> impl Iterator<Item = NodeId> {
         self.faults.iter().filter(|fault| fault.kind.acts().contains(&Act::Kill)).map(|fault| fault.node)
     }
 
-    /// Whether a fault ends the leader for good.
+    /// Whether a fault stops the leader permanently.
     pub(super) fn loses_its_leader(&self) -> bool {
         self.faults.iter().any(|fault| fault.node.is_leader() && fault.kind.ends_the_node() && fault.until.is_none())
     }
 }
 
-/// Whether the number of followers follows from the quorum of each run. It does where a system waits for a majority and the
-/// experiment leaves `followers` out: the leader and W followers are a majority of 2 W followers and the leader.
+/// Whether the follower count is derived from each run's quorum.
+///
+/// This applies to majority-based systems when `followers` is omitted. With 2W followers, the leader and W followers
+/// form a majority.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct FollowersByQuorum(pub bool);
 
 impl FollowersByQuorum {
-    /// The followers of which W and the leader are a majority. `None` if there are too few or too many.
+    /// The follower count 2W, or `None` if it is out of range.
     pub fn of(quorum: Quorum) -> Option<Followers> {
         Followers::try_from(i64::from(quorum.get()) * 2).ok()
     }
@@ -128,21 +129,21 @@ impl fmt::Display for FollowersByQuorum {
 }
 
 impl Setting for FollowersByQuorum {
-    /// No key says it: it follows from the system, and from `followers` being left out.
+    /// This setting has no key. It is derived from the system and the absence of `followers`.
     fn read(_: &mut Fields<'_>, _: &'static str, default: Self, _: &mut Problems<'_>) -> Self {
         default
     }
 }
 
-/// What is done once a fault has ended the leader for good.
+/// The action to take after a fault has permanently stopped the leader.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AfterLeaderDeath {
-    /// Nothing
+    /// Take no action
     #[default]
     Nothing,
-    /// The most advanced follower takes its place and is read
+    /// Promote the most up-to-date follower and read its data
     Promote,
 }
 

@@ -1,4 +1,8 @@
-//! `experiments.toml` as checked types, one file a table. `setting.rs` says how a setting is declared.
+//! Parses and validates `experiments.toml`.
+//!
+//! Start with [`Config::read`], which returns every [`Experiment`] in a file, or every [`Problem`] with its location.
+//! Each TOML table has its own module and is declared with the [`settings!`] macro. `checks.rs` validates combinations
+//! of settings.
 
 mod backend;
 mod checks;

@@ -1,4 +1,4 @@
-//! What is wrong with an `experiments.toml`, and where.
+//! Configuration errors and warnings, with their source locations.
 
 use std::fmt;
 use std::io;
@@ -12,17 +12,11 @@ use crate::model::ExperimentName;
 #[derive(Debug)]
 pub enum ConfigError {
     /// The file cannot be read.
-    Read {
-        /// Which file.
-        path: PathBuf,
-        /// Why not.
-        source: io::Error,
-    },
-    /// The file says something that makes no sense; every problem is listed.
+    Read { path: PathBuf, source: io::Error },
+    /// The file's content is invalid.
     Invalid {
-        /// Which file.
         path: PathBuf,
-        /// What is wrong, in the order of the file; never empty.
+        /// At least one problem, in file order.
         problems: Vec<Problem>,
     },
 }
@@ -30,7 +24,7 @@ pub enum ConfigError {
 impl std::error::Error for ConfigError {
     fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
         match self {
-            // Said in other words already, see below.
+            // `Display` already explains this case.
             Self::Read { source, .. } if source.kind() == io::ErrorKind::NotFound => None,
             Self::Read { source, .. } => Some(source),
             Self::Invalid { .. } => None,
@@ -60,27 +54,26 @@ impl fmt::Display for ConfigError {
     }
 }
 
-/// Something that is accepted, but cannot have the effect that it seems to have.
+/// A setting that is valid but probably unintended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Warning {
-    /// The experiment that says it.
+    /// The experiment that contains the setting.
     pub experiment: ExperimentName,
-    /// Where, and why it has no effect.
     pub problem: Problem,
 }
 
-/// One thing wrong with a file, displayed as `line:column: message` and the line itself.
+/// One problem in a file, displayed as `line:column: message` followed by the source line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     /// Counted from 1.
     pub line: usize,
     /// Counted from 1, in characters.
     pub column: usize,
-    /// What is wrong, and what would be accepted.
+    /// Describes the problem and the accepted values.
     pub message: String,
-    /// The whole line, for showing.
+    /// The source line.
     pub text: String,
-    /// How many characters of it, from `column` on, are meant.
+    /// The number of characters to underline, starting at `column`.
     pub width: usize,
 }
 
@@ -106,8 +99,7 @@ impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}:{}: {}", self.line, self.column, self.message)?;
         let gutter = self.line.to_string();
-        // A file may hold anything, and what is shown must neither move the marks nor command the
-        // terminal.
+        // Replace characters that would misalign the carets or be interpreted by the terminal.
         let shown = self.text.replace('\t', " ").replace(|c: char| c.is_control() || is_invisible(c), "\u{fffd}");
         writeln!(f, "  {gutter} | {shown}")?;
         write!(

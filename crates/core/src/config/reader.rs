@@ -1,4 +1,4 @@
-//! Takes the tables of an `experiments.toml` apart, and keeps every problem it meets.
+//! Reads TOML tables key by key ([`Fields`]) and collects the errors ([`Problems`]).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -13,22 +13,22 @@ use super::problem::{Problem, Warning};
 use super::saved_text;
 use crate::model::{Accepted, ExperimentName, Followers, Zones};
 
-/// Reads a file that an `experiments.toml` names, relative to it.
+/// Reads a file whose path is relative to `experiments.toml`.
 pub(super) type ReadFile<'a> = &'a dyn Fn(&Path) -> io::Result<Vec<u8>>;
 
-/// The problems of a file found so far, and where each of its values stands.
+/// The problems found so far, and the location of every value that has been read.
 pub struct Problems<'i> {
     input: &'i str,
     pub(super) read_file: ReadFile<'i>,
     pub(super) found: Vec<Problem>,
     pub(super) warnings: Vec<Warning>,
-    /// How each file of measured delays was read, by the path of the setting that names it.
+    /// A description of each file of measured delays, keyed by the path of the setting that names the file.
     pub(super) measured: BTreeMap<String, String>,
     /// The zones of the experiment that is being read.
     pub(super) zones: Zones,
-    /// Paths of settings that have a wrong value, and so another one in its place.
+    /// Paths of settings whose invalid value was replaced by the default.
     wrong: BTreeSet<String>,
-    /// By path, such as `experiment.a.quorums[0]`.
+    /// Byte spans, keyed by a path such as `experiment.a.quorums[0]`.
     places: BTreeMap<String, Range<usize>>,
 }
 
@@ -48,17 +48,17 @@ impl<'i> Problems<'i> {
 
     pub fn add(&mut self, span: Range<usize>, message: impl Into<String>) {
         let value = self.text_at(&span);
-        let told = if value.contains('\n') { String::new() } else { saved_text::invisible_in(value) };
-        self.found.push(Problem::at(self.input, span, message.into() + &told));
+        let invisible_note = if value.contains('\n') { String::new() } else { saved_text::invisible_in(value) };
+        self.found.push(Problem::at(self.input, span, message.into() + &invisible_note));
     }
 
-    /// Adds that `name` must be something else than the text at `span`.
+    /// Reports "`name` must be `accepted`", quoting the text at `span`.
     pub(super) fn refuse(&mut self, span: Range<usize>, name: &str, accepted: &str) {
         let shown = self.shown(&span);
         self.add(span, format!("{name} must be {accepted}, not {shown}"));
     }
 
-    /// Remembers that the value at `path` is wrong: what would follow from the one in its place is no problem of the file.
+    /// Marks the value at `path` as invalid, so that checks of its replacement do not report follow-on errors.
     pub(super) fn mark_wrong(&mut self, path: String) {
         self.wrong.insert(path);
     }
@@ -80,7 +80,7 @@ impl<'i> Problems<'i> {
         self.places.insert(path, span);
     }
 
-    /// Where each value below a path stands, as `line:column` by the rest of its path.
+    /// The `line:column` of each value under `path`, keyed by the rest of its path.
     pub(super) fn places_below(&self, path: &str) -> BTreeMap<String, String> {
         let below = self.places.iter().filter_map(|(place, span)| Some((place.strip_prefix(path)?, span)));
         let located = below.map(|(key, span)| {
@@ -90,7 +90,7 @@ impl<'i> Problems<'i> {
         located.collect()
     }
 
-    /// Where the value at `path` stands, or if the file does not have it, the table that could.
+    /// The span of the value at `path`, or of the nearest enclosing table if the key is absent.
     fn place(&self, path: &str) -> Range<usize> {
         let mut path = path;
         loop {
@@ -117,32 +117,31 @@ impl<'i> Problems<'i> {
     }
 }
 
-/// A key as messages name it: without the numbers of list items.
+/// Removes list indexes from a key, for use in messages.
 pub(super) fn without_indexes(key: &str) -> String {
     key.split_inclusive(']').filter_map(|part| part.split('[').next()).collect()
 }
 
-/// The size of an experiment, which other settings must fit. Known before they are read.
+/// The follower and write counts. They are read first because they limit other settings.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Size {
     pub(super) followers: Followers,
-    /// Number of writes.
     pub(super) writes: u32,
 }
 
-/// A value and where it stands.
+/// A value and its byte span in the file.
 pub struct Located<T> {
     pub value: T,
     pub span: Range<usize>,
-    /// Whether the value is the file's own, or absent there, and not a replacement for a wrong one.
+    /// False if the file's value was invalid and has been replaced.
     pub good: bool,
 }
 
-/// A table that is being read: keys that are left at the end are unknown.
+/// A table that is being read. Reading a key removes it, so any keys that remain at the end are unknown.
 pub struct Fields<'i> {
     pub table: DeTable<'i>,
     pub span: Range<usize>,
-    /// The keys that lead here, each followed by a dot.
+    /// The dotted path of this table, including a trailing dot.
     pub path: String,
     pub(super) size: Size,
     known: Vec<&'static str>,
@@ -159,8 +158,8 @@ impl<'i> Fields<'i> {
         self.table.remove(key)
     }
 
-    /// Removes a key and returns its value and place, or `default` if the key is absent. A wrong
-    /// value is reported and replaced by `default`, so that the rest can still be checked.
+    /// Removes a key and returns its value and span, or `default` if the key is absent. An invalid value is reported
+    /// and replaced by `default`, so that validation can continue.
     pub fn located<T: Accepted + DeserializeOwned>(
         &mut self,
         key: &'static str,
@@ -196,8 +195,7 @@ impl<'i> Fields<'i> {
         }
     }
 
-    /// Removes a key and returns what `parse` makes of its value, which must be `accepted`: if `parse` makes nothing of it, that is
-    /// reported.
+    /// Removes a key and converts its value with `parse`. If that fails, reports that the value must be `accepted`.
     pub(super) fn parsed<T>(
         &mut self,
         key: &'static str,
@@ -217,7 +215,7 @@ impl<'i> Fields<'i> {
         Some(Located { value, span, good: true })
     }
 
-    /// The value of a key that must be there.
+    /// Removes a required key and returns its value.
     pub fn required<T: Accepted + DeserializeOwned>(
         &mut self,
         key: &'static str,
@@ -234,29 +232,29 @@ impl<'i> Fields<'i> {
         }
     }
 
-    /// Whether a key is there that was not read yet.
+    /// Whether the key is present and has not been read yet.
     pub(super) fn has(&self, key: &str) -> bool {
         self.table.contains_key(key)
     }
 
-    /// The value of a key, left in its place. `None` if it is absent or wrong.
+    /// Returns a nested value without removing it, or `None` if it is absent or invalid.
     pub(super) fn peek<T: DeserializeOwned>(&self, keys: &[&str]) -> Option<T> {
         let (last, tables) = keys.split_last()?;
         let table = tables.iter().try_fold(&self.table, |table, key| table.get(*key)?.get_ref().as_table())?;
         T::deserialize(table.get(*last)?.clone().into_deserializer()).ok()
     }
 
-    /// Removes a table; an empty one if it is absent or not a table.
+    /// Removes a subtable. Returns an empty table if the key is absent or is not a table.
     pub fn table(&mut self, key: &'static str, problems: &mut Problems<'_>) -> Self {
         let path = format!("{}{key}.", self.path);
         match self.take(key) {
             Some(value) => self.nested(value, path, problems),
-            // What the table lacks is reported where it could be.
+            // Keys missing from an absent table are reported at its parent.
             None => Self::new(DeTable::new(), self.span.clone(), path, self.size),
         }
     }
 
-    /// A value of this table as a table; an empty one if it is not a table.
+    /// Opens `value` as a subtable. Reports a value of any other type and returns an empty table.
     pub fn nested(&self, value: Spanned<DeValue<'i>>, path: String, problems: &mut Problems<'_>) -> Self {
         let (span, name) = (value.span(), path.trim_end_matches('.'));
         problems.record(name.to_owned(), span.clone());
@@ -270,14 +268,14 @@ impl<'i> Fields<'i> {
         Self::new(table, span, path, self.size)
     }
 
-    /// Reports the keys that are left.
+    /// Reports the remaining keys as unknown.
     pub fn finish(self, problems: &mut Problems<'_>) {
         for key in self.table.keys() {
             let name: &str = key.get_ref();
             let near = self
                 .known
                 .iter()
-                // Of two equally near ones, the one whose beginning or end was forgotten.
+                // Break ties in favor of a key that contains the given name.
                 .map(|known| (strsim::damerau_levenshtein(known, name), !known.contains(name), *known))
                 .min()
                 .filter(|(distance, _, known)| *distance <= known.len().max(name.len()) / 3);

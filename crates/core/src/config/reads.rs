@@ -1,5 +1,5 @@
-//! `[experiment.NAME.reads]`: the reads whose staleness is told, and whether followers are asked what they
-//! have. What reads would have returned follows from when each follower had each write.
+//! `[experiment.NAME.reads]`: settings for estimating stale reads and for polling followers. The result of a
+//! hypothetical read is derived from the times at which each follower received each write.
 
 use std::fmt;
 use std::time::Duration;
@@ -16,24 +16,24 @@ settings! {
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub struct Reads {
-        /// Delay of a request on its way from a client to a follower, R in WARS. `None`: it takes no time.
+        /// Distribution of the request delay from client to follower (R in the WARS model).
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(feature = "schema", schemars(schema_with = "crate::model::schema::delay"))]
         request_delay: Option<Distribution> = None;
-        /// Delay of the answer on its way back, S in WARS. `None`: it takes no time.
+        /// Distribution of the response delay from follower to client (S in the WARS model).
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(feature = "schema", schemars(schema_with = "crate::model::schema::delay"))]
         response_delay: Option<Distribution> = None;
-        /// How many random followers a read asks; the newest answer counts.
+        /// How many random followers a read queries. The read returns the newest value among them.
         replicas: Vec<ReadQuorum> = vec![ReadQuorum::ONE];
-        /// How long after a write's acknowledgement reads are made; empty: times that fit the network.
+        /// How long after a write's acknowledgement reads start. If empty, times are derived from the network delays.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[cfg_attr(feature = "schema", schemars(schema_with = "crate::model::schema::list_of_millis"))]
         at_ms: Vec<Millis> = Vec::new();
-        /// Whether followers are asked during a run which writes they have.
+        /// Whether to poll followers during the run. `auto` polls only systems that provide no replication trace.
         #[serde(default, skip_serializing_if = "is_default")]
         probe: Probing = Probing::Auto;
-        /// After how many milliseconds they are asked again; left out: a fiftieth of the longest delay, at least 1.
+        /// The polling interval.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         probe_ms: Option<ProbeInterval> = None;
     }
@@ -63,12 +63,12 @@ impl fmt::Display for Reads {
     }
 }
 
-/// Whether followers are asked during a run which writes they have.
+/// Whether to poll followers during a run to observe when writes arrive.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Probing {
-    /// If the system keeps no trace
+    /// Only if the system provides no replication trace
     #[default]
     Auto,
     /// Always
@@ -80,7 +80,7 @@ pub enum Probing {
 choice!(Probing);
 
 impl Probing {
-    /// Whether to ask the followers of a system that keeps a trace, or none.
+    /// Whether to poll, given whether the system provides a trace.
     pub const fn applies(self, has_trace: bool) -> bool {
         match self {
             Self::Auto => !has_trace,
@@ -91,22 +91,21 @@ impl Probing {
 }
 
 ranged_number!(
-    /// After how many milliseconds a follower is asked again: from 1 to a minute.
+    /// The polling interval in milliseconds, from 1 ms to one minute.
     ProbeInterval, "a time", "a number of milliseconds", 1.0..=60_000.0
 );
 
 impl ProbeInterval {
-    /// How many times a follower is asked in the longest delay.
-    const IN_THE_LONGEST_DELAY: f64 = 50.0;
-    /// Of delays without a bound: the share of them that are shorter than the longest to go by.
-    const LONGEST: f64 = 0.99;
+    const POLLS_PER_DELAY: f64 = 50.0;
+    /// The quantile that serves as the maximum of an unbounded distribution.
+    const TAIL_QUANTILE: f64 = 0.99;
 
-    /// A fiftieth of the longest delay of these links, at least 1 ms. Of delays without a bound that is their 99th
-    /// percentile.
+    /// A fiftieth of the longest link delay (the p99, if the delay is unbounded), and at least 1 ms.
     pub(super) fn fitting(links: &[LinkDelays]) -> Self {
-        let longest_ms =
-            |link: &LinkDelays| link.write.upper_bound_ms().unwrap_or_else(|| link.write.quantile_ms(Self::LONGEST));
-        let fitting_ms = links.iter().map(longest_ms).fold(0.0, f64::max) / Self::IN_THE_LONGEST_DELAY;
+        let longest_ms = |link: &LinkDelays| {
+            link.write.upper_bound_ms().unwrap_or_else(|| link.write.quantile_ms(Self::TAIL_QUANTILE))
+        };
+        let fitting_ms = links.iter().map(longest_ms).fold(0.0, f64::max) / Self::POLLS_PER_DELAY;
         Self(fitting_ms.clamp(Self::MIN.0, Self::MAX.0))
     }
 
@@ -147,7 +146,7 @@ mod tests {
 
     #[test]
     fn a_system_without_a_trace_is_probed_unless_that_is_turned_off() {
-        let applies = |of: Probing| [of.applies(false), of.applies(true)];
+        let applies = |probing: Probing| [probing.applies(false), probing.applies(true)];
         assert_eq!(
             [Probing::Auto, Probing::On, Probing::Off].map(applies),
             [[true, false], [true, true], [false, false]]

@@ -1,4 +1,4 @@
-//! What a setting is: a key of `experiments.toml`, declared once in the table that has it.
+//! The [`Setting`] trait, and the macros that declare the keys of `experiments.toml`.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -11,25 +11,24 @@ use crate::model::{Accepted, Millis, accepts};
 
 /// A type that a key of `experiments.toml` can have.
 pub trait Setting: Sized {
-    /// Reads the value of `key`, or returns `default` if the key is absent. A wrong value is
-    /// reported and replaced by `default`, so that the rest can still be checked.
+    /// Reads the value of `key`, or returns `default` if the key is absent. An invalid value is reported and replaced
+    /// by `default`, so that validation can continue.
     fn read(fields: &mut Fields<'_>, key: &'static str, default: Self, problems: &mut Problems<'_>) -> Self;
 }
 
 /// Declares one table of `experiments.toml`: a struct with all its settings.
 ///
-/// A field is a setting: its help (the doc comment), key, type and default. The type has the
-/// bounds and says what is accepted. A field may further say, in this order:
+/// Each field declares a setting's documentation, key, type and default. The type defines the accepted values. These
+/// options may follow the default, in this order:
 ///
 /// - `key "..."`: its key in TOML, if that is not the field's name;
 /// - `read_by f`: a function instead of [`Setting::read`];
-/// - `words "{} writes"`: how one line about the experiment tells of it;
-/// - `words_if_changed "..."`: the same, told only where the value is not the default;
-/// - `words_if_given "..."`: the same of an optional setting, told only where it has a value.
+/// - `words "{} writes"`: its phrase in the experiment's one-line summary;
+/// - `words_if_changed "..."`: a phrase used only if the value differs from the default;
+/// - `words_if_given "..."`: a phrase used only if an optional setting has a value.
 ///
-/// A setting that did not exist from the beginning has
-/// `#[serde(default, skip_serializing_if = "is_default")]`: old manifests lack it, and the
-/// SHA-256 of a configuration that does not use it must stay what it was.
+/// A new setting needs `#[serde(default, skip_serializing_if = "is_default")]`, so that old manifests remain readable
+/// and configurations that do not use it keep their SHA-256.
 #[macro_export]
 macro_rules! settings {
     (
@@ -58,7 +57,7 @@ macro_rules! settings {
         }
 
         impl $name {
-            /// Reads the settings of a table, all but unknown keys.
+            /// Reads the known keys of a table. The caller reports unknown keys.
             pub(crate) fn read_from(
                 fields: &mut $crate::config::Fields<'_>,
                 default: Self,
@@ -71,9 +70,9 @@ macro_rules! settings {
                 }
             }
 
-            /// Each key with its help, and its default as the code has it.
+            /// Each key with its documentation and the source text of its default.
             #[doc(hidden)]
-            #[allow(dead_code, reason = "a page lists the settings of experiments; systems have pages of their own")]
+            #[allow(dead_code, reason = "not every table has generated documentation")]
             pub fn help() -> Vec<(&'static str, String, &'static str)> {
                 vec![$((
                     settings!(@key $field $($key)?),
@@ -82,8 +81,8 @@ macro_rules! settings {
                 ),)+]
             }
 
-            /// The settings in words, those that have any.
-            #[allow(dead_code, reason = "settings of systems are told in one line for all of them")]
+            /// The phrases declared with the `words` options.
+            #[allow(dead_code, reason = "system tables use `SystemConfig::in_words` instead")]
             $visibility fn in_words(&self) -> Vec<String> {
                 #[allow(unused_mut, unused_variables, reason = "a table may have no setting with words")]
                 let (mut parts, default) = (Vec::new(), Self::default());
@@ -123,12 +122,12 @@ macro_rules! settings {
 }
 pub use settings;
 
-/// Whether a setting may be left out of a manifest.
+/// Whether a setting can be omitted from a manifest.
 pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// Gives an enum that derives `clap::ValueEnum` its words in files and messages as well.
+/// Implements `Accepted` and `Display` for an enum, using its `clap::ValueEnum` names.
 #[macro_export]
 macro_rules! choice {
     ($name:ident) => {
@@ -153,14 +152,14 @@ impl<T: Accepted + DeserializeOwned> Setting for T {
     }
 }
 
-/// A setting that may be left out, with no default in its place.
+/// An optional setting.
 impl<T: Accepted + DeserializeOwned> Setting for Option<T> {
     fn read(fields: &mut Fields<'_>, key: &'static str, default: Self, problems: &mut Problems<'_>) -> Self {
         fields.optional(key, problems).value.or(default)
     }
 }
 
-/// A list of distinct values; it must have at least one if its default has.
+/// A list of distinct values. It may be empty only if its default is empty.
 impl<T: Accepted + DeserializeOwned + PartialEq + fmt::Display> Setting for Vec<T> {
     fn read(fields: &mut Fields<'_>, key: &'static str, default: Self, problems: &mut Problems<'_>) -> Self {
         let Some(list) = fields.take(key) else {

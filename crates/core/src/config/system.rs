@@ -1,4 +1,4 @@
-//! The system that an experiment measures, as experiments.toml and manifests say it.
+//! The system under test, as recorded in `experiments.toml` and in manifests.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,14 +12,14 @@ use super::reader::{Fields, Problems};
 use super::setting::Setting;
 use crate::model::SystemName;
 
-/// The system that an experiment measures, and how it is configured. A manifest holds it, so
-/// that it must be readable for systems that this labctl does not know.
+/// The system under test and its settings. The settings are untyped, so that manifests remain readable even if they
+/// name a system that this version of labctl does not support.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 pub struct SystemConfig {
     /// The name of its table `[system.NAME]`, or of its kind if it has no table.
     pub name: SystemName,
-    /// Its kind, by the name in the list of systems.
+    /// The kind of system, such as `redis`.
     pub kind: SystemName,
     /// The settings of its kind.
     #[serde(default, skip_serializing_if = "SystemSettings::is_empty")]
@@ -34,8 +34,7 @@ impl fmt::Display for SystemConfig {
 }
 
 impl SystemConfig {
-    /// The system with its settings: `system mine (redis): image = "redis:7"`. Tables of a mapping are left out: they
-    /// read best where they are written.
+    /// A one-line description, such as `system mine (redis): image = "redis:7"`. Nested tables are omitted for brevity.
     pub fn in_words(&self) -> String {
         let short = self.settings.settings.iter().filter(|(_, value)| !value.is_object());
         let settings: Vec<String> = short.map(|(key, value)| format!("{key} = {value}")).collect();
@@ -45,28 +44,27 @@ impl SystemConfig {
 }
 
 impl Setting for SystemConfig {
-    /// Tables of systems are read before all experiments: the default is what the file says.
+    /// The caller has already resolved the system and passes it as `default`.
     fn read(_: &mut Fields<'_>, _: &'static str, default: Self, _: &mut Problems<'_>) -> Self {
         default
     }
 }
 
-/// The settings of a system, resolved: those that its table leaves out have their defaults. What
-/// they mean is known to the system's kind alone.
+/// A system's settings, with defaults filled in. Only the system's implementation interprets them.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SystemSettings {
     settings: Map<String, Value>,
-    /// Where relative paths among them begin. No manifest holds it: it differs from machine to machine.
+    /// The base directory for relative paths. It is machine-specific, so manifests omit it.
     #[serde(skip)]
     folder: PathBuf,
-    /// Where each of them stands, `experiments.toml:12:8`, by its key below the table. No manifest holds it either.
+    /// The source location of each key, such as `experiments.toml:12:8`. Manifests omit it.
     #[serde(skip)]
     places: BTreeMap<String, String>,
 }
 
-/// Two systems are configured alike wherever their files lie.
+/// Equality ignores the location of the configuration file.
 impl PartialEq for SystemSettings {
     fn eq(&self, other: &Self) -> bool {
         self.settings == other.settings
@@ -74,14 +72,14 @@ impl PartialEq for SystemSettings {
 }
 
 impl SystemSettings {
-    /// The settings that a kind has read.
+    /// Converts a system's typed settings.
     ///
     /// # Panics
-    /// When `settings` is not a struct that JSON can hold.
-    #[expect(clippy::panic, reason = "whether a type is a JSON object is decided where it is written")]
+    /// If `settings` does not serialize to a JSON object.
+    #[expect(clippy::panic, reason = "passing any other type is a programming error")]
     pub fn of(settings: &impl Serialize) -> Self {
         match serde_json::to_value(settings) {
-            // TOML, which a recipe is written in, has no null.
+            // Recipes are written in TOML, which has no null.
             Ok(Value::Object(settings)) => {
                 let settings = settings.into_iter().filter(|(_, value)| !value.is_null()).collect();
                 Self { settings, ..Self::default() }
@@ -90,26 +88,25 @@ impl SystemSettings {
         }
     }
 
-    /// The settings as their kind's own type.
+    /// Converts the settings back to the system's own type.
     ///
     /// # Errors
-    /// When they are not those of the kind.
+    /// If the settings do not match `T`.
     pub fn parse<T: DeserializeOwned>(&self) -> serde_json::Result<T> {
         serde_json::from_value(Value::Object(self.settings.clone()))
     }
 
-    /// The folder of the experiments.toml that they were read from, where relative paths among them begin. Empty for
-    /// the folder in which labctl runs.
+    /// The base directory for relative paths, normally that of `experiments.toml`. Empty means the current directory.
     pub fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// Has relative paths among them begin in another folder.
+    /// Changes the base directory for relative paths.
     pub fn set_folder(&mut self, folder: PathBuf) {
         self.folder = folder;
     }
 
-    /// Says that they were read from this file: relative paths begin in its folder.
+    /// Records the source file, whose directory becomes the base for relative paths.
     pub(super) fn set_file(&mut self, path: &Path) {
         self.folder = path.parent().unwrap_or(Path::new("")).to_owned();
         for place in self.places.values_mut() {
@@ -117,12 +114,12 @@ impl SystemSettings {
         }
     }
 
-    /// Says where they stand in their file, as `line:column` by key below the table.
+    /// Records the `line:column` of each key.
     pub(super) fn set_places(&mut self, places: BTreeMap<String, String>) {
         self.places = places;
     }
 
-    /// Where the setting of a key below the table stands, e.g. `experiments.toml:12:8`. `None` of a default.
+    /// The source location of a key, such as `experiments.toml:12:8`, or `None` if the key was omitted.
     pub fn place(&self, key: &str) -> Option<&str> {
         self.places.get(key).map(String::as_str)
     }

@@ -1,5 +1,5 @@
-//! `[system.NAME]`: systems under test that differ from their kind's defaults. `config` does not know the kinds: its caller passes
-//! their list in.
+//! `[system.NAME]` tables, which configure the systems under test. The systems are implemented in another crate, so
+//! callers pass them in as [`SystemKinds`].
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,15 +18,14 @@ pub trait SystemKinds {
     /// The names of all kinds.
     fn names(&self) -> Vec<&'static str>;
 
-    /// Reads the settings of a table `[system.NAME]` of this kind, all but unknown keys, and
-    /// reports what is wrong with them. An unknown kind has no settings.
+    /// Reads and validates the known keys of a `[system.NAME]` table. An unknown kind has no settings.
     fn read_settings(&self, kind: &str, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> SystemSettings;
 
-    /// Whether the number of followers follows from each quorum where an experiment of this kind leaves it out.
+    /// Whether this kind derives the follower count from the quorum when `followers` is omitted.
     fn has_followers_by_quorum(&self, kind: &str) -> bool;
 
-    /// Reports the settings of an experiment that its system cannot take. Returns what the system
-    /// lets be seen and done, or `None` if it cannot be configured.
+    /// Reports the settings that the experiment's system does not support. Returns the system's capabilities, or `None`
+    /// if the system cannot be configured.
     fn check(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Capabilities>;
 }
 
@@ -64,17 +63,16 @@ impl<K: ConfigurableKind + ?Sized> SystemKinds for &[&K] {
     }
 }
 
-/// The settings of an experiment that its system cannot take.
+/// The settings of an experiment that its system does not support.
 #[derive(Debug, Default)]
 pub struct UnsupportedSettings(Vec<UnsupportedSetting>);
 
-/// A setting that the system cannot take.
+/// A setting that the system does not support.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnsupportedSetting {
-    /// Its key below the experiment, e.g. `network.order`, `quorums[0]` or `fault[1].until`, or
-    /// below the system's table, e.g. `system.program`.
+    /// A key of the experiment, such as `quorums[0]`, or of the system's table, such as `system.program`.
     pub key: String,
-    /// Why not, and what would be accepted.
+    /// The reason, and the accepted values.
     pub message: String,
 }
 
@@ -85,13 +83,13 @@ impl UnsupportedSettings {
         self.0.push(UnsupportedSetting { key: key.into(), message: message.into() });
     }
 
-    /// The settings of a system as its kind's own type. `None` if they are not those of its kind,
-    /// which is reported: only a program that made them itself can meet that.
+    /// Converts a system's settings to its own type, or reports a mismatch and returns `None`. A mismatch is possible
+    /// only if the settings were constructed in code.
     pub fn settings_of<T: DeserializeOwned>(&mut self, system: &SystemConfig) -> Option<T> {
         system.settings.parse().map_err(|error| self.add("system", error.to_string())).ok()
     }
 
-    /// All that were reported, in their order.
+    /// The settings in the order in which they were reported.
     pub fn into_vec(self) -> Vec<UnsupportedSetting> {
         self.0
     }
@@ -103,11 +101,11 @@ impl fmt::Display for UnsupportedSetting {
     }
 }
 
-/// The systems of a file: its tables, and the kinds that need none.
+/// The systems available to a file's experiments: its tables and the built-in kinds.
 pub(super) struct SystemTables<'k> {
     kinds: &'k dyn SystemKinds,
     pub(super) tables: BTreeMap<SystemName, SystemConfig>,
-    /// Names of tables that are wrong: experiments of them are not blamed for that.
+    /// Names of invalid tables. Experiments that use them get no additional error.
     unusable: Vec<String>,
 }
 
@@ -117,7 +115,7 @@ impl<'k> SystemTables<'k> {
         Self { kinds, tables, unusable: Vec::new() }
     }
 
-    /// Reads every table, also those that no experiment uses.
+    /// Reads every table, including those that no experiment uses.
     pub(super) fn read(fields: &mut Fields<'_>, kinds: &'k dyn SystemKinds, problems: &mut Problems<'_>) -> Self {
         let mut systems = Self::new(BTreeMap::new(), kinds);
         let mut tables = fields.table("system", problems);
@@ -136,8 +134,7 @@ impl<'k> SystemTables<'k> {
         systems
     }
 
-    /// The system that an experiment says, or the lab's node if it says none. `None` if there is
-    /// no such system, which is reported.
+    /// Resolves an experiment's `system` key, which defaults to labnode. Reports an unknown name and returns `None`.
     pub(super) fn choose(&self, experiment: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<SystemConfig> {
         let (kinds, default) = (self.kinds.names(), SystemConfig::default());
         let Some(value) = experiment.take("system") else {
@@ -161,19 +158,18 @@ impl<'k> SystemTables<'k> {
         if let Some(table) = self.tables.get(&name) {
             return Some(table.clone());
         }
-        // A kind with its defaults. If it needs a table, that is reported here.
+        // Reading an empty table applies the kind's defaults and reports any required keys.
         let mut empty = Fields::new(DeTable::new(), span, format!("system.{name}."), experiment.size);
-        let settings = sound(problems, |problems| self.kinds.read_settings(name.as_str(), &mut empty, problems))?;
+        let settings = if_valid(problems, |problems| self.kinds.read_settings(name.as_str(), &mut empty, problems))?;
         Some(SystemConfig { name: name.clone(), kind: name, settings })
     }
 
-    /// Whether experiments of a system may leave the number of followers out: it then follows from each quorum.
+    /// See [`SystemKinds::has_followers_by_quorum`].
     pub(super) fn has_followers_by_quorum(&self, system: &SystemConfig) -> bool {
         self.kinds.has_followers_by_quorum(system.kind.as_str())
     }
 
-    /// Reports the settings that an experiment's system cannot take. `path` leads to the experiment.
-    /// Returns what the system lets be seen and done, or `None` if it cannot be configured.
+    /// Runs [`SystemKinds::check`] on the experiment at `path`, and adds a source location to each problem.
     pub(super) fn check(
         &self,
         path: &str,
@@ -194,16 +190,16 @@ impl<'k> SystemTables<'k> {
     }
 }
 
-/// Reads a table. `None` if something in it is wrong, which is reported.
+/// Reads one table. Returns `None` after reporting any problems.
 fn read_system(
     name: SystemName,
     mut table: Fields<'_>,
     kinds: &dyn SystemKinds,
     problems: &mut Problems<'_>,
 ) -> Option<SystemConfig> {
-    // The other keys depend on it.
+    // The kind determines which other keys are valid.
     let kind = kind_of(&name, &mut table, &kinds.names(), problems)?;
-    let mut settings = sound(problems, |problems| {
+    let mut settings = if_valid(problems, |problems| {
         let settings = kinds.read_settings(kind.as_str(), &mut table, problems);
         table.finish(problems);
         settings
@@ -212,46 +208,48 @@ fn read_system(
     Some(SystemConfig { name, kind, settings })
 }
 
-/// The kind of a table; its name is one, or it says one.
+/// A table's kind, taken from its name or its `kind` key.
 fn kind_of(
     name: &SystemName,
     table: &mut Fields<'_>,
     kinds: &[&str],
     problems: &mut Problems<'_>,
 ) -> Option<SystemName> {
-    let own = kinds.contains(&name.as_str()).then(|| name.clone());
-    let accepted = match &own {
-        Some(own) => format!("\"{own}\", the kind of which the table has the name; give another kind another name"),
+    let implied = kinds.contains(&name.as_str()).then(|| name.clone());
+    let accepted = match &implied {
+        Some(implied) => {
+            format!("\"{implied}\", the kind of which the table has the name; give another kind another name")
+        }
         None => one_of(kinds),
     };
     let is_given = table.has("kind");
-    if own.is_none() {
+    if implied.is_none() {
         table.require("kind", &accepted, problems);
     }
     let given = table.parsed("kind", &accepted, problems, |value| {
         let kind = value.get_ref().as_str().filter(|kind| kinds.contains(kind))?;
-        SystemName::try_from(kind.to_owned()).ok().filter(|kind| own.as_ref().is_none_or(|own| own == kind))
+        SystemName::try_from(kind.to_owned()).ok().filter(|kind| implied.as_ref().is_none_or(|implied| implied == kind))
     });
-    if is_given { given.map(|kind| kind.value) } else { own }
+    if is_given { given.map(|kind| kind.value) } else { implied }
 }
 
-/// What `read` makes of a part of a file. `None` if it reported a problem.
-fn sound<'i, T>(problems: &mut Problems<'i>, read: impl FnOnce(&mut Problems<'i>) -> T) -> Option<T> {
+/// Runs `read`, and discards its result if it reported a problem.
+fn if_valid<'i, T>(problems: &mut Problems<'i>, read: impl FnOnce(&mut Problems<'i>) -> T) -> Option<T> {
     let before = problems.found.len();
     let value = read(problems);
     (problems.found.len() == before).then_some(value)
 }
 
-/// An experiment of a system, with the defaults of its kind.
+/// The default experiment for a system.
 pub fn default_experiment(system: SystemConfig, kinds: &dyn SystemKinds) -> Experiment {
     let by_quorum = kinds.has_followers_by_quorum(system.kind.as_str());
     let default = Experiment { system, ..Experiment::default() };
     if by_quorum { default.with_followers_by_quorum(None) } else { default }
 }
 
-/// The settings of a kind without a table. `None` if it needs one.
+/// A kind's default settings, or `None` if the kind has required keys.
 pub fn default_settings(kind: &str, kinds: &dyn SystemKinds) -> Option<SystemSettings> {
     let mut problems = Problems::new("", &|_| Err(io::ErrorKind::NotFound.into()));
     let mut empty = Fields::new(DeTable::new(), 0..0, String::new(), Experiment::default().size());
-    sound(&mut problems, |problems| kinds.read_settings(kind, &mut empty, problems))
+    if_valid(&mut problems, |problems| kinds.read_settings(kind, &mut empty, problems))
 }

@@ -1,4 +1,4 @@
-//! What `faults.csv` calls the beginnings and ends of faults.
+//! The events in `faults.csv`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::one_of;
 
-/// What was done to a node on purpose: a fault began, or one ended.
+/// The start or end of an injected fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", try_from = "String")]
 pub enum FaultEvent {
@@ -17,31 +17,31 @@ pub enum FaultEvent {
     Partition,
     Slow,
     Mute,
-    /// The node was started again, empty; ended when it answered.
+    /// The node was restarted. The event ends when the node responds.
     Restart,
-    /// The node was thawed.
+    /// The paused node was resumed.
     Resume,
-    /// The node was cut off or slow, and is no more.
+    /// The node's network was restored.
     Heal,
 }
 
 impl FaultEvent {
-    /// The beginnings of all kinds, in the order in which messages name them.
+    /// The events that start a fault, in the order in which error messages list them.
     const BEGINNINGS: [Self; 6] = [Self::Kill, Self::Stop, Self::Pause, Self::Partition, Self::Slow, Self::Mute];
     const ENDS: [Self; 3] = [Self::Restart, Self::Resume, Self::Heal];
 
-    /// The beginning of a fault, by the name of its kind.
+    /// The event that starts a fault of the named kind.
     pub(super) fn beginning(kind: &str) -> Result<Self, String> {
         let event = Self::BEGINNINGS.into_iter().find(|event| event.name() == kind);
         event.ok_or_else(|| format!("the kind of a fault must be {}, not `{kind}`", Self::kinds()))
     }
 
-    /// The names of all kinds, in words that follow "must be".
+    /// The accepted fault kinds, for error messages.
     pub(super) fn kinds() -> String {
         one_of(&Self::BEGINNINGS.map(Self::name))
     }
 
-    /// Its name in files.
+    /// The name used in files.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Kill => "kill",
@@ -56,7 +56,7 @@ impl FaultEvent {
         }
     }
 
-    /// What ends the fault that begins so. `None` if this ends one.
+    /// The event that ends this fault, or `None` if this event is itself an end.
     pub const fn ended_by(self) -> Option<Self> {
         match self {
             Self::Kill | Self::Stop => Some(Self::Restart),
@@ -66,13 +66,12 @@ impl FaultEvent {
         }
     }
 
-    /// Whether the node dies of it.
+    /// Whether the event terminates the node.
     pub fn ends_the_node(self) -> bool {
         self.ended_by() == Some(Self::Restart)
     }
 
-    /// Whether clients get no answer from the node while the fault lasts that begins so, with this detail in
-    /// `faults.csv`.
+    /// Whether this fault makes the node unreachable for clients. `detail` is the column of `faults.csv`.
     pub fn hides_the_node(self, detail: Option<&str>) -> bool {
         match self {
             Self::Kill | Self::Stop | Self::Pause => true,
@@ -113,8 +112,7 @@ impl schemars::JsonSchema for FaultEvent {
 
     fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
         schemars::json_schema!({
-            "description": "What was done to a node on purpose: the kind of the fault that began, or `restart`, `resume` \
-                            or `heal`, which end one.",
+            "description": "The kind of fault that started, or `restart`, `resume` or `heal` if a fault ended.",
             "type": "string"
         })
     }

@@ -1,4 +1,4 @@
-//! What can be done to nodes and links on purpose: each kind of fault, with its settings, its words and its acts.
+//! The kinds of fault, their settings, and the primitive actions that implement them.
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
@@ -11,17 +11,17 @@ use crate::model::Act;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case", try_from = "FaultKeys")]
 pub enum FaultKind {
-    /// The node dies (SIGKILL) and comes back empty.
+    /// Kills the node with SIGKILL, discarding its in-memory state.
     Kill(Kill),
-    /// The node is stopped (SIGTERM) and comes back empty.
+    /// Stops the node gracefully, discarding its in-memory state.
     Stop(Stop),
-    /// The node is frozen (SIGSTOP, or the control group's freezer) and keeps what it holds.
+    /// Suspends the node with SIGSTOP or the cgroup freezer, preserving its state.
     Pause(Pause),
-    /// The node runs on, but no message gets through.
+    /// Blocks the node's network traffic while it keeps running.
     Partition(Partition),
-    /// What the leader sends to the node takes longer.
+    /// Delays messages from the leader to the node.
     Slow(Slow),
-    /// Writes reach the node, and nothing that it sends gets back to the leader: a partition in one direction.
+    /// Blocks messages from the node to the leader: a one-way partition.
     Mute(Mute),
 }
 
@@ -36,26 +36,25 @@ pub struct Pause {}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Partition {
-    /// Whom the node cannot reach.
     pub from: CutFrom,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Slow {
-    /// Added delay in milliseconds, 1 to an hour.
+    /// Added delay in milliseconds, from 1 ms to one hour.
     pub delay_ms: u32,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Mute {}
 
-/// Whom a partitioned node cannot reach, nor be reached by.
+/// The peers from which a partitioned node is isolated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CutFrom {
     /// The leader; clients still read the follower.
     Leader,
-    /// Everyone, clients too.
+    /// All nodes and clients.
     All,
 }
 
@@ -81,7 +80,7 @@ impl FaultKind {
     /// The kind that begins with `event`.
     ///
     /// # Errors
-    /// If it lacks a key.
+    /// If a required key is missing.
     pub(super) fn new(event: FaultEvent, from: Option<CutFrom>, delay_ms: Option<u32>) -> Result<Self, String> {
         Ok(match event {
             FaultEvent::Kill => Self::Kill(Kill {}),
@@ -94,7 +93,7 @@ impl FaultKind {
         })
     }
 
-    /// What its beginning is called in `faults.csv`.
+    /// The event that records the start of this fault.
     pub const fn event(&self) -> FaultEvent {
         match self {
             Self::Kill(_) => FaultEvent::Kill,
@@ -106,22 +105,22 @@ impl FaultKind {
         }
     }
 
-    /// What is done to the node when it begins, in this order. At its end that is undone, the last first.
+    /// The actions that start the fault. Ending the fault undoes them in reverse order.
     pub fn acts(&self) -> Vec<Act> {
         match *self {
             Self::Kill(_) => vec![Act::Kill],
             Self::Stop(_) => vec![Act::Stop],
             Self::Pause(_) => vec![Act::Freeze],
             Self::Partition(Partition { from: CutFrom::Leader }) => vec![Act::Cut],
-            // First the link to the leader: a cut network is silent, while a container that was taken off its network
-            // refuses connections.
+            // Cut the leader's link first. A partition should drop traffic silently, but a container that has been
+            // disconnected from its network refuses connections.
             Self::Partition(Partition { from: CutFrom::All }) => vec![Act::Cut, Act::Hide],
             Self::Slow(Slow { delay_ms }) => vec![Act::Slow { added_ms: delay_ms }],
             Self::Mute(_) => vec![Act::Mute],
         }
     }
 
-    /// The settings in words, to follow the node's name: ` by 20 ms`.
+    /// The text that follows the node's name in a description, such as ` by 20 ms`.
     pub(super) fn in_words(&self) -> String {
         match self {
             Self::Partition(Partition { from }) => format!(" from {from}"),
@@ -130,7 +129,7 @@ impl FaultKind {
         }
     }
 
-    /// How it is done, for `faults.csv`.
+    /// The `detail` column of `faults.csv` for the start of the fault.
     pub(super) fn detail(&self) -> Option<String> {
         match self {
             Self::Kill(_) => Some("SIGKILL".to_owned()),
@@ -141,7 +140,7 @@ impl FaultKind {
         }
     }
 
-    /// How it ends, for `faults.csv`.
+    /// The `detail` column of `faults.csv` for the end of the fault.
     pub(super) fn end_detail(&self) -> Option<String> {
         match self {
             Self::Kill(_) | Self::Stop(_) => Some("empty".to_owned()),
@@ -150,7 +149,7 @@ impl FaultKind {
         }
     }
 
-    /// Why it cannot be done to a leader, to follow the key `node`. `None` if it can.
+    /// If this fault cannot target the leader, the error text to print after the key `node`.
     pub(super) fn refusal_of_leader(&self) -> Option<&'static str> {
         match self {
             Self::Partition(Partition { from: CutFrom::Leader }) => Some(": to cut off the leader, set from = \"all\""),
@@ -163,22 +162,22 @@ impl FaultKind {
         }
     }
 
-    /// Whether the node loses what it holds.
+    /// Whether the fault terminates the node.
     pub fn ends_the_node(&self) -> bool {
         self.acts().iter().any(|act| matches!(act, Act::Kill | Act::Stop))
     }
 
-    /// Whether clients get no answer from the node while it lasts.
+    /// Whether the fault makes the node unreachable for clients.
     pub fn hides_the_node(&self) -> bool {
         Act::leave_reachable(&self.acts()) == Some(false)
     }
 
-    /// Whether it is done to links, which then lead through proxies.
+    /// Whether the fault affects links, which must then be routed through proxies.
     pub fn works_on_links(&self) -> bool {
         self.acts().iter().any(|act| act.undone_by() == Some(Act::Pass))
     }
 
-    /// The milliseconds it adds to all that the leader sends to the node. `None` if it does something else.
+    /// The delay added by a `slow` fault, or `None` for other kinds.
     pub const fn added_delay_ms(&self) -> Option<u32> {
         match self {
             Self::Slow(Slow { delay_ms }) => Some(*delay_ms),

@@ -1,7 +1,7 @@
-//! The faults of an experiment: what breaks, when, and whether it recovers.
+//! The faults to inject during an experiment.
 //!
-//! A kind of fault says in [`FaultKind`] what it does in acts ([`Act`]), which every cluster and the simulation can do, so
-//! that nothing else has to know it.
+//! Each [`FaultKind`] expands to primitive actions ([`Act`]). Backends and the simulator implement only those actions,
+//! so a new kind of fault does not require changes to them.
 
 mod event;
 mod kinds;
@@ -22,14 +22,14 @@ pub use moment::{Elapsed, Trigger};
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fault {
-    /// When it begins.
+    /// When the fault starts.
     pub at: Trigger,
-    /// The node it is done to.
+    /// The target node.
     pub node: NodeId,
-    /// What is done.
+    /// The kind of fault and its settings.
     #[serde(flatten)]
     pub kind: FaultKind,
-    /// When it ends. `None`: it lasts to the end of the run.
+    /// When the fault ends. If omitted, the fault is permanent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Trigger>,
 }
@@ -37,13 +37,11 @@ pub struct Fault {
 /// The beginning or the end of a fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FaultAction {
-    /// The node it is done to.
     pub node: NodeId,
-    /// What it is called.
     pub event: FaultEvent,
-    /// How it is done, for `faults.csv`.
+    /// The `detail` column of `faults.csv`.
     pub detail: Option<String>,
-    /// What is done, in this order.
+    /// The actions to perform, in order.
     pub acts: Vec<Act>,
 }
 
@@ -52,7 +50,7 @@ impl Fault {
         FaultAction { node: self.node, event: self.kind.event(), detail: self.kind.detail(), acts: self.kind.acts() }
     }
 
-    /// What ends it: its acts are undone, the last first.
+    /// The action that ends the fault by undoing its steps in reverse order.
     pub fn ending(&self) -> FaultAction {
         let event = self.kind.event();
         let acts = self.kind.acts().iter().rev().filter_map(|act| act.undone_by()).collect();

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// A moment of a run.
+/// A point in a run at which a fault starts or ends.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Trigger {
-    /// When the write of this number has been started, from 0; write 0 is before the load.
+    /// When the write with this zero-based number starts. 0 means before the first write.
     Write(u64),
-    /// So long after the start of the load; `0s` is before the load.
+    /// This long after the workload starts. `0s` means before the first write.
     After(Elapsed),
 }
 
@@ -25,7 +25,7 @@ pub enum Trigger {
 pub struct Elapsed(u32);
 
 impl Trigger {
-    /// Whether it is before the first write.
+    /// Whether the trigger fires before the first write.
     pub fn is_before_load(self) -> bool {
         matches!(self, Self::Write(0) | Self::After(Elapsed(0)))
     }
@@ -62,7 +62,6 @@ impl FromStr for Elapsed {
         let ms = number.trim().parse::<f64>().ok().filter(|_| plain).map(|number| number * scale);
         match ms {
             Some(ms) if (0.0..=f64::from(Self::LIMIT_MS)).contains(&ms) => {
-                // In range, as just tested.
                 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "0 to an hour")]
                 let ms = ms.round() as u32;
                 Ok(Self(ms))

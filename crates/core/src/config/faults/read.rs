@@ -1,4 +1,4 @@
-//! Reads `[[experiment.NAME.fault]]`, each problem with its place.
+//! Reads and validates `[[experiment.NAME.fault]]`.
 
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IntoDeserializer};
@@ -14,12 +14,12 @@ use crate::config::setting::Setting;
 use crate::model::{Accepted, NodeId, one_of, ranged_integer};
 
 ranged_integer!(
-    /// What a slow link adds, in milliseconds.
+    /// The delay added by a `slow` fault, in milliseconds.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     AddedMillis(u32), "an added delay in milliseconds", 1..=3_600_000
 );
 
-/// The faults of an experiment, in the order of the file. A wrong one is reported and left out.
+/// The faults in file order. Invalid faults are reported and skipped.
 impl Setting for Vec<Fault> {
     fn read(fields: &mut Fields<'_>, key: &'static str, default: Self, problems: &mut Problems<'_>) -> Self {
         let Some(list) = fields.take(key) else {
@@ -33,8 +33,8 @@ impl Setting for Vec<Fault> {
         let mut faults: Vec<Located<Fault>> = Vec::new();
         for table in tables {
             let mut table = fields.nested(table, format!("{path}."), problems);
-            let own = format!("{path}[{}]", faults.len());
-            let read = read_fault(&own, &mut table, problems);
+            let fault_path = format!("{path}[{}]", faults.len());
+            let read = read_fault(&fault_path, &mut table, problems);
             let span = table.span.clone();
             table.finish(problems);
             for value in read {
@@ -42,16 +42,16 @@ impl Setting for Vec<Fault> {
                 faults.push(Located { value, span: span.clone(), good: true });
             }
         }
-        check_together(&faults, &path, problems);
+        check_overlaps(&faults, &path, problems);
         faults.into_iter().map(|fault| fault.value).collect()
     }
 }
 
-/// Reads a fault, and remembers under `own` where its values stand. That of a zone is done to several nodes.
-fn read_fault(own: &str, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> Vec<Fault> {
+/// Reads one table and records its source locations under `fault_path`. A zone fault expands to one fault per node.
+fn read_fault(fault_path: &str, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> Vec<Fault> {
     let size = fields.size;
     let node = (!fields.has("zone")).then(|| ("node", node_names(size)));
-    let needed = [Some(("at", moments(size))), node, Some(("kind", FaultEvent::kinds()))];
+    let needed = [Some(("at", accepted_triggers(size))), node, Some(("kind", FaultEvent::kinds()))];
     for (key, accepted) in needed.into_iter().flatten() {
         fields.require(key, &accepted, problems);
     }
@@ -78,9 +78,9 @@ fn read_fault(own: &str, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -
         return read_zone(&zone, &kind, size, &fields.path, problems).into_iter().map(fault).collect();
     }
     let Some(node) = node else { return Vec::new() };
-    problems.record(format!("{own}.node"), node.span.clone());
+    problems.record(format!("{fault_path}.node"), node.span.clone());
     if let Some(until) = &until {
-        problems.record(format!("{own}.until"), until.span.clone());
+        problems.record(format!("{fault_path}.until"), until.span.clone());
     }
     if let Some(refusal) = kind.refusal_of_leader().filter(|_| node.value.is_leader()) {
         problems.add(node.span.clone(), format!("{}node{refusal}", fields.path));
@@ -88,7 +88,7 @@ fn read_fault(own: &str, fields: &mut Fields<'_>, problems: &mut Problems<'_>) -
     vec![fault(node.value)]
 }
 
-/// Reads `kind`, and the keys that only one kind has.
+/// Reads `kind` and the keys specific to that kind.
 fn read_kind(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<FaultKind> {
     let parse = |value: Spanned<DeValue<'_>>| FaultEvent::beginning(value.get_ref().as_str()?).ok();
     let kind = fields.parsed("kind", &FaultEvent::kinds(), problems, parse);
@@ -104,7 +104,7 @@ fn read_kind(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<Fau
     FaultKind::new(kind.value, from.value.or(Some(CutFrom::Leader)), delay.value.map(AddedMillis::get)).ok()
 }
 
-/// The value of a key that only faults beginning with `owner` have; of another kind it is reported.
+/// Reads a key that is valid only for faults of kind `owner`.
 fn read_key_of<T: Accepted + DeserializeOwned>(
     owner: FaultEvent,
     key: &'static str,
@@ -112,7 +112,7 @@ fn read_key_of<T: Accepted + DeserializeOwned>(
     fields: &mut Fields<'_>,
     problems: &mut Problems<'_>,
 ) -> Located<Option<T>> {
-    // Where the kind is wrong, the key's value may be as well.
+    // If the kind is invalid, still check the key's value.
     if chosen.is_none_or(|chosen| chosen == owner) {
         return fields.optional(key, problems);
     }
@@ -123,7 +123,8 @@ fn read_key_of<T: Accepted + DeserializeOwned>(
     Located { value: None, span: fields.span.clone(), good: true }
 }
 
-/// The nodes that a fault of a whole zone is done to: all in it, or, of a fault of links, those whose links to the leader leave it.
+/// The nodes affected by a zone fault. These are the zone's nodes, except that a link fault in the leader's zone
+/// affects the followers outside that zone.
 fn read_zone(
     zone: &Spanned<DeValue<'_>>,
     kind: &FaultKind,
@@ -150,21 +151,21 @@ fn read_zone(
     nodes
 }
 
-/// What `at` and `until` must be.
-fn moments(size: Size) -> String {
+/// Describes the accepted values of `at` and `until`.
+fn accepted_triggers(size: Size) -> String {
     let last = size.writes - 1;
     format!("the number of a write from 0 to {last}, or a time up to an hour such as \"3.5s\" or \"250ms\"")
 }
 
-/// What `node` must be.
+/// Describes the accepted values of `node`.
 fn node_names(size: Size) -> String {
     format!("\"leader\" or a follower, \"f1\" to \"f{}\"", size.followers)
 }
 
-/// A write's number that the load has, or a time.
+/// Reads a time, or the number of a write in the workload.
 fn read_trigger(fields: &mut Fields<'_>, key: &'static str, problems: &mut Problems<'_>) -> Option<Located<Trigger>> {
     let size = fields.size;
-    fields.parsed(key, &moments(size), problems, |value| match value.get_ref() {
+    fields.parsed(key, &accepted_triggers(size), problems, |value| match value.get_ref() {
         DeValue::String(text) => text.parse::<Elapsed>().ok().map(Trigger::After),
         DeValue::Integer(_) => {
             let write = u64::deserialize(value.into_deserializer()).ok();
@@ -184,18 +185,19 @@ fn may_follow(at: Trigger, until: Trigger) -> bool {
 }
 
 /// Reports faults that may overlap: one must end before the other begins.
-fn check_together(faults: &[Located<Fault>], path: &str, problems: &mut Problems<'_>) {
+fn check_overlaps(faults: &[Located<Fault>], path: &str, problems: &mut Problems<'_>) {
     for (index, fault) in faults.iter().enumerate() {
         let (later, span) = (&fault.value, &fault.span);
         for earlier in faults[..index].iter().map(|fault| &fault.value) {
-            if let (FaultKind::Slow(Slow { delay_ms: one }), FaultKind::Slow(other)) = (earlier.kind, later.kind)
+            if let (FaultKind::Slow(Slow { delay_ms: first_ms }), FaultKind::Slow(other)) = (earlier.kind, later.kind)
                 && earlier.node == later.node
-                && one != other.delay_ms
+                && first_ms != other.delay_ms
             {
-                let message = format!("{path}.delay_ms must be the same ({one}) in every slow fault of {}", later.node);
+                let message =
+                    format!("{path}.delay_ms must be the same ({first_ms}) in every slow fault of {}", later.node);
                 problems.add(span.clone(), message);
             }
-            if concern_the_same(earlier, later) && !are_apart(earlier, later) {
+            if share_target(earlier, later) && !are_disjoint(earlier, later) {
                 let message = format!(
                     "{path}: `{later}` may overlap `{earlier}`. One must end before the other begins, both with write \
                      numbers or both with times"
@@ -206,8 +208,8 @@ fn check_together(faults: &[Located<Fault>], path: &str, problems: &mut Problems
     }
 }
 
-/// Whether both are done to one node itself, or both to one link.
-fn concern_the_same(a: &Fault, b: &Fault) -> bool {
+/// Whether both faults affect the same node or the same link.
+fn share_target(a: &Fault, b: &Fault) -> bool {
     let on_node = |fault: &Fault| fault.kind.hides_the_node();
     let on_link = |fault: &Fault| fault.kind.works_on_links();
     let same_node = a.node == b.node;
@@ -215,7 +217,7 @@ fn concern_the_same(a: &Fault, b: &Fault) -> bool {
     (same_node && on_node(a) && on_node(b)) || (on_link(a) && on_link(b) && (same_node || all_links(a) || all_links(b)))
 }
 
-fn are_apart(a: &Fault, b: &Fault) -> bool {
+fn are_disjoint(a: &Fault, b: &Fault) -> bool {
     let before = |first: &Fault, second: &Fault| {
         first.until.is_some_and(|until| match (until, second.at) {
             (Trigger::Write(until), Trigger::Write(at)) => until <= at,

@@ -1,4 +1,4 @@
-//! A whole `experiments.toml`, with every problem in one go.
+//! Reads a whole `experiments.toml`, collecting all problems instead of stopping at the first.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -25,21 +25,20 @@ use crate::model::{ExperimentName, Followers, LinkOrder, SystemName};
 /// The newest `schema` of `experiments.toml` that this labctl reads.
 pub const SCHEMA: i64 = 1;
 
-/// A whole `experiments.toml`.
+/// A validated `experiments.toml`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Config {
-    /// What `labctl run all` runs; one of `experiments`.
+    /// The experiment that runs when `-e` is omitted. It is a key of `experiments`.
     pub default: ExperimentName,
-    /// Every experiment by its name.
     pub experiments: BTreeMap<ExperimentName, Experiment>,
-    /// Every table `[system.NAME]` by its name, also those that no experiment uses.
+    /// Every `[system.NAME]` table, including those that no experiment uses.
     pub systems: BTreeMap<SystemName, SystemConfig>,
-    /// What `labctl conformance` gives for its checks.
+    /// The grading scheme for `labctl conformance`.
     pub marking: Marking,
     pub swarm: SwarmSettings,
-    /// What cannot have the effect that it seems to have, in the order of the file.
+    /// Settings that are valid but probably unintended, in file order.
     pub warnings: Vec<Warning>,
-    /// How each file of measured delays was read, by the path of the setting that names it.
+    /// A description of each file of measured delays, keyed by the path of the setting that names the file.
     pub measured: BTreeMap<String, String>,
 }
 
@@ -47,13 +46,13 @@ impl Config {
     /// Reads and validates `path`; `kinds` are the systems that an experiment can measure.
     ///
     /// # Errors
-    /// [`ConfigError`] names the file and, for every problem in it, line, column and text.
+    /// If the file is unreadable or invalid. The error includes the location of every problem.
     pub fn read(path: &Path, kinds: &dyn SystemKinds) -> Result<Self, ConfigError> {
         let bytes = fs::read(path).map_err(|source| ConfigError::Read { path: path.into(), source })?;
         Self::from_bytes(bytes, path, kinds)
     }
 
-    /// The same of the content of a file that is, or would be, at `path`.
+    /// Like [`Self::read`], for content that is already in memory. Relative file names are resolved against `path`.
     ///
     /// # Errors
     /// As [`Self::read`].
@@ -86,7 +85,7 @@ impl Config {
     }
 }
 
-/// The text of a file, which TOML wants in UTF-8.
+/// Decodes a file as UTF-8, which TOML requires.
 fn text(content: Vec<u8>) -> Result<String, Problem> {
     if let Some(refusal) = refuse_pointer(&content) {
         return Err(Problem::at(&String::from_utf8_lossy(&content), 0..0, refusal));
@@ -101,7 +100,7 @@ fn text(content: Vec<u8>) -> Result<String, Problem> {
     })
 }
 
-/// What is wrong where TOML cannot be read. Its parser knows no characters that only look like those it expects.
+/// Explains a syntax error. Unlike the TOML parser, it recognizes look-alike characters and Markdown fences.
 fn syntax_problem(input: &str, error: &toml::de::Error) -> Problem {
     let span = error.span().unwrap_or(0..0);
     let line_start = input[..input.floor_char_boundary(span.start)].rfind('\n').map_or(0, |newline| newline + 1);
@@ -123,7 +122,7 @@ fn syntax_problem(input: &str, error: &toml::de::Error) -> Problem {
 /// an experiment can measure.
 ///
 /// # Errors
-/// Every problem of the file, in its order; the list is never empty.
+/// Every problem, in file order; the list is never empty.
 pub fn parse(input: &str, read_file: ReadFile<'_>, kinds: &dyn SystemKinds) -> Result<Config, Vec<Problem>> {
     let root = DeTable::parse(input).map_err(|error| vec![syntax_problem(input, &error)])?;
     let mut problems = Problems::new(input, read_file);
@@ -210,13 +209,13 @@ fn read_experiment(
     problems: &mut Problems<'_>,
 ) -> Experiment {
     let Size { followers, writes } = fields.size;
-    // A size that is wrong is one mistake: nothing is refused for lying beyond the default in its place.
+    // Replace an invalid size with the maximum, so that one mistake does not cause range errors in other settings.
     let is_given = |keys: &[&str]| fields.peek::<IgnoredAny>(keys).is_some();
-    let most_followers = if is_given(&["followers"]) { Followers::constant(Followers::MAX) } else { followers };
-    let most_writes = if is_given(&["workload", "writes"]) { WriteCount::MAX } else { writes };
+    let fallback_followers = if is_given(&["followers"]) { Followers::constant(Followers::MAX) } else { followers };
+    let fallback_writes = if is_given(&["workload", "writes"]) { WriteCount::MAX } else { writes };
     fields.size = Size {
-        followers: fields.peek(&["followers"]).unwrap_or(most_followers),
-        writes: fields.peek(&["workload", "writes"]).map_or(most_writes, WriteCount::get),
+        followers: fields.peek(&["followers"]).unwrap_or(fallback_followers),
+        writes: fields.peek(&["workload", "writes"]).map_or(fallback_writes, WriteCount::get),
     };
     let system = systems.choose(fields, problems);
     let mut default = Experiment { system: system.clone().unwrap_or_default(), ..Experiment::default() };
@@ -230,7 +229,7 @@ fn read_experiment(
     experiment.workload = experiment.workload.resolved();
     let capabilities = system.and_then(|_| systems.check(&fields.path, &experiment, problems));
     checks::warn(name, &fields.path, &experiment, capabilities, problems);
-    // A system that delays each copy itself, by its own variables, lets them overtake as the lab's node does.
+    // A system that delays each message itself can reorder messages, as labnode does.
     if experiment.system != SystemConfig::default() && capabilities.is_some_and(|known| known.own_delays) {
         experiment.network.link.get_or_insert(LinkOrder::Independent);
     }

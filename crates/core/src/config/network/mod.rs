@@ -1,4 +1,4 @@
-//! `[experiment.NAME.network]`: how long messages take, and what happens to late ones.
+//! `[experiment.NAME.network]`: message delays, timeouts and ordering.
 
 mod nodes;
 
@@ -16,58 +16,57 @@ use crate::model::{
 pub use nodes::FollowerNetwork;
 
 settings! {
-    /// Injected delays, time limits, and what followers do with late writes.
+    /// Injected delays, timeouts, and the handling of writes that arrive out of order.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub struct Network {
-        /// Delay of a write on its way to a follower.
+        /// Distribution of the replication delay from leader to follower. Replaces `min_delay_ms` and `max_delay_ms`.
         #[serde(flatten, with = "delay")]
         #[cfg_attr(feature = "schema", schemars(schema_with = "crate::model::schema::network_delay"))]
         delay: Distribution = delay::lab_delay();
-        /// Delay of an acknowledgement on its way back. `None`: it takes no time.
+        /// Distribution of the acknowledgement delay from follower to leader.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(feature = "schema", schemars(schema_with = "crate::model::schema::delay"))]
         ack_delay: Option<Distribution> = None;
-        /// What differs for single followers.
+        /// Overrides for individual followers.
         #[serde(default, skip_serializing_if = "is_default")]
         follower: BTreeMap<NodeId, FollowerNetwork> = BTreeMap::new();
-        /// Whether a link keeps copies in order, as one connection does. `None`: as the system has it.
+        /// Whether a link delivers messages in order, like a TCP connection, or delays each one independently.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(feature = "schema", schemars(schema_with = "crate::model::schema::link"))]
         link: Option<LinkOrder> = None, words_if_given "{} links";
-        /// How long an ordered link's delay stays as it is. `None`: a tenth of the delay's 99th
-        /// percentile, at least 1 ms.
+        /// How long an ordered link keeps one delay before drawing the next.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(feature = "schema", schemars(schema_with = "crate::model::schema::millis"))]
         coherence_ms: Option<Coherence> = None, words_if_given "a new delay every {} ms";
-        /// Time limit of one replication, injected delays included.
+        /// Timeout for one replication message, including injected delays.
         replication_timeout_s: Timeout = Timeout::constant(2.0), words_if_changed "replication timeout {} s";
-        /// Time limit of one client write.
+        /// Timeout for one client write.
         global_request_timeout_s: Timeout = Timeout::constant(5.0), words_if_changed "request timeout {} s";
-        /// Which of two writes to a key a follower keeps.
+        /// Whether a follower keeps the write that arrives last or the write with the highest version.
         #[cfg_attr(feature = "schema", schemars(schema_with = "crate::model::schema::order"))]
         order: ReplicationOrder = ReplicationOrder::Arrival, words "{} order";
-        /// What the leader does for a follower that lacks writes.
+        /// Whether the leader sends a snapshot to a follower that has missed writes.
         #[serde(default, skip_serializing_if = "is_default")]
         #[cfg_attr(feature = "schema", schemars(schema_with = "crate::model::schema::catch_up"))]
         catch_up: CatchUp = CatchUp::Off, words_if_changed "catch-up by {}";
-        /// Which nodes fail together: { east = ["leader", "f1"], west = ["f2"] }. Limits and faults name them.
+        /// Groups of nodes that fail together, for limits and faults: `{ east = ["leader", "f1"], west = ["f2"] }`.
         #[serde(skip)]
         zones: Zones = Zones::default();
     }
 }
 
 ranged_number!(
-    /// A time limit in seconds, from a millisecond to an hour.
+    /// A timeout in seconds, from a millisecond to an hour.
     Timeout, "a time limit", "a number of seconds", 0.001..=3_600.0
 );
 ranged_number!(
-    /// For how many milliseconds an ordered link has one delay: from a microsecond to an hour.
+    /// How long an ordered link keeps one delay, in milliseconds, from a microsecond to an hour.
     Coherence, "a time", "a number of milliseconds", 0.001..=3_600_000.0
 );
 
 impl Timeout {
-    /// The limit with this number of seconds, for constants in the code.
+    /// Creates a timeout from a constant number of seconds.
     ///
     /// # Panics
     /// When it is out of range.
@@ -95,13 +94,17 @@ impl Coherence {
     }
 }
 
-/// The chance that a message takes longer than what is called a link's longest delay.
-const LONGER: f64 = 0.000_1;
+/// The tail probability that [`Network::longest_delay`] ignores.
+const IGNORED_TAIL: f64 = 0.000_1;
 
 impl Network {
-    /// The longest that a message of any link takes, nearly always.
+    /// A practical upper bound on the round-trip time of any link, using the 99.99th percentile in each direction.
     pub fn longest_delay(&self, followers: u32) -> Duration {
-        let longest_ms = self.links(followers).iter().map(|link| both_ways_ms(link, 1.0 - LONGER)).fold(0.0, f64::max);
+        let longest_ms = self
+            .links(followers)
+            .iter()
+            .map(|link| round_trip_quantile_ms(link, 1.0 - IGNORED_TAIL))
+            .fold(0.0, f64::max);
         Duration::from_secs_f64(longest_ms / 1_000.0)
     }
 
@@ -110,24 +113,24 @@ impl Network {
         (0..followers).map(|index| self.link(NodeId::Follower(index))).collect()
     }
 
-    /// The delays of a follower without settings of its own.
+    /// The delays of a follower without overrides.
     pub fn common_link(&self) -> LinkDelays {
         LinkDelays { write: self.delay.clone(), ack: self.ack_delay.clone() }
     }
 
     fn link(&self, follower: NodeId) -> LinkDelays {
         let common = self.common_link();
-        let Some(own) = self.follower.get(&follower) else {
+        let Some(overrides) = self.follower.get(&follower) else {
             return common;
         };
         LinkDelays {
-            write: own.delay.clone().unwrap_or(common.write).plus(own.extra_ms),
-            ack: own.ack_delay.clone().or(common.ack),
+            write: overrides.delay.clone().unwrap_or(common.write).plus(overrides.extra_ms),
+            ack: overrides.ack_delay.clone().or(common.ack),
         }
     }
 
-    /// The distribution of every write's delay, if all followers have the same one and their
-    /// acknowledgements take no time. Order statistics need both.
+    /// The delay distribution shared by all followers, provided that acknowledgements are instant. Predictions from
+    /// order statistics require both conditions.
     pub fn common_delay(&self, followers: u32) -> Option<Distribution> {
         let links = self.links(followers);
         let first = links.first()?;
@@ -135,39 +138,39 @@ impl Network {
         is_common.then(|| first.write.clone())
     }
 
-    /// Whether acknowledgements from this many followers take no time.
+    /// Whether no acknowledgement is delayed.
     pub fn has_instant_acks(&self, followers: u32) -> bool {
         self.links(followers).iter().all(|link| is_instant(link.ack.as_ref()))
     }
 
-    /// Whether the delays of this many followers never change.
+    /// Whether every link has a constant delay.
     pub fn has_constant_delays(&self, followers: u32) -> bool {
         let is_constant = |delay: &Distribution| delay.as_constant_ms().is_some();
         let links = self.links(followers);
         links.iter().all(|link| is_constant(&link.write) && link.ack.as_ref().is_none_or(is_constant))
     }
 
-    /// Whether any message to or from this many followers is delayed.
+    /// Whether any link has a delay in either direction.
     pub fn has_delays(&self, followers: u32) -> bool {
         self.links(followers).iter().any(|link| !is_instant(Some(&link.write)) || !is_instant(link.ack.as_ref()))
     }
 
-    /// Every delay of a network with this number of followers in one line, e.g. `0 to 1000 ms` or `log-normal (...),
-    /// acknowledgements ...; f3: ...`.
+    /// Describes all delays in one line, such as `0 to 1000 ms; f3: 1500 ms more`.
     pub fn delays_in_words(&self, followers: Followers) -> String {
         let common = self.has_common_delays(followers).then(|| self.common_delays_in_words());
         common.into_iter().chain(self.overrides_in_words()).collect::<Vec<_>>().join("; ")
     }
 
-    /// Whether a link of some follower has the delays that are not said follower by follower.
+    /// Whether at least one follower uses the network-wide delays.
     pub fn has_common_delays(&self, followers: Followers) -> bool {
-        let has_own =
-            |own: &FollowerNetwork| own.delay.is_some() && (self.ack_delay.is_none() || own.ack_delay.is_some());
-        let own = self.follower.values().filter(|own| has_own(own)).count();
-        u32::try_from(own).is_ok_and(|own| own < followers.get())
+        let overrides_all = |overrides: &FollowerNetwork| {
+            overrides.delay.is_some() && (self.ack_delay.is_none() || overrides.ack_delay.is_some())
+        };
+        let overrides = self.follower.values().filter(|overrides| overrides_all(overrides)).count();
+        u32::try_from(overrides).is_ok_and(|overrides| overrides < followers.get())
     }
 
-    /// The delays of followers without settings of their own.
+    /// Describes the network-wide delays.
     pub fn common_delays_in_words(&self) -> String {
         let write = self.delay.in_words();
         match &self.ack_delay {
@@ -177,23 +180,24 @@ impl Network {
         }
     }
 
-    /// What differs for single followers, e.g. `f3 and f4: 1500 ms more`.
+    /// Describes the per-follower overrides, such as `f3 and f4: 1500 ms more`.
     pub fn overrides_in_words(&self) -> Vec<String> {
-        let mut said: Vec<(&FollowerNetwork, Vec<String>)> = Vec::new();
-        for (follower, own) in &self.follower {
-            match said.iter_mut().find(|(known, _)| *known == own) {
+        let mut groups: Vec<(&FollowerNetwork, Vec<String>)> = Vec::new();
+        for (follower, overrides) in &self.follower {
+            match groups.iter_mut().find(|(known, _)| *known == overrides) {
                 Some((_, followers)) => followers.push(follower.to_string()),
-                None => said.push((own, vec![follower.to_string()])),
+                None => groups.push((overrides, vec![follower.to_string()])),
             }
         }
-        said.into_iter()
-            .map(|(own, followers)| format!("{}: {}", followers.join(" and "), override_in_words(own)))
+        groups
+            .into_iter()
+            .map(|(overrides, followers)| format!("{}: {}", followers.join(" and "), override_in_words(overrides)))
             .collect()
     }
 }
 
-/// A quantile of the time that a copy takes, and that of its acknowledgement, added up.
-pub(super) fn both_ways_ms(link: &LinkDelays, share: f64) -> f64 {
+/// The sum of the replication delay's quantile and the acknowledgement delay's quantile.
+pub(super) fn round_trip_quantile_ms(link: &LinkDelays, share: f64) -> f64 {
     link.write.quantile_ms(share) + link.ack.as_ref().map_or(0.0, |ack| ack.quantile_ms(share))
 }
 
@@ -201,13 +205,13 @@ fn is_instant(delay: Option<&Distribution>) -> bool {
     delay.is_none_or(|delay| delay.as_constant_ms() == Some(0.0))
 }
 
-fn override_in_words(own: &FollowerNetwork) -> String {
-    let is_same = own.delay.is_some() && own.delay == own.ack_delay;
-    let ack = own.ack_delay.as_ref().filter(|_| !is_same);
+fn override_in_words(overrides: &FollowerNetwork) -> String {
+    let is_same = overrides.delay.is_some() && overrides.delay == overrides.ack_delay;
+    let ack = overrides.ack_delay.as_ref().filter(|_| !is_same);
     let each_way = if is_same { " each way" } else { "" };
     let parts = [
-        own.delay.as_ref().map(|delay| format!("{}{each_way}", delay.in_words())),
-        (!own.extra_ms.is_zero()).then(|| format!("{} ms more", own.extra_ms)),
+        overrides.delay.as_ref().map(|delay| format!("{}{each_way}", delay.in_words())),
+        (!overrides.extra_ms.is_zero()).then(|| format!("{} ms more", overrides.extra_ms)),
         ack.map(|ack| format!("acknowledgements {}", ack.in_words())),
     ];
     let parts: Vec<String> = parts.into_iter().flatten().collect();

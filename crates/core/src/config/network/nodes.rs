@@ -1,4 +1,4 @@
-//! `[experiment.NAME.network.follower.fI]`, what differs for one follower, and `zones`, which nodes fail together.
+//! Per-node network settings: `[experiment.NAME.network.follower.fN]` and `zones`.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::config::setting::{Setting, settings};
 use crate::model::{Distribution, Millis, NodeId, Zones};
 
 settings! {
-    /// What differs for one follower.
+    /// Network overrides for one follower.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub struct FollowerNetwork {
@@ -17,7 +17,7 @@ settings! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(feature = "schema", schemars(schema_with = "crate::model::schema::delay"))]
         delay: Option<Distribution> = None;
-        /// Replaces the network's delay of acknowledgements.
+        /// Replaces the network's acknowledgement delay.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(feature = "schema", schemars(schema_with = "crate::model::schema::delay"))]
         ack_delay: Option<Distribution> = None;
@@ -36,10 +36,10 @@ impl Setting for BTreeMap<NodeId, FollowerNetwork> {
         for (key, value) in std::mem::take(&mut table.table) {
             match key.get_ref().parse::<NodeId>() {
                 Ok(node) if !node.is_leader() && node.is_in(followers) => {
-                    let mut own = table.nested(value, format!("{}{node}.", table.path), problems);
+                    let mut overrides = table.nested(value, format!("{}{node}.", table.path), problems);
                     problems.record(format!("{}{node}", table.path), key.span());
-                    read.insert(node, FollowerNetwork::read_from(&mut own, FollowerNetwork::default(), problems));
-                    own.finish(problems);
+                    read.insert(node, FollowerNetwork::read_from(&mut overrides, FollowerNetwork::default(), problems));
+                    overrides.finish(problems);
                 }
                 _ => {
                     let path = table.path.trim_end_matches('.');
@@ -55,7 +55,7 @@ impl Setting for BTreeMap<NodeId, FollowerNetwork> {
 impl Setting for Zones {
     fn read(fields: &mut Fields<'_>, key: &'static str, default: Self, problems: &mut Problems<'_>) -> Self {
         let zones = read_zones(fields, key, default, problems);
-        // Faults name them.
+        // Faults are read later and may refer to the zones.
         problems.zones.clone_from(&zones);
         zones
     }

@@ -8,32 +8,32 @@ fn json(network: &Network) -> String {
     serde_json::to_string(network).unwrap()
 }
 
-fn of(text: &str) -> Distribution {
+fn distribution(text: &str) -> Distribution {
     text.parse().unwrap()
 }
 
 #[test]
-fn a_uniform_network_is_written_as_it_always_was() {
+fn the_default_network_keeps_its_serialized_form() {
     assert_eq!(
         json(&Network::default()),
         r#"{"min_delay_ms":0,"max_delay_ms":1000,"replication_timeout_s":2.0,"global_request_timeout_s":5.0,"order":"arrival"}"#
     );
-    // What manifests of the lab have said from the beginning.
+    // The lab's hash must never change, because saved manifests contain it.
     let sha256 = crate::data::config_sha256(&Experiment::default()).unwrap();
     assert_eq!(sha256, "c1e82dba6f6ee7b85d32583183afe9b9bf2c105d98d569cea6834597aaae79cb");
 }
 
 #[test]
-fn every_network_survives_its_manifest() {
+fn a_network_round_trips_through_json() {
     let far = FollowerNetwork {
-        delay: Some(of("lognormal(90,0.2)")),
-        ack_delay: Some(of("constant(3)")),
+        delay: Some(distribution("lognormal(90,0.2)")),
+        ack_delay: Some(distribution("constant(3)")),
         ..FollowerNetwork::default()
     };
     let slow = FollowerNetwork { extra_ms: 1500.0.try_into().unwrap(), ..FollowerNetwork::default() };
     let network = Network {
-        delay: of("2.5+mixture(0.38*pareto(1.05,1.51),0.62*exponential(5.46))"),
-        ack_delay: Some(of("empirical(1,2,2.5,9)")),
+        delay: distribution("2.5+mixture(0.38*pareto(1.05,1.51),0.62*exponential(5.46))"),
+        ack_delay: Some(distribution("empirical(1,2,2.5,9)")),
         follower: [(NodeId::Follower(4), far), (NodeId::Follower(2), slow)].into(),
         catch_up: CatchUp::Snapshot,
         ..Network::default()
@@ -45,7 +45,7 @@ fn every_network_survives_its_manifest() {
 }
 
 #[test]
-fn links_that_are_left_out_leave_no_trace_and_others_survive_their_manifest() {
+fn link_settings_are_serialized_only_when_set() {
     assert!(!json(&Network::default()).contains("link") && !json(&Network::default()).contains("coherence"));
     let network =
         Network { link: Some(LinkOrder::Ordered), coherence_ms: Some(2.5.try_into().unwrap()), ..Network::default() };
@@ -58,10 +58,10 @@ fn links_that_are_left_out_leave_no_trace_and_others_survive_their_manifest() {
 
 #[test]
 fn a_uniform_delay_in_whole_milliseconds_has_one_form() {
-    let as_distribution = json(&Network { delay: of("uniform(0,1000)"), ..Network::default() });
+    let as_distribution = json(&Network { delay: distribution("uniform(0,1000)"), ..Network::default() });
     assert_eq!(as_distribution, json(&Network::default()));
     for other in ["uniform(0,0.5)", "1+uniform(0,1)", "constant(1)"] {
-        let network = Network { delay: of(other), ..Network::default() };
+        let network = Network { delay: distribution(other), ..Network::default() };
         assert!(json(&network).starts_with(r#"{"delay":{"kind""#), "{other}");
         assert_eq!(serde_json::from_str::<Network>(&json(&network)).unwrap(), network);
     }
@@ -78,11 +78,15 @@ fn a_manifest_with_both_forms_or_none_is_refused() {
 }
 
 #[test]
-fn links_are_the_networks_but_for_overrides() {
+fn follower_overrides_replace_the_common_delays() {
     let slow = FollowerNetwork { extra_ms: 10.0.try_into().unwrap(), ..FollowerNetwork::default() };
-    let far = FollowerNetwork { delay: Some(of("constant(90)")), ack_delay: Some(of("constant(80)")), ..slow.clone() };
+    let far = FollowerNetwork {
+        delay: Some(distribution("constant(90)")),
+        ack_delay: Some(distribution("constant(80)")),
+        ..slow.clone()
+    };
     let network = Network {
-        delay: of("constant(5)"),
+        delay: distribution("constant(5)"),
         follower: [(NodeId::Follower(1), slow), (NodeId::Follower(2), far)].into(),
         ..Network::default()
     };
@@ -91,26 +95,30 @@ fn links_are_the_networks_but_for_overrides() {
     assert_eq!(shown(&links[0]), ("constant(5)".to_owned(), None));
     assert_eq!(shown(&links[1]), ("10+constant(5)".to_owned(), None));
     assert_eq!(shown(&links[2]), ("10+constant(90)".to_owned(), Some("constant(80)".to_owned())));
-    assert_eq!((network.common_delay(3), network.common_delay(1)), (None, Some(of("constant(5)"))));
+    assert_eq!((network.common_delay(3), network.common_delay(1)), (None, Some(distribution("constant(5)"))));
 }
 
 #[test]
-fn an_acknowledgement_that_takes_no_time_is_none() {
-    let instant = Network { ack_delay: Some(of("constant(0)")), ..Network::default() };
-    assert_eq!(instant.common_delay(5), Some(of("uniform(0,1000)")));
-    let late = Network { ack_delay: Some(of("constant(1)")), delay: of("constant(0)"), ..Network::default() };
+fn a_zero_ack_delay_counts_as_no_delay() {
+    let instant = Network { ack_delay: Some(distribution("constant(0)")), ..Network::default() };
+    assert_eq!(instant.common_delay(5), Some(distribution("uniform(0,1000)")));
+    let late = Network {
+        ack_delay: Some(distribution("constant(1)")),
+        delay: distribution("constant(0)"),
+        ..Network::default()
+    };
     assert_eq!((late.common_delay(5), late.has_delays(5)), (None, true));
-    assert!(!Network { delay: of("uniform(0,0)"), ..instant }.has_delays(5));
+    assert!(!Network { delay: distribution("uniform(0,0)"), ..instant }.has_delays(5));
 }
 
 #[test]
 fn networks_in_words() {
     assert_eq!(Network::default().delays_in_words(Followers::constant(5)), "0 to 1000 ms");
-    let far = FollowerNetwork { delay: Some(of("lognormal(90,0.2)")), ..FollowerNetwork::default() };
+    let far = FollowerNetwork { delay: Some(distribution("lognormal(90,0.2)")), ..FollowerNetwork::default() };
     let slow = FollowerNetwork { extra_ms: 1500.0.try_into().unwrap(), ..FollowerNetwork::default() };
     let network = Network {
-        delay: of("mixture(0.38*pareto(1.05,1.51),0.62*exponential(5.46448087431694))"),
-        ack_delay: Some(of("1+constant(3)")),
+        delay: distribution("mixture(0.38*pareto(1.05,1.51),0.62*exponential(5.46448087431694))"),
+        ack_delay: Some(distribution("1+constant(3)")),
         follower: [
             (NodeId::Follower(4), far),
             (NodeId::Follower(2), slow),
@@ -125,13 +133,13 @@ fn networks_in_words() {
          plus 1 ms; f1: as the others; f3: 1500 ms more; f5: log-normal (median 90 ms, sigma 0.2)"
     );
     let far = FollowerNetwork {
-        delay: Some(of("constant(9)")),
-        ack_delay: Some(of("constant(9)")),
+        delay: Some(distribution("constant(9)")),
+        ack_delay: Some(distribution("constant(9)")),
         ..FollowerNetwork::default()
     };
     let network = Network {
-        delay: of("constant(0)"),
-        ack_delay: Some(of("uniform(0,0)")),
+        delay: distribution("constant(0)"),
+        ack_delay: Some(distribution("uniform(0,0)")),
         follower: [(NodeId::Follower(1), far.clone()), (NodeId::Follower(4), far)].into(),
         ..Network::default()
     };

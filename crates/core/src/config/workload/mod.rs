@@ -1,4 +1,4 @@
-//! `[experiment.NAME.workload]`: the load.
+//! `[experiment.NAME.workload]`: the number, timing and keys of the writes.
 
 use clap::ValueEnum;
 use rand::RngExt;
@@ -13,39 +13,40 @@ settings! {
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
     pub struct Workload {
-        /// Number of writes.
+        /// Number of writes per quorum.
         writes: WriteCount = WriteCount::constant(100), words "{} writes";
-        /// Most writes in flight at a time.
+        /// Maximum number of writes in flight.
         concurrency: Concurrency = Concurrency::constant(10), words "{} at a time";
         /// Number of keys.
         keys: KeyCount = KeyCount::constant(10), words "{} keys";
-        /// When the next write starts.
+        /// When a write starts: when another ends (`window`), after the previous batch (`batch`), or on a schedule
+        /// (`open`).
         pacing: Pacing = Pacing::Window, words "{} pacing";
-        /// Length of each written value: it begins with the write's number and is filled up. 0: no filling.
+        /// Length of each value, which is the write's number followed by padding. 0 disables padding.
         #[serde(default, skip_serializing_if = "is_default")]
         value_bytes: ValueBytes = ValueBytes::default(), words_if_changed "values of {} bytes";
-        /// Which key each write sets.
+        /// How keys are chosen: round-robin, uniformly at random, or from a Zipf distribution.
         #[serde(default, skip_serializing_if = "is_default")]
         key_order: KeyOrder = KeyOrder::Rotation, words_if_changed "keys by {}";
-        /// How much more often the first keys are written, if `key_order` is `zipf`.
+        /// Skew of the key distribution, if `key_order` is `zipf`.
         #[serde(default, skip_serializing_if = "is_default")]
         zipf_exponent: Option<ZipfExponent> = None, words_if_given "Zipf exponent {}";
-        /// How many writes are to start in a second, if pacing is `open`.
+        /// Writes started per second. Required if `pacing` is `open`.
         #[serde(default, skip_serializing_if = "is_default")]
         rate_per_s: Option<Rate> = None, words_if_given "{} writes a second";
-        /// How far apart they are to start.
+        /// Spacing of the start times, if `pacing` is `open`.
         #[serde(default, skip_serializing_if = "is_default")]
         arrivals: Option<Arrivals> = None, words_if_given "{} arrivals";
     }
 }
 
 ranged_integer!(
-    /// Number of writes of a run.
+    /// Number of writes per run.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     WriteCount(u32), "the number of writes", 1..=10_000_000
 );
 ranged_integer!(
-    /// Most writes in flight at a time.
+    /// Maximum number of writes in flight.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     Concurrency(u32), "the concurrency", 1..=10_000
 );
@@ -55,14 +56,14 @@ ranged_integer!(
     KeyCount(u32), "the number of keys", 1..=1_000_000
 );
 ranged_integer!(
-    /// Length of each written value in bytes, or 0 for the shortest.
+    /// Length of each value in bytes, or 0 for no padding.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     #[derive(Default)]
     ValueBytes(u32), "the length of a value in bytes", 0..=65_536
 );
 
 ranged_integer!(
-    /// How many writes are to start in a second.
+    /// Writes started per second.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     Rate(u32), "the rate", 1..=1_000_000
 );
@@ -72,7 +73,7 @@ ranged_number!(
 );
 
 impl Default for ZipfExponent {
-    /// The one of YCSB: B. F. Cooper et al., "Benchmarking cloud serving systems with YCSB", SoCC 2010.
+    /// The YCSB default: B. F. Cooper et al., "Benchmarking cloud serving systems with YCSB", SoCC 2010.
     fn default() -> Self {
         Self(0.99)
     }
@@ -83,11 +84,11 @@ impl Default for ZipfExponent {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Pacing {
-    /// As soon as one ends
+    /// As soon as another write ends
     Window,
-    /// In batches: a batch starts when all of the one before have ended
+    /// In batches, each starting when the previous batch has ended
     Batch,
-    /// At its time, `rate_per_s` in a second, whether or not those before have ended
+    /// On a schedule of `rate_per_s` writes per second, even if earlier writes are still in flight
     Open,
 }
 
@@ -98,10 +99,10 @@ choice!(Pacing);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Arrivals {
-    /// As those of many clients that know nothing of each other: a Poisson process
+    /// A Poisson process, which models many independent clients
     #[default]
     Poisson,
-    /// At equal distances
+    /// At equal intervals
     Constant,
 }
 
@@ -115,15 +116,15 @@ pub enum KeyOrder {
     /// Write i sets key k(i mod keys)
     #[default]
     Rotation,
-    /// Each key is as likely as every other
+    /// Uniformly at random
     Random,
-    /// Key k(i) is drawn with a chance proportional to 1 / (i + 1) ^ `zipf_exponent`
+    /// Key k(i) has a probability proportional to 1 / (i + 1) ^ `zipf_exponent`
     Zipf,
 }
 
 choice!(KeyOrder);
 
-/// The concurrency of an open loop that leaves it out: far more than are in flight while a system keeps up.
+/// The default concurrency of an open loop. It is high enough not to throttle a system that keeps up.
 const OPEN_CONCURRENCY: Concurrency = Concurrency::constant(1_000);
 
 impl Workload {
@@ -136,18 +137,18 @@ impl Workload {
         }
     }
 
-    /// The same with what only its pacing and its order of keys have, where that was left out.
+    /// Fills in the defaults that depend on the pacing and the key order.
     pub(super) fn resolved(self) -> Self {
         let arrivals = || (self.pacing == Pacing::Open).then(Arrivals::default);
         let exponent = || (self.key_order == KeyOrder::Zipf).then(ZipfExponent::default);
         Self { arrivals: self.arrivals.or_else(arrivals), zipf_exponent: self.zipf_exponent.or_else(exponent), ..self }
     }
 
-    /// When each write is to start, by write: microseconds from the start of the load, in ascending order. The same at
-    /// every quorum, and of the seed if arrivals are random. `None` of a closed loop, where writes start as others end.
+    /// The scheduled start of each write, relative to the start of the workload and in ascending order. The schedule
+    /// depends on the seed but not on the quorum. Returns `None` for a closed loop, which has no schedule.
     pub fn intended_starts(&self, seed: u64) -> Option<Vec<Micros>> {
         let rate = f64::from(self.rate_per_s.filter(|_| self.pacing == Pacing::Open)?.get());
-        // A rate is above 0, as the distribution asks.
+        // `Exp::new` cannot fail, because the rate is positive.
         let gaps_s = Exp::new(rate).ok().filter(|_| self.arrivals.unwrap_or_default() == Arrivals::Poisson);
         let mut rng = named_stream(seed, "load: arrivals");
         let mut at_s = 0.0;
@@ -161,8 +162,7 @@ impl Workload {
         Some((0..self.writes.get()).map(start).collect())
     }
 
-    /// The number of the key that each write sets, by write: below `keys`. The same at every quorum; of the seed if
-    /// keys are drawn.
+    /// The index of the key that each write sets. The sequence depends on the seed but not on the quorum.
     pub fn key_numbers(&self, seed: u64) -> Vec<u32> {
         let (writes, keys) = (self.writes.get(), self.keys.get());
         let mut rng = named_stream(seed, "load: keys");
@@ -171,9 +171,9 @@ impl Workload {
             KeyOrder::Random => (0..writes).map(|_| rng.random_range(0..keys)).collect(),
             KeyOrder::Zipf => {
                 let exponent = self.zipf_exponent.unwrap_or_default();
-                // The bounds of both settings are within those of the distribution.
+                // `Zipf::new` accepts every valid value of both settings.
                 let ranks = Zipf::new(f64::from(keys), exponent.0).ok();
-                // Ranks are whole numbers from 1 to `keys`.
+                // Ranks are integers from 1 to `keys`.
                 let mut draw = || ranks.map_or(0, |ranks| ranks.sample(&mut rng) as u32 - 1);
                 (0..writes).map(|_| draw()).collect()
             }

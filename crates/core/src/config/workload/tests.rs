@@ -9,7 +9,7 @@ fn open(arrivals: Arrivals) -> Workload {
 }
 
 #[test]
-fn a_closed_loop_intends_no_starts() {
+fn a_closed_loop_has_no_schedule() {
     assert_eq!(Workload::default().intended_starts(42), None);
 }
 
@@ -48,22 +48,22 @@ fn counts(key_order: KeyOrder, writes: i64, keys: i64) -> Vec<f64> {
     counts
 }
 
-/// Pearson's statistic against these chances.
-fn chi_squared(counts: &[f64], chance: impl Fn(usize) -> f64) -> f64 {
+/// Pearson's chi-squared statistic for the expected probabilities.
+fn chi_squared(counts: &[f64], probability: impl Fn(usize) -> f64) -> f64 {
     let n: f64 = counts.iter().sum();
-    let term = |(key, count): (usize, &f64)| (count - n * chance(key)).powi(2) / (n * chance(key));
+    let term = |(key, count): (usize, &f64)| (count - n * probability(key)).powi(2) / (n * probability(key));
     counts.iter().enumerate().map(term).sum()
 }
 
 #[test]
-fn rotation_goes_round_the_keys() {
+fn rotation_is_round_robin() {
     assert_eq!(counts(KeyOrder::Rotation, 100, 10), [10.0; 10]);
     assert_eq!(Workload::default().key_numbers(1)[..12], [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 0, 1]);
 }
 
 #[test]
-fn random_keys_are_equally_likely_and_those_of_zipf_follow_its_law() {
-    // 99 degrees of freedom: above 148.2 once in 1,000 samples, by chance.
+fn random_and_zipf_keys_follow_their_distributions() {
+    // 148.2 is the critical value for 99 degrees of freedom at p = 0.001.
     let random = counts(KeyOrder::Random, 100_000, 100);
     assert!(chi_squared(&random, |_| 0.01) < 148.2);
     let weight = |key: usize| (key as f64 + 1.0).powf(-0.99);
@@ -82,7 +82,7 @@ fn drawn_keys_are_a_function_of_the_seed() {
 }
 
 #[test]
-fn one_key_is_all_there_is() {
+fn a_single_key_receives_every_write() {
     for key_order in [KeyOrder::Rotation, KeyOrder::Random, KeyOrder::Zipf] {
         assert_eq!(counts(key_order, 50, 1), [50.0]);
     }
