@@ -89,7 +89,7 @@ fn a_data_folder_of_another_program_keeps_what_it_holds() {
     let ended = lab.run(&["run", "1", "--backend", "sim"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
     assert!(
-        ended.stderr.contains("data/W1: a run is to be saved here, and this folder holds something else"),
+        ended.stderr.contains("data/W1: cannot save a run here because the folder contains unrelated files"),
         "{ended:?}"
     );
     assert_eq!(lab.read("data/W1/logs/train.log"), "mine");
@@ -107,7 +107,7 @@ fn runs_in_the_wrong_folder_are_named_and_copies_do_not_count() {
     lab.ok(&["run", "all", "--backend", "sim", "--data", "data/data"]);
     let ended = lab.run(&["report"]);
     assert_eq!(ended.code, Some(4), "{ended:?}");
-    let told = "data: there are no runs directly in this folder, but in data/data; `--data data/data` reads them\\n";
+    let told = "data: the runs are not directly in this folder but in data/data; `--data data/data` reads them\\n";
     assert!(
         ended.stderr.ends_with(told.trim_end_matches("\\n").to_owned().as_str())
             || ended.stderr.contains("`--data data/data` reads them"),
@@ -117,7 +117,7 @@ fn runs_in_the_wrong_folder_are_named_and_copies_do_not_count() {
     fs::remove_dir_all(lab.path("data/data")).unwrap();
     let ended = lab.run(&["check-consistency"]);
     assert_eq!(ended.code, Some(4), "{ended:?}");
-    assert!(ended.stderr.contains("data/w1 does not count: the run at W = 1 has to be in a folder W1"), "{ended:?}");
+    assert!(ended.stderr.contains("data/w1 is ignored: the run at W = 1 must be in the folder W1"), "{ended:?}");
     fs::rename(lab.path("data/w1"), lab.path("data/W01")).unwrap();
     lab.ok(&["run", "all", "--backend", "sim"]);
     let ended = lab.run(&["report"]);
@@ -142,7 +142,7 @@ fn folders_without_write_permission_are_told_before_anything_runs() {
     for (name, told) in [
         ("data", "data: cannot write in the folder: Permission denied"),
         ("report", "report: cannot write the report here: Permission denied"),
-        ("data/W1", "data/W1: cannot put a new run in its place: Permission denied"),
+        ("data/W1", "data/W1: cannot replace this run: Permission denied"),
     ] {
         let Some(ended) = as_nobody(&lab, &["run", "1", "--backend", "sim"]) else {
             eprintln!("skipped: this test cannot become another user");

@@ -10,12 +10,12 @@ fn without_data_it_says_what_makes_them() {
     for command in ["check-consistency", "report"] {
         let ended = lab.run(&[command]);
         assert_eq!(ended.code, Some(4), "{ended:?}");
-        assert_eq!(ended.stderr, "labctl: data: there are no runs here; `labctl run all` makes them\n");
+        assert_eq!(ended.stderr, "labctl: data: there are no runs here; `labctl run all` creates them\n");
         let ended = lab.run(&[command, "-e", "versioned"]);
         assert_eq!(ended.code, Some(4), "{ended:?}");
-        assert!(ended.stderr.contains("`labctl run all -e versioned` makes them"), "{}", ended.stderr);
+        assert!(ended.stderr.contains("`labctl run all -e versioned` creates them"), "{}", ended.stderr);
         let ended = lab.run(&[command, "-e", "all", "--data", "mine", "--config", "other.toml"]);
-        let told = "labctl: mine: there are no runs here; `labctl run all -e all --config other.toml --data mine` makes them\n";
+        let told = "labctl: mine: there are no runs here; `labctl run all -e all --config other.toml --data mine` creates them\n";
         assert_eq!(ended.stderr, told);
     }
 }
@@ -27,7 +27,11 @@ fn a_missing_quorum_is_named_after_the_others_are_judged() {
     let ended = lab.run(&["check-consistency"]);
     assert_eq!(ended.code, Some(4), "{ended:?}");
     assert!(ended.stdout.contains("W=1  "), "{}", ended.stdout);
-    assert!(ended.stderr.contains("there is no run at W = 3; `labctl run 3 -e small` makes them"), "{}", ended.stderr);
+    assert!(
+        ended.stderr.contains("there is no run at W = 3; `labctl run 3 -e small` creates them"),
+        "{}",
+        ended.stderr
+    );
 }
 
 #[test]
@@ -193,7 +197,7 @@ fn runs_under_other_conditions_are_told_beforehand_and_never_mixed() {
     let lab = simulated();
     let ended = lab.run(&["run", "3", "--backend", "sim", "--seed", "8"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
-    let told = "data/W1, data/W3 were made under other conditions (seed 42 instead of 8)";
+    let told = "data/W1, data/W3 differ from those of the new runs (seed 42 instead of 8)";
     assert!(ended.stderr.contains(told), "{}", ended.stderr);
     assert!(ended.stderr.contains("set aside in data/aside.1: data/W1, data/W3; "), "{}", ended.stderr);
     assert_eq!(lab.read("report/summary.csv").lines().count(), 2, "W = 3 alone");
@@ -240,14 +244,18 @@ fn what_is_in_a_runs_place_is_told_beforehand_and_kept() {
     fs::write(lab.path("data/W1"), "mine").unwrap();
     let ended = lab.run(&["run", "1", "--backend", "sim"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
-    assert!(ended.stderr.contains("data/W1: a run is to be saved here, and this is no folder"), "{}", ended.stderr);
+    assert!(
+        ended.stderr.contains("data/W1: cannot save a run here because the path is not a folder"),
+        "{}",
+        ended.stderr
+    );
     assert_eq!((lab.read("data/W1").as_str(), ended.stdout.as_str()), ("mine", ""));
     fs::remove_file(lab.path("data/W1")).unwrap();
     lab.ok(&["run", "1", "--backend", "sim"]);
     fs::write(lab.path("data/W1/note.txt"), "mine").unwrap();
     let ended = lab.run(&["run", "1", "--backend", "sim"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
-    let told = "data/W1 holds note.txt, which labctl did not write: it will be set aside once its new run is done";
+    let told = "data/W1 contains note.txt, which labctl did not write; it will be archived when the new run finishes";
     assert!(ended.stderr.contains(told), "{}", ended.stderr);
     assert!(ended.stderr.contains("the earlier data/W1 is now data/aside.1/W1"), "{}", ended.stderr);
     assert_eq!(lab.read("data/aside.1/W1/note.txt"), "mine");

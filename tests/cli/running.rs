@@ -165,7 +165,7 @@ fn folders_that_cannot_be_written_are_told_before_anything_runs() {
     fs::write(lab.path("file"), "").unwrap();
     for (args, told) in [
         (["run", "1", "--report", "file"], "file: cannot write the report here: "),
-        (["run", "1", "--data", "file"], "file: cannot make the folder: "),
+        (["run", "1", "--data", "file"], "file: cannot create the folder: "),
     ] {
         let ended = lab.run(&args);
         assert_eq!((ended.code, ended.stdout.as_str()), (Some(2), ""), "{}", ended.stderr);

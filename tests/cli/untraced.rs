@@ -85,6 +85,6 @@ fn a_trace_that_there_cannot_be_is_refused() {
     std::fs::copy(lab.path("data/W1/arrivals.csv"), lab.path("store/W1/arrivals.csv")).unwrap();
     let ended = lab.run(&["check-consistency", "--data", "store"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
-    let expected = "labctl: store/W1/arrivals.csv:1: a trace, and by manifest.json the system `store` keeps none";
+    let expected = "labctl: store/W1/arrivals.csv:1: unexpected trace: according to manifest.json, the system `store` keeps no trace";
     assert!(ended.stderr.starts_with(expected), "{}", ended.stderr);
 }

@@ -54,67 +54,73 @@ fn arrivals_of(run: &RunData, follower: NodeId, key: &str) -> Vec<usize> {
 fn whatever_is_changed_is_named_with_file_line_node_and_key() {
     type Change = fn(&mut RunData);
     let cases: [(Change, &str); 23] = [
-        (|run| run.writes[3].version = None, "writes.csv:5: k3: write 3 is `ok` and has no version"),
+        (|run| run.writes[3].version = None, "writes.csv:5: k3: write 3 is `ok` but has no version"),
         (|run| run.writes[3].acks = Some(0), "writes.csv:5: k3: write 3 is `ok` with 0 acknowledgements where W = 1"),
-        (|run| run.writes[3].acks = None, "write 3 is `ok` and has no number of acknowledgements"),
-        (|run| run.writes[3].acks = Some(6), "write 3 has 6 acknowledgements of 5 followers"),
+        (|run| run.writes[3].acks = None, "write 3 is `ok` but has no acknowledgement count"),
+        (|run| run.writes[3].acks = Some(6), "write 3 has 6 acknowledgements from only 5 followers"),
         (|run| run.writes[3].latency_us = TimeSpan::new(900_000_000), "writes.csv:5: k3: write 3 ended at "),
-        (|run| run.writes[3].key = "k4".into(), "write 3 wrote key k4, and version 4 is of key k3"),
-        (|run| run.writes[3].version = Some(Version::new(5)), "write 3 has version 5, and 4 in replication.csv"),
+        (|run| run.writes[3].key = "k4".into(), "write 3 wrote key k4, but version 4 belongs to key k3"),
+        (|run| run.writes[3].version = Some(Version::new(5)), "write 3 has version 5, but 4 in replication.csv"),
         (
             |run| {
                 run.writes[2].error = Some("two\nlines".to_owned());
                 run.writes[3].version = run.writes[2].version;
             },
-            "writes.csv:6: k3: write 3 has the version of write 2",
+            "writes.csv:6: k3: write 3 has the same version as write 2",
         ),
-        (|run| run.manifest.seed = 7, "manifest.json: the seed is 7, and 42 in the configuration"),
+        (|run| run.manifest.seed = 7, "manifest.json: the seed is 7, but 42 in the configuration"),
         (
             |run| run.manifest.system.as_mut().unwrap().name = "redis".to_owned(),
-            "manifest.json: the system is `redis`, and `labnode` in the configuration",
+            "manifest.json: the system is `redis`, but `labnode` in the configuration",
         ),
         (
             |run| run.replication.edit()[0].acked_us = run.replication.at(0).sent_us.map(|us| us - TimeSpan::new(1)),
             "replication.csv:2: f1, key k0: version 1 was acknowledged at ",
         ),
-        (|run| run.replication.edit()[0].outcome = ReplicationOutcome::Failed, "has a time without being acknowledged"),
+        (
+            |run| run.replication.edit()[0].outcome = ReplicationOutcome::Failed,
+            "has inconsistent `outcome` and `acked_us`",
+        ),
         (
             |run| {
                 let copy = &mut run.replication.edit()[0];
                 (copy.outcome, copy.acked_us) = (ReplicationOutcome::Pending, None);
             },
-            "version 1 is still pending, and by manifest.json nothing was in flight",
+            "version 1 is still pending, but according to manifest.json nothing was in flight",
         ),
         (
             |run| run.replication.edit()[0].write = WriteId::new(400),
-            "version 1 is of write 400, which is not in writes.csv",
+            "version 1 belongs to write 400, which is not in writes.csv",
         ),
-        (|run| _ = run.replication.edit().remove(0), "replication.csv: f1: version 1 went to other followers"),
-        (|run| _ = run.arrivals.edit().remove(0), "was acknowledged, and by arrivals.csv it never arrived"),
+        (|run| _ = run.replication.edit().remove(0), "replication.csv: f1: version 1 was sent to other followers"),
+        (|run| _ = run.arrivals.edit().remove(0), "was acknowledged, but according to arrivals.csv it never arrived"),
         (|run| run.arrivals.edit()[0].at_us += Micros::new(-5_000), "arrivals.csv:2: f1, key "),
         (|run| run.arrivals.edit().swap(3, 4), "arrivals.csv:6: f1, key "),
         (
             |run| run.arrivals.edit()[0].version = Version::new(101),
-            "version 101 arrived, and no write has this version",
+            "version 101 arrived, but no write has this version",
         ),
-        (|run| run.arrivals.edit()[0].applied = false, "was not applied, and followers apply in arrival order"),
+        (
+            |run| run.arrivals.edit()[0].applied = false,
+            "was not applied, although followers apply writes in arrival order",
+        ),
         (
             |run| drop(run.settled.get_mut(&NodeId::Follower(1)).unwrap().store.remove("k3")),
-            "f2.json: f2, key k3: it has a value without a version, or a version without a value",
+            "f2.json: f2, key k3: the dump has a value without a version, or a version without a value",
         ),
         (
             |run| {
                 let dump = run.settled.get_mut(&NodeId::Follower(1)).unwrap();
                 dump.store.insert("k3".to_owned(), "never written".to_owned());
             },
-            "f2.json: f2, key k3: it holds another value than version ",
+            "f2.json: f2, key k3: the value differs from the one written as version ",
         ),
         (
             |run| {
                 let dump = run.settled.get_mut(&NodeId::Leader).unwrap();
                 dump.versions.insert("k3".to_owned(), 104);
             },
-            "leader.json: leader, key k3: it holds version 104 and a value that no write of this key wrote",
+            "leader.json: leader, key k3: the dump holds version 104 with a value that was never written to this key",
         ),
     ];
     let sound = run_of("quorum");
@@ -151,7 +157,8 @@ fn a_read_that_the_other_files_rule_out_is_named_and_no_read_is_used() {
     }
     let mut run = labctl::data::without_trace(sound);
     run.reads[0].version = Some(Version::new(1));
-    let expected = "reads.csv:2: f1, key k0: read 0 has a version, and by manifest.json `store` tells none";
+    let expected =
+        "reads.csv:2: f1, key k0: read 0 has a version, but according to manifest.json `store` reports no versions";
     assert!(told(&run).iter().any(|one| one == expected), "{:?}", told(&run));
 }
 
@@ -182,8 +189,11 @@ fn what_arrived_last_is_what_a_dump_holds_at_either_moment() {
     let told = told(&run);
     for file in ["f2.json", "at-last-ack/f2.json"] {
         let of = |key: &str| told.iter().find(|one| one.starts_with(&format!("{file}: f2, key {key}: "))).cloned();
-        assert!(of("k3").unwrap().contains(&format!("it holds version {other}, and by arrivals.csv:")), "{told:?}");
-        assert!(of("k4").unwrap().contains("it lacks this key, and by arrivals.csv:"), "{told:?}");
+        assert!(
+            of("k3").unwrap().contains(&format!("the dump holds version {other}, but according to arrivals.csv:")),
+            "{told:?}"
+        );
+        assert!(of("k4").unwrap().contains("the dump lacks this key, but according to arrivals.csv:"), "{told:?}");
     }
     assert!(told.iter().any(|one| one.ends_with(&format!("version {last} was the last to be applied"))), "{told:?}");
 }
@@ -228,7 +238,7 @@ fn a_leader_that_is_behind_its_own_writes_is_named() {
     dump.store.insert("k3".to_owned(), before.value);
     dump.versions.insert("k3".to_owned(), before.version.unwrap().get());
     let expected = format!(
-        "leader.json: leader, key k3: it holds version {}, and by writes.csv and replication.csv version {} was the \
+        "leader.json: leader, key k3: the dump holds version {}, but according to writes.csv and replication.csv version {} was the \
          last to be applied",
         before.version.unwrap(),
         last.version.unwrap()
@@ -244,7 +254,7 @@ fn followers_that_compare_versions_say_what_they_applied() {
     run.arrivals.edit()[place].applied = true;
     let told = told(&run);
     assert!(told[0].starts_with(&format!("arrivals.csv:{}: ", place + 2)), "{told:?}");
-    assert!(told[0].contains("which is as new"), "{told:?}");
+    assert!(told[0].contains("which is not older"), "{told:?}");
 }
 
 #[test]

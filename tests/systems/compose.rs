@@ -157,5 +157,5 @@ fn an_image_that_is_missing_is_told_in_a_line_and_auto_takes_the_program() {
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     let line = ended.stderr.lines().last().unwrap();
     assert!(line.contains(&missing), "{line}");
-    assert!(line.contains("; and as local processes: there is no program `no-such-server` on the path"), "{line}");
+    assert!(line.contains("; and as local processes: cannot find the program `no-such-server` in PATH"), "{line}");
 }

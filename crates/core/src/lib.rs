@@ -1,4 +1,11 @@
-//! The types that every other labctl crate shares: the domain model, the configuration and the saved data.
+//! The domain model, configuration and saved data that all labctl crates share.
+//!
+//! [`model`] defines plain values such as [`model::NodeId`], [`model::Quorum`] and [`model::Micros`]. [`config`] parses
+//! and validates `experiments.toml` into one [`config::Experiment`] per experiment. [`data`] saves and loads runs, and
+//! [`programs`] locates executables.
+//!
+//! Start with [`data::RunData`]. It holds everything recorded during one *run*, which is one execution of an
+//! experiment's workload at one write quorum W. Other crates either produce a `RunData` or analyze one.
 
 pub mod config;
 pub mod data;

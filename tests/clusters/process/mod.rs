@@ -254,11 +254,11 @@ fn what_cannot_start_is_told_in_a_line() {
     };
     assert_eq!(
         refusal(program("no-such-server")),
-        "there is no program `no-such-server` on the path: install it, or name its file in experiments.toml"
+        "cannot find the program `no-such-server` in PATH; install it or set its path in experiments.toml"
     );
     let plain = scripts.path("plain");
     fs::write(&plain, "no program").unwrap();
-    assert!(refusal(program(plain.to_str().unwrap())).contains("may not be executed: `chmod +x "));
+    assert!(refusal(program(plain.to_str().unwrap())).contains("is not executable; run `chmod +x "));
     // Written by another process: see `Scripts::node`.
     let interpreter = scripts.path("interpreter");
     let write = r#"echo '#!/no/such/interpreter' >"$1" && chmod +x "$1""#;

@@ -1,5 +1,5 @@
-//! What lies in the place of new runs or a new report. What may not be lost of it is set aside: whole, in a folder `aside.1`,
-//! `aside.2`, ... where it lay.
+//! Archives runs and reports that would otherwise be overwritten. Archives are subdirectories named `aside.1`,
+//! `aside.2` and so on.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -13,49 +13,49 @@ use super::{DataError, entries, read};
 use crate::config::ExperimentName;
 use crate::model::NodeId;
 
-/// What the names of these folders begin with. No experiment can have such a name.
+/// The prefix of archive names. It cannot occur in an experiment name.
 pub(super) const PREFIX: &str = "aside.";
 
-/// The file that says what a folder holds. What has none was not set aside by labctl.
-const NOTE: &str = "aside.json";
+/// The archive's metadata file. A directory without this file was not created by labctl.
+const METADATA_FILE: &str = "aside.json";
 
-/// How far below a data folder something may have been set aside: in `EXPERIMENT/rounds/2`.
-const LEVELS: u32 = 3;
+/// The maximum depth of an archive's parent within the data directory, as in `EXPERIMENT/rounds/2`.
+const SEARCH_DEPTH: u32 = 3;
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Note {
-    /// When, RFC 3339 UTC.
+struct Metadata {
+    /// The time of archiving (RFC 3339, UTC).
     set_aside: String,
-    /// What it is, and how it differs from what took its place.
+    /// A description of the contents and why they were archived.
     what: String,
-    /// What labctl had written of it: files and folders here.
+    /// The archived files and directories that labctl created.
     written_by_labctl: Vec<PathBuf>,
 }
 
-/// Something to set aside.
+/// Files and directories to archive.
 #[derive(Debug, Clone, Copy)]
 pub struct Earlier<'a> {
     pub folder: &'a Path,
-    /// Files and folders, relative to that folder.
+    /// Paths relative to `folder`.
     pub names: &'a [PathBuf],
     pub is_own: bool,
-    /// What it is, and how it differs from what takes its place.
+    /// A description of the contents and why they are being archived.
     pub what: &'a str,
 }
 
 impl Earlier<'_> {
-    /// Moves it into a new folder beside it; returns that folder. If that fails, everything is where it was.
+    /// Moves the files into a new archive and returns its path. If a move fails, the earlier moves are rolled back.
     pub fn set_aside(self) -> Result<PathBuf, DataError> {
-        const ACTION: &str = "set aside";
-        let to = free_name(self.folder);
-        let note = Note {
+        const ACTION: &str = "archive";
+        let to = next_archive_path(self.folder);
+        let metadata = Metadata {
             set_aside: Timestamp::now().strftime("%FT%TZ").to_string(),
             what: self.what.to_owned(),
             written_by_labctl: if self.is_own { self.names.to_vec() } else { Vec::new() },
         };
         fs::create_dir(&to).map_err(DataError::io(&to, ACTION))?;
-        let text = serde_json::to_vec_pretty(&note).map_err(io::Error::from);
-        text.and_then(|text| fs::write(to.join(NOTE), text)).map_err(DataError::io(&to, ACTION))?;
+        let text = serde_json::to_vec_pretty(&metadata).map_err(io::Error::from);
+        text.and_then(|text| fs::write(to.join(METADATA_FILE), text)).map_err(DataError::io(&to, ACTION))?;
         let moved = self.names.iter().try_for_each(|name| {
             let (from, to) = (self.folder.join(name), to.join(name));
             let parent = to.parent().unwrap_or(&to);
@@ -69,20 +69,20 @@ impl Earlier<'_> {
         Ok(to)
     }
 
-    /// Undoes a part of [`Self::set_aside`]. What cannot be put back stays in the folder, whose note names it.
+    /// Rolls back [`Self::set_aside`]. Files that cannot be restored remain in the archive, along with its metadata.
     pub(super) fn put_back(self, from: &Path) {
         for name in self.names {
             let _ = fs::rename(from.join(name), self.folder.join(name));
         }
         if self.names.iter().all(|name| !from.join(name).exists()) {
-            // An empty folder that stays does no harm.
+            // A leftover empty directory is harmless.
             let _ = fs::remove_dir_all(from);
         }
     }
 }
 
-/// Where the next thing that is set aside in a folder goes.
-pub(super) fn free_name(folder: &Path) -> PathBuf {
+/// The first unused archive path in `folder`.
+pub(super) fn next_archive_path(folder: &Path) -> PathBuf {
     let named = |i: u32| folder.join(format!("{PREFIX}{i}"));
     (1..).map(named).find(|path| fs::symlink_metadata(path).is_err()).unwrap_or_else(|| named(0))
 }
@@ -92,9 +92,9 @@ pub struct SetAside {
     #[serde(serialize_with = "as_text")]
     pub path: PathBuf,
     pub bytes: u64,
-    /// When it was set aside, RFC 3339 UTC.
+    /// The time of archiving (RFC 3339, UTC).
     pub set_aside: String,
-    /// What it is, and how it differs from what took its place.
+    /// A description of the contents and why they were archived.
     pub what: String,
     pub foreign_files: Vec<String>,
 }
@@ -104,9 +104,9 @@ fn as_text<S: serde::Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S:
 }
 
 impl SetAside {
-    /// Everything that was set aside in a folder of runs or reports, or in that of an experiment or a round in it, by path.
+    /// Lists the archives in a data or report directory, including those of experiments and rounds, sorted by path.
     pub fn list(root: &Path) -> Result<Vec<Self>, DataError> {
-        let mut found = Self::list_within(root, LEVELS)?;
+        let mut found = Self::list_within(root, SEARCH_DEPTH)?;
         found.sort_by(|a, b| a.path.cmp(&b.path));
         Ok(found)
     }
@@ -116,14 +116,14 @@ impl SetAside {
         for entry in entries(folder)? {
             let entry = entry?;
             let name = entry.file_name().to_string_lossy().into_owned();
-            // No links: what lies elsewhere is not labctl's to remove.
+            // Skip symbolic links, because labctl must not remove files outside this directory.
             if !entry.file_type().map_err(DataError::io(folder, "list"))?.is_dir() {
                 continue;
             }
             if name.starts_with(PREFIX) {
                 found.extend(Self::read(&entry.path())?);
             } else if name.starts_with('W') {
-                found.extend(Self::read_single(&entry.path(), &name)?);
+                found.extend(Self::read_legacy(&entry.path(), &name)?);
             } else if levels > 0 && (name.parse::<ExperimentName>().is_ok() || name.parse::<u32>().is_ok()) {
                 found.extend(Self::list_within(&entry.path(), levels - 1)?);
             }
@@ -131,37 +131,39 @@ impl SetAside {
         Ok(found)
     }
 
-    /// `None` if labctl has not made the folder.
+    /// Returns `None` if labctl did not create the directory.
     fn read(path: &Path) -> Result<Option<Self>, DataError> {
-        let note = fs::read(path.join(NOTE)).ok().and_then(|text| serde_json::from_slice::<Note>(&text).ok());
-        let Some(note) = note else { return Ok(None) };
+        let metadata =
+            fs::read(path.join(METADATA_FILE)).ok().and_then(|text| serde_json::from_slice::<Metadata>(&text).ok());
+        let Some(metadata) = metadata else { return Ok(None) };
         let io = DataError::io(path, "list");
         let mut foreign_files = Vec::new();
         for entry in fs::read_dir(path).map_err(io)? {
             let name = entry.map_err(io)?.file_name();
-            let is_own = name == NOTE || note.written_by_labctl.iter().any(|own| own.starts_with(&name));
+            let is_own = name == METADATA_FILE || metadata.written_by_labctl.iter().any(|own| own.starts_with(&name));
             foreign_files.extend((!is_own).then(|| name.to_string_lossy().into_owned()));
         }
-        for name in &note.written_by_labctl {
-            // A report's files are no folders, and what is no run any more is the user's.
+        for name in &metadata.written_by_labctl {
+            // Only runs are directories. A directory that no longer contains a run is treated as the user's.
             if path.join(name).is_dir() {
                 let within = foreign_in_run(&path.join(name)).unwrap_or_else(|_| Some(vec![String::new()]));
                 foreign_files.extend(within.into_iter().flatten().map(|file| name.join(file).display().to_string()));
             }
         }
         let bytes = size(path).map_err(io)?;
-        let Note { set_aside, what, .. } = note;
+        let Metadata { set_aside, what, .. } = metadata;
         Ok(Some(Self { path: path.to_owned(), bytes, set_aside, what, foreign_files }))
     }
 
-    /// A single run as labctl 0.1 set it aside, such as `W3.aside-1`; `None` if it is none.
-    fn read_single(path: &Path, name: &str) -> Result<Option<Self>, DataError> {
+    /// Reads a single-run archive in the format of labctl 0.1, such as `W3.aside-1`. Returns `None` for any other
+    /// directory.
+    fn read_legacy(path: &Path, name: &str) -> Result<Option<Self>, DataError> {
         let quorum = name.split_once(".aside-").filter(|(_, number)| number.parse::<u32>().is_ok());
         let manifest = quorum.and_then(|(quorum, _)| {
             read::manifest(path).ok().filter(|manifest| format!("W{}", manifest.quorum) == quorum)
         });
         let Some(manifest) = manifest else { return Ok(None) };
-        let io = DataError::io(path, "look at");
+        let io = DataError::io(path, "inspect");
         let changed = fs::metadata(path).and_then(|folder| folder.modified()).map_err(io)?;
         let changed =
             Timestamp::try_from(changed).map_or_else(|_| String::new(), |time| time.strftime("%FT%TZ").to_string());
@@ -174,15 +176,15 @@ impl SetAside {
         }))
     }
 
-    /// Removes it with all that it holds. What cannot be removed is still listed.
+    /// Deletes the archive. After a partial failure, [`Self::list`] still finds it.
     pub fn remove(&self) -> Result<(), DataError> {
         let remove = || {
             for entry in fs::read_dir(&self.path)? {
                 let entry = entry?;
                 match entry.file_type()?.is_dir() {
                     true => fs::remove_dir_all(entry.path())?,
-                    // The note last: it says what the folder holds.
-                    false if entry.file_name() == NOTE => {}
+                    // Delete the metadata last, because it identifies the directory as an archive.
+                    false if entry.file_name() == METADATA_FILE => {}
                     false => fs::remove_file(entry.path())?,
                 }
             }
@@ -216,22 +218,22 @@ const OWN_NAMES: [&str; 10] = [
     "logs",
 ];
 
-/// What a run's folder holds that labctl did not write; `None` if there is no such folder. An error if it is no folder, or
-/// holds no run.
+/// Lists the files in a run directory that labctl did not write, or returns `None` if the path does not exist. Fails if
+/// the path is not a run directory.
 pub(super) fn foreign_in_run(path: &Path) -> Result<Option<Vec<String>>, DataError> {
-    let io = DataError::io(path, "look at");
+    let io = DataError::io(path, "inspect");
     let occupied = |what| DataError::Occupied { path: path.to_owned(), what };
     match fs::symlink_metadata(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(io(error)),
-        Ok(found) if !found.is_dir() => return Err(occupied("this is no folder")),
+        Ok(found) if !found.is_dir() => return Err(occupied("the path is not a folder")),
         Ok(_) => {}
     }
     let mut names = Vec::new();
     let mut is_empty = true;
     for (folder, is_own) in [("", is_own as fn(&str) -> bool), ("at-last-ack", is_dump), ("logs", is_log)] {
         let inner = path.join(folder);
-        // What is no folder, or cannot be listed, is not labctl's.
+        // Skip paths that cannot be listed as a directory.
         let Ok(entries) = fs::read_dir(&inner) else { continue };
         for entry in entries {
             is_empty = false;
@@ -241,20 +243,20 @@ pub(super) fn foreign_in_run(path: &Path) -> Result<Option<Vec<String>>, DataErr
             }
         }
     }
-    // Of a damaged run one of the two is left.
+    // A damaged run is still recognized if either its writes or its manifest remain.
     if !is_empty && !path.join("writes.csv").is_file() && read::manifest(path).is_err() {
-        return Err(occupied("this folder holds something else"));
+        return Err(occupied("the folder contains unrelated files"));
     }
     names.sort();
     Ok(Some(names))
 }
 
-/// Why what lies in a run's place is to be kept when a new run comes there; `None` if there is nothing, or a whole run of
-/// labctl's own files.
-pub(super) fn why_kept(path: &Path) -> Result<Option<String>, DataError> {
+/// The reason to archive the run at `path` instead of replacing it. Returns `None` if the run does not exist, or is
+/// intact and contains only labctl's files.
+pub(super) fn archive_reason(path: &Path) -> Result<Option<String>, DataError> {
     let Some(foreign) = foreign_in_run(path)? else { return Ok(None) };
     if !foreign.is_empty() {
-        return Ok(Some(format!("holds {}, which labctl did not write", foreign.join(", "))));
+        return Ok(Some(format!("contains {}, which labctl did not write", foreign.join(", "))));
     }
     let is_damaged = path.join("writes.csv").exists() && read::manifest(path).is_err();
     Ok(is_damaged.then(|| "is damaged: its manifest.json cannot be read".to_owned()))
@@ -268,7 +270,7 @@ fn is_dump(name: &str) -> bool {
     name.strip_suffix(".json").is_some_and(|node| node.parse::<NodeId>().is_ok())
 }
 
-/// Nodes and proxies have logs, and what a system says of itself at the end is one, too.
+/// Matches the logs of nodes and proxies, and a system's final status output.
 fn is_log(name: &str) -> bool {
     Path::new(name).extension().is_some_and(|extension| extension == "log")
 }

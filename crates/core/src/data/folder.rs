@@ -1,4 +1,4 @@
-//! The data folder as a whole: where each experiment's runs lie, and which do not lie where they are looked for.
+//! The layout of the data directory, and hints for runs found in unexpected locations.
 
 use std::ffi::OsStr;
 use std::fs::{self, DirEntry};
@@ -8,14 +8,14 @@ use super::{DataError, Lock, Manifest, aside, entries, read, staging};
 use crate::config::ExperimentName;
 use crate::model::Quorum;
 
-/// The folder of an experiment's further rounds, each in a folder of its number.
+/// The directory for additional rounds, which has one numbered subdirectory per round.
 const ROUNDS: &str = "rounds";
 
-/// How many folders below a data folder runs are looked for.
-const LEVELS: u32 = 2;
+/// The maximum depth at which to search for misplaced runs.
+const SEARCH_DEPTH: u32 = 2;
 
-/// How many files of others are named.
-const NAMED: usize = 3;
+/// The maximum number of unrelated files to list in a message.
+const MAX_LISTED_FILES: usize = 3;
 
 /// The runs of one experiment: a folder that holds `W<n>` directories.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,7 +28,7 @@ impl DataFolder {
         Self { path: path.into() }
     }
 
-    /// Where an experiment's runs are written: `root` itself for the default one, else `root/NAME`.
+    /// The directory for an experiment's runs: `root` for the default experiment, and `root/NAME` for any other.
     pub fn for_experiment(root: &Path, name: &ExperimentName, default: &ExperimentName) -> Self {
         Self::at(if name == default { root.to_owned() } else { root.join(name.as_str()) })
     }
@@ -41,19 +41,18 @@ impl DataFolder {
         self.path.join(format!("W{quorum}"))
     }
 
-    /// The folder of one more round of the same runs, from 2 on; the first round lies in this folder itself.
+    /// The directory for a round. Round 1 is stored in this directory itself.
     pub fn round(&self, number: u32) -> Self {
         if number < 2 { self.clone() } else { Self::at(self.path.join(ROUNDS).join(number.to_string())) }
     }
 
-    /// Which round's folder this is.
     pub fn round_number(&self) -> u32 {
-        let is_further = self.path.parent().and_then(Path::file_name) == Some(OsStr::new(ROUNDS));
-        let number = self.path.file_name().filter(|_| is_further).and_then(|name| name.to_str()?.parse().ok());
+        let is_in_rounds = self.path.parent().and_then(Path::file_name) == Some(OsStr::new(ROUNDS));
+        let number = self.path.file_name().filter(|_| is_in_rounds).and_then(|name| name.to_str()?.parse().ok());
         number.unwrap_or(1)
     }
 
-    /// The folders of the further rounds, by number.
+    /// The directories of round 2 and later, in order.
     pub fn rounds(&self) -> Result<Vec<Self>, DataError> {
         let mut numbers = Vec::new();
         for entry in entries(&self.path.join(ROUNDS))? {
@@ -64,14 +63,14 @@ impl DataFolder {
         Ok(numbers.into_iter().map(|number| self.round(number)).collect())
     }
 
-    /// Every run there is, by quorum.
+    /// All runs, sorted by quorum.
     pub fn runs(&self) -> Result<Vec<(Quorum, PathBuf)>, DataError> {
         let mut runs = Vec::new();
         for entry in entries(&self.path)? {
             let entry = entry?;
             let name = entry.file_name();
             let quorum = name.to_str().and_then(|name| name.strip_prefix('W')?.parse().ok());
-            // `W01` is a copy, and counts no second time.
+            // Ignore names such as `W01`, so that a copied run is not counted twice.
             let quorum = quorum.filter(|quorum| self.run(*quorum) == entry.path() && entry.path().is_dir());
             runs.extend(quorum.map(|quorum| (quorum, entry.path())));
         }
@@ -79,8 +78,7 @@ impl DataFolder {
         Ok(runs)
     }
 
-    /// The experiments that have runs below `root`, with their folders: the default one's
-    /// directly in `root`, the others' in folders of their names. A copied folder counts once.
+    /// Lists the experiments that have runs in `root` or its subdirectories. A copied directory is counted once.
     pub fn experiments(root: &Path) -> Result<Vec<(ExperimentName, Self)>, DataError> {
         let mut folders = vec![root.to_owned()];
         let names_experiment = |path: &PathBuf| {
@@ -101,13 +99,12 @@ impl DataFolder {
         Ok(found.into_iter().map(|(manifest, folder)| (manifest.experiment, folder)).collect())
     }
 
-    /// Removes what a labctl that was killed has left of unfinished runs here; returns what that
-    /// was. Whoever calls this holds the lock.
+    /// Removes unfinished runs left by a killed labctl and returns their paths. The caller must hold the lock.
     pub fn clear_unfinished(&self) -> Result<Vec<PathBuf>, DataError> {
         staging::clear(&self.path)
     }
 
-    /// Makes the folder and takes its lock, so that two labctl never write the same runs.
+    /// Creates and locks the directory, so that two labctl processes never write the same runs.
     pub fn lock(root: &Path) -> Result<Lock, DataError> {
         const NAME: &str = ".lock";
         let lock = Lock::take(root, NAME)?;
@@ -121,37 +118,38 @@ impl DataFolder {
         Ok(lock)
     }
 
-    /// A sentence on each run here that does not count, since its folder has another name than `W<n>`: copies, mostly.
+    /// Returns a warning for each run that is ignored because its directory is not named `W<n>`. These are usually
+    /// copies.
     pub fn misnamed(&self) -> Vec<String> {
-        let is_run_or_aside = |path: &PathBuf| {
+        let is_run_or_archive = |path: &PathBuf| {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             name.contains(".aside-") || self.runs().is_ok_and(|runs| runs.iter().any(|(_, run)| run == path))
         };
-        let told = |path: PathBuf| {
+        let warning = |path: PathBuf| {
             let quorum = read::manifest(&path).ok()?.quorum;
-            let instead = if self.run(quorum).exists() { "is in" } else { "has to be in" };
-            Some(format!("{} does not count: the run at W = {quorum} {instead} a folder W{quorum}", path.display()))
+            let verb = if self.run(quorum).exists() { "is in" } else { "must be in" };
+            Some(format!("{} is ignored: the run at W = {quorum} {verb} the folder W{quorum}", path.display()))
         };
-        folders_in(self.path()).into_iter().filter(|path| !is_run_or_aside(path)).filter_map(told).collect()
+        folders_in(self.path()).into_iter().filter(|path| !is_run_or_archive(path)).filter_map(warning).collect()
     }
 
-    /// Says where runs are that were looked for directly in this folder; `None` if there are none near it.
+    /// Suggests where the runs are when this directory has none. Returns `None` if there are no runs nearby.
     pub fn elsewhere(&self) -> Option<String> {
         let path = self.path();
         if read::manifest(path).is_ok() {
             let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-            return Some(format!("this is a single run; `--data {}` reads the folder that it is in", parent.display()));
+            return Some(format!("this is a single run; `--data {}` reads its parent folder", parent.display()));
         }
         if let Some(misnamed) = self.misnamed().first() {
             return Some(format!("there are no runs here, and {misnamed}"));
         }
-        let (name, folder) = below(path, LEVELS)?;
+        let (name, folder) = find_runs_below(path, SEARCH_DEPTH)?;
         let is_experiment = folder.parent() == Some(path) && folder.file_name().is_some_and(|last| *last == *name);
         let option = if is_experiment { format!("-e {name}") } else { format!("--data {}", folder.display()) };
-        Some(format!("there are no runs directly in this folder, but in {}; `{option}` reads them", folder.display()))
+        Some(format!("the runs are not directly in this folder but in {}; `{option}` reads them", folder.display()))
     }
 
-    /// Names some files that labctl has not written, if the folder holds nothing else.
+    /// Lists a few of the directory's files if it contains only files unrelated to labctl.
     pub fn other_files(&self) -> Option<String> {
         let entries = fs::read_dir(self.path()).ok()?.filter_map(Result::ok);
         let is_empty = |path: &Path| fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_none());
@@ -161,17 +159,20 @@ impl DataFolder {
             .filter(|name| !name.starts_with('.') && !name.starts_with(aside::PREFIX))
             .collect();
         names.sort();
-        if names.is_empty() || below(self.path(), LEVELS).is_some() || !self.runs().is_ok_and(|runs| runs.is_empty()) {
+        if names.is_empty()
+            || find_runs_below(self.path(), SEARCH_DEPTH).is_some()
+            || !self.runs().is_ok_and(|runs| runs.is_empty())
+        {
             return None;
         }
-        let more = names.len().saturating_sub(NAMED);
+        let more = names.len().saturating_sub(MAX_LISTED_FILES);
         let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        names.truncate(NAMED);
+        names.truncate(MAX_LISTED_FILES);
         Some(names.join(", ") + &more)
     }
 }
 
-/// The folders in a folder, by name, without hidden ones and what was set aside; none if it cannot be listed.
+/// The sorted subdirectories, excluding hidden directories and archives. Empty if the directory cannot be listed.
 fn folders_in(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().filter_map(Result::ok);
     let is_hidden = |entry: &DirEntry| {
@@ -184,13 +185,13 @@ fn folders_in(folder: &Path) -> Vec<PathBuf> {
     folders
 }
 
-/// The first folder below this one that has runs, with their experiment.
-fn below(folder: &Path, levels: u32) -> Option<(String, PathBuf)> {
+/// Returns the experiment name and path of the first subdirectory that contains runs.
+fn find_runs_below(folder: &Path, levels: u32) -> Option<(String, PathBuf)> {
     let folders = folders_in(folder);
     let experiment = |path: &PathBuf| {
         let runs = DataFolder::at(path.as_path()).runs().ok()?;
         runs.iter().find_map(|(_, run)| Some((read::manifest(run).ok()?.experiment.to_string(), path.clone())))
     };
     let found = folders.iter().find_map(experiment);
-    found.or_else(|| folders.iter().filter(|_| levels > 1).find_map(|path| below(path, levels - 1)))
+    found.or_else(|| folders.iter().filter(|_| levels > 1).find_map(|path| find_runs_below(path, levels - 1)))
 }

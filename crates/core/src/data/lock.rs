@@ -1,4 +1,4 @@
-//! Who may write in a folder.
+//! Advisory locks that give one process write access to a directory.
 
 use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions, TryLockError};
@@ -9,24 +9,24 @@ use std::time::{Duration, Instant};
 
 use super::DataError;
 
-/// How long [`Lock::holder`] may keep a file locked, at most: a lock held for longer is in use.
-const ASKING_LIMIT: Duration = Duration::from_millis(200);
+/// How long to wait for the brief lock taken by [`Lock::holder`]. A lock held for longer has a real owner.
+const RETRY_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// What a lock begins with, before the number of the process that holds it or held it last.
+/// The prefix of a lock file. The ID of the current or most recent owner process follows it.
 const HOLDER: &str = "process ";
 
-/// Holds a folder until dropped; the operating system lets go of it when labctl dies.
+/// Locks a directory until dropped. The operating system releases the lock if labctl dies.
 #[derive(Debug)]
 pub struct Lock {
     _file: File,
 }
 
 impl Lock {
-    /// Makes the folder and locks the file of this name in it.
+    /// Creates the directory and locks the file `name` in it.
     pub fn take(root: &Path, name: &str) -> Result<Self, DataError> {
         let path = root.join(name);
         let io = |action| DataError::io(root, action);
-        fs::create_dir_all(root).map_err(io("make the folder"))?;
+        fs::create_dir_all(root).map_err(io("create the folder"))?;
         let mut file = OpenOptions::new()
             .read(true)
             .write(true)
@@ -34,11 +34,11 @@ impl Lock {
             .truncate(false)
             .open(&path)
             .map_err(io("write in the folder"))?;
-        match lock_soon(&file) {
+        match lock_with_retry(&file) {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {
                 let mut holder = String::new();
-                // Who it is only helps; not to know changes nothing.
+                // The owner is only used in the error message, so a read failure is harmless.
                 let _ = file.read_to_string(&mut holder);
                 return Err(DataError::Locked { path: root.to_owned(), holder: holder.trim().to_owned() });
             }
@@ -57,10 +57,10 @@ impl Lock {
         Ok(Self { _file: file })
     }
 
-    /// The process that holds the file of this name; `None` if it is not locked.
+    /// The ID of the process that holds the lock, or `None` if the file is not locked.
     pub fn holder(root: &Path, name: &str) -> Option<u32> {
         let mut file = File::open(root.join(name)).ok()?;
-        // A shared lock: two that ask at once do not take each other for the holder.
+        // Use a shared lock so that concurrent callers do not mistake each other for the owner.
         let Err(TryLockError::WouldBlock) = file.try_lock_shared() else {
             return None;
         };
@@ -70,10 +70,9 @@ impl Lock {
     }
 }
 
-/// Locks a file, or finds out that another process keeps it locked: [`Lock::holder`] has it locked
-/// for the moment of asking.
-fn lock_soon(file: &File) -> Result<(), TryLockError> {
-    let deadline = Instant::now() + ASKING_LIMIT;
+/// Locks a file, retrying briefly in case [`Lock::holder`] is inspecting it.
+fn lock_with_retry(file: &File) -> Result<(), TryLockError> {
+    let deadline = Instant::now() + RETRY_TIMEOUT;
     loop {
         match file.try_lock() {
             Err(TryLockError::WouldBlock) if Instant::now() < deadline => thread::sleep(Duration::from_millis(1)),
@@ -82,9 +81,8 @@ fn lock_soon(file: &File) -> Result<(), TryLockError> {
     }
 }
 
-/// The command line of this process, its program without the folder: that says nothing about a run, but may say something
-/// about whose machine it was. Bytes that are no UTF-8 are shown as U+FFFD: a path may have any, and neither JSON nor a
-/// terminal can take them.
+/// The command line of this process. The program's directory is omitted because it is irrelevant to the run and may
+/// identify the user. Invalid UTF-8 is replaced with U+FFFD so that the result is valid in JSON and on a terminal.
 pub fn command_line() -> Vec<String> {
     let mut words = std::env::args_os();
     let program = words.next().map(|path| Path::new(&path).file_name().map_or_else(|| path.clone(), OsStr::to_owned));

@@ -1,4 +1,4 @@
-//! `manifest.json`: under which conditions a run's facts came about.
+//! `manifest.json`, which records the conditions of a run.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -17,11 +17,10 @@ pub const SCHEMA: u32 = 2;
 /// The oldest schema that this labctl reads.
 pub(super) const OLDEST_SCHEMA: u32 = 1;
 
-/// `manifest.json`.
+/// The contents of `manifest.json`.
 ///
-/// A simulated run depends on the experiment and on labctl's version alone, and so does its
-/// manifest: it has no executable, source, command line, machine or time of day, and its
-/// durations are of virtual time.
+/// A simulated run depends only on the experiment and the labctl version. Its manifest therefore omits the executable,
+/// commit, command line, host and time of day, and its durations are in virtual time.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {
@@ -31,21 +30,20 @@ pub struct Manifest {
     pub experiment: ExperimentName,
     /// The write quorum of this run.
     pub quorum: Quorum,
-    /// The experiment as it was resolved: file, defaults and command line.
+    /// The experiment after merging the file, the defaults and the command line.
     pub config: Experiment,
     /// SHA-256 of `config` as canonical JSON, hexadecimal.
     pub config_sha256: String,
     /// Copy of `config.seed`, so that it can be found with grep.
     pub seed: u64,
-    /// What was measured; absent in runs of schema 1, which all measured the lab's node.
+    /// The system under test. Absent in schema 1, where it is always labnode.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub system: Option<SystemFacts>,
     /// Where the nodes ran.
     pub backend: BackendFacts,
-    /// SHA-256 of the node's executable, hexadecimal; absent where the nodes were not ours
-    /// or were simulated.
+    /// SHA-256 of the node's executable, in hexadecimal. Absent for third-party and simulated nodes.
     pub node_sha256: Option<String>,
-    /// The source the running labctl was started in; absent in the simulation.
+    /// The Git checkout in which labctl was started; absent in the simulation.
     pub git: Option<GitFacts>,
     /// labctl's own version.
     pub labctl_version: String,
@@ -57,58 +55,56 @@ pub struct Manifest {
     pub started: Option<String>,
     /// When its last dump was taken, RFC 3339 UTC; absent in the simulation.
     pub finished: Option<String>,
-    /// From the run's start to the last write's answer, in microseconds.
+    /// The time from the start of the run to the last write's response, in microseconds.
     pub load_us: TimeSpan,
-    /// From the last write's answer until nothing was in flight, in microseconds.
+    /// The time from the last write's response until replication finished, in microseconds.
     pub settle_us: TimeSpan,
-    /// How long all dumps had to stay equal until the run counted as settled; absent of a system that tells what is in
-    /// flight.
+    /// How long the dumps had to remain unchanged for replication to count as finished, in microseconds. Absent if the
+    /// system reports its in-flight messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quiet_us: Option<TimeSpan>,
-    /// False when the deadline passed first: what the final snapshots say is then not final.
+    /// False if the wait for replication timed out, in which case the last dumps may not show the final state.
     pub settled: bool,
-    /// From before the cluster started until after it was down, in microseconds; in the
-    /// simulation the virtual time from its start to its end.
+    /// The total duration including cluster startup and shutdown, in microseconds. Simulated runs use virtual time.
     pub wall_us: TimeSpan,
-    /// Trace records the nodes forgot because their trace was full.
+    /// The number of trace records dropped because a node's trace buffer was full.
     pub trace_dropped: u64,
-    /// Nodes that a fault kept from being asked once the load was over, or that the system cannot dump: of these
-    /// there are no dumps, and no trace.
+    /// Nodes without a dump or trace, because a fault left them unreachable after the load or the system cannot dump
+    /// them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub absent_nodes: Vec<NodeId>,
-    /// Why nothing is known of those of `absent_nodes` that no fault had taken away.
+    /// The reason for each entry in `absent_nodes` that was not caused by a fault.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unreadable: BTreeMap<NodeId, Unreadable>,
-    /// Part of each value that the run wrote, so that none passes for it that an earlier run left in a store; absent where
-    /// stores begin empty.
+    /// A token included in every written value to distinguish it from values left by earlier runs. Absent if the stores
+    /// start empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run_token: Option<String>,
-    /// How many keys or messages nodes held before the first write. The dumps leave out those that stayed as they were.
+    /// The number of keys or messages on each node before the first write. The dumps omit those that did not change.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub held_before: BTreeMap<NodeId, u64>,
-    /// What readers asked of followers; absent where there were none.
+    /// The load that polling placed on the followers. Absent if they were not polled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reading: Option<ReadingCost>,
-    /// How many runs were measured side by side; absent where one was measured after the other.
+    /// The number of runs executed in parallel. Absent for sequential runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jobs: Option<NonZeroU32>,
-    /// What driving the load took of the processors; absent in the simulation, of runs that were
-    /// measured side by side, and of those from before it was kept.
+    /// CPU usage during the load. Absent for simulated runs, parallel runs and older data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub load_cost: Option<LoadCost>,
-    /// When labctl or the machine stood still during the run; left out of the file if never.
+    /// Periods during which labctl or the machine was paused. Omitted if empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gaps: Vec<GapFacts>,
-    /// When another node became the leader during the run; left out of the file if none did.
+    /// Leader changes during the run. Omitted if empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leader_changes: Vec<LeaderChangeFacts>,
-    /// The clock of each node that has a trace; left out of the file if all ran on one machine.
+    /// The clock offset of each traced node. Omitted if all nodes ran on one machine.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub clocks: BTreeMap<NodeId, ClockFacts>,
 }
 
 impl Manifest {
-    /// What the measured system lets be seen and done. Every run of schema 1 measured the lab's node.
+    /// The capabilities of the system under test. In schema 1, that system is always labnode.
     pub fn capabilities(&self) -> Capabilities {
         self.system.as_ref().map_or(Capabilities::LABNODE, |system| system.capabilities)
     }
@@ -120,28 +116,28 @@ impl Manifest {
         changed.flatten().unwrap_or_else(|| self.config_sha256.clone())
     }
 
-    /// Whether the system itself said that nothing was in flight any more when the last dumps were taken. Dumps that stay
-    /// equal do not prove it: nodes send again after a while, queue, or hide what stands behind a gap.
+    /// Whether the system reported no in-flight messages when the final dumps were taken. Unchanged dumps do not prove
+    /// this: a node may retry later, queue messages, or hide entries that follow a gap in its log.
     pub fn is_nothing_in_flight(&self) -> bool {
         self.settled && self.capabilities().settles == Settling::Reported
     }
 
-    /// How far a time that a node recorded may be off.
+    /// The maximum error of a node's timestamps.
     pub fn clock_error(&self, node: NodeId) -> TimeSpan {
         self.clocks.get(&node).map_or(TimeSpan::ZERO, |clock| clock.error_us)
     }
 
-    /// The same of the node whose clock is known least. `None` on one machine.
+    /// The largest clock error of any node, or `None` if all nodes ran on one machine.
     pub fn greatest_clock_error(&self) -> Option<TimeSpan> {
         self.clocks.values().map(|clock| clock.error_us).max()
     }
 
-    /// When the last write was answered.
+    /// When the last write completed.
     pub fn last_ack_us(&self) -> Micros {
         self.load_us.into()
     }
 
-    /// When the run had settled, or waiting for that was given up.
+    /// When replication finished or the wait for it timed out.
     pub fn settled_us(&self) -> Micros {
         self.last_ack_us() + self.settle_us
     }
@@ -152,67 +148,67 @@ impl Manifest {
     }
 }
 
-/// Why nothing is known of what a node holds, though nothing was done to it.
+/// The reason that a node's data is unknown even though no fault affected the node.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Unreadable {
-    /// labctl was given no request that tells it.
+    /// No request is configured for reading the node's data.
     NoRequest,
-    /// No follower ever showed any key, and the leader did: they may have no such path.
+    /// The leader returned keys but no follower ever did. The followers may lack the endpoint.
     NothingShown,
 }
 
-/// What the readers that ask followers during a run took of them.
+/// The load that polling placed on the followers.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ReadingCost {
-    /// Their requests, to all followers.
+    /// The total number of requests to all followers.
     pub requests: u64,
-    /// For how long followers were answering them, in microseconds, of all followers together.
+    /// The total response time across all followers, in microseconds.
     pub answering_us: TimeSpan,
 }
 
-/// What driving the load took of this machine's processors, from the first write to the last answer.
+/// CPU usage on the local machine, from the first write to the last response.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct LoadCost {
-    /// Processor time of labctl's own process in microseconds, user and system, of all its threads: the load, the
-    /// readers that ask followers, faults, and the display.
+    /// User and system CPU time of the labctl process, in microseconds. This covers load generation, polling, fault
+    /// injection and the progress display.
     pub cpu_us: TimeSpan,
-    /// The share of the time in which this machine's processors were busy, 0 to 1, with whatever ran on them. `None` if
-    /// the load was too short to tell, or the machine does not.
+    /// CPU utilization of the whole machine, from 0 to 1. Not set if the load was too short or the machine does not
+    /// report it.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0, max = 1.0)))]
     pub machine_busy: Option<f64>,
 }
 
-/// A time in which labctl could not measure: an answer that came then was noticed late.
+/// A pause in measurement. Responses that arrived during the pause were recorded late.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GapFacts {
-    /// When it began, in microseconds from the run's start.
+    /// The start of the pause, in microseconds since the start of the run.
     pub start_us: Micros,
-    /// How long it was, in microseconds.
+    /// The duration in microseconds.
     pub length_us: TimeSpan,
-    /// What stood still.
+    /// The cause of the pause.
     pub kind: GapKind,
 }
 
-/// What stood still in a gap.
+/// The cause of a pause in measurement.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GapKind {
-    /// labctl: it was stopped, or had no processor.
+    /// labctl was stopped or starved of CPU time.
     Stalled,
-    /// The machine: it slept, and with it the clock of the run.
+    /// The machine was suspended, which also stopped the run's clock.
     Suspended,
 }
 
 impl GapFacts {
-    /// Whether an interval of the run's clock has a moment in common with the gap.
+    /// Whether the pause overlaps an interval on the run's clock.
     pub fn overlaps(&self, from: Micros, to: Micros) -> bool {
-        // The run's clock stands still while the machine sleeps.
+        // The run's clock does not advance while the machine is suspended.
         let on_the_clock_us = match self.kind {
             GapKind::Stalled => self.length_us,
             GapKind::Suspended => TimeSpan::ZERO,
@@ -221,42 +217,41 @@ impl GapFacts {
     }
 }
 
-/// Another node became the leader of a system that elects it.
+/// The election of a new leader.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaderChangeFacts {
-    /// When labctl noticed it, in microseconds from the run's start.
+    /// When labctl detected the change, in microseconds since the start of the run.
     pub at_us: Micros,
     /// The new leader.
     pub leader: NodeId,
 }
 
-/// SHA-256, in hexadecimal, of an experiment as canonical JSON: its fields in their order, no
-/// blanks.
+/// The hexadecimal SHA-256 of an experiment's canonical JSON, which has fields in declaration order and no whitespace.
 pub fn config_sha256(experiment: &Experiment) -> serde_json::Result<String> {
     Ok(sha256(&serde_json::to_vec(experiment)?))
 }
 
-/// Which source was checked out.
+/// The state of the Git checkout.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GitFacts {
     /// The commit's full hash.
     pub commit: String,
-    /// Whether tracked files differed from it.
+    /// Whether tracked files had uncommitted changes.
     pub dirty: bool,
 }
 
-/// The machine, as far as it bears on latencies.
+/// Properties of the machine that affect latency.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostFacts {
     /// Operating system and architecture, e.g. `linux x86_64`.
     pub os: String,
-    /// Kernel release, where it can be told.
+    /// The kernel release, if known.
     pub kernel: Option<String>,
-    /// Logical processors usable by labctl.
+    /// The number of logical CPUs available to labctl.
     pub cpus: u32,
-    /// Memory in MiB, where it can be told.
+    /// Memory in MiB, if known.
     pub memory_mib: Option<u64>,
 }

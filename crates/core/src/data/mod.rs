@@ -1,4 +1,4 @@
-//! `data/W<n>`: the only reader and writer of run directories.
+//! Reads and writes run directories (`data/W<n>`). No other module accesses their files.
 
 mod aside;
 mod cross_check;
@@ -43,49 +43,47 @@ pub use crate::model::{
 };
 use crate::model::{NodeId, Packed, RowIndex, WriteId};
 
-/// Every node's store at one moment. A node that could not be asked (it was down) is absent.
+/// Every node's store at one point in time. Unreachable nodes are absent.
 pub type Snapshot = BTreeMap<NodeId, StoreDump>;
 
 /// The leader's name in files, services and figures.
 pub const LEADER: &str = "leader";
 
-/// One run directory, read whole or about to be written.
+/// The contents of one run directory.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunData {
-    /// Which round of its experiment it is, from 1: its folder says so.
+    /// The round number, starting at 1. It is derived from the directory's path.
     pub round: u32,
     pub manifest: Manifest,
-    /// One row a client write, by `write`.
+    /// One row per client write, sorted by `write`.
     pub writes: Vec<WriteRow>,
-    /// One row a write and follower, by `write`, then follower; empty, without a file, of a system
-    /// that keeps no trace.
+    /// One row per write and follower, sorted in that order. Empty for a system without tracing.
     pub replication: Packed<ReplicationRow>,
-    /// One row an arrival, by follower, then in order of arrival; empty likewise.
+    /// One row per arrival, sorted by follower and then by time. Empty for a system without tracing.
     pub arrivals: Packed<ArrivalRow>,
-    /// One row a read and node that it asked, by `read`; no file where there was none.
+    /// One row per read and queried node, sorted by `read`.
     pub reads: Vec<ReadRow>,
-    /// What was done to the cluster on purpose, in its order; no file where that is nothing.
+    /// The injected faults, in chronological order.
     pub faults: Vec<FaultRow>,
-    /// Which follower took the leader's place after its death; no file unless the experiment asks for that.
+    /// The failover, if the experiment includes one.
     pub failover: Option<FailoverRecord>,
-    /// The nodes' stores the moment the last write was answered.
+    /// The nodes' stores immediately after the last write completed.
     pub at_last_ack: Snapshot,
     /// The nodes' stores once nothing was in flight.
     pub settled: Snapshot,
-    /// Each node's log. Not read back: nothing is concluded from them.
+    /// Each node's log. Logs are saved but not loaded, because no analysis uses them.
     pub logs: BTreeMap<String, Vec<u8>>,
-    /// What its files say that cannot all be true, once they were held against each other: see
-    /// [`RunData::without_contradicted`].
+    /// Inconsistencies between the run's files. Filled in by [`RunData::without_contradicted`].
     pub contradictions: Vec<Contradiction>,
 }
 
 impl RunData {
-    /// Finds rows of `writes` by their number in the plan.
+    /// Indexes `writes` by write ID.
     pub fn writes_by_number(&self) -> RowIndex {
         RowIndex::new(self.writes.len(), self.writes.iter().map(|row| row.write.get()))
     }
 
-    /// Visits each write in the leader's trace with its copies.
+    /// Calls `visit` for each write in the leader's trace, with its replication messages.
     pub fn for_each_traced_write(&self, mut visit: impl FnMut(WriteId, &[ReplicationRow])) {
         let mut rows = self.replication.sorted_by_key(|row| row.write).peekable();
         let mut copies = Vec::new();
@@ -98,23 +96,23 @@ impl RunData {
         }
     }
 
-    /// Under which name a client's value is looked for: its key, or in a list, where the key of a dump is a place, the
-    /// message itself.
+    /// The name under which to look up a write: its key or, in an append-only log whose dumps are keyed by position,
+    /// its value.
     pub fn name_of<'a>(&self, key: &'a str, value: &'a str) -> &'a str {
         if self.manifest.capabilities().append_log { value } else { key }
     }
 }
 
-/// What is wrong with a data folder.
+/// An error in reading or writing a data directory.
 #[derive(Debug, thiserror::Error)]
 pub enum DataError {
-    /// Something that has to be there is not; `what` also says what to do.
+    /// A required file is missing. `what` includes a suggested fix.
     #[error("{}: {what}", path.display())]
     Missing { path: PathBuf, what: String },
-    /// Runs that a command of labctl can make are not there.
-    #[error("{}: {what}; `{command}` makes them", path.display())]
+    /// Required runs are missing. `command` creates them.
+    #[error("{}: {what}; `{command}` creates them", path.display())]
     NoRuns { path: PathBuf, what: String, command: String },
-    /// A file says something that cannot be; lines count from 1.
+    /// A file contains invalid data. Line numbers start at 1.
     #[error("{}:{line}: {message}", path.display())]
     Invalid { path: PathBuf, line: u64, message: String },
     #[error("{}: cannot {action}: {source}", path.display())]
@@ -124,33 +122,33 @@ pub enum DataError {
         more => format!(" in {} places, first", more + 1),
     })]
     Contradicted { path: PathBuf, first: Box<Contradiction>, more: usize },
-    /// Something that labctl did not make stands where it has to write.
-    #[error("{}: a run is to be saved here, and {what}; move it away, or give --data another folder", path.display())]
+    /// The output path contains something that labctl did not create.
+    #[error("{}: cannot save a run here because {what}; move it or pass another folder to --data", path.display())]
     Occupied { path: PathBuf, what: &'static str },
-    /// A file of another program has the name of labctl's lock.
-    #[error("{}: labctl needs a file of this name, and another program has written this one; name another folder", path.display())]
+    /// Another program's file has the same name as labctl's lock file.
+    #[error("{}: cannot create the lock file because another program's file has the same name; choose another folder", path.display())]
     ForeignLock { path: PathBuf },
-    /// Another labctl is at work in this folder, with this process id and command line.
+    /// Another labctl process holds the lock. `holder` gives its process ID and command line.
     #[error("{}: another labctl is running in this folder: {holder}", path.display())]
     Locked { path: PathBuf, holder: String },
 }
 
 impl DataError {
-    /// What becomes of an error that the system gives when labctl tries to do this with a file or folder.
+    /// Returns a function that adds the path and the attempted action to an I/O error.
     fn io(path: &Path, action: &'static str) -> impl Fn(io::Error) -> Self + Copy {
         move |source| Self::Io { path: path.to_owned(), action, source }
     }
 }
 
-/// Does two pieces of work at the same time: either takes seconds of a long run.
-pub fn at_once<A, B: Send>(one: impl FnOnce() -> A, other: impl FnOnce() -> B + Send) -> (A, B) {
+/// Runs two closures in parallel and returns both results.
+pub fn at_once<A, B: Send>(first: impl FnOnce() -> A, second: impl FnOnce() -> B + Send) -> (A, B) {
     thread::scope(|scope| {
-        let other = scope.spawn(other);
-        (one(), other.join().unwrap_or_else(|panic| resume_unwind(panic)))
+        let second = scope.spawn(second);
+        (first(), second.join().unwrap_or_else(|panic| resume_unwind(panic)))
     })
 }
 
-/// What a folder holds; nothing if it is not there.
+/// Lists a directory. A missing directory is treated as empty.
 fn entries(folder: &Path) -> Result<impl Iterator<Item = Result<DirEntry, DataError>>, DataError> {
     let list = DataError::io(folder, "list");
     let entries = match fs::read_dir(folder) {

@@ -1,17 +1,17 @@
-//! Which runs can stand in one table, and what becomes of those that lie where new ones are to go.
+//! Decides which existing runs to replace or archive before new runs are saved.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
 
-use super::aside::{Earlier, foreign_in_run, free_name, why_kept};
+use super::aside::{Earlier, archive_reason, foreign_in_run, next_archive_path};
 use super::{DataError, DataFolder, Manifest, read};
 use crate::config::{BackendChoice, Experiment, ExperimentName};
 use crate::model::Quorum;
 
-/// The circumstances that bear on a run's figures: seed, configuration, backend and node binary.
-/// Which quorums are planned, what is expected, and which reads are told of does not count.
+/// The inputs that affect a run's results: seed, configuration, backend and node binary. The list of quorums, the
+/// expectations and the read analysis settings are excluded.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Conditions {
     seed: u64,
@@ -21,37 +21,37 @@ pub struct Conditions {
 }
 
 impl Conditions {
-    /// The conditions of runs to come.
+    /// The conditions of planned runs.
     pub fn new(experiment: &Experiment, backend: &str, node_sha256: Option<String>) -> Self {
-        let lab = Experiment::default();
-        let bearing = Experiment {
+        let defaults = Experiment::default();
+        let relevant = Experiment {
             quorums: Vec::new(),
             seed: 0,
             backend: BackendChoice::Auto,
-            expect: lab.expect,
-            reads: lab.reads,
+            expect: defaults.expect,
+            reads: defaults.reads,
             ..experiment.common_config()
         };
         Self {
             seed: experiment.seed,
-            // A configuration was read from TOML or JSON: there is nothing in it that JSON cannot hold.
-            config: serde_json::to_string(&bearing).unwrap_or_default(),
+            // Serialization cannot fail, because the configuration was parsed from TOML or JSON.
+            config: serde_json::to_string(&relevant).unwrap_or_default(),
             backend: backend.to_owned(),
             node_sha256,
         }
     }
 
-    /// The conditions of a run that was made.
+    /// The conditions of a saved run.
     pub fn of(manifest: &Manifest) -> Self {
         Self::new(&manifest.config, &manifest.backend.name, manifest.node_sha256.clone())
     }
 
-    /// Whether they are the same but for the seed: each round of an experiment has its own.
+    /// Whether the conditions are equal apart from the seed, which differs between rounds.
     pub fn are_of_one_experiment(&self, other: &Self) -> bool {
         Self { seed: other.seed, ..self.clone() } == *other
     }
 
-    /// In what they differ from others, in words: `seed 42 instead of 8, another configuration`.
+    /// Describes the differences, e.g. `seed 42 instead of 8, another configuration`.
     pub fn difference(&self, other: &Self) -> String {
         let mut words = Vec::new();
         if self.seed != other.seed {
@@ -69,21 +69,21 @@ impl Conditions {
     }
 }
 
-/// What new runs find in their folder.
+/// The plan for existing runs in the output directory.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Placement {
     folder: PathBuf,
-    /// Earlier runs that the new ones replace: they were made under the same conditions.
+    /// Runs with the same conditions, which the new runs replace.
     replaced: Vec<PathBuf>,
-    /// Runs that are set aside as soon as the new one is done, and why.
+    /// Runs to archive when their replacement finishes, each with the reason.
     kept: Vec<(PathBuf, String)>,
-    /// Runs that are set aside before the first new one is there: where, and how their conditions differ.
-    unlike: Vec<(PathBuf, String)>,
+    /// Runs to archive before the first new run is saved, each with the difference in conditions.
+    incompatible: Vec<(PathBuf, String)>,
 }
 
 impl Placement {
-    /// Looks at what lies where runs of an experiment at these quorums, under these conditions, will be saved. With `resume`
-    /// runs that are there are kept. An error if something other than a run has a run's name, or a run could not be moved.
+    /// Inspects the directory in which the given runs will be saved. With `resume`, existing runs at these quorums are
+    /// kept. Fails if a run's path is occupied by something else, or if an existing run cannot be moved.
     pub fn survey(
         folder: &DataFolder,
         name: &ExperimentName,
@@ -92,7 +92,7 @@ impl Placement {
         resume: bool,
     ) -> Result<Self, DataError> {
         let mut found =
-            Self { folder: folder.path().to_owned(), replaced: Vec::new(), kept: Vec::new(), unlike: Vec::new() };
+            Self { folder: folder.path().to_owned(), replaced: Vec::new(), kept: Vec::new(), incompatible: Vec::new() };
         // A run that cannot be read is reported by the commands that read it.
         let difference = |path: &Path| {
             let manifest = read::manifest(path).ok()?;
@@ -106,8 +106,8 @@ impl Placement {
                 continue;
             }
             if let Some(difference) = difference(&path) {
-                found.unlike.push((path, difference));
-            } else if let Some(why) = why_kept(&path)? {
+                found.incompatible.push((path, difference));
+            } else if let Some(why) = archive_reason(&path)? {
                 found.kept.push((path, why));
             } else {
                 found.replaced.push(path);
@@ -120,71 +120,69 @@ impl Placement {
         }
         for (_, path) in others {
             if let Some(difference) = difference(&path) {
-                found.unlike.push((path, difference));
+                found.incompatible.push((path, difference));
             }
         }
-        found.unlike.sort();
+        found.incompatible.sort();
         found.check_permissions()?;
         Ok(found)
     }
 
-    /// Finds out before the runs, not after them, that an earlier one could be neither moved nor removed.
+    /// Fails early, before anything is measured, if an existing run cannot be moved or removed.
     fn check_permissions(&self) -> Result<(), DataError> {
-        let others = self.kept.iter().chain(&self.unlike).map(|(path, _)| path);
+        let others = self.kept.iter().chain(&self.incompatible).map(|(path, _)| path);
         for path in self.replaced.iter().chain(others) {
-            // What is in a folder can be removed only by those who may write there.
+            // Removing a directory's entries requires write permission on the directory.
             for folder in
                 ["", "at-last-ack", "logs"].map(|name| path.join(name)).iter().filter(|folder| folder.exists())
             {
                 access(folder, Access::WRITE_OK | Access::EXEC_OK)
-                    .map_err(|error| DataError::io(path, "put a new run in its place")(error.into()))?;
+                    .map_err(|error| DataError::io(path, "replace this run")(error.into()))?;
             }
         }
         Ok(())
     }
 
-    /// What a user is told before the runs start, a sentence each.
+    /// The notices to show before the runs start.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         if !self.replaced.is_empty() {
-            notes.push(format!("{} will be replaced, each as soon as its new run is done", list(&self.replaced)));
+            notes.push(format!("{} will be replaced as each new run finishes", list(&self.replaced)));
         }
         for (path, why) in &self.kept {
-            notes.push(format!("{} {why}: it will be set aside once its new run is done", path.display()));
+            notes.push(format!("{} {why}; it will be archived when the new run finishes", path.display()));
         }
         for difference in self.differences() {
-            let of = self.unlike.iter().filter(|(_, other)| other == difference);
-            let paths: Vec<PathBuf> = of.map(|(path, _)| path.clone()).collect();
+            let matching = self.incompatible.iter().filter(|(_, other)| other == difference);
+            let paths: Vec<PathBuf> = matching.map(|(path, _)| path.clone()).collect();
             notes.push(format!(
-                "{} {} made under other conditions ({difference}) and cannot stand in one table with the new runs: \
-                 once the first of these is done, {} set aside in {}; to leave them where they are, stop now and give --data \
-                 another folder",
+                "the conditions of {} differ from those of the new runs ({difference}); these results will be \
+                 archived in {} when the first new run finishes. To keep them in place, stop now and pass another \
+                 folder to --data",
                 list(&paths),
-                if paths.len() == 1 { "was" } else { "were" },
-                if paths.len() == 1 { "it is" } else { "they are" },
-                free_name(&self.folder).display(),
+                next_archive_path(&self.folder).display(),
             ));
         }
         notes
     }
 
     fn differences(&self) -> BTreeSet<&String> {
-        self.unlike.iter().map(|(_, difference)| difference).collect()
+        self.incompatible.iter().map(|(_, difference)| difference).collect()
     }
 
-    /// Sets the runs that were made under other conditions aside, all in one folder. Returns their paths and that folder;
-    /// `None` if there are none, or not any more.
+    /// Moves all runs with different conditions into one archive. Returns their former paths and the archive's path, or
+    /// `None` if there is nothing to move.
     pub fn set_unlike_aside(&mut self) -> Result<Option<(String, PathBuf)>, DataError> {
-        if self.unlike.is_empty() {
+        if self.incompatible.is_empty() {
             return Ok(None);
         }
         let differences = self.differences().into_iter().cloned().collect::<Vec<_>>().join("; ");
-        let paths: Vec<PathBuf> = self.unlike.iter().map(|(path, _)| path.clone()).collect();
+        let paths: Vec<PathBuf> = self.incompatible.iter().map(|(path, _)| path.clone()).collect();
         let names: Vec<PathBuf> =
             paths.iter().filter_map(|path| Some(path.strip_prefix(&self.folder).ok()?.to_owned())).collect();
         let what = format!("{}: {differences}", list(&names));
         let to = Earlier { folder: &self.folder, names: &names, is_own: true, what: &what }.set_aside()?;
-        self.unlike.clear();
+        self.incompatible.clear();
         Ok(Some((list(&paths), to)))
     }
 }

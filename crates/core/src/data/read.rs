@@ -1,4 +1,4 @@
-//! Reads a run directory back, trusting nothing in it.
+//! Loads and validates a run directory. All of its contents are treated as untrusted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use serde::de::DeserializeOwned;
 
-use super::cross_check::CopyIndex;
+use super::cross_check::MessageIndex;
 use super::manifest::OLDEST_SCHEMA;
 use super::{
     ArrivalRow, DataError, FailoverRecord, FaultRow, Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, Snapshot,
@@ -17,26 +17,25 @@ use super::{
 use crate::config::refuse_pointer;
 use crate::model::{Columns, Keys, Micros, NodeId, Packed, Quorum, RowIndex, TIME_LIMIT, TimeSpan};
 
-/// What is wrong with a time past [`TIME_LIMIT`].
-const OVER_TEN_YEARS: &str = "a time that cannot be (over ten years)";
+/// The error text for a time greater than [`TIME_LIMIT`].
+const OVER_TEN_YEARS: &str = "an out-of-range time (over ten years)";
 
-/// How much of a file tells a pointer from its content.
+/// The number of bytes needed to recognize a pointer file, such as those of Git LFS.
 const POINTER_BYTES: u64 = 64;
 
-/// The most of a message that is shown: it may repeat what the file says.
-const MOST_SHOWN: usize = 300;
+/// Error messages are truncated to this length because they may quote the file.
+const MAX_MESSAGE_CHARS: usize = 300;
 
-/// What is wrong with a line of a file, itself on one line and without control characters: a
-/// file may say anything.
+/// Creates a single-line error. Control characters are escaped because the message may quote the file.
 fn invalid(path: &Path, line: u64, message: &str) -> DataError {
     let escape = |c: char| if c.is_control() { c.escape_debug().to_string() } else { c.to_string() };
-    let message = message.chars().take(MOST_SHOWN).map(escape).collect();
+    let message = message.chars().take(MAX_MESSAGE_CHARS).map(escape).collect();
     DataError::Invalid { path: path.to_owned(), line, message }
 }
 
 impl RunData {
-    /// Reads the run in `folder`. An error names the file and the line of whatever is missing, malformed or from a newer
-    /// schema.
+    /// Loads the run in `folder`. If data is missing, malformed or from a newer schema, the error gives the file and
+    /// line.
     pub fn load(folder: &Path) -> Result<Self, DataError> {
         let manifest = manifest(folder)?;
         let writes = read_writes(&folder.join("writes.csv"), &manifest)?;
@@ -62,19 +61,19 @@ impl RunData {
 /// Reads only a run's manifest.
 pub(super) fn manifest(folder: &Path) -> Result<Manifest, DataError> {
     let path = folder.join("manifest.json");
-    // The schema first: what a newer one means, this labctl cannot know.
+    // Check the schema first, because a newer manifest may not parse.
     #[derive(serde::Deserialize)]
     struct Schema {
         schema: u32,
     }
     let Schema { schema } = read_json(&path)?;
     if !(OLDEST_SCHEMA..=SCHEMA).contains(&schema) {
-        let message = format!("this data has schema {schema}, and this labctl reads {OLDEST_SCHEMA} to {SCHEMA}");
+        let message = format!("this data has schema {schema}, but this labctl reads {OLDEST_SCHEMA} to {SCHEMA}");
         return Err(invalid(&path, 1, &message));
     }
     let manifest: Manifest = read_json(&path)?;
     if manifest.schema > OLDEST_SCHEMA && manifest.system.is_none() {
-        let message = format!("`system` is missing: data of schema {schema} say which system was measured");
+        let message = format!("`system` is missing: it is required in schema {schema}");
         return Err(invalid(&path, 1, &message));
     }
     if [manifest.load_us, manifest.settle_us, manifest.wall_us].iter().any(|time| *time > TIME_LIMIT) {
@@ -104,7 +103,7 @@ fn open(path: &Path) -> Result<File, DataError> {
     refuse_pointer(&beginning).map_or(Ok(file), |refusal| Err(invalid(path, 1, refusal)))
 }
 
-/// The folder of a run that was unpacked into a folder of its own name, `W1/W1`, if that has this file.
+/// Returns the nested directory, such as `W1/W1`, if the file was unpacked one level too deep.
 fn nested(path: &Path) -> Option<PathBuf> {
     let folder = path.parent()?;
     let nested = folder.join(folder.file_name()?);
@@ -121,19 +120,19 @@ fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, DataError> {
     serde_json::from_str(text).map_err(|error| invalid(path, error.line().max(1) as u64, &error.to_string()))
 }
 
-/// Reads a file row by row; `problem` says what is wrong with one. Returns the rows, and the line on which the last one begins: a
-/// quoted field may be of several lines.
+/// Reads a CSV file and validates each row with `problem`. Also returns the line on which the last row starts, since
+/// quoted fields may span lines.
 fn read_csv<T: DeserializeOwned + Columns, Rows: Default + Extend<T>>(
     path: &Path,
     mut problem: impl FnMut(&T) -> Option<String>,
 ) -> Result<(Rows, u64), DataError> {
-    let refuse = |line: u64, message: String| invalid(path, line, &message);
+    let error_at = |line: u64, message: String| invalid(path, line, &message);
     let mut csv = csv::Reader::from_reader(open(path)?);
-    let headers = csv.headers().map_err(|error| refuse(1, describe(&error, None)))?.clone();
+    let headers = csv.headers().map_err(|error| error_at(1, describe(&error, None)))?.clone();
     for column in T::COLUMNS {
         if !T::OPTIONAL.contains(column) && !headers.iter().any(|header| header == *column) {
             let columns = T::COLUMNS.join(",");
-            return Err(refuse(1, format!("column `{column}` is missing; the columns are {columns}")));
+            return Err(error_at(1, format!("column `{column}` is missing; the columns are {columns}")));
         }
     }
     let needed = T::COLUMNS.iter().filter(|column| !T::OPTIONAL.contains(column));
@@ -143,15 +142,18 @@ fn read_csv<T: DeserializeOwned + Columns, Rows: Default + Extend<T>>(
     let line_of = |position: Option<&csv::Position>| position.map_or(1, csv::Position::line);
     while csv
         .read_record(&mut record)
-        .map_err(|error| refuse(line_of(error.position()), describe(&error, Some(&headers))))?
+        .map_err(|error| error_at(line_of(error.position()), describe(&error, Some(&headers))))?
     {
         line = line_of(record.position());
         let plain = is_in_order.then(|| T::from_plain(&record, &mut keys)).flatten();
         let row = plain.map_or_else(|| record.deserialize(Some(&headers)), Ok).map_err(|error| {
-            refuse(line, negative(&error, &record, &headers).unwrap_or_else(|| describe(&error, Some(&headers))))
+            error_at(
+                line,
+                describe_negative(&error, &record, &headers).unwrap_or_else(|| describe(&error, Some(&headers))),
+            )
         })?;
         if let Some(message) = problem(&row) {
-            return Err(refuse(line, message));
+            return Err(error_at(line, message));
         }
         rows.extend([row]);
     }
@@ -165,16 +167,15 @@ fn read_rows<T: DeserializeOwned + Columns, Rows: Default + Extend<T>>(
     Ok(read_csv(path, problem)?.0)
 }
 
-/// What is wrong with a field that has a negative number where there can be none, such as a length of time.
-fn negative(error: &csv::Error, record: &csv::StringRecord, headers: &csv::StringRecord) -> Option<String> {
+/// Describes a parse error caused by a negative number in an unsigned column.
+fn describe_negative(error: &csv::Error, record: &csv::StringRecord, headers: &csv::StringRecord) -> Option<String> {
     let csv::ErrorKind::Deserialize { err, .. } = error.kind() else { return None };
     let field = usize::try_from(err.field()?).ok()?;
     let number: i64 = record.get(field)?.parse().ok().filter(|number| *number < 0)?;
     Some(format!("column `{}`: {number} is negative; it must be at least 0", headers.get(field)?))
 }
 
-/// csv's own message without the position, which the path already carries, and with the
-/// column's name in place of its number.
+/// Describes a CSV error using the column's name rather than its index. The caller adds the position.
 fn describe(error: &csv::Error, headers: Option<&csv::StringRecord>) -> String {
     match error.kind() {
         csv::ErrorKind::Deserialize { err, .. } => {
@@ -185,22 +186,22 @@ fn describe(error: &csv::Error, headers: Option<&csv::StringRecord>) -> String {
             }
         }
         csv::ErrorKind::UnequalLengths { expected_len, len, .. } => {
-            format!("{len} fields where there are {expected_len} columns: the line is cut off or has a stray comma")
+            format!("expected {expected_len} fields, found {len}: the line is truncated or has a stray comma")
         }
         csv::ErrorKind::Utf8 { .. } => "not UTF-8".to_owned(),
         _ => error.to_string(),
     }
 }
 
-/// How far a moment lies from the run's start.
+/// The absolute distance of a timestamp from the start of the run.
 fn from_start(moment: Option<Micros>) -> Option<TimeSpan> {
     moment.map(Micros::abs)
 }
 
-/// What is wrong with times that lie over ten years from the run's start.
-fn absurd(times: impl IntoIterator<Item = TimeSpan>) -> Option<String> {
-    let is_absurd = times.into_iter().any(|time| time > TIME_LIMIT);
-    is_absurd.then(|| OVER_TEN_YEARS.to_owned())
+/// Returns an error message if any time exceeds [`TIME_LIMIT`].
+fn check_times(times: impl IntoIterator<Item = TimeSpan>) -> Option<String> {
+    let is_out_of_range = times.into_iter().any(|time| time > TIME_LIMIT);
+    is_out_of_range.then(|| OVER_TEN_YEARS.to_owned())
 }
 
 fn read_writes(path: &Path, manifest: &Manifest) -> Result<Vec<WriteRow>, DataError> {
@@ -209,13 +210,13 @@ fn read_writes(path: &Path, manifest: &Manifest) -> Result<Vec<WriteRow>, DataEr
     let (rows, last_line): (Vec<_>, _) = read_csv(path, |row: &WriteRow| {
         let write = row.write;
         if write.get() >= planned {
-            Some(format!("write {write} is not among the {planned} of the plan (0 to {})", planned - 1))
+            Some(format!("write {write} is not among the {planned} planned writes (0 to {})", planned - 1))
         } else if seen.insert(write.get(), 0).is_some() {
-            Some(format!("write {write} is there twice"))
+            Some(format!("write {write} appears twice"))
         } else if row.start_us < Micros::ZERO {
             Some(format!("column `start_us`: write {write} begins before the run, at {} us", row.start_us))
         } else if row.sent_us.is_some_and(|sent_us| sent_us < row.start_us) {
-            Some(format!("column `sent_us`: write {write} was sent before it was to begin"))
+            Some(format!("column `sent_us`: write {write} was sent before its scheduled start"))
         } else if row.latency_us > TIME_LIMIT || row.start_us.abs() > TIME_LIMIT || row.late_by() > TIME_LIMIT {
             Some(format!("write {write} has {OVER_TEN_YEARS}"))
         } else {
@@ -224,13 +225,13 @@ fn read_writes(path: &Path, manifest: &Manifest) -> Result<Vec<WriteRow>, DataEr
     })?;
     let missing = planned - rows.len() as u64;
     if missing > 0 {
-        let message = format!("{missing} of the {planned} writes of the plan are missing");
+        let message = format!("{missing} of the {planned} planned writes are missing");
         return Err(invalid(path, last_line + 1, &message));
     }
     Ok(rows)
 }
 
-/// Reads what the nodes recorded of each copy. A system without a trace has neither file.
+/// Reads the leader's and the followers' traces. A system without tracing has neither file.
 fn read_trace(folder: &Path, manifest: &Manifest) -> Result<(Packed<ReplicationRow>, Packed<ArrivalRow>), DataError> {
     let paths = ["replication.csv", "arrivals.csv"].map(|name| folder.join(name));
     if manifest.capabilities().trace {
@@ -243,7 +244,8 @@ fn read_trace(folder: &Path, manifest: &Manifest) -> Result<(Packed<ReplicationR
         None => Ok(Default::default()),
         Some(path) => {
             let message = format!(
-                "a trace, and by manifest.json the system `{}` keeps none: remove this file if it is not of this run",
+                "unexpected trace: according to manifest.json, the system `{}` keeps no trace; remove this file if \
+                 it belongs to another run",
                 manifest.system_name()
             );
             Err(invalid(path, 1, &message))
@@ -252,29 +254,31 @@ fn read_trace(folder: &Path, manifest: &Manifest) -> Result<(Packed<ReplicationR
 }
 
 fn read_replication(path: &Path, manifest: &Manifest) -> Result<Packed<ReplicationRow>, DataError> {
-    let mut seen = CopyIndex::new(manifest);
+    let mut seen = MessageIndex::new(manifest);
     read_rows(path, |row: &ReplicationRow| {
         if seen.insert(row.version, row.follower, 0).is_some() {
-            return Some(format!("version {} to {} is there twice", row.version, row.follower));
+            return Some(format!("version {} to {} appears twice", row.version, row.follower));
         }
         let delays = [Some(row.delay_us), row.ack_delay_us];
         let times = delays.into_iter().chain([row.sent_us, row.acked_us].map(from_start)).flatten();
-        refuse_follower(row.follower, manifest).or_else(|| absurd(times))
+        check_follower(row.follower, manifest).or_else(|| check_times(times))
     })
 }
 
 fn read_arrivals(path: &Path, manifest: &Manifest) -> Result<Packed<ArrivalRow>, DataError> {
-    read_rows(path, |row: &ArrivalRow| refuse_follower(row.follower, manifest).or_else(|| absurd([row.at_us.abs()])))
+    read_rows(path, |row: &ArrivalRow| {
+        check_follower(row.follower, manifest).or_else(|| check_times([row.at_us.abs()]))
+    })
 }
 
-/// What is wrong with a follower that the run does not have.
-fn refuse_follower(node: NodeId, manifest: &Manifest) -> Option<String> {
+/// Returns an error message unless the node is one of the run's followers.
+fn check_follower(node: NodeId, manifest: &Manifest) -> Option<String> {
     let followers = manifest.config.followers;
     let is_known = !node.is_leader() && node.is_in(followers);
     (!is_known).then(|| format!("`{node}` is not among the followers f1 to f{followers}"))
 }
 
-/// Reads what clients read; there is no file where that is nothing.
+/// Reads `reads.csv`, which is absent if the run made no reads.
 fn read_reads(folder: &Path, manifest: &Manifest) -> Result<Vec<ReadRow>, DataError> {
     let path = folder.join("reads.csv");
     if !path.exists() {
@@ -286,16 +290,16 @@ fn read_reads(folder: &Path, manifest: &Manifest) -> Result<Vec<ReadRow>, DataEr
         if !row.node.is_in(manifest.config.followers) {
             Some(format!("there is no node `{}`", row.node))
         } else if !seen.insert((row.read, row.node)) {
-            Some(format!("read {} of {} is there twice", row.read, row.node))
+            Some(format!("read {} of {} appears twice", row.read, row.node))
         } else if let Some(write) = row.write.filter(|write| write.get() >= planned) {
-            Some(format!("write {write} is not among the {planned} of the plan (0 to {})", planned - 1))
+            Some(format!("write {write} is not among the {planned} planned writes (0 to {})", planned - 1))
         } else {
-            row.refuse().or_else(|| absurd([row.start_us.abs(), row.latency_us]))
+            row.inconsistency().or_else(|| check_times([row.start_us.abs(), row.latency_us]))
         }
     })
 }
 
-/// Reads what was done on purpose; there is no file where that is nothing.
+/// Reads `faults.csv`, which is absent if no faults were injected.
 fn read_faults(folder: &Path, manifest: &Manifest) -> Result<Vec<FaultRow>, DataError> {
     let path = folder.join("faults.csv");
     if !path.exists() {
@@ -305,14 +309,14 @@ fn read_faults(folder: &Path, manifest: &Manifest) -> Result<Vec<FaultRow>, Data
         if !row.node.is_in(manifest.config.followers) {
             Some(format!("there is no node `{}`", row.node))
         } else if row.ended_us < row.begun_us {
-            Some("it ended before it began".to_owned())
+            Some("the fault ended before it began".to_owned())
         } else {
-            absurd([row.begun_us, row.ended_us].map(Micros::abs))
+            check_times([row.begun_us, row.ended_us].map(Micros::abs))
         }
     })
 }
 
-/// Reads which follower took the leader's place; there is no file unless the experiment asks for that.
+/// Reads `failover.json`, which is absent unless the experiment includes a failover.
 fn read_failover(folder: &Path, manifest: &Manifest) -> Result<Option<FailoverRecord>, DataError> {
     let path = folder.join("failover.json");
     if !path.exists() {
@@ -321,14 +325,14 @@ fn read_failover(folder: &Path, manifest: &Manifest) -> Result<Option<FailoverRe
     let failover: FailoverRecord = read_json(&path)?;
     let nodes = failover.survivors.iter().map(|row| row.node).chain(failover.chosen);
     let times = [Some(failover.died_us), failover.promoted_us, failover.first_ack_us];
-    let wrong = nodes.filter_map(|node| refuse_follower(node, manifest)).next();
-    match wrong.or_else(|| absurd(times.into_iter().filter_map(from_start))) {
+    let problem = nodes.filter_map(|node| check_follower(node, manifest)).next();
+    match problem.or_else(|| check_times(times.into_iter().filter_map(from_start))) {
         Some(message) => Err(invalid(&path, 1, &message)),
         None => Ok(Some(failover)),
     }
 }
 
-/// Reads the nodes' dumps in a folder: all but those of nodes that could not be asked.
+/// Reads the dump of every node that the manifest does not list as absent.
 fn read_snapshot(folder: &Path, manifest: &Manifest) -> Result<Snapshot, DataError> {
     let mut snapshot = Snapshot::new();
     for node in NodeId::all(manifest.config.followers).filter(|node| !manifest.absent_nodes.contains(node)) {

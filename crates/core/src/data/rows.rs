@@ -1,7 +1,7 @@
-//! The raw facts of a run, as rows: `writes.csv`, `reads.csv`, `faults.csv`; and `failover.json`.
+//! The record types of `writes.csv`, `reads.csv`, `faults.csv` and `failover.json`.
 //!
-//! Times are microseconds from the run's start on one monotonic clock. They are signed
-//! where another node's clock is read, since warm-up lies before the start.
+//! Times are microseconds since the start of the run, on one monotonic clock. They are signed because warm-up precedes
+//! the start.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,33 +13,33 @@ use crate::model::{
 
 csv_row! {
     /// One line of `writes.csv`: one client write.
-    pub struct WriteRow, a file may lack "sent_us" {
-        /// The write's number in the plan, from 0; its `x-write-id`.
+    pub struct WriteRow, optional columns "sent_us" {
+        /// The write's zero-based index in the workload, sent as `x-write-id`.
         write: WriteId,
         key: Key,
         /// The value written, unique to this write.
         value: String,
-        /// When the request began; in an open loop, when it was to begin.
+        /// When the request started or, in an open loop, when it was scheduled to start.
         start_us: Micros,
-        /// From then to the last byte of the answer (or the error).
+        /// The time from `start_us` to the last byte of the response, or to the error.
         latency_us: TimeSpan,
         outcome: WriteOutcome,
-        /// The answer's status, where one came.
+        /// The response's status code, if there was a response.
         http_status: Option<u16>,
-        /// The leader's number for it, where it said so.
+        /// The version assigned by the leader, if reported.
         version: Option<Version>,
-        /// Acknowledgements the leader counted when it answered.
+        /// The number of acknowledgements that the leader had received when it responded.
         acks: Option<u32>,
-        /// The error's code and message, where there was one.
+        /// The error code and message, if any.
         error: Option<String>,
-        /// When the request really began. Only in an open loop, and a column only of its files.
+        /// When the request actually started. Only open-loop runs have this column.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         sent_us: Option<Micros>,
     }
 }
 
 impl WriteRow {
-    /// A write that has no answer yet.
+    /// Creates a row for a write that has no response yet.
     pub const fn unanswered(write: WriteId, key: Key, value: String, start_us: Micros) -> Self {
         Self {
             write,
@@ -61,29 +61,28 @@ impl WriteRow {
         self.sent_us.map_or(TimeSpan::ZERO, |sent_us| sent_us.since(self.start_us))
     }
 
-    /// When the answer was there.
+    /// When the write completed.
     pub fn end(&self) -> Micros {
         self.start_us + self.latency_us
     }
 }
 
 csv_row! {
-    /// One line of `faults.csv`: one thing that was done to the cluster on purpose, in their order.
+    /// One line of `faults.csv`: one fault injection or recovery event. Rows are in chronological order.
     pub struct FaultRow {
         begun_us: Micros,
         ended_us: Micros,
         node: NodeId,
         kind: FaultEvent,
-        /// How: the signal, from whom the node was cut off, or what was added.
+        /// The signal sent, the peers that the node was partitioned from, or the delay added.
         detail: Option<String>,
     }
 }
 
-/// What a read was made for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ReadPurpose {
-    /// To find out which writes a follower has.
+    /// A poll that determines which writes a follower has.
     Probe,
     Load,
 }
@@ -92,44 +91,42 @@ impl Plain for ReadPurpose {}
 impl Plain for FaultEvent {}
 
 csv_row! {
-    /// One line of `reads.csv`: one node that a read asked.
+    /// One line of `reads.csv`: one node's response to a read.
     pub struct ReadRow {
-        /// The read's number, from 0; a read that asks several nodes has a row for each.
+        /// The read's zero-based ID. A read that queries several nodes has one row per node.
         read: u64,
         purpose: ReadPurpose,
-        /// Who read: the number of a session, which asks for a key anew only once it has its answer.
+        /// The client session. A session has at most one outstanding read per key.
         session: u32,
         node: NodeId,
         key: Key,
         start_us: Micros,
-        /// From the request's begin to the last byte of the answer (or the error).
+        /// The time from `start_us` to the last byte of the response, or to the error.
         latency_us: TimeSpan,
         outcome: ReadOutcome,
-        /// The write whose value was found, by its number in the plan; `None` if nothing was found, or the value is of
-        /// no write of the run.
+        /// The write whose value was returned. `None` if there was no value or this run did not write it.
         write: Option<WriteId>,
-        /// The leader's number of the write found, where the node said so.
+        /// The version returned, if the node reported one.
         version: Option<Version>,
-        /// What went wrong, where something did.
         error: Option<String>,
     }
 }
 
 impl ReadRow {
-    /// When the answer was there.
+    /// When the read completed.
     pub fn end(&self) -> Micros {
         self.start_us + self.latency_us
     }
 
-    /// What is wrong with its fields, which do not fit each other; `None` if they do.
-    pub(super) fn refuse(&self) -> Option<String> {
+    /// Returns an error message if the row's fields contradict each other.
+    pub(super) fn inconsistency(&self) -> Option<String> {
         let found = self.write.is_some() || self.version.is_some();
         match self.outcome {
             ReadOutcome::Absent | ReadOutcome::Failed if found => {
-                Some(format!("read {} has a write or a version, and found no value", self.read))
+                Some(format!("read {} has a write or a version, but found no value", self.read))
             }
             ReadOutcome::Failed if self.error.is_none() => {
-                Some(format!("read {} failed, and does not say why", self.read))
+                Some(format!("read {} failed, but has no error message", self.read))
             }
             _ => None,
         }
@@ -139,22 +136,22 @@ impl ReadRow {
 /// `failover.json`. Times are microseconds from the run's start, on labctl's clock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailoverRecord {
-    /// When the fault began that ended the leader: it was dead at some moment from then on.
+    /// The start time of the fault that terminated the leader. The leader died at or after this time.
     pub died_us: Micros,
-    /// How the system has a leader again, and what it promises of that.
+    /// The system's failover mechanism and documented guarantee.
     #[serde(flatten)]
     pub facts: FailoverFacts,
-    /// Followers that could be asked after the death, and how far each had come.
+    /// The followers that were reachable after the leader failed, with their replication positions.
     pub survivors: Vec<SurvivorRow>,
-    /// The follower that took the leader's place, or was read in its stead. `None` if none could be asked.
+    /// The follower that became the leader, or was read in its place. `None` if no follower was reachable.
     pub chosen: Option<NodeId>,
-    /// When it had been promoted, or elected.
+    /// When the promotion or election completed.
     pub promoted_us: Option<Micros>,
-    /// When it had acknowledged its first write, which labctl sent and no figure counts.
+    /// When the new leader acknowledged a probe write from labctl. The probe is excluded from all metrics.
     pub first_ack_us: Option<Micros>,
-    /// What it held then, without that write.
+    /// The new leader's store at that time, excluding the probe write.
     pub held: Option<StoreDump>,
-    /// Why there is no more to tell.
+    /// The reason that the record is incomplete.
     pub error: Option<String>,
 }
 
@@ -162,20 +159,20 @@ pub struct FailoverRecord {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SurvivorRow {
     pub node: NodeId,
-    /// Which of the leader's logs it had, where each start of the leader begins a new one; otherwise 0.
+    /// Identifies the follower's log in systems where each leader restart begins a new log. Otherwise 0.
     #[serde(default, skip_serializing_if = "is_default")]
     pub log: u32,
-    /// How much it had of what the leader replicated: greater of one that is more advanced, if it is of the same log. What
-    /// it counts is the system's: bytes of a log, or the newest version.
+    /// The replication position, which is comparable only within one log. Depending on the system, it is a byte offset
+    /// or the latest version.
     pub position: u64,
 }
 
 impl FailoverRecord {
-    /// What in it contradicts the faults of the run, or itself. `None` if nothing does.
+    /// Returns an error message if the record contradicts itself or the run's faults.
     pub(super) fn contradicts(&self, faults: &[FaultRow]) -> Option<String> {
         let killed = |row: &FaultRow| row.node.is_leader() && row.kind.ends_the_node() && row.begun_us == self.died_us;
         if !faults.iter().any(killed) {
-            return Some(format!("the leader died at {} us, and by faults.csv nothing ended it then", self.died_us));
+            return Some(format!("the leader died at {} us, but faults.csv has no matching fault", self.died_us));
         }
         let chosen = self.chosen?;
         let times = [Some(self.died_us), self.promoted_us, self.first_ack_us];
@@ -183,7 +180,7 @@ impl FailoverRecord {
             return Some(format!("{chosen} was promoted before the leader died, or wrote before it was promoted"));
         }
         (!self.survivors.iter().any(|row| row.node == chosen))
-            .then(|| format!("{chosen} took the leader's place, and is not among the survivors"))
+            .then(|| format!("{chosen} became the leader, but is not among the survivors"))
     }
 }
 
@@ -197,8 +194,8 @@ mod tests {
     use super::*;
     use crate::model::{ArrivalRow, Columns, Keys, ReplicationRow};
 
-    /// Which of these lines are read plainly. Those are the same as serde reads.
-    fn plainly<T: Columns + DeserializeOwned + Debug + PartialEq>(lines: &[&str]) -> Vec<bool> {
+    /// Returns whether the fast path parses each line, and asserts that its results match serde's.
+    fn uses_fast_path<T: Columns + DeserializeOwned + Debug + PartialEq>(lines: &[&str]) -> Vec<bool> {
         let mut keys = Keys::default();
         let mut is_plain = |line: &&str| {
             let mut csv = csv::ReaderBuilder::new().has_headers(false).from_reader(line.as_bytes());
@@ -214,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_that_is_read_plainly_is_what_serde_reads() {
+    fn the_fast_path_agrees_with_serde() {
         let writes = [
             "0,k0,v0,0,120,ok,200,1,3,",
             "1,\"k,0\",v1,5,120,unknown,,,,no answer within 3 s",
@@ -222,7 +219,7 @@ mod tests {
             "3,k0,v3,-5,120,ok,200,1,3,",
             "4,k0,v4,5,120,fine,200,1,3,",
         ];
-        assert_eq!(plainly::<WriteRow>(&writes), [true, true, true, false, false]);
+        assert_eq!(uses_fast_path::<WriteRow>(&writes), [true, true, true, false, false]);
         let copies = [
             "0,1,k0,f1,500,0,620,700,acked",
             "0,1,k0,f99,500,,,,acked",
@@ -231,9 +228,9 @@ mod tests {
             "0,1,k0,f0,500,0,620,700,acked",
             "0,1,k0,f1,500,620,700,acked",
         ];
-        assert_eq!(plainly::<ReplicationRow>(&copies), [true, true, false, false, false, false]);
+        assert_eq!(uses_fast_path::<ReplicationRow>(&copies), [true, true, false, false, false, false]);
         let arrivals =
             ["f1,1,k0,true,650,false", "f1,1,k0,false,650,true", "f1,1,k0,true,650", "f1,1,k0,yes,650,false"];
-        assert_eq!(plainly::<ArrivalRow>(&arrivals), [true, true, false, false]);
+        assert_eq!(uses_fast_path::<ArrivalRow>(&arrivals), [true, true, false, false]);
     }
 }

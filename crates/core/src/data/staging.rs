@@ -1,4 +1,4 @@
-//! Where a run is written before it is whole, what of that a killed labctl has left behind, and how names reach the disk.
+//! Staging directories for atomic saves, and their cleanup after a crash.
 
 use std::fs::{self, File};
 use std::io;
@@ -9,33 +9,33 @@ use tempfile::TempDir;
 
 use super::{DataError, entries};
 
-/// What the name of a replaced run ends with, where it could not be swapped in one step.
-const ASIDE: &str = ".old";
+/// The suffix of a replaced run's backup on file systems without atomic exchange.
+const BACKUP_SUFFIX: &str = ".old";
 
-/// A folder beside `path` to write the run in; removed when dropped.
-pub(super) fn beside(path: &Path) -> io::Result<TempDir> {
+/// Creates a staging directory next to `path`. It is removed when dropped.
+pub(super) fn create_next_to(path: &Path) -> io::Result<TempDir> {
     tempfile::Builder::new()
         .prefix(&format!(".{}-", path.file_name().unwrap_or_default().display()))
         .permissions(fs::Permissions::from_mode(0o755))
         .tempdir_in(path.parent().unwrap_or(Path::new(".")))
 }
 
-/// Where an earlier run goes while `staged` takes its place.
-pub(super) fn aside(staged: &Path) -> PathBuf {
+/// The temporary location of the previous run while `staged` replaces it.
+pub(super) fn backup_path(staged: &Path) -> PathBuf {
     let mut name = staged.as_os_str().to_owned();
-    name.push(ASIDE);
+    name.push(BACKUP_SUFFIX);
     name.into()
 }
 
-/// Removes what is left of unfinished runs directly in `folder`, and puts back a run that was
-/// moved aside and never replaced; returns what was removed. The caller holds the lock.
+/// Removes unfinished runs in `folder` and restores any backup whose replacement was interrupted. Returns the removed
+/// paths. The caller must hold the lock.
 pub(super) fn clear(folder: &Path) -> Result<Vec<PathBuf>, DataError> {
     let mut removed = Vec::new();
     for path in entries(folder)?.filter_map(Result::ok).map(|entry| entry.path()) {
         let Some(run) = run_of(&path) else { continue };
         let run = folder.join(run);
-        if path.to_string_lossy().ends_with(ASIDE) && !run.exists() {
-            fs::rename(&path, &run).map_err(DataError::io(&path, "put the earlier run back"))?;
+        if path.to_string_lossy().ends_with(BACKUP_SUFFIX) && !run.exists() {
+            fs::rename(&path, &run).map_err(DataError::io(&path, "restore the previous run"))?;
             continue;
         }
         fs::remove_dir_all(&path).map_err(DataError::io(&path, "remove"))?;
@@ -45,15 +45,15 @@ pub(super) fn clear(folder: &Path) -> Result<Vec<PathBuf>, DataError> {
     Ok(removed)
 }
 
-/// The run that a folder was to become: `W3` of `.W3-x7Yz12`.
+/// The run that a staging directory belongs to: `W3` for `.W3-x7Yz12`.
 fn run_of(path: &Path) -> Option<&str> {
     let (run, _) = path.file_name()?.to_str()?.strip_prefix('.')?.split_once('-')?;
     let digits = run.strip_prefix('W')?;
     (!digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) && path.is_dir()).then_some(run)
 }
 
-/// Makes sure that the names in a folder have reached the disk: syncing a file does not save its entry in the folder
-/// (fsync(2)). A file system that syncs no folders is no error.
+/// Flushes a directory's entries to disk, which syncing the files alone does not do (see fsync(2)). Succeeds on file
+/// systems that cannot sync directories.
 pub fn sync_folder(path: &Path) -> io::Result<()> {
     match File::open(path).and_then(|folder| folder.sync_all()) {
         Err(error) if matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported) => Ok(()),
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_unfinished_goes_and_all_else_stays() {
+    fn removes_only_unfinished_runs() {
         let folder = tempfile::tempdir().unwrap();
         let path = |name: &str| folder.path().join(name);
         for name in [".W3-abc", ".W12-x", ".W3-old.old", "W3", ".W-1", ".Wx-1", "barrier", ".git"] {
@@ -83,18 +83,18 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_whose_name_is_no_text_keeps_its_name() {
+    fn preserves_non_utf8_names() {
         use std::os::unix::ffi::OsStrExt as _;
         let staged = Path::new(std::ffi::OsStr::from_bytes(b"x\xff/.W3-abc"));
-        assert_eq!(aside(staged).as_os_str().as_bytes(), b"x\xff/.W3-abc.old");
+        assert_eq!(backup_path(staged).as_os_str().as_bytes(), b"x\xff/.W3-abc.old");
     }
 
     #[test]
-    fn a_run_moved_aside_and_never_replaced_comes_back() {
+    fn restores_the_backup_after_an_interrupted_replacement() {
         let folder = tempfile::tempdir().unwrap();
         let staged = folder.path().join(".W3-abc");
-        fs::create_dir(aside(&staged)).unwrap();
-        fs::write(aside(&staged).join("manifest.json"), "whole").unwrap();
+        fs::create_dir(backup_path(&staged)).unwrap();
+        fs::write(backup_path(&staged).join("manifest.json"), "whole").unwrap();
         assert!(clear(folder.path()).unwrap().is_empty());
         assert_eq!(fs::read_to_string(folder.path().join("W3/manifest.json")).unwrap(), "whole");
     }

@@ -1,10 +1,9 @@
-//! The run of a system that lets no more be seen than its answers and what its nodes hold.
+//! Test support for black-box systems, which expose only responses and stored values.
 
 use super::RunData;
 use crate::model::{Capabilities, QuorumControl, RestartState, SystemFacts};
 
-/// The same run as a store would leave it that keeps no trace, numbers no writes, and draws no delays
-/// itself.
+/// Converts a run to the form recorded for a system without tracing, versions or built-in delay injection.
 pub fn without_trace(mut run: RunData) -> RunData {
     let capabilities = Capabilities {
         trace: false,
@@ -16,7 +15,7 @@ pub fn without_trace(mut run: RunData) -> RunData {
     };
     let (name, version) = ("store".to_owned(), "7.2.4".to_owned());
     let config = &mut run.manifest.config;
-    // A system of another name has ordered links unless its experiment says otherwise.
+    // Fix the link order before renaming the system, because other systems default to ordered links.
     config.network.link = Some(config.link_order());
     if let Ok(name) = name.clone().try_into() {
         config.system.name = name;

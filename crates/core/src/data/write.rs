@@ -1,4 +1,4 @@
-//! Writes a run directory: whole, or not at all.
+//! Writes a run directory atomically.
 
 use std::borrow::Borrow;
 use std::fs::{self, File};
@@ -8,23 +8,24 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use tempfile::TempDir;
 
-use super::aside::{Earlier, why_kept};
+use super::aside::{Earlier, archive_reason};
 use super::staging::{self, sync_folder};
 use super::{ArrivalRow, DataError, FaultRow, ReadRow, ReplicationRow, RunData, Snapshot, WriteRow, at_once};
 use crate::model::Columns;
 use crate::platform::exchange;
 
 impl RunData {
-    /// Writes the run to `path`, replacing an earlier one in a single step. An earlier one that holds something labctl did not
-    /// write is set aside instead; returns its new path. If that fails, what was there before still is.
+    /// Saves the run to `path`, atomically replacing any previous run. If the previous run is damaged or contains files
+    /// that labctl did not write, it is archived and its new path is returned. On failure, the previous run is
+    /// preserved.
     pub fn save(&self, path: &Path) -> Result<Option<PathBuf>, DataError> {
         self.stage(path)?.put_in_place()
     }
 
-    /// Writes the run whole beside `path`, where nothing takes it for a run yet.
+    /// Writes the run to a hidden staging directory next to `path`.
     pub fn stage(&self, path: &Path) -> Result<StagedRun, DataError> {
-        fs::create_dir_all(parent(path)).map_err(DataError::io(path, "make its folder"))?;
-        let folder = staging::beside(path).map_err(DataError::io(path, "make a folder beside it"))?;
+        fs::create_dir_all(parent(path)).map_err(DataError::io(path, "create its parent folder"))?;
+        let folder = staging::create_next_to(path).map_err(DataError::io(path, "create a staging folder"))?;
         self.write_files(folder.path())?;
         Ok(StagedRun { folder, path: path.to_owned() })
     }
@@ -59,7 +60,7 @@ impl RunData {
     }
 }
 
-/// A run that is written and not yet in its place. Dropped, it is removed.
+/// A run that has been written but not yet moved to its final path. Dropping it deletes the files.
 #[derive(Debug)]
 pub struct StagedRun {
     folder: TempDir,
@@ -67,14 +68,14 @@ pub struct StagedRun {
 }
 
 impl StagedRun {
-    /// Puts the run in its place. What [`RunData::save`] says of an earlier one holds here, too.
+    /// Moves the run to its final path. A previous run is handled as in [`RunData::save`].
     pub fn put_in_place(self) -> Result<Option<PathBuf>, DataError> {
         let path = &self.path;
-        let why_kept = why_kept(path)?;
+        let archive_reason = archive_reason(path)?;
         let name = [PathBuf::from(path.file_name().unwrap_or_default())];
-        let what = format!("{} {}", name[0].display(), why_kept.as_deref().unwrap_or_default());
+        let what = format!("{} {}", name[0].display(), archive_reason.as_deref().unwrap_or_default());
         let earlier = Earlier { folder: parent(path), names: &name, is_own: true, what: &what };
-        let kept = if why_kept.is_some() { Some(earlier.set_aside()?) } else { None };
+        let kept = if archive_reason.is_some() { Some(earlier.set_aside()?) } else { None };
         replace(self.folder.path(), path).map_err(|source| {
             kept.iter().for_each(|kept| earlier.put_back(kept));
             DataError::io(path, "put the finished run in place")(source)
@@ -99,7 +100,7 @@ fn sync(path: &Path) -> Result<(), DataError> {
 }
 
 fn make_folder(folder: &Path) -> Result<(), DataError> {
-    fs::create_dir_all(folder).map_err(DataError::io(folder, "make the folder"))
+    fs::create_dir_all(folder).map_err(DataError::io(folder, "create the folder"))
 }
 
 fn write_json<T: Serialize>(path: &Path, value: &T) -> Result<(), DataError> {
@@ -114,7 +115,7 @@ fn write_csv<T: Serialize + Columns>(
     rows: impl ExactSizeIterator<Item: Borrow<T>>,
 ) -> Result<(), DataError> {
     write_with(path, |file| {
-        // The first row names the columns that it has.
+        // The header is derived from the first row, so that unused optional columns are omitted.
         let mut csv = csv::WriterBuilder::new().has_headers(rows.len() > 0).from_writer(file);
         if rows.len() == 0 {
             csv.write_record(T::COLUMNS)?;
@@ -126,7 +127,7 @@ fn write_csv<T: Serialize + Columns>(
     })
 }
 
-/// Creates a file, fills it and makes sure that it has reached the disk.
+/// Creates a file, writes its contents and syncs it to disk.
 fn write_with(path: &Path, fill: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>) -> Result<(), DataError> {
     let write = || {
         let mut file = BufWriter::new(File::create(path)?);
@@ -136,8 +137,8 @@ fn write_with(path: &Path, fill: impl FnOnce(&mut BufWriter<File>) -> io::Result
     write().map_err(DataError::io(path, "write"))
 }
 
-/// Puts `staged` where `path` is. An earlier `path` is swapped out in one step where the
-/// system can do that, and removed afterwards under the staging name.
+/// Moves `staged` to `path`. If possible, an existing `path` is exchanged atomically and is later removed with the
+/// staging directory.
 fn replace(staged: &Path, path: &Path) -> io::Result<()> {
     if !path.exists() {
         return fs::rename(staged, path);
@@ -145,11 +146,11 @@ fn replace(staged: &Path, path: &Path) -> io::Result<()> {
     if exchange(staged, path)? {
         return Ok(());
     }
-    let aside = staging::aside(staged);
-    fs::rename(path, &aside)?;
+    let backup = staging::backup_path(staged);
+    fs::rename(path, &backup)?;
     fs::rename(staged, path).inspect_err(|_| {
-        // Back to what was there; a second failure could not be told apart from the first.
-        let _ = fs::rename(&aside, path);
+        // Roll back. If this also fails, the original error is still the one to report.
+        let _ = fs::rename(&backup, path);
     })?;
-    fs::remove_dir_all(&aside)
+    fs::remove_dir_all(&backup)
 }

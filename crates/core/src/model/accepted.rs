@@ -1,14 +1,14 @@
-//! What a type accepts, in the words of error messages, and numbers that accept one range.
+//! Range-checked numeric types, and descriptions of valid values for error messages.
 
 use std::fmt;
 
-/// A type whose values are written in files and on the command line.
+/// A type that users specify in files or on the command line.
 pub trait Accepted {
-    /// The accepted values, in words that follow "must be", such as `a whole number from 1 to 99`.
+    /// Describes the valid values in a phrase that follows "must be", such as `a whole number from 1 to 99`.
     fn accepted() -> String;
 }
 
-/// Says what a type accepts.
+/// Implements [`Accepted`] with the given description.
 #[macro_export]
 macro_rules! accepts {
     ($name:ty: $values:expr) => {
@@ -21,21 +21,21 @@ macro_rules! accepts {
 }
 pub use accepts;
 
-/// The message that refuses a value; `what` says what it should have been.
+/// Formats the error message for an invalid value. `what` names the setting.
 pub fn refusal<T: Accepted>(what: &str, value: impl fmt::Display) -> String {
     format!("{what} must be {}, not {value}", T::accepted())
 }
 
-/// A list of words for a sentence: `one of "a", "b" or "c"`.
+/// Formats alternatives as `one of "a", "b" or "c"`.
 pub fn one_of(words: &[impl AsRef<str>]) -> String {
     format!("{}{}", if words.len() > 2 { "one of " } else { "" }, either(words))
 }
 
-/// The same, shorter: `"a", "b" or "c"`.
+/// Formats alternatives as `"a", "b" or "c"`.
 pub fn either(words: &[impl AsRef<str>]) -> String {
     let quoted: Vec<String> = words.iter().map(|word| format!("\"{}\"", word.as_ref())).collect();
     match quoted.as_slice() {
-        [most @ .., last] if !most.is_empty() => format!("{} or {last}", most.join(", ")),
+        [leading @ .., last] if !leading.is_empty() => format!("{} or {last}", leading.join(", ")),
         all => all.concat(),
     }
 }
@@ -54,7 +54,7 @@ macro_rules! ranged_integer {
             pub const MIN: $inner = $min;
             pub const MAX: $inner = $max;
 
-            /// The value with this number, for constants in the code.
+            /// Creates a value from a constant.
             ///
             /// # Panics
             /// When the number is out of range.
@@ -90,8 +90,8 @@ macro_rules! ranged_integer {
 
             fn from_str(text: &str) -> Result<Self, String> {
                 let number = text.parse::<i64>();
-                let refuse = |_| $crate::model::refusal::<Self>($what, format_args!("`{text}`"));
-                number.map_err(refuse).and_then(Self::try_from)
+                let invalid = |_| $crate::model::refusal::<Self>($what, format_args!("`{text}`"));
+                number.map_err(invalid).and_then(Self::try_from)
             }
         }
 
@@ -104,8 +104,8 @@ macro_rules! ranged_integer {
 }
 pub use ranged_integer;
 
-/// Declares a type of numbers with fractions that accepts one inclusive range, in TOML and JSON. `$what` names the value,
-/// `$number` what is accepted, as in `a number of seconds`.
+/// Declares a floating-point type that accepts an inclusive range in TOML and JSON. `$what` names the value, and
+/// `$number` describes its unit, as in `a number of seconds`.
 macro_rules! ranged_number {
     ($(#[$doc:meta])* $name:ident, $what:literal, $number:literal, $min:literal..=$max:literal) => {
         $(#[$doc])*

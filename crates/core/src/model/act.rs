@@ -1,40 +1,40 @@
-//! What can be done to a node and to its links.
+//! Fault injection primitives.
 
 use serde::{Deserialize, Serialize};
 
-/// One thing that is done to a node, or to the links that lead to it. Faults are made of these: every cluster does
-/// each of them, and so does the simulation.
+/// An action on a node or its links. Faults are composed of these actions, and every backend implements all of them,
+/// including the simulator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Act {
-    /// End its program with SIGKILL. What it had sent and proxies still delay is dropped.
+    /// Kill the process with SIGKILL. Its messages still queued in proxies are dropped.
     Kill,
-    /// Ask its program to end by its stop signal, SIGTERM unless it needs another, and wait for the end. What it had sent is dropped as well.
+    /// Send the stop signal (SIGTERM by default) and wait for the process to exit. Its queued messages are dropped.
     Stop,
-    /// Start its program again where it was, with what its durable folder holds: without one, empty.
+    /// Restart the process at the same address. It starts empty unless it has durable storage.
     Start,
-    /// Freeze its program.
+    /// Suspend the process.
     Freeze,
-    /// Let it go on.
+    /// Resume the process.
     Thaw,
-    /// Let nothing pass over its links. Those of a leader are all links, also the one that clients take.
+    /// Block all traffic on the node's links. For the leader, this means every link, including the clients' link.
     Cut,
-    /// Let nothing pass that it sends over its link; what the leader sends arrives.
+    /// Block traffic from the node. Messages from the leader still reach it.
     Mute,
-    /// Delay what the leader sends over its link.
+    /// Delay messages from the leader to the node.
     Slow {
         /// Milliseconds to add, at most an hour.
         added_ms: u32,
     },
-    /// Let everything pass over its links without further delay.
+    /// Restore the node's links and remove any added delay.
     Pass,
-    /// Hide it from clients. A leader is hidden once its links are cut.
+    /// Make the node unreachable for clients. Cutting the leader's links also hides the leader.
     Hide,
-    /// Let clients reach it again.
+    /// Make the node reachable for clients again.
     Show,
 }
 
 impl Act {
-    /// What undoes it. `None` if it mends something.
+    /// The action that reverses this one, or `None` if this is itself a recovery action.
     pub const fn undone_by(self) -> Option<Self> {
         match self {
             Self::Kill | Self::Stop => Some(Self::Start),
@@ -45,7 +45,7 @@ impl Act {
         }
     }
 
-    /// Whether clients reach the node afterwards. `None` if that does not change.
+    /// Whether clients can reach the node after this action, or `None` if reachability is unchanged.
     pub const fn leaves_reachable(self) -> Option<bool> {
         match self {
             Self::Kill | Self::Stop | Self::Freeze | Self::Hide => Some(false),
@@ -54,7 +54,7 @@ impl Act {
         }
     }
 
-    /// Whether clients reach the node after all of these. `None` if that does not change.
+    /// Whether clients can reach the node after a sequence of actions, or `None` if reachability is unchanged.
     pub fn leave_reachable(acts: &[Self]) -> Option<bool> {
         acts.iter().rev().find_map(|act| act.leaves_reachable())
     }

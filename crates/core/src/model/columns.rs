@@ -1,44 +1,44 @@
-//! Rows of the CSV files of a run: a column is a line of its row.
+//! Declares CSV row types and provides a fast path for parsing them.
 
 use std::str::FromStr;
 
 use super::{Key, Keys, Micros, NodeId, ReadOutcome, ReplicationOutcome, TimeSpan, Version, WriteId, WriteOutcome};
 
-/// The columns of a CSV file, there even when it has no row.
+/// The columns of a row type, which are needed even to write an empty file.
 pub(crate) trait Columns: Sized {
     const COLUMNS: &'static [&'static str];
-    /// Those of them that a file may lack.
+    /// The columns that a file may omit.
     const OPTIONAL: &'static [&'static str];
 
-    /// A row from its fields, in the order of [`Self::COLUMNS`]. `None` of fields that are not written plainly: serde then
-    /// reads the row, or tells what is wrong with it. Where there is a row, it is the one that serde reads, which looks every
-    /// column up by its name and takes three times as long.
+    /// Parses fields given in the order of [`Self::COLUMNS`]. Returns `None` for uncommon or invalid input, in which
+    /// case the caller falls back to serde. Both give the same result, but serde looks up each column by name and takes
+    /// three times as long.
     fn from_plain(fields: &csv::StringRecord, keys: &mut Keys) -> Option<Self>;
 }
 
-/// Declares a row: its type, the names of its columns, and how a line is read. A `packed` one fits into a
+/// Declares a row struct and implements [`Columns`] for it. A `packed` row can also be stored in a
 /// [`Packed`](super::Packed).
 macro_rules! csv_row {
-    ($(#[$about:meta])* packed struct $row:ident, a file may lack $optional:literal {
-        $($(#[$of_field:meta])* $name:ident: $type:ty,)+
+    ($(#[$attribute:meta])* packed struct $row:ident, optional columns $optional:literal {
+        $($(#[$field_attribute:meta])* $name:ident: $type:ty,)+
     }) => {
         csv_row! {
-            $(#[$about])*
+            $(#[$attribute])*
             #[derive(Copy)]
-            pub struct $row, a file may lack $optional { $($(#[$of_field])* $name: $type,)+ }
+            pub struct $row, optional columns $optional { $($(#[$field_attribute])* $name: $type,)+ }
         }
         $crate::model::pack_fields!($row: $($name),+);
     };
     (
-        $(#[$about:meta])*
-        pub struct $row:ident $(, a file may lack $($optional:literal)+)? {
-            $($(#[$of_field:meta])* $name:ident: $type:ty,)+
+        $(#[$attribute:meta])*
+        pub struct $row:ident $(, optional columns $($optional:literal)+)? {
+            $($(#[$field_attribute:meta])* $name:ident: $type:ty,)+
         }
     ) => {
-        $(#[$about])*
+        $(#[$attribute])*
         #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
         pub struct $row {
-            $($(#[$of_field])* pub $name: $type,)+
+            $($(#[$field_attribute])* pub $name: $type,)+
         }
 
         impl $crate::model::Columns for $row {
@@ -54,15 +54,15 @@ macro_rules! csv_row {
 }
 pub(crate) use csv_row;
 
-/// What a field can hold.
+/// The fast path for parsing a CSV field.
 pub(crate) trait Plain: Sized {
-    /// The value of a field, if it is written plainly. Serde reads all others.
+    /// Returns `None` to fall back to serde.
     fn read(_field: Option<&str>, _keys: &mut Keys) -> Option<Self> {
         None
     }
 }
 
-/// A whole number in decimal digits alone.
+/// Parses an integer that consists only of decimal digits.
 fn number<T: FromStr>(field: Option<&str>) -> Option<T> {
     field.filter(|field| !field.is_empty() && field.bytes().all(|byte| byte.is_ascii_digit()))?.parse().ok()
 }

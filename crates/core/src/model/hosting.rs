@@ -1,4 +1,4 @@
-//! Where the nodes of a system run, and what is recorded of that.
+//! Describes where a system's nodes run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -9,14 +9,13 @@ use serde::{Deserialize, Serialize};
 use super::node_id::NodeId;
 use super::node_spec::Endpoints;
 
-/// As what a backend runs nodes.
+/// How a backend runs nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RunsAs {
-    /// In containers.
     Containers,
-    /// As processes of this machine.
+    /// As local processes.
     Processes,
-    /// As code of labctl, in virtual time.
+    /// Inside labctl's simulator.
     VirtualTime,
 }
 
@@ -33,19 +32,19 @@ impl fmt::Display for RunsAs {
 /// Where the nodes of a system can run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Hosting {
-    /// Where labctl starts them.
+    /// labctl starts the nodes.
     Started {
-        /// Whether as local processes.
+        /// Whether the nodes can run as local processes.
         processes: bool,
-        /// How in containers. `None` if they cannot.
+        /// How to run the nodes in containers, or `None` if that is not supported.
         containers: Option<ContainerSpec>,
     },
-    /// Where they run already: labctl starts and stops nothing.
+    /// The nodes are already running. labctl neither starts nor stops them.
     Running(Endpoints),
 }
 
 impl From<ContainerSpec> for Hosting {
-    /// As local processes, and in containers.
+    /// Supports both local processes and containers.
     fn from(containers: ContainerSpec) -> Self {
         Self::Started { processes: true, containers: Some(containers) }
     }
@@ -54,14 +53,14 @@ impl From<ContainerSpec> for Hosting {
 /// How a system's nodes run in containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ContainerSpec {
-    /// From one image, as labctl says.
+    /// labctl defines the containers, all from one image.
     Image(ImageSpec),
-    /// As services of a Compose file of the user's.
+    /// The nodes are services in the user's Compose file.
     Project(ProjectSpec),
 }
 
 impl ContainerSpec {
-    /// The service of a node or proxy of this name.
+    /// The Compose service for the named node or proxy.
     pub fn service_of(&self, name: &str) -> String {
         match (self, name.parse()) {
             (Self::Project(project), Ok(node)) => project.service(node),
@@ -69,7 +68,7 @@ impl ContainerSpec {
         }
     }
 
-    /// The port on which a node listens in its container, or the proxy in front of it.
+    /// The container port of a node, or of the proxy in front of it.
     pub fn port_of(&self, node: NodeId) -> u16 {
         match self {
             Self::Image(image) => image.port,
@@ -81,34 +80,34 @@ impl ContainerSpec {
 /// Where an image comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ImageSource {
-    /// labctl puts itself into it.
+    /// labctl builds the image from its own executable.
     Labctl,
-    /// The engine has it, or pulls it by its name.
+    /// The container engine pulls the image unless it is available locally.
     Engine,
-    /// The engine has it, or pulls it by this name.
+    /// Like `Engine`, but the image is pulled under this name.
     PulledAs(&'static str),
 }
 
-/// An image, and how a node runs from it.
+/// A container image and the settings needed to run a node from it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageSpec {
-    /// Its name, e.g. `redis:7`.
+    /// The image name, e.g. `redis:7`.
     pub image: String,
     pub source: ImageSource,
-    /// The program in the image and its first arguments, before those of the node. Empty for the
-    /// image's own command.
+    /// The program and leading arguments, which precede the node's arguments. If empty, the image's default command is
+    /// used.
     pub command: Vec<String>,
     /// The port on which every node listens in its container.
     pub port: u16,
-    /// Where the durable folder of a node is mounted, if nodes have one. If the image has that folder, the volume has
-    /// its owner and its rights.
+    /// The mount point for durable storage, if the nodes use any. If this directory exists in the image, the volume
+    /// inherits its owner and permissions.
     pub storage: &'static str,
     /// The setting that names the image, for messages, e.g. `[system.redis] image`.
     pub setting: String,
 }
 
 impl ImageSpec {
-    /// The name by which the engine pulls it.
+    /// The name used to pull the image.
     pub fn pulled_as(&self) -> &str {
         match self.source {
             ImageSource::PulledAs(name) => name,
@@ -117,18 +116,18 @@ impl ImageSpec {
     }
 }
 
-/// A Compose file of the user's, of which the nodes are services.
+/// A user-supplied Compose file that defines the nodes as services.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProjectSpec {
     pub file: PathBuf,
     pub services: BTreeMap<NodeId, String>,
     /// The port on which each node listens in its container.
     pub ports: BTreeMap<NodeId, u16>,
-    /// Volumes of the file that runs share with the user; of all others each run has new ones.
+    /// Volumes that runs share with the user's own project. All other volumes are created anew for each run.
     pub keep_volumes: BTreeSet<String>,
-    /// The same of networks.
+    /// Networks that runs share with the user's own project.
     pub keep_networks: BTreeSet<String>,
-    /// The setting that names file and services, for messages, e.g. `[system.mine.start] compose`.
+    /// The setting to cite in messages, e.g. `[system.mine.start] compose`.
     pub setting: String,
 }
 
@@ -138,19 +137,19 @@ impl ProjectSpec {
         self.ports.get(&node).copied().unwrap_or_default()
     }
 
-    /// The service of a node; its own name if it has none.
+    /// The node's Compose service. Defaults to the node's name.
     pub fn service(&self, node: NodeId) -> String {
         self.services.get(&node).cloned().unwrap_or_else(|| node.to_string())
     }
 }
 
-/// Where the nodes ran, and with which versions of what.
+/// The backend that ran the nodes, and its software versions.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackendFacts {
     /// `compose`, `process`, `sim`, `swarm`, or `running` if labctl did not start the nodes.
     pub name: String,
-    /// Why this one, if `auto` chose it.
+    /// The reason for the choice, if `auto` selected the backend.
     pub reason: Option<String>,
     /// Docker Engine's version.
     pub engine: Option<String>,
@@ -158,7 +157,7 @@ pub struct BackendFacts {
     pub compose: Option<String>,
     /// The node image's content digest.
     pub image: Option<String>,
-    /// The host name of the machine of each node; left out if all ran on one.
+    /// The host name of each node's machine. Omitted if all nodes ran on one machine.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub machines: BTreeMap<NodeId, String>,
 }
@@ -167,7 +166,7 @@ pub struct BackendFacts {
 pub const VIRTUAL_TIME: &str = "sim";
 
 impl BackendFacts {
-    /// A backend of which nothing is recorded but its name.
+    /// Creates a record that contains only the backend's name.
     pub fn named(name: &str) -> Self {
         Self {
             name: name.to_owned(),

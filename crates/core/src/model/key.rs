@@ -1,4 +1,4 @@
-//! The name of a key, shared among all rows that have it.
+//! Interned key names.
 
 use std::borrow::Borrow;
 use std::fmt;
@@ -9,7 +9,7 @@ use hashbrown::{HashMap, HashSet};
 use labnode::poison::ignore_poison;
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// The name of a key, interned: a run has far fewer keys than rows. Each name stays in memory once, until labctl ends.
+/// A key name, interned because a run has far fewer keys than rows. Interned names are never freed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct Key(&'static String);
@@ -66,7 +66,7 @@ impl From<String> for Key {
     }
 }
 
-/// The keys met so far, numbered. Finding one here takes no lock.
+/// A local cache that numbers keys and avoids the global interner's lock on repeated lookups.
 #[derive(Debug, Clone, Default)]
 pub struct Keys {
     numbers: HashMap<Key, usize>,
@@ -99,15 +99,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_that_was_met_before_takes_no_memory() {
+    fn equal_names_share_one_allocation() {
         let mut keys = Keys::default();
-        let [one, other, again] = ["k0", "k1", "k0"].map(|name| keys.share(name));
-        assert_eq!((&one, one.as_ptr()), (&again, again.as_ptr()));
-        assert_eq!((&*one, &*other), ("k0", "k1"));
+        let [first, other, again] = ["k0", "k1", "k0"].map(|name| keys.share(name));
+        assert_eq!((&first, first.as_ptr()), (&again, again.as_ptr()));
+        assert_eq!((&*first, &*other), ("k0", "k1"));
     }
 
     #[test]
-    fn a_key_is_a_text_in_files() {
+    fn serializes_as_a_string() {
         assert_eq!(serde_json::from_str("\"k0\"").ok(), Some(Key::from("k0")));
         assert_eq!(serde_json::to_string(&Key::from("k0")).ok().as_deref(), Some("\"k0\""));
     }

@@ -1,8 +1,7 @@
-//! The words that every other module uses, each defined once: node names, quorums, write
-//! numbers, versions, times, orders and delays. Pure values, no I/O.
+//! The domain model: node names, quorums, write IDs, versions, times, ordering and delays. This module performs no I/O.
 //!
-//! Delays and orders are defined in the crate `labnode`, because its nodes apply them, and
-//! re-exported here; no other module outside `system/labnode` and `sim` names that crate.
+//! Delay and ordering types are defined in `labnode`, whose nodes apply them. They are re-exported here so that only
+//! the labnode adapter and the simulator need to refer to that crate.
 
 mod accepted;
 mod act;

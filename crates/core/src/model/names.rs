@@ -1,4 +1,4 @@
-//! Names that people give: of systems under test and of experiments.
+//! Validated names for systems and experiments.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,23 +7,22 @@ use serde::{Deserialize, Serialize};
 
 use super::accepted::{Accepted, accepts, refusal};
 
-/// What a name has to be, in words.
-const PLAIN: &str = "a lower-case letter and then up to 39 of a-z, 0-9, - and _";
+const NAME_SYNTAX: &str = "a lower-case letter and then up to 39 of a-z, 0-9, - and _";
 
-fn is_plain(name: &str) -> bool {
+fn is_valid(name: &str) -> bool {
     name.len() <= 40
         && name.starts_with(|c: char| c.is_ascii_lowercase())
         && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_')
 }
 
-/// The name of a system under test: a kind of systems, or a table `[system.NAME]`.
+/// The name of a system under test: either a built-in system or a `[system.NAME]` table.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String")]
 pub struct SystemName(String);
 
 impl SystemName {
-    /// The lab's own node.
+    /// The reference implementation.
     pub const LABNODE: &str = "labnode";
 
     pub fn as_str(&self) -> &str {
@@ -32,20 +31,19 @@ impl SystemName {
 }
 
 impl Default for SystemName {
-    /// The lab's own node.
     fn default() -> Self {
         Self(Self::LABNODE.to_owned())
     }
 }
 
-accepts!(SystemName: PLAIN);
+accepts!(SystemName: NAME_SYNTAX);
 
 impl TryFrom<String> for SystemName {
     type Error = String;
 
     fn try_from(name: String) -> Result<Self, String> {
-        let refuse = || refusal::<Self>("the name of a system", format_args!("{name:?}"));
-        if is_plain(&name) { Ok(Self(name)) } else { Err(refuse()) }
+        let invalid = || refusal::<Self>("the name of a system", format_args!("{name:?}"));
+        if is_valid(&name) { Ok(Self(name)) } else { Err(invalid()) }
     }
 }
 
@@ -55,7 +53,7 @@ impl fmt::Display for SystemName {
     }
 }
 
-/// An experiment's name: it becomes a folder, a Compose project and a heading.
+/// An experiment's name, which is also used as a directory name, a Compose project name and a heading.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String")]
@@ -67,14 +65,14 @@ impl ExperimentName {
     }
 }
 
-accepts!(ExperimentName: format!("a name of {PLAIN}, other than all"));
+accepts!(ExperimentName: format!("a name of {NAME_SYNTAX}, other than all"));
 
 impl TryFrom<String> for ExperimentName {
     type Error = String;
 
     fn try_from(name: String) -> Result<Self, String> {
-        let refuse = || format!("an experiment must have {}, not {name:?}", Self::accepted());
-        if is_plain(&name) && name != "all" { Ok(Self(name)) } else { Err(refuse()) }
+        let invalid = || format!("an experiment must have {}, not {name:?}", Self::accepted());
+        if is_valid(&name) && name != "all" { Ok(Self(name)) } else { Err(invalid()) }
     }
 }
 

@@ -68,13 +68,13 @@ impl FromStr for NodeId {
         if text == "leader" {
             return Ok(Self::Leader);
         }
-        // `f01` and `f+1` are not names: each node has one.
+        // Reject `f01` and `f+1` so that each node has exactly one name.
         text.strip_prefix('f')
             .filter(|number| number.starts_with(|c: char| matches!(c, '1'..='9')))
             .and_then(|number| number.parse().ok())
             .filter(|number| (1..=Followers::MAX).contains(number))
             .map(|number: u32| Self::Follower(number - 1))
-            .ok_or_else(|| format!("a node is leader, f1, f2, ... or f{}, not `{text}`", Followers::MAX))
+            .ok_or_else(|| format!("a node name must be leader, f1, f2, ... or f{}, not `{text}`", Followers::MAX))
     }
 }
 
@@ -107,19 +107,19 @@ mod tests {
         }
         for bad in ["", "f", "f0", "f01", "f+1", "f100", "f-1", "Leader", "leader ", "f1 ", "g1", "f99999999999"] {
             let message = bad.parse::<NodeId>().unwrap_err();
-            assert_eq!(message, format!("a node is leader, f1, f2, ... or f99, not `{bad}`"));
+            assert_eq!(message, format!("a node name must be leader, f1, f2, ... or f99, not `{bad}`"));
         }
     }
 
     #[test]
-    fn nodes_sort_by_number_not_by_letter() {
+    fn nodes_sort_numerically() {
         let mut nodes: Vec<NodeId> = ["f10", "f2", "leader", "f1"].map(|name| name.parse().unwrap()).to_vec();
         nodes.sort();
         assert_eq!(nodes.iter().map(ToString::to_string).collect::<Vec<_>>(), ["leader", "f1", "f2", "f10"]);
     }
 
     #[test]
-    fn a_node_survives_json_as_value_and_as_key() {
+    fn round_trips_as_a_json_value_and_key() {
         let map = std::collections::BTreeMap::from([(NodeId::Leader, 1), (NodeId::Follower(9), 2)]);
         let json = serde_json::to_string(&map).unwrap();
         assert_eq!(json, r#"{"leader":1,"f10":2}"#);

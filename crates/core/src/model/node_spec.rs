@@ -1,4 +1,5 @@
-//! Nodes to start, what they need until they end, and where they listen: what a system and a cluster tell each other.
+//! The interface between systems and backends. A system specifies the nodes to start, and the backend returns their
+//! endpoints.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,55 +17,52 @@ use super::text::{Place, Text};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeSpec {
     pub node: NodeId,
-    /// The program that a local process runs; in containers the [`ContainerSpec`](super::ContainerSpec) says what runs.
+    /// The program to run as a local process. Containers use the [`ContainerSpec`](super::ContainerSpec) instead.
     pub program: NodeProgram,
     pub arguments: Vec<Text>,
     pub environment: BTreeMap<String, Text>,
-    /// Files in the node's own folder, [`Place::Folder`], by name.
+    /// Files to create in [`Place::Folder`], by name.
     pub files: BTreeMap<String, Text>,
-    /// The folder in which a local process starts. `None`: the node's own, or labctl's if the node
-    /// runs labctl itself.
+    /// The working directory of a local process. Defaults to the node's directory, or to labctl's working directory if
+    /// the program is labctl itself.
     pub start_in: Option<PathBuf>,
-    /// How a local process shows that it listens.
     pub readiness: Readiness,
-    /// How long a local process may take until it listens, its preparation included.
+    /// The startup timeout for a local process, including its setup steps.
     pub start_limit: Duration,
-    /// What it needs beyond its program.
     pub lifecycle: Lifecycle,
 }
 
 impl NodeSpec {
-    /// Whether it listens for other nodes on another port than for clients.
+    /// Whether the node uses separate ports for peers and clients.
     pub fn has_peer_port(&self) -> bool {
         self.arguments.iter().chain(self.files.values()).any(|text| text.has(Place::PeerPort))
     }
 }
 
-/// What a local process runs.
+/// The program that a local node runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NodeProgram {
-    /// labctl itself, which ends by itself once its parent is gone.
+    /// labctl itself, which exits when its parent process does.
     Labctl,
-    /// Another program: a path, or a name that is looked up on the path.
+    /// A path, or a name to look up in `PATH`.
     Executable(PathBuf),
 }
 
-/// How a local process shows that it listens.
+/// How to detect that a local process is listening.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Readiness {
-    /// It chooses a port unless it is told one, and prints a line with its address, `HOST:PORT`,
-    /// after these words.
+    /// The process prints this prefix followed by `HOST:PORT`. It chooses its own port unless one is assigned.
     Announces(String),
-    /// It listens on the port that it is told.
+    /// The process accepts connections on its assigned port.
     Accepts,
 }
 
-/// Where the nodes of a running cluster are reached from labctl, each as `HOST:PORT`.
+/// The `HOST:PORT` addresses at which labctl reaches the nodes of a running cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Endpoints {
-    /// The leader's, e.g. `127.0.0.1:8080`.
+    /// For example, `127.0.0.1:8080`.
     pub leader: String,
-    /// The followers', in index order.
+    /// In follower index order.
     pub followers: Vec<String>,
 }
 
@@ -75,7 +73,6 @@ impl Endpoints {
         std::iter::once((NodeId::Leader, self.leader.as_str())).chain(followers)
     }
 
-    /// The same, to look them up.
     pub fn by_node(&self) -> BTreeMap<NodeId, String> {
         self.addresses().map(|(node, address)| (node, address.to_owned())).collect()
     }
@@ -86,59 +83,58 @@ impl Endpoints {
     }
 }
 
-/// What a node needs from its first start to its end. The default is what most nodes need: nothing, and SIGTERM.
+/// A node's setup, storage and shutdown requirements. The default is no setup, no storage and SIGTERM.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Lifecycle {
-    /// Commands that run one after the other before the node's program starts for the first time. A node that has any
-    /// has [`Self::storage`] too, which tells whether they have run.
+    /// Commands to run in order before the node first starts. They require [`Self::storage`], which records whether
+    /// they have run.
     pub setup: Vec<SetupStep>,
-    /// Its durable folder, [`Place::Storage`](super::Place::Storage). `None` if it needs none.
+    /// The kind of durable storage behind [`Place::Storage`](super::Place::Storage), if the node needs any.
     pub storage: Option<Storage>,
-    /// Who runs it, if it refuses to run as root. `None`: labctl's own user, or that of the image.
+    /// The user to run as, for programs that refuse to run as root. Defaults to labctl's user or the image's user.
     pub user: Option<NodeUser>,
-    /// How it is asked to end.
     pub stop: StopRequest,
-    /// The memory that it takes, in MiB, where that is much.
+    /// Expected memory use in MiB, if significant.
     pub memory_mib: u64,
-    /// Whether it starts beside the others, and waits for them itself. Others find those that started before them.
+    /// Whether the node starts concurrently with its peers and waits for them itself. Otherwise nodes start in
+    /// sequence.
     pub starts_beside_others: bool,
 }
 
-/// Who runs a node in containers, and on local processes where labctl is root.
+/// The user that runs a node in a container, or locally when labctl runs as root.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeUser {
     pub name: String,
-    /// Whether a labctl that is not root, and so cannot change the user, may not run the node as its own.
+    /// Whether to fail, rather than use the current user, when labctl lacks the privilege to switch users.
     pub is_required: bool,
 }
 
 /// A command that prepares a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SetupStep {
-    /// The program; in a container its file name, which is looked up on the image's path.
+    /// In a container, only the file name is used, and it is looked up in the image's `PATH`.
     pub program: PathBuf,
     pub arguments: Vec<Text>,
-    /// The file in the node's own folder that it reads as its standard input. `None` if it reads nothing.
+    /// A file in the node's directory to use as standard input.
     pub input: Option<String>,
-    /// Whether it is tried until it succeeds, as one that needs another node which may still be starting. The time that
-    /// the node may take to start limits it.
+    /// Whether to retry the command until the startup timeout, for example because it needs a node that is still
+    /// starting.
     pub is_retried: bool,
 }
 
-/// Where a node's durable folder is. What lies in it is there again after the node was killed, and goes when the run ends.
+/// The location of a node's durable storage. Its contents survive a node crash and are deleted when the run ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Storage {
-    /// On local processes in the folder for temporary files; in containers in a volume.
+    /// A temporary directory for a local process, or a volume for a container.
     Disk,
-    /// In memory: in a folder of `/dev/shm`, on local processes only.
+    /// A directory under `/dev/shm`. Supported only for local processes.
     Memory,
 }
 
-/// How a node is asked to end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StopRequest {
     pub signal: StopSignal,
-    /// How long it may take until it is killed, in whole seconds.
+    /// The grace period before the node is killed, in whole seconds.
     pub limit: Duration,
 }
 
@@ -148,7 +144,7 @@ impl Default for StopRequest {
     }
 }
 
-/// A signal that asks a program to end.
+/// A signal that requests a graceful shutdown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StopSignal {
     Terminate,
@@ -181,11 +177,11 @@ impl FromStr for StopSignal {
     }
 }
 
-/// A user of this machine: `UID:GID` in text.
+/// A local user, written as `UID:GID`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RunAs {
     pub uid: u32,
-    /// The number of the user's own group.
+    /// The user's primary group.
     pub gid: u32,
 }
 
@@ -209,7 +205,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_signal_is_read_by_its_name() {
+    fn parses_signal_names() {
         for signal in StopSignal::ALL {
             assert_eq!(signal.to_string().parse(), Ok(signal));
         }

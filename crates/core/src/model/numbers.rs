@@ -1,22 +1,22 @@
-//! Numbers that have a meaning: the size of a cluster and of its quorums, and the two numbers of a write.
+//! Newtypes for cluster size, quorum sizes, write IDs and versions.
 
 use serde::{Deserialize, Serialize};
 
 use super::accepted::ranged_integer;
 
 ranged_integer!(
-    /// W: how many followers must acknowledge a write before its client hears so.
-    /// 0 is asynchronous replication.
+    /// W: the number of followers that must acknowledge a write before the client gets a response. 0 means asynchronous
+    /// replication.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     Quorum(u32), "a write quorum", 0..=99
 );
 ranged_integer!(
-    /// N: how many followers replicate the leader.
+    /// N: the number of followers.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     Followers(u32), "the number of followers", 1..=99
 );
 ranged_integer!(
-    /// R: how many followers a read asks.
+    /// R: the number of followers that a read queries.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     ReadQuorum(u32), "a read quorum", 1..=99
 );
@@ -25,7 +25,7 @@ impl Quorum {
     /// A write that waits for no follower.
     pub const ZERO: Self = Self(0);
 
-    /// The number that a system is told for W: one more if it counts its leader.
+    /// W in the system's own terms: W + 1 if the system counts the leader.
     pub const fn as_counted(self, counts_leader: bool) -> u32 {
         self.0 + counts_leader as u32
     }
@@ -36,18 +36,17 @@ impl ReadQuorum {
     pub const ONE: Self = Self(1);
 }
 
-/// A write's number in the plan, from 0: the client's own, sent along as `x-write-id`.
+/// A write's zero-based index in the workload. The client assigns it and sends it as `x-write-id`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct WriteId(u64);
 
-/// The number the leader gave a write, from 1 and without gaps: of two writes, the one with
-/// the higher version is newer.
+/// The sequence number that the leader assigns to a write. Versions are consecutive from 1, and higher means newer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Version(u64);
 
-/// What a type around one number has: the number in and out, and what [`shown_as_number`] gives it.
+/// Implements `new`, `get` and the traits of [`shown_as_number`] for a numeric newtype.
 macro_rules! plain_number {
     ($name:ident, $number:ty) => {
         impl $name {
@@ -64,10 +63,9 @@ macro_rules! plain_number {
     };
 }
 
-/// The text and the schema of a type that stands for one number.
+/// Implements `Display` and `JsonSchema` for a newtype by delegating to its number.
 macro_rules! shown_as_number {
     ($name:ident, $number:ty) => {
-        /// In a schema it is a plain number too.
         #[cfg(feature = "schema")]
         impl schemars::JsonSchema for $name {
             fn inline_schema() -> bool {

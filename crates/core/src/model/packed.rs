@@ -1,9 +1,9 @@
-//! A list of rows in a few bytes each, for the millions of copies of a long run.
+//! A compressed list of rows, used for the millions of replication messages in a long run.
 //!
-//! Neighbouring rows have similar numbers. A block of rows keeps the least value of each column, and of each field only the bits by
-//! which it exceeds that (frame-of-reference encoding). Any row can be read without the others.
+//! Adjacent rows contain similar numbers. Each block of rows stores the minimum of every column, and each field stores
+//! only its difference from that minimum (frame-of-reference encoding). Rows support random access.
 //!
-//! Unpacking is inlined and cannot panic, so the compiler leaves out the fields that a caller does not look at.
+//! Unpacking is inlined and cannot panic, so the compiler can skip fields that the caller does not use.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -13,7 +13,7 @@ use super::{Key, Keys, Micros, NodeId, ReplicationOutcome, TimeSpan, Version, Wr
 const BLOCK_ROWS: usize = 256;
 const WORD_BITS: usize = u64::BITS as usize;
 
-/// A value that consists of a fixed number of whole numbers.
+/// A value that can be encoded as a fixed number of integers.
 pub trait Pack: Copy {
     fn pack(self, keys: &mut Keys, numbers: &mut Vec<u64>);
     fn unpack(keys: &Keys, next: &mut impl FnMut() -> u64) -> Self;
@@ -37,19 +37,19 @@ macro_rules! pack_fields {
 }
 pub use pack_fields;
 
-/// Implements [`Pack`] for types of one number: the way there, and back.
+/// Implements [`Pack`] for single-integer types, given an encoding and a decoding expression.
 macro_rules! pack_number {
-    ($($type:ty: |$value:ident| $there:expr, |$number:ident| $back:expr;)+) => {
+    ($($type:ty: |$value:ident| $encode:expr, |$number:ident| $decode:expr;)+) => {
         $(impl Pack for $type {
             fn pack(self, _: &mut Keys, numbers: &mut Vec<u64>) {
                 let $value = self;
-                numbers.push($there);
+                numbers.push($encode);
             }
 
             #[inline(always)]
             fn unpack(_: &Keys, next: &mut impl FnMut() -> u64) -> Self {
                 let $number = next();
-                $back
+                $decode
             }
         })+
     };
@@ -96,11 +96,11 @@ impl<T: Pack + Default> Pack for Option<T> {
     }
 }
 
-/// Rows that are added at the end and read by value.
+/// An append-only list of compressed rows, which are read by value.
 #[derive(Clone)]
 pub struct Packed<T> {
     blocks: Vec<PackedBlock>,
-    /// The last rows, too few for a block.
+    /// Trailing rows that do not yet fill a block.
     rest: Vec<T>,
     keys: Keys,
 }
@@ -109,16 +109,16 @@ pub struct Packed<T> {
 struct PackedBlock {
     columns: Box<[PackedColumn]>,
     row_bits: usize,
-    /// Row after row, then padding: each field is read out of two words.
+    /// The rows in sequence, followed by padding because reading a field always loads two words.
     words: Box<[u64]>,
 }
 
 #[derive(Clone, Copy)]
 struct PackedColumn {
-    least: u64,
-    /// At which bit of a row its field begins.
+    min: u64,
+    /// The bit offset of the field within a row.
     offset: usize,
-    /// As many ones as the field has bits.
+    /// A bit mask as wide as the field.
     mask: u64,
 }
 
@@ -128,20 +128,19 @@ impl PackedBlock {
         let (width, mut row_bits) = (numbers.len() / BLOCK_ROWS, 0);
         let column = |index: usize| {
             let values = numbers[index..].iter().step_by(width);
-            let (least, most) =
-                values.fold((u64::MAX, 0), |(least, most), value| (least.min(*value), most.max(*value)));
-            let (unused_bits, offset) = ((most - least).leading_zeros(), row_bits);
+            let (min, max) = values.fold((u64::MAX, 0), |(min, max), value| (min.min(*value), max.max(*value)));
+            let (unused_bits, offset) = ((max - min).leading_zeros(), row_bits);
             row_bits += WORD_BITS - unused_bits as usize;
-            PackedColumn { least, offset, mask: u64::MAX.unbounded_shr(unused_bits) }
+            PackedColumn { min, offset, mask: u64::MAX.unbounded_shr(unused_bits) }
         };
         let columns: Box<[PackedColumn]> = (0..width).map(column).collect();
         let mut words = vec![0; BLOCK_ROWS * row_bits / WORD_BITS + 2];
         for (row, values) in numbers.chunks(width).enumerate() {
             for (column, value) in columns.iter().zip(values) {
                 let bit = row * row_bits + column.offset;
-                let two = u128::from(value - column.least) << (bit % WORD_BITS);
-                words[bit / WORD_BITS] |= two as u64;
-                words[bit / WORD_BITS + 1] |= (two >> WORD_BITS) as u64;
+                let word_pair = u128::from(value - column.min) << (bit % WORD_BITS);
+                words[bit / WORD_BITS] |= word_pair as u64;
+                words[bit / WORD_BITS + 1] |= (word_pair >> WORD_BITS) as u64;
             }
         }
         Self { columns, row_bits, words: words.into() }
@@ -149,18 +148,18 @@ impl PackedBlock {
 
     #[inline(always)]
     fn field(&self, row: usize, column: usize) -> u64 {
-        // Plain indices, not `get`: tests run this without optimization, millions of times.
+        // Indexing is faster than `get` in unoptimized test builds, which call this millions of times.
         if column >= self.columns.len() {
             return 0;
         }
-        let PackedColumn { least, offset, mask } = self.columns[column];
+        let PackedColumn { min, offset, mask } = self.columns[column];
         let bit = row * self.row_bits + offset;
         let (low, high) = (bit / WORD_BITS, bit / WORD_BITS + 1);
         if low >= self.words.len() || high >= self.words.len() {
             return 0;
         }
-        let two = (self.words[high] as u128) << WORD_BITS | self.words[low] as u128;
-        least + ((two >> (bit % WORD_BITS)) as u64 & mask)
+        let word_pair = (self.words[high] as u128) << WORD_BITS | self.words[low] as u128;
+        min + ((word_pair >> (bit % WORD_BITS)) as u64 & mask)
     }
 }
 
@@ -182,7 +181,7 @@ impl<T: Pack> Packed<T> {
         }
     }
 
-    /// The row at an index. Panics beyond the end, as a slice does.
+    /// Returns the row at `index`. Panics if the index is out of bounds.
     #[inline(always)]
     pub fn at(&self, index: usize) -> T {
         let Some(block) = self.blocks.get(index / BLOCK_ROWS) else {
@@ -202,21 +201,21 @@ impl<T: Pack> Packed<T> {
         )
     }
 
-    /// The rows in the order of a key; those with equal keys keep theirs. Quick if they are sorted already.
+    /// Iterates over the rows in stable order of `key`. Does not allocate if they are already sorted.
     pub fn sorted_by_key<K: Ord>(&self, key: impl Fn(T) -> K) -> impl Iterator<Item = T> {
         let mut order: Vec<u32> = Vec::new();
         if !self.iter().is_sorted_by_key(&key) {
             order.extend((0..).take(self.len()));
             order.sort_by_key(|index| key(self.at(*index as usize)));
         }
-        (0..self.len()).map(move |place| self.at(order.get(place).map_or(place, |index| *index as usize)))
+        (0..self.len()).map(move |position| self.at(order.get(position).map_or(position, |index| *index as usize)))
     }
 
     pub fn clear(&mut self) {
         *self = Self::default();
     }
 
-    /// The rows as a vector to change, which is packed again when it is dropped.
+    /// Unpacks the rows into a mutable vector, which is repacked when the returned guard is dropped.
     pub fn edit(&mut self) -> impl DerefMut<Target = Vec<T>> {
         Unpacked { rows: self.iter().collect(), packed: self }
     }
@@ -295,7 +294,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn rows_of_every_width_come_back_as_they_were(
+        fn rows_of_every_width_round_trip(
             values in prop::collection::vec(any::<(u64, u8, Option<i64>)>(), 0..600),
             shift in 0..64_u32,
         ) {
@@ -313,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_takes_only_the_bits_in_which_neighbours_differ() {
+    fn fields_use_only_the_bits_needed_for_their_range() {
         let row = |i: u64| Row { number: (1 << 40) + i, key: "k".into(), at_us: Some((100 * i).into()) };
         let packed: Packed<Row> = (0..600).map(row).collect();
         assert_eq!(packed.blocks.iter().map(|block| block.row_bits).collect::<Vec<_>>(), [8 + 15; 2]);

@@ -1,5 +1,5 @@
-//! How writes are replicated: delays and orders of messages, and how writes and their copies end. `labnode` defines what its nodes
-//! act on.
+//! Replication delays, message ordering and operation outcomes. Types that the nodes also use are re-exported from
+//! `labnode`.
 
 pub use labnode::config::{CatchUp, LinkOrder, ReplicationOrder};
 pub use labnode::delay::{
@@ -12,17 +12,17 @@ use serde::{Deserialize, Serialize};
 
 use super::accepted::{accepts, one_of};
 
-/// The longest delay in whole milliseconds: an hour.
-const LONGEST_MS: u32 = 3_600_000;
+/// One hour.
+const MAX_DELAY_MS: u32 = 3_600_000;
 
-/// The uniform distribution between two whole numbers of milliseconds.
+/// Creates a uniform distribution with integer bounds in milliseconds.
 ///
 /// # Errors
-/// When the bounds are reversed or above an hour. The message names `min_delay_ms` and
-/// `max_delay_ms`.
+///
+/// Fails if the bounds are reversed or exceed one hour. The message refers to `min_delay_ms` and `max_delay_ms`.
 pub fn uniform_ms(min_ms: u32, max_ms: u32) -> Result<Distribution, String> {
-    if max_ms > LONGEST_MS {
-        return Err(format!("max_delay_ms must be at most {LONGEST_MS} (an hour), not {max_ms}"));
+    if max_ms > MAX_DELAY_MS {
+        return Err(format!("max_delay_ms must be at most {MAX_DELAY_MS} (an hour), not {max_ms}"));
     }
     // An hour in microseconds fits 32 bits.
     Uniform::from_us(min_ms.saturating_mul(1_000), max_ms * 1_000)
@@ -30,41 +30,40 @@ pub fn uniform_ms(min_ms: u32, max_ms: u32) -> Result<Distribution, String> {
         .ok_or_else(|| format!("min_delay_ms ({min_ms}) must not exceed max_delay_ms ({max_ms})"))
 }
 
-/// The bounds of a uniform distribution between two whole numbers of milliseconds. `None` for
-/// any other.
+/// Returns the bounds in milliseconds if the distribution is uniform and both bounds are integers.
 pub fn as_uniform_ms(distribution: &Distribution) -> Option<(u32, u32)> {
     let (min, max) = distribution.as_uniform_ms().filter(|_| distribution.extra().is_zero())?;
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "whole, and 0 to an hour")]
-    let whole = |ms: f64| (ms.fract() == 0.0 && ms <= f64::from(LONGEST_MS)).then_some(ms as u32);
-    Some((whole(min)?, whole(max)?))
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "an integer in range")]
+    let as_integer = |ms: f64| (ms.fract() == 0.0 && ms <= f64::from(MAX_DELAY_MS)).then_some(ms as u32);
+    Some((as_integer(min)?, as_integer(max)?))
 }
 
 accepts!(ReplicationOrder: one_of(&Self::ALL.map(Self::name)));
 accepts!(CatchUp: one_of(&Self::ALL.map(Self::name)));
 accepts!(LinkOrder: one_of(&Self::ALL.map(Self::name)));
 
-/// How a write ended, as far as its client can know.
+/// The outcome of a write, as observed by the client.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WriteOutcome {
-    /// Acknowledged with the quorum.
+    /// The quorum acknowledged the write.
     Ok,
-    /// The node said no: the quorum was not reached. The write may still have been applied.
+    /// The node reported that the quorum was not reached. The write may still have been applied.
     Failed,
-    /// No answer came; the write may or may not have been applied.
+    /// No response arrived. The write may or may not have been applied.
     Unknown,
 }
 
-/// What a read of one node brought.
+/// The outcome of a read from one node.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ReadOutcome {
-    /// A value.
+    /// The node returned a value.
     Found,
     /// The node has no value for the key.
     Absent,
-    /// No answer came, or none that could be understood.
+    /// The response was missing or malformed.
     Failed,
 }

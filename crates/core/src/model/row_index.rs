@@ -1,34 +1,34 @@
-//! Finds rows by the number of a write or a version, in four bytes a row.
+//! An index from write IDs or versions to rows, using four bytes per row.
 
 use std::num::NonZeroU32;
 
 use hashbrown::HashMap;
 
-/// Maps numbers to indices of rows. Writes and versions are numbered without gaps, so an array does that; a hash table takes
-/// the numbers beyond it, which other systems and damaged files have.
+/// Maps numbers to row indices. Write IDs and versions are normally consecutive, so they index an array. A hash table
+/// holds larger numbers, which can come from other systems or corrupt files.
 #[derive(Debug, Clone)]
 pub struct RowIndex {
-    /// One more than the index.
+    /// Each entry is the row index plus one.
     dense: Vec<Option<NonZeroU32>>,
     sparse: HashMap<u64, Option<NonZeroU32>>,
 }
 
 impl RowIndex {
-    /// An empty index for numbers that are usually at most `most`.
-    pub fn up_to(most: usize) -> Self {
-        Self { dense: vec![None; most + 1], sparse: HashMap::new() }
+    /// Creates an empty index for numbers that usually do not exceed `expected_max`.
+    pub fn up_to(expected_max: usize) -> Self {
+        Self { dense: vec![None; expected_max + 1], sparse: HashMap::new() }
     }
 
-    /// Indexes rows by these numbers of theirs. Of several rows with one number the last counts.
-    pub fn new(most: usize, numbers: impl Iterator<Item = u64>) -> Self {
-        let mut index = Self::up_to(most);
+    /// Builds an index from the number of each row. If a number repeats, the last row wins.
+    pub fn new(expected_max: usize, numbers: impl Iterator<Item = u64>) -> Self {
+        let mut index = Self::up_to(expected_max);
         for (row, number) in numbers.enumerate() {
             index.insert(number, row);
         }
         index
     }
 
-    /// Returns the row that the number had before.
+    /// Returns the row previously stored for `number`.
     pub fn insert(&mut self, number: u64, row: usize) -> Option<usize> {
         let dense = usize::try_from(number).ok().and_then(|number| self.dense.get_mut(number));
         let slot = dense.unwrap_or_else(|| self.sparse.entry(number).or_default());
@@ -41,7 +41,7 @@ impl RowIndex {
         dense.or_else(|| self.sparse.get(&number))?.map(index)
     }
 
-    /// Each number with its row, by ascending number.
+    /// Iterates over `(number, row)` pairs in ascending order of number.
     pub fn iter(&self) -> impl Iterator<Item = (u64, usize)> {
         let mut sparse: Vec<_> = self.sparse.iter().map(|(number, row)| (*number, row)).collect();
         sparse.sort_unstable();

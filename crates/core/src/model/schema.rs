@@ -19,7 +19,7 @@ pub fn delay(_: &mut SchemaGenerator) -> Schema {
     })
 }
 
-/// The delay of a network: the bounds of a uniform one, or a distribution.
+/// A network delay, given either as uniform bounds or as a distribution.
 pub fn network_delay(generator: &mut SchemaGenerator) -> Schema {
     let bound = json_schema!({ "type": "integer", "minimum": 0 });
     json_schema!({
@@ -33,12 +33,11 @@ pub fn millis(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "number", "minimum": 0 })
 }
 
-/// A list of such numbers.
 pub fn list_of_millis(generator: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "array", "items": millis(generator) })
 }
 
-/// An interval within 0 to 1; an end that the sample is too small to give is null.
+/// An interval between 0 and 1. A bound is null if the sample is too small to estimate it.
 pub fn interval_of_shares(_: &mut SchemaGenerator) -> Schema {
     let end = json_schema!({ "type": ["number", "null"], "minimum": 0, "maximum": 1 });
     json_schema!({
@@ -53,22 +52,22 @@ pub fn order(_: &mut SchemaGenerator) -> Schema {
     one_of(&[ReplicationOrder::Arrival, ReplicationOrder::Version])
 }
 
-/// Whether a link keeps copies in order.
+/// Whether a link preserves message order.
 pub fn link(_: &mut SchemaGenerator) -> Schema {
     one_of(&[LinkOrder::Independent, LinkOrder::Ordered])
 }
 
-/// What the leader does for a follower that lacks writes.
+/// How the leader updates a follower that has missed writes.
 pub fn catch_up(_: &mut SchemaGenerator) -> Schema {
     one_of(&[CatchUp::Off, CatchUp::Snapshot])
 }
 
-/// How one copy of a write ended.
+/// The outcome of a replication message.
 pub fn outcome(_: &mut SchemaGenerator) -> Schema {
     one_of(&OUTCOMES)
 }
 
-/// The same, or null.
+/// The outcome of a replication message, or null.
 pub fn maybe_outcome(_: &mut SchemaGenerator) -> Schema {
     one_of(&OUTCOMES.map(Some).into_iter().chain([None]).collect::<Vec<_>>())
 }

@@ -1,8 +1,8 @@
-//! One of several parts into which work is dealt out.
+//! Divides work among independent jobs.
 
 use std::str::FromStr;
 
-/// Part 3 of 8: `3/8`.
+/// One part of the work. `3/8` denotes the third of eight shards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shard {
     pub number: u32,
@@ -13,17 +13,17 @@ impl FromStr for Shard {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let parts = text.split_once('/').and_then(|(number, of)| Some((number.parse().ok()?, of.parse().ok()?)));
-        let accepted = || format!("must be the number of a part and how many there are, such as 3/8, not {text}");
+        let parts = text.split_once('/').and_then(|(number, count)| Some((number.parse().ok()?, count.parse().ok()?)));
+        let accepted = || format!("must be a shard number and the shard count, such as 3/8, not {text}");
         parts
-            .filter(|(number, of)| (1..=*of).contains(number))
-            .map(|(number, of)| Self { number, of })
+            .filter(|(number, count)| (1..=*count).contains(number))
+            .map(|(number, count)| Self { number, of: count })
             .ok_or_else(accepted)
     }
 }
 
 impl Shard {
-    /// Whether it has the piece of work with this index, from 0: they are dealt out like cards.
+    /// Whether the item at this zero-based index belongs to the shard. Items are assigned round-robin.
     #[must_use]
     pub fn has(self, index: usize) -> bool {
         index % self.of as usize == self.number as usize - 1
@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn work_is_dealt_out_and_what_is_no_part_is_refused() {
+    fn assigns_items_round_robin_and_rejects_invalid_shards() {
         let shard: Shard = "3/8".parse().unwrap();
         assert_eq!((0..20).filter(|index| shard.has(*index)).collect::<Vec<_>>(), [2, 10, 18]);
         for wrong in ["0/8", "9/8", "3", "3/", "a/b", "3/0"] {

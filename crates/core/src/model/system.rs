@@ -1,4 +1,4 @@
-//! What a system under test is, how much it lets be seen, and how it has a leader again.
+//! The identity, capabilities and failover behaviour of a system under test.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,60 +8,60 @@ use super::accepted::{accepts, one_of};
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SystemFacts {
-    /// Its name in the list of systems.
+    /// The system's name.
     pub name: String,
-    /// The version that the running system told; empty if it tells none.
+    /// The version reported by the running system, or empty if it reports none.
     pub version: String,
-    /// What it lets be seen and done.
+    /// The features that the system supports.
     pub capabilities: Capabilities,
-    /// Sentences about its settings, for readers of the report.
+    /// Notes on the system's settings, shown in the report.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remarks: Vec<String>,
 }
 
-/// What a system lets be seen and done. An analysis that needs more is left out.
+/// The features that a system supports. An analysis is skipped if it requires an unsupported feature.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Capabilities {
-    /// Whether it tells from inside when each copy was sent, arrived and was acknowledged.
+    /// Whether the system records when each replication message was sent, received and acknowledged.
     pub trace: bool,
-    /// Whether answers and dumps carry the leader's number of a write.
+    /// Whether responses and dumps include the version assigned by the leader.
     pub versions: bool,
-    /// Whether readers can ask a node: for a single key, or for its list of messages.
+    /// Whether a node can be polled for a single key or for its message list.
     #[serde(default = "yes", skip_serializing_if = "bool::clone")]
     pub reads: bool,
-    /// Whether it injects delays itself, so that they are known write by write.
+    /// Whether the system injects delays itself, so that the delay of each write is known.
     pub own_delays: bool,
     /// How W is set.
     pub quorum: QuorumControl,
-    /// Whether its own quorum number counts the leader.
+    /// Whether the system's own quorum setting counts the leader.
     pub counts_leader: bool,
-    /// How it is known that nothing is in flight any more.
+    /// How labctl detects that replication has finished.
     pub settles: Settling,
-    /// What a node that was killed has when it comes back.
+    /// The state of a node after a crash and restart.
     pub restart: RestartState,
-    /// Whether it replicates one ordered log, in which no write overtakes another.
+    /// Whether the system replicates a single ordered log, so that writes cannot arrive out of order.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ordered_log: bool,
-    /// Whether its state is one list of messages: dumps hold each under its place.
+    /// Whether the state is a single list of messages. Dumps then use each message's position as its key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub append_log: bool,
-    /// Whether a follower acknowledges a write before reads of it show the write, as where it first has to hear that a
-    /// majority has it.
+    /// Whether a follower acknowledges a write before making it visible to reads, for example because it waits for a
+    /// majority to commit.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub acks_unseen: bool,
-    /// Whether it acknowledges writes without waiting for any follower, whatever W is.
+    /// Whether the system acknowledges writes without waiting for any follower, regardless of W.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ignores_quorum: bool,
 }
 
-/// The default of what every system could do before one came that cannot.
+/// The serde default for flags that are true when absent from older files.
 pub const fn yes() -> bool {
     true
 }
 
 impl Capabilities {
-    /// Those of the lab's own node.
+    /// The capabilities of labnode, the reference implementation.
     pub const LABNODE: Self = Self {
         trace: true,
         versions: true,
@@ -78,7 +78,7 @@ impl Capabilities {
     };
 }
 
-/// How a system is told its write quorum.
+/// How a system's write quorum is configured.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -89,13 +89,13 @@ pub enum QuorumControl {
     ByRequest,
     /// With each write.
     PerWrite,
-    /// Not at all: it is a majority.
+    /// Not configurable: the quorum is always a majority.
     Majority,
 }
 
 accepts!(QuorumControl: one_of(&["per_start", "by_request", "per_write", "majority"]));
 
-/// Who opens the connection over which a leader and a follower replicate.
+/// The side that opens the replication connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Dialer {
@@ -103,68 +103,68 @@ pub enum Dialer {
     Leader,
     /// Each follower connects to the leader.
     Follower,
-    /// Each node connects to every other, at the one address by which all know it. What the leader sends to a follower
-    /// passes over the connection that the follower has opened.
+    /// Every node connects to every other at a single, shared address. The leader replicates over the connection opened
+    /// by the follower.
     #[serde(skip)]
     Both,
-    /// Each node connects to every other, at the address that this one announces. What the leader sends to a follower passes
-    /// over a connection that the leader has opened.
+    /// Every node connects to every other at that node's advertised address. The leader replicates over a connection
+    /// that it opened.
     #[serde(skip)]
     All,
 }
 
 accepts!(Dialer: one_of(&["leader", "follower"]));
 
-/// How it is known that a run has settled.
+/// How labctl detects that replication has finished.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Settling {
-    /// The system says what is in flight.
+    /// The system reports its in-flight messages.
     Reported,
-    /// Its dumps stay equal for a while.
+    /// The dumps remain unchanged for a quiet period.
     Quiet,
 }
 
 accepts!(Settling: one_of(&["reported", "quiet"]));
 accepts!(RestartState: one_of(&["empty", "durable", "resync"]));
 
-/// What a node that was killed has when it comes back.
+/// The state of a node after a crash and restart.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RestartState {
-    /// Nothing.
+    /// The node has no data.
     Empty,
-    /// What it had acknowledged.
+    /// The node retains the writes that it acknowledged.
     Durable,
-    /// What it fetches from the leader.
+    /// The node fetches its data from the leader.
     Resync,
 }
 
-/// How a system has a leader again.
+/// How a system replaces a failed leader.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FailoverKind {
-    /// It has none: its followers cannot be promoted. The most advanced one is only read.
+    /// Followers cannot be promoted. labctl only reads the most up-to-date follower.
     ReadBack,
-    /// labctl promotes the most advanced follower.
+    /// labctl promotes the most up-to-date follower.
     Promotion,
-    /// The followers elect one among themselves.
+    /// The followers elect a new leader.
     Election,
-    /// It needs none: any other node takes writes, and labctl goes on with the one that has the newest.
+    /// Any node accepts writes. labctl continues with the most up-to-date node.
     AnyNode,
 }
 
-/// What a system says of the death of its leader.
+/// A system's documented failover behaviour.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailoverFacts {
-    /// How it has a leader again.
+    /// How the system replaces a failed leader.
     pub kind: FailoverKind,
-    /// The least W at which no acknowledged write is lost. `None` if it promises that at no W.
+    /// The smallest W at which the system guarantees that no acknowledged write is lost, if there is one.
     pub none_lost_from: Option<u32>,
-    /// What its documentation promises, and what `none_lost_from` rests on, in sentences.
+    /// The documented guarantee and the assumptions behind `none_lost_from`.
     pub documented: String,
 }

@@ -1,8 +1,8 @@
-//! Text with places that are only known once a cluster starts: addresses and folders.
+//! String templates for addresses and directories that are not known until a cluster starts.
 
 use super::node_id::NodeId;
 
-/// Text with places that the cluster fills in when it starts a node.
+/// A string with placeholders that the backend fills in when it starts a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Text(Vec<Piece>);
 
@@ -12,29 +12,28 @@ enum Piece {
     Place(Place),
 }
 
-/// What the cluster fills in, as seen by the node that the text is for.
+/// A placeholder, resolved from the point of view of the node being started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
-    /// The address on which the node itself listens: the loopback address, or every address of its
-    /// container.
+    /// The node's listen address: loopback for a local process, or all interfaces in a container.
     Host,
-    /// The port on which the node itself listens; 0 if it chooses one and announces it.
+    /// The node's listen port, or 0 if the node chooses and announces its own.
     Port,
-    /// The port on which the node listens for other nodes, if that is another than the one for clients. A node has such
-    /// a port if one of its arguments or files names it.
+    /// A separate port for traffic between nodes. It is allocated only if the node's arguments or files use this
+    /// placeholder.
     PeerPort,
-    /// The node's own folder, with its files.
+    /// The directory that contains the node's files.
     Folder,
-    /// The node's durable folder, if its [`Lifecycle`](super::Lifecycle) has one.
+    /// The node's durable storage directory, if its [`Lifecycle`](super::Lifecycle) has one.
     Storage,
-    /// The host at which the node reaches another node, or the proxy of the link between them.
+    /// The host of another node, or of the proxy on the link to that node.
     HostOf(NodeId),
-    /// The port at which the node reaches another node, or the proxy of the link between them. It leads to the other's
-    /// [`Place::PeerPort`] if that has one.
+    /// The port of another node, or of the proxy on the link to that node. Traffic goes to the node's
+    /// [`Place::PeerPort`] if it has one.
     PortOf(NodeId),
-    /// The host at which the node reaches another node past every proxy.
+    /// The host of another node, bypassing proxies.
     DirectHostOf(NodeId),
-    /// The port at which the node reaches another node past every proxy.
+    /// The port of another node, bypassing proxies.
     DirectPortOf(NodeId),
 }
 
@@ -43,7 +42,7 @@ impl Text {
         Self::default()
     }
 
-    /// Adds text as it stands.
+    /// Appends literal text.
     pub fn text(mut self, text: impl Into<String>) -> Self {
         self.0.push(Piece::Literal(text.into()));
         self
@@ -54,7 +53,7 @@ impl Text {
         self
     }
 
-    /// Adds where another node is reached, as `HOST:PORT`.
+    /// Appends the address of another node as `HOST:PORT`.
     pub fn address_of(self, node: NodeId) -> Self {
         self.place(Place::HostOf(node)).text(":").place(Place::PortOf(node))
     }
@@ -76,12 +75,12 @@ impl Text {
         Self(pieces)
     }
 
-    /// Whether the text has a place to fill in.
+    /// Whether the template contains this placeholder.
     pub fn has(&self, place: Place) -> bool {
         self.0.contains(&Piece::Place(place))
     }
 
-    /// The text with every place filled in.
+    /// Renders the template, calling `fill` for each placeholder.
     pub fn fill(&self, fill: impl Fn(Place) -> String) -> String {
         let pieces = self.0.iter().map(|piece| match piece {
             Piece::Literal(text) => text.clone(),
@@ -102,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_filled_in_and_the_rest_stands_as_it_is() {
+    fn fills_placeholders_and_preserves_literals() {
         let fill = |place| match place {
             Place::Host => "h".to_owned(),
             Place::Port => "1".to_owned(),

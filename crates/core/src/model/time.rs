@@ -1,4 +1,4 @@
-//! Times of a run.
+//! Timestamps and durations with microsecond resolution.
 
 use std::fmt;
 use std::iter::Sum;
@@ -10,27 +10,28 @@ use serde::{Deserialize, Serialize};
 
 use super::numbers::shown_as_number;
 
-/// The largest time in a run, ten years: past it a file is damaged, or a node lies.
+/// Ten years. A larger time indicates a corrupt file or a faulty node.
 pub const TIME_LIMIT: TimeSpan = TimeSpan::new(10 * 365 * 24 * 3600 * 1_000_000);
 
-/// Signed microseconds: a moment, counted from the run's start on labctl's clock, or by how much
-/// two times differ.
+/// Signed microseconds: either a timestamp relative to the start of the run on labctl's clock, or a difference between
+/// times.
 ///
-/// A moment may be negative, because the warm-up lies before the start. 64 bits hold 292,000
-/// years, so sums of times of a run cannot overflow; a value from outside is checked where it is
-/// read.
+/// Timestamps during warm-up are negative. 64 bits cover 292,000 years, so sums within a run cannot overflow. External
+/// values are validated when they are read.
 ///
-/// Stored as a number that is never 0, in the same order, so that an `Option` is no larger: a run has millions of times.
+/// A run has millions of timestamps, so the encoding is non-zero to make `Option<Micros>` fit in eight bytes. The
+/// encoding preserves order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "i64", into = "i64")]
 pub struct Micros(NonZeroU64);
 
-/// A length of time in whole microseconds; never negative. Stored as one more, for the same reason.
+/// A non-negative duration in microseconds. It is stored as the value plus one, so that `Option<TimeSpan>` fits in
+/// eight bytes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "u64", into = "u64")]
 pub struct TimeSpan(NonZeroU64);
 
-/// Turns the order of signed numbers into that of unsigned ones.
+/// Flipping this bit maps signed to unsigned integers while preserving their order.
 const SIGN: u64 = 1 << 63;
 
 impl Micros {
@@ -39,7 +40,7 @@ impl Micros {
 
     pub const fn new(micros: i64) -> Self {
         match NonZeroU64::new(micros.cast_unsigned() ^ SIGN) {
-            Some(kept) => Self(kept),
+            Some(encoded) => Self(encoded),
             None => Self::MIN,
         }
     }
@@ -48,13 +49,12 @@ impl Micros {
         (self.0.get() ^ SIGN).cast_signed()
     }
 
-    /// How long after `earlier` this is; zero if it is not.
+    /// The time elapsed since `earlier`, saturating at zero.
     pub const fn since(self, earlier: Self) -> TimeSpan {
         let micros = self.get().saturating_sub(earlier.get());
         TimeSpan::new(if micros > 0 { micros.unsigned_abs() } else { 0 })
     }
 
-    /// How far this is from zero.
     pub const fn abs(self) -> TimeSpan {
         TimeSpan::new(self.get().unsigned_abs())
     }
@@ -73,7 +73,6 @@ impl TimeSpan {
         Duration::from_micros(self.get())
     }
 
-    /// What is left of it without `other`; zero if that is longer.
     pub const fn saturating_sub(self, other: Self) -> Self {
         Self::new(self.get().saturating_sub(other.get()))
     }
@@ -84,7 +83,7 @@ macro_rules! time {
         shown_as_number!($name, $number);
 
         impl $name {
-            /// The run's start; no time at all.
+            /// The start of the run, or a zero duration.
             pub const ZERO: Self = Self::new(0);
             /// Later than any moment of a run, and longer than any run.
             pub const MAX: Self = Self::new(<$number>::MAX);
@@ -160,21 +159,21 @@ impl From<u64> for TimeSpan {
 }
 
 impl From<u64> for Micros {
-    /// What does not fit is [`Self::MAX`].
+    /// Saturates at [`Self::MAX`].
     fn from(micros: u64) -> Self {
         i64::try_from(micros).map_or(Self::MAX, Self::new)
     }
 }
 
 impl From<TimeSpan> for Micros {
-    /// What does not fit is [`Self::MAX`].
+    /// Saturates at [`Self::MAX`].
     fn from(span: TimeSpan) -> Self {
         span.get().into()
     }
 }
 
 impl From<Duration> for TimeSpan {
-    /// Whole microseconds; what does not fit is [`Self::MAX`].
+    /// Truncates to microseconds and saturates at [`Self::MAX`].
     fn from(duration: Duration) -> Self {
         u64::try_from(duration.as_micros()).map_or(Self::MAX, Self::new)
     }
@@ -220,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_length_of_time_lies_between_two_moments_and_is_never_negative() {
+    fn elapsed_time_is_never_negative() {
         let (early, late) = (Micros::new(-5), Micros::new(7));
         assert_eq!((late.since(early), early.since(late)), (TimeSpan::new(12), TimeSpan::ZERO));
         assert_eq!((early + TimeSpan::new(12), late - TimeSpan::new(12)), (late, early));
@@ -239,14 +238,14 @@ mod tests {
     }
 
     #[test]
-    fn a_time_that_may_be_missing_takes_no_more_room() {
+    fn optional_times_fit_in_eight_bytes() {
         assert_eq!([size_of::<Option<Micros>>(), size_of::<Option<TimeSpan>>()], [8, 8]);
         assert!([i64::MIN, -1, 0, 1, i64::MAX].map(Micros::new).is_sorted());
         assert_eq!([-7, 0, 7].map(|micros| Micros::new(micros).get()), [-7, 0, 7]);
     }
 
     #[test]
-    fn files_hold_the_plain_number() {
+    fn serializes_as_an_integer() {
         assert_eq!(serde_json::to_string(&(Micros::new(-7), TimeSpan::new(7))).unwrap(), "[-7,7]");
         assert_eq!(
             serde_json::from_str::<(Micros, TimeSpan)>("[-12,12]").unwrap(),

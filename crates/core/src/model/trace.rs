@@ -1,42 +1,43 @@
-//! What nodes record of each copy. Times are microseconds from the run's start, on the clock of the load.
+//! The nodes' records of replication messages. Times are microseconds since the start of the run, on the load
+//! generator's clock.
 
 use super::{Key, Micros, NodeId, ReplicationOutcome, TimeSpan, Version, WriteId, csv_row};
 
 csv_row! {
-    /// One line of `replication.csv`: one write on its way to one follower (the leader's trace).
-    packed struct ReplicationRow, a file may lack "ack_delay_us" {
-        /// The write's number in the plan.
+    /// A row of `replication.csv`, the leader's trace: the replication of one write to one follower.
+    packed struct ReplicationRow, optional columns "ack_delay_us" {
+        /// The write's index in the workload.
         write: WriteId,
-        /// The leader's number.
+        /// The version assigned by the leader.
         version: Version,
         key: Key,
         follower: NodeId,
         /// The injected delay drawn for the write.
         delay_us: TimeSpan,
-        /// The injected delay drawn for its acknowledgement, 0 if none is injected; `None` in a file
-        /// from before it was kept.
+        /// The injected delay of the acknowledgement, or 0 if there is none. `None` in older files that lack the
+        /// column.
         ack_delay_us: Option<TimeSpan>,
         /// When the request left the leader, after the delay.
         sent_us: Option<Micros>,
-        /// When the leader had the follower's answer.
+        /// When the leader received the follower's response.
         acked_us: Option<Micros>,
         outcome: ReplicationOutcome,
     }
 }
 
 csv_row! {
-    /// One line of `arrivals.csv`: one replicate request reaching a follower (the followers' traces).
-    /// Rows are grouped by follower and within one are in order of arrival.
-    packed struct ArrivalRow, a file may lack "catch_up" {
+    /// A row of `arrivals.csv`, the followers' traces: the arrival of one replication request. Rows are sorted by
+    /// follower, then by arrival time.
+    packed struct ArrivalRow, optional columns "catch_up" {
         follower: NodeId,
-        /// The leader's number.
+        /// The version assigned by the leader.
         version: Version,
         key: Key,
-        /// False when the follower kept something newer (`version` order).
+        /// False if the follower kept a newer value (`version` order).
         applied: bool,
         at_us: Micros,
-        /// Whether the leader sent it to bring the follower up to date: no write's acknowledgement
-        /// follows from it. False in a file from before it was kept.
+        /// Whether this is a catch-up message, which does not count towards any write's quorum. False in older files
+        /// that lack the column.
         #[serde(default)]
         catch_up: bool,
     }

@@ -1,33 +1,35 @@
-//! Which nodes fail together.
+//! Zones: groups of nodes that fail together.
 
 use std::collections::BTreeMap;
 
 use super::node_id::NodeId;
 use super::numbers::Followers;
 
-/// The nodes of each zone, by its name. Empty if the experiment names none.
+/// The nodes in each zone, by zone name. Empty if the experiment defines no zones.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Zones(BTreeMap<String, Vec<NodeId>>);
 
 impl Zones {
-    /// Sorts the nodes into zones.
+    /// Validates an assignment of nodes to zones.
     ///
     /// # Errors
-    /// If a node has no zone or two, or there is no such node.
+    ///
+    /// Fails unless every node is in exactly one zone and every listed node exists.
     pub fn new(zones: BTreeMap<String, Vec<NodeId>>, followers: Followers) -> Result<Self, String> {
-        let sorted: Vec<(&NodeId, &str)> =
+        let assignments: Vec<(&NodeId, &str)> =
             zones.iter().flat_map(|(name, nodes)| nodes.iter().map(|node| (node, name.as_str()))).collect();
         for node in NodeId::all(followers) {
-            let of: Vec<&str> = sorted.iter().filter(|(other, _)| **other == node).map(|(_, name)| *name).collect();
-            match of.as_slice() {
+            let names: Vec<&str> =
+                assignments.iter().filter(|(other, _)| **other == node).map(|(_, name)| *name).collect();
+            match names.as_slice() {
                 [_] => {}
-                [] => return Err(format!("each node must be in a zone, and {node} is in none")),
+                [] => return Err(format!("each node must be in a zone, but {node} is in none")),
                 [first, second, ..] => {
-                    return Err(format!("each node must be in one zone, and {node} is in {first} and in {second}"));
+                    return Err(format!("each node must be in one zone, but {node} is in {first} and in {second}"));
                 }
             }
         }
-        match sorted.into_iter().map(|(node, _)| node).find(|node| !node.is_in(followers)) {
+        match assignments.into_iter().map(|(node, _)| node).find(|node| !node.is_in(followers)) {
             Some(node) => Err(format!("the nodes are leader and f1 to f{followers}, not {node}")),
             None => Ok(Self(zones)),
         }
@@ -47,7 +49,7 @@ impl Zones {
         self.0.iter().find(|(_, nodes)| nodes.contains(&node)).map(|(name, _)| name.as_str())
     }
 
-    /// How many followers fail with the leader. `None` without zones.
+    /// The number of followers in the leader's zone, or `None` if there are no zones.
     pub fn followers_beside_leader(&self) -> Option<u32> {
         let nodes = self.0.values().find(|nodes| nodes.contains(&NodeId::Leader))?;
         u32::try_from(nodes.len().checked_sub(1)?).ok()
@@ -61,7 +63,7 @@ mod tests {
 
     fn zones(all: &[(&str, &[&str])]) -> Result<Zones, String> {
         let nodes = |nodes: &[&str]| nodes.iter().map(|node| node.parse().unwrap()).collect();
-        let zones = all.iter().map(|(name, of)| ((*name).to_owned(), nodes(of))).collect();
+        let zones = all.iter().map(|(name, members)| ((*name).to_owned(), nodes(members))).collect();
         Zones::new(zones, Followers::constant(3))
     }
 

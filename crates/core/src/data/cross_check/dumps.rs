@@ -1,4 +1,4 @@
-//! The dumps against what arrived, what was written, and their own place.
+//! Checks each dump against the arrivals, the writes and its own file name.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use super::facts::{Contradiction, Facts, RunFile, lines};
 use crate::data::StoreDump;
 use crate::model::{Micros, NodeId, Role, Version};
 
-/// When a dump was taken: after `from_us` and, where that is known, before `until_us`.
+/// The interval in which a dump was taken. `until_us` is [`Micros::MAX`] if there is no known upper bound.
 struct Window {
     from_us: Micros,
     until_us: Micros,
@@ -30,91 +30,97 @@ pub(super) fn check(facts: &Facts<'_>) -> Vec<Contradiction> {
     let mut found = Vec::new();
     for (snapshot, window) in [(&facts.run.at_last_ack, at_last_ack), (&facts.run.settled, settled)] {
         for (&node, dump) in snapshot {
-            let tell = |key: Option<&str>, message: String| {
-                let one = Contradiction::new((window.file)(node), None, message).of_node(node);
-                key.map_or(one.clone(), |key| one.of_key(key))
+            let contradiction = |key: Option<&str>, message: String| {
+                let base = Contradiction::new((window.file)(node), None, message).with_node(node);
+                key.map_or(base.clone(), |key| base.with_key(key))
             };
             if dump.node != node.to_string() {
-                found.push(tell(None, format!("this is the dump of `{}`", dump.node)));
+                found.push(contradiction(None, format!("this is the dump of `{}`", dump.node)));
             }
             let role = if node.is_leader() { Role::Leader } else { Role::Follower };
             if dump.node == node.to_string() && dump.role != role {
-                found.push(tell(None, format!("this is the dump of a {}", dump.role)));
+                found.push(contradiction(None, format!("this is the dump of a {}", dump.role)));
             }
-            let wrong = keys(facts, node, dump, &window);
-            found.extend(wrong.into_iter().map(|(key, message)| tell(Some(&key), message)));
+            let problems = keys(facts, node, dump, &window);
+            found.extend(problems.into_iter().map(|(key, message)| contradiction(Some(&key), message)));
         }
     }
     found
 }
 
-/// What is wrong with each key of a dump.
+/// Returns each inconsistent key in a dump with a description of the problem.
 fn keys(facts: &Facts<'_>, node: NodeId, dump: &StoreDump, window: &Window) -> Vec<(String, String)> {
     let expected = if node.is_leader() { leader(facts, window) } else { follower(facts, node, window) };
     let keys: BTreeSet<&str> =
         dump.store.keys().chain(dump.versions.keys()).map(String::as_str).chain(expected.keys().copied()).collect();
-    let wrong = |key: &str| {
+    let problems = |key: &str| {
         let value = dump.store.get(key).map(String::as_str);
         let version = dump.versions.get(key).copied().map(Version::new);
-        let told = match (value, version) {
+        let problem = match (value, version) {
             (_, Some(_)) if !facts.has_versions() => Some(format!(
-                "it has a version, and by manifest.json `{}` tells none",
+                "the dump has a version, but according to manifest.json `{}` reports no versions",
                 facts.run.manifest.system_name()
             )),
-            (Some(value), Some(version)) => written(facts, key, value, version),
+            (Some(value), Some(version)) => check_value(facts, key, value, version),
             (Some(_), None) if !facts.has_versions() => None,
             (None, None) => None,
-            _ => Some("it has a value without a version, or a version without a value".to_owned()),
+            _ => Some("the dump has a value without a version, or a version without a value".to_owned()),
         };
-        told.or_else(|| expected.get(key)?.refuse(version))
+        problem
+            .or_else(|| expected.get(key)?.check(version))
             .or_else(|| (!expected.contains_key(key)).then(|| unexpected(facts, node, version)).flatten())
     };
-    keys.into_iter().filter_map(|key| Some((key.to_owned(), wrong(key)?))).collect()
+    keys.into_iter().filter_map(|key| Some((key.to_owned(), problems(key)?))).collect()
 }
 
-/// What rules out that this value of this version is held for this key.
-fn written(facts: &Facts<'_>, key: &str, value: &str, version: Version) -> Option<String> {
+/// Checks that some write produced this combination of key, value and version.
+fn check_value(facts: &Facts<'_>, key: &str, value: &str, version: Version) -> Option<String> {
     if facts.was_restarted(NodeId::Leader) || !facts.has_trace() {
         return None;
     }
     match facts.write_of_version(version) {
-        Some(row) if row.key != key => Some(format!("it holds version {version}, which is of key {}", row.key)),
+        Some(row) if row.key != key => {
+            Some(format!("the dump holds version {version}, which belongs to key {}", row.key))
+        }
         Some(row) if row.value != value => {
-            Some(format!("it holds another value than version {version} wrote (write {})", row.write))
+            Some(format!("the value differs from the one written as version {version} (write {})", row.write))
         }
         Some(_) => None,
         None if facts.unnumbered.iter().any(|row| row.key == key && row.value == value) => None,
-        None => Some(format!("it holds version {version} and a value that no write of this key wrote")),
+        None => Some(format!("the dump holds version {version} with a value that was never written to this key")),
     }
 }
 
-/// What is wrong with a key of which nothing is known to have got there.
+/// Checks a key that the node is not recorded as having received.
 fn unexpected(facts: &Facts<'_>, node: NodeId, version: Option<Version>) -> Option<String> {
     let is_known =
-        if node.is_leader() { facts.has_whole_leader_trace() } else { facts.run.manifest.trace_dropped == 0 };
+        if node.is_leader() { facts.has_complete_leader_trace() } else { facts.run.manifest.trace_dropped == 0 };
     (is_known && facts.has_trace() && !facts.was_restarted(NodeId::Leader)).then(|| {
-        let source =
-            if node.is_leader() { "no write wrote this key" } else { "by arrivals.csv this key never arrived" };
-        format!("it holds version {}, and {source}", version.map_or(0, Version::get))
+        let source = if node.is_leader() {
+            "this key was never written"
+        } else {
+            "according to arrivals.csv this key never arrived"
+        };
+        format!("the dump holds version {}, but {source}", version.map_or(0, Version::get))
     })
 }
 
-/// What a dump may hold of one key.
+/// The versions that a dump may contain for one key.
 #[derive(Default)]
-struct Held {
-    /// The version held when the dump could first have been taken; `None` of nothing.
+struct AllowedVersions {
+    /// The version stored at the start of the window, if any.
     before: Option<Version>,
-    /// Versions that took its place while the dump may have been taken.
+    /// Versions applied during the window.
     later: BTreeSet<Version>,
-    /// The line of `arrivals.csv` with the last write that was applied. `None` for the leader, whose writes are in other files.
+    /// The line of the last applied write in `arrivals.csv`. `None` for the leader, whose writes are in other files.
     line: Option<u64>,
     /// Whether writes without a known version may have followed.
     open: bool,
 }
 
-impl Held {
-    /// What is wrong with a dump that has this version, or nothing.
-    fn refuse(&self, version: Option<Version>) -> Option<String> {
+impl AllowedVersions {
+    /// Describes the contradiction if the dump's version is not one of those allowed.
+    fn check(&self, version: Option<Version>) -> Option<String> {
         let fits = self.open || version == self.before || version.is_some_and(|version| self.later.contains(&version));
         let last = self.later.last().copied().or(self.before)?;
         (!fits).then(|| {
@@ -124,17 +130,17 @@ impl Held {
                 Some(line) => format!("arrivals.csv:{line}"),
                 None => "writes.csv and replication.csv".to_owned(),
             };
-            format!("it {holds}, and by {source} version {last} was the last to be applied")
+            format!("the dump {holds}, but according to {source} version {last} was the last to be applied")
         })
     }
 }
 
-/// By key, what a follower holds by its arrivals.
-fn follower<'a>(facts: &Facts<'a>, node: NodeId, window: &Window) -> HashMap<&'a str, Held> {
-    let mut held: HashMap<&str, Held> = HashMap::new();
+/// The versions that a follower may hold for each key, according to its arrivals.
+fn follower<'a>(facts: &Facts<'a>, node: NodeId, window: &Window) -> HashMap<&'a str, AllowedVersions> {
+    let mut allowed: HashMap<&str, AllowedVersions> = HashMap::new();
     let applied = lines(&facts.run.arrivals).filter(|(_, row)| row.follower == node && row.applied);
     for (line, row) in applied.filter(|(_, row)| row.at_us <= window.until_us) {
-        let key = held.entry(row.key.as_str()).or_default();
+        let key = allowed.entry(row.key.as_str()).or_default();
         key.line = Some(line);
         if row.at_us < window.from_us {
             key.before = Some(row.version);
@@ -142,29 +148,29 @@ fn follower<'a>(facts: &Facts<'a>, node: NodeId, window: &Window) -> HashMap<&'a
             key.later.insert(row.version);
         }
     }
-    held
+    allowed
 }
 
-/// By key, what the leader holds: the write that it numbered last.
-fn leader<'a>(facts: &Facts<'a>, window: &Window) -> HashMap<&'a str, Held> {
-    let mut held: HashMap<&str, Held> = HashMap::new();
+/// The versions that the leader may hold for each key: normally the latest that it assigned.
+fn leader<'a>(facts: &Facts<'a>, window: &Window) -> HashMap<&'a str, AllowedVersions> {
+    let mut allowed: HashMap<&str, AllowedVersions> = HashMap::new();
     if facts.was_restarted(NodeId::Leader) || !facts.has_trace() {
-        return held;
+        return allowed;
     }
-    let is_whole = facts.has_whole_leader_trace();
+    let is_complete = facts.has_complete_leader_trace();
     for (version, row) in facts.numbered() {
-        let key = held.entry(row.key.as_str()).or_default();
-        // A write that had no answer may have been applied after the last one that had.
+        let key = allowed.entry(row.key.as_str()).or_default();
+        // A write without a response may have been applied after the last write that got one.
         if row.version.is_some() || window.settled {
             (key.before, key.later) = (Some(version), BTreeSet::new());
         } else {
             key.later.insert(version);
         }
     }
-    for row in facts.unnumbered.iter().filter(|_| !is_whole) {
-        if let Some(key) = held.get_mut(row.key.as_str()) {
+    for row in facts.unnumbered.iter().filter(|_| !is_complete) {
+        if let Some(key) = allowed.get_mut(row.key.as_str()) {
             key.open = true;
         }
     }
-    held
+    allowed
 }

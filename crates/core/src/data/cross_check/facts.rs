@@ -1,4 +1,4 @@
-//! A run's rows, indexed for holding them against each other, and what is told where one rules another out.
+//! Indexes a run's rows for cross-checking, and defines [`Contradiction`].
 
 use std::fmt;
 
@@ -8,38 +8,38 @@ use serde::{Serialize, Serializer};
 use crate::data::{FaultEvent, Manifest, ReplicationRow, RunData, WriteRow};
 use crate::model::{Micros, NodeId, Pack, Packed, RowIndex, TimeSpan, Version, WriteId};
 
-/// How far two readings of one clock may be apart by rounding.
+/// The tolerance for rounding between two readings of the same clock.
 const ROUNDING: TimeSpan = TimeSpan::new(1_000);
 
-/// A run and lookups into it.
+/// A run with indexes on its rows.
 pub(super) struct Facts<'a> {
     pub(super) run: &'a RunData,
-    /// How far two nodes may disagree on the time of one moment.
+    /// The maximum difference between two nodes' timestamps for the same instant.
     pub(super) tolerance: TimeSpan,
-    /// Writes by the leader's number, from the client's answer or else from the leader's trace.
+    /// Writes by version. The version comes from the response or, failing that, from the leader's trace.
     by_version: RowIndex,
-    /// Writes by their number in the plan.
+    /// Writes by ID.
     by_number: RowIndex,
     /// Writes whose version is in no file.
     pub(super) unnumbered: Vec<&'a WriteRow>,
-    /// The leader's trace by copy, by version, and by the number of a write.
-    copies: CopyIndex,
+    /// The leader's trace, indexed by message, by version and by write ID.
+    copies: MessageIndex,
     traced_by_version: RowIndex,
     traced_by_number: RowIndex,
 }
 
 /// Finds rows of a trace by version and follower.
-pub(in crate::data) struct CopyIndex {
+pub(in crate::data) struct MessageIndex {
     writes: usize,
     followers: HashMap<NodeId, RowIndex>,
 }
 
-impl CopyIndex {
+impl MessageIndex {
     pub(in crate::data) fn new(manifest: &Manifest) -> Self {
         Self { writes: manifest.config.workload.writes.get() as usize, followers: HashMap::new() }
     }
 
-    /// Returns the row that the copy had before.
+    /// Returns the row previously stored for this version and follower.
     pub(in crate::data) fn insert(&mut self, version: Version, follower: NodeId, row: usize) -> Option<usize> {
         self.followers.entry(follower).or_insert_with(|| RowIndex::up_to(self.writes)).insert(version.get(), row)
     }
@@ -50,9 +50,9 @@ impl CopyIndex {
 }
 
 impl<'a> Facts<'a> {
-    pub(super) fn of(run: &'a RunData) -> Self {
+    pub(super) fn new(run: &'a RunData) -> Self {
         let [by_version, traced_by_version, traced_by_number] = [run.writes.len(); 3].map(RowIndex::up_to);
-        let (by_number, copies, unnumbered) = (run.writes_by_number(), CopyIndex::new(&run.manifest), Vec::new());
+        let (by_number, copies, unnumbered) = (run.writes_by_number(), MessageIndex::new(&run.manifest), Vec::new());
         let clock_error = run.manifest.greatest_clock_error().unwrap_or_default();
         let tolerance = ROUNDING + clock_error + clock_error;
         let mut facts =
@@ -106,22 +106,21 @@ impl<'a> Facts<'a> {
         !self.run.replication.is_empty() || !self.run.arrivals.is_empty()
     }
 
-    /// Whether the system tells the number of each write.
+    /// Whether the system reports the version of each write.
     pub(super) fn has_versions(&self) -> bool {
         self.run.manifest.capabilities().versions
     }
 
-    /// Whether the leader's trace is there from the run's start to its end.
-    pub(super) fn has_whole_leader_trace(&self) -> bool {
-        self.has_trace() && self.run.settled.contains_key(&NodeId::Leader) && self.is_whole(NodeId::Leader)
+    /// Whether the leader's trace covers the entire run.
+    pub(super) fn has_complete_leader_trace(&self) -> bool {
+        self.has_trace() && self.run.settled.contains_key(&NodeId::Leader) && self.has_complete_trace(NodeId::Leader)
     }
 
-    /// Whether a node that was asked for its trace forgot none of it.
-    pub(super) fn is_whole(&self, node: NodeId) -> bool {
+    /// Whether the node lost no trace records to overflow or a restart.
+    pub(super) fn has_complete_trace(&self, node: NodeId) -> bool {
         self.run.manifest.trace_dropped == 0 && !self.was_restarted(node)
     }
 
-    /// Whether a node was started anew, empty, during the run.
     pub(super) fn was_restarted(&self, node: NodeId) -> bool {
         self.run.faults.iter().any(|row| row.node == node && row.kind == FaultEvent::Restart)
     }
@@ -132,18 +131,17 @@ impl<'a> Facts<'a> {
         self.run.faults.iter().any(|row| row.node == node && ends(row.kind) && row.ended_us >= at_us - self.tolerance)
     }
 
-    /// The key of the write with this number.
     pub(super) fn key_of(&self, version: Version) -> Option<&'a str> {
         self.write_of_version(version).map(|row| row.key.as_str()).or_else(|| self.traced_key(version))
     }
 }
 
-/// The rows of a CSV file without line breaks in its fields, with their lines.
+/// Pairs CSV rows with their line numbers, assuming that no field contains a line break.
 pub(super) fn lines<T: Pack>(rows: &Packed<T>) -> impl Iterator<Item = (u64, T)> {
     (2..).zip(rows.iter())
 }
 
-/// The rows of a CSV file with their lines, given their texts: one may be of several lines.
+/// Pairs CSV rows with their line numbers. `texts` returns the fields that may contain line breaks.
 pub(super) fn lines_of<T, const N: usize>(
     rows: &[T],
     texts: impl Fn(&T) -> [Option<&str>; N],
@@ -190,21 +188,21 @@ impl Serialize for RunFile {
     }
 }
 
-/// Something that a file says and another file of the same run rules out.
+/// An inconsistency between the files of one run.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Contradiction {
-    /// The file that says it, in the run's folder.
+    /// The inconsistent file, relative to the run directory.
     #[cfg_attr(feature = "schema", schemars(with = "String"))]
     pub file: RunFile,
-    /// The line, counted from 1; `None` of a JSON file.
+    /// The line number, starting at 1. Not set for JSON files.
     #[cfg_attr(feature = "schema", schemars(range(min = 1)))]
     pub line: Option<u64>,
-    /// The node it is about; `None` if it is about none.
+    /// The affected node, if any.
     pub node: Option<NodeId>,
-    /// The key it is about; `None` if it is about none.
+    /// The affected key, if any.
     pub key: Option<String>,
-    /// What it says, and what rules that out.
+    /// A description of the inconsistency.
     pub message: String,
 }
 
@@ -235,12 +233,12 @@ impl Contradiction {
         self
     }
 
-    pub(super) fn of_node(mut self, node: NodeId) -> Self {
+    pub(super) fn with_node(mut self, node: NodeId) -> Self {
         self.node = Some(node);
         self
     }
 
-    pub(super) fn of_key(mut self, key: &str) -> Self {
+    pub(super) fn with_key(mut self, key: &str) -> Self {
         self.key = Some(key.to_owned());
         self
     }

@@ -1,37 +1,35 @@
-//! Holds a run's files against each other: writes, trace, dumps and manifest tell of the same
-//! run, so each bounds what the others can say.
+//! Checks that a run's writes, traces, dumps and manifest are consistent with each other.
 //!
-//! Only what cannot be is a contradiction. A leader that answers before its quorum has
-//! acknowledged is a finding about that leader; a trace that died with its node, a node that
-//! came back empty, or a trace that forgot records contradicts nothing.
+//! Only impossible combinations count as contradictions. A leader that responds before reaching its quorum is a finding
+//! about the system, not corrupt data. A trace lost in a crash, a node that restarted empty and an overflowed trace are
+//! also valid.
 
 mod clients;
 mod dumps;
 mod facts;
 mod trace;
 
-pub(super) use self::facts::CopyIndex;
 use self::facts::Facts;
+pub(super) use self::facts::MessageIndex;
 pub use self::facts::{Contradiction, RunFile};
 use super::{RunData, at_once};
 
 impl RunData {
-    /// What this run's files say that cannot all be true: first of `writes.csv` and
-    /// `manifest.json`, then of the reads, then of the trace, then of the dumps, then of the failover.
+    /// Returns all contradictions, in this order: manifest, writes, reads, traces, dumps, failover.
     pub fn cross_check(&self) -> Vec<Contradiction> {
-        let facts = Facts::of(self);
+        let facts = Facts::new(self);
         let mut found = clients::check_writes(&facts);
         found.extend(clients::check_reads(&facts));
-        let (of_trace, of_dumps) = at_once(|| trace::check(&facts), || dumps::check(&facts));
-        found.extend(of_trace);
-        found.extend(of_dumps);
+        let (in_trace, in_dumps) = at_once(|| trace::check(&facts), || dumps::check(&facts));
+        found.extend(in_trace);
+        found.extend(in_dumps);
         let failover = self.failover.as_ref().and_then(|failover| failover.contradicts(&self.faults));
         found.extend(failover.map(|message| Contradiction::new(RunFile::Failover, None, message)));
         found
     }
 
-    /// The run with its contradictions, and without the dumps, the trace and the reads that are
-    /// contradicted, so that no figure rests on them.
+    /// Records the contradictions and discards the affected dumps, traces, reads and failover record, so that no metric
+    /// uses them.
     #[must_use]
     pub fn without_contradicted(mut self) -> Self {
         self.contradictions = self.cross_check();
@@ -51,9 +49,8 @@ impl RunData {
         self
     }
 
-    /// Whether `writes.csv` and `manifest.json`, on which every figure rests, are free of
-    /// contradictions.
+    /// Whether `writes.csv` and `manifest.json`, which every metric depends on, are free of contradictions.
     pub fn has_sound_writes(&self) -> bool {
-        !self.contradictions.iter().any(|one| matches!(one.file, RunFile::Manifest | RunFile::Writes))
+        !self.contradictions.iter().any(|found| matches!(found.file, RunFile::Manifest | RunFile::Writes))
     }
 }

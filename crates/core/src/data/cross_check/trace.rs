@@ -1,8 +1,8 @@
-//! The leader's trace against the followers', and both against the manifest.
+//! Checks the leader's and the followers' traces against each other and against the manifest.
 
 use hashbrown::HashMap;
 
-use super::facts::{Contradiction, CopyIndex, Facts, RunFile, lines};
+use super::facts::{Contradiction, Facts, MessageIndex, RunFile, lines};
 use crate::data::{ArrivalRow, ReplicationOutcome, ReplicationRow, at_once};
 use crate::model::{CatchUp, Key, Micros, NodeId, ReplicationOrder, Version};
 
@@ -10,14 +10,14 @@ pub(super) fn check(facts: &Facts<'_>) -> Vec<Contradiction> {
     if !facts.has_trace() || facts.was_restarted(NodeId::Leader) {
         return Vec::new();
     }
-    let (of_copies, of_arrivals) = at_once(|| copies(facts), || arrivals(facts));
-    of_copies.into_iter().chain(of_arrivals).collect()
+    let (in_messages, in_arrivals) = at_once(|| check_messages(facts), || arrivals(facts));
+    in_messages.into_iter().chain(in_arrivals).collect()
 }
 
-/// Contradictions of the copies in the leader's trace.
-fn copies(facts: &Facts<'_>) -> Vec<Contradiction> {
+/// Checks the leader's trace.
+fn check_messages(facts: &Facts<'_>) -> Vec<Contradiction> {
     let rows = &facts.run.arrivals;
-    let mut first_arrivals = CopyIndex::new(&facts.run.manifest);
+    let mut first_arrivals = MessageIndex::new(&facts.run.manifest);
     for (index, row) in rows.iter().enumerate() {
         if first_arrivals.get(row.version, row.follower).is_none_or(|other| row.at_us < rows.at(other).at_us) {
             first_arrivals.insert(row.version, row.follower, index);
@@ -25,77 +25,77 @@ fn copies(facts: &Facts<'_>) -> Vec<Contradiction> {
     }
     let mut found = Vec::new();
     for (line, row) in lines(&facts.run.replication) {
-        let tell = |message: String| {
+        let contradiction = |message: String| {
             let message = format!("version {} {message}", row.version);
             Contradiction::new(RunFile::Replication, Some(line), message).at(row.follower, &row.key)
         };
-        found.extend(copy(facts, &row, &first_arrivals).map(tell));
+        found.extend(check_message(facts, &row, &first_arrivals).map(contradiction));
     }
-    found.extend(missing_copies(facts));
+    found.extend(missing_messages(facts));
     found
 }
 
-/// What cannot be of one copy.
-fn copy(facts: &Facts<'_>, row: &ReplicationRow, arrived: &CopyIndex) -> Option<String> {
+/// Describes the first contradiction in one row of the leader's trace.
+fn check_message(facts: &Facts<'_>, row: &ReplicationRow, arrived: &MessageIndex) -> Option<String> {
     let manifest = &facts.run.manifest;
     let Some(write) = facts.write(row.write) else {
-        return Some(format!("is of write {}, which is not in writes.csv", row.write));
+        return Some(format!("belongs to write {}, which is not in writes.csv", row.write));
     };
     if let Some(sent_us) = row.sent_us
         && sent_us < write.start_us - facts.tolerance
     {
-        return Some(format!("left at {sent_us} us, before its client asked at {} us", write.start_us));
+        return Some(format!("was sent at {sent_us} us, before the client's request at {} us", write.start_us));
     }
     if (row.outcome == ReplicationOutcome::Acked) != row.acked_us.is_some() {
-        return Some("is acknowledged without a time, or has a time without being acknowledged".to_owned());
+        return Some("has inconsistent `outcome` and `acked_us` columns".to_owned());
     }
-    let was_broken = facts.run.faults.iter().any(|fault| fault.node == row.follower || fault.node.is_leader());
-    if row.outcome == ReplicationOutcome::Pending && manifest.settled && !was_broken {
-        return Some("is still pending, and by manifest.json nothing was in flight".to_owned());
+    let had_fault = facts.run.faults.iter().any(|fault| fault.node == row.follower || fault.node.is_leader());
+    if row.outcome == ReplicationOutcome::Pending && manifest.settled && !had_fault {
+        return Some("is still pending, but according to manifest.json nothing was in flight".to_owned());
     }
     let acked_us = row.acked_us?;
     if let Some(sent_us) = row.sent_us.filter(|sent_us| *sent_us > acked_us) {
-        return Some(format!("was acknowledged at {acked_us} us, before it left at {sent_us} us"));
+        return Some(format!("was acknowledged at {acked_us} us, before it was sent at {sent_us} us"));
     }
-    // The trace that would tell may have died with its follower.
+    // The arrival record may have been lost when the follower died.
     if facts.lost_trace_since(row.follower, acked_us) || !facts.run.settled.contains_key(&row.follower) {
         return None;
     }
     match arrived.get(row.version, row.follower).map(|index| facts.run.arrivals.at(index).at_us) {
-        Some(at_us) if at_us > acked_us + facts.tolerance => {
-            Some(format!("was acknowledged at {acked_us} us, before it arrived at {at_us} us by arrivals.csv"))
-        }
+        Some(at_us) if at_us > acked_us + facts.tolerance => Some(format!(
+            "was acknowledged at {acked_us} us, before it arrived at {at_us} us according to arrivals.csv"
+        )),
         None if manifest.trace_dropped == 0 => {
-            Some("was acknowledged, and by arrivals.csv it never arrived".to_owned())
+            Some("was acknowledged, but according to arrivals.csv it never arrived".to_owned())
         }
         _ => None,
     }
 }
 
-/// Answered writes of which the leader's trace lacks a copy.
-fn missing_copies(facts: &Facts<'_>) -> Vec<Contradiction> {
-    if !facts.has_whole_leader_trace() {
+/// Finds versions that the leader's trace records for only some of the followers.
+fn missing_messages(facts: &Facts<'_>) -> Vec<Contradiction> {
+    if !facts.has_complete_leader_trace() {
         return Vec::new();
     }
     let followers = NodeId::followers(facts.run.manifest.config.followers);
     let mut found = Vec::new();
     for version in facts.traced_versions() {
         for follower in followers.clone().filter(|node| facts.copy(version, *node).is_none()) {
-            let message = format!("version {version} went to other followers, and there is no line of this one");
-            found.push(Contradiction::new(RunFile::Replication, None, message).of_node(follower));
+            let message = format!("version {version} was sent to other followers, but has no row for this follower");
+            found.push(Contradiction::new(RunFile::Replication, None, message).with_node(follower));
         }
     }
     found
 }
 
-/// What cannot be of arrivals, by follower in their order.
+/// Checks each follower's arrivals in order.
 fn arrivals(facts: &Facts<'_>) -> Vec<Contradiction> {
     let mut followers: HashMap<NodeId, Follower> = HashMap::new();
     let mut found = Vec::new();
     for (line, row) in lines(&facts.run.arrivals) {
         let follower = followers.entry(row.follower).or_default();
-        let wrong = against_leader(facts, &row).or_else(|| follower.arrive(facts, &row));
-        found.extend(wrong.map(|message| {
+        let problem = against_leader(facts, &row).or_else(|| follower.arrive(facts, &row));
+        found.extend(problem.map(|message| {
             let message = format!("version {} {message}", row.version);
             Contradiction::new(RunFile::Arrivals, Some(line), message).at(row.follower, &row.key)
         }));
@@ -103,30 +103,31 @@ fn arrivals(facts: &Facts<'_>) -> Vec<Contradiction> {
     found
 }
 
-/// What the leader's trace and the clients rule out of an arrival.
+/// Checks an arrival against the leader's trace and the client writes.
 fn against_leader(facts: &Facts<'_>, row: &ArrivalRow) -> Option<String> {
     match facts.key_of(row.version) {
-        Some(key) if *key != *row.key => return Some(format!("arrived for this key, and wrote key {key}")),
-        None if facts.has_whole_leader_trace() || facts.unnumbered.is_empty() => {
-            return Some("arrived, and no write has this version".to_owned());
+        Some(key) if *key != *row.key => return Some(format!("arrived for this key, but was written to key {key}")),
+        None if facts.has_complete_leader_trace() || facts.unnumbered.is_empty() => {
+            return Some("arrived, but no write has this version".to_owned());
         }
         _ => {}
     }
-    // What brings a follower up to date is sent beside the copy that is traced.
+    // Catch-up messages are sent in addition to those in the leader's trace.
     if facts.run.manifest.config.network.catch_up != CatchUp::Off {
         return None;
     }
-    let copy = facts.copy(row.version, row.follower)?;
-    match copy.sent_us {
-        Some(sent_us) if row.at_us < sent_us - facts.tolerance => {
-            Some(format!("arrived at {} us, before it left at {sent_us} us by replication.csv", row.at_us))
-        }
-        None => Some("arrived, and by replication.csv it was never sent".to_owned()),
+    let message = facts.copy(row.version, row.follower)?;
+    match message.sent_us {
+        Some(sent_us) if row.at_us < sent_us - facts.tolerance => Some(format!(
+            "arrived at {} us, before it was sent at {sent_us} us according to replication.csv",
+            row.at_us
+        )),
+        None => Some("arrived, but according to replication.csv it was never sent".to_owned()),
         _ => None,
     }
 }
 
-/// A follower as its arrivals so far leave it.
+/// A follower's state, reconstructed from its arrivals so far.
 #[derive(Default)]
 struct Follower {
     last_us: Option<Micros>,
@@ -134,7 +135,7 @@ struct Follower {
 }
 
 impl Follower {
-    /// What its earlier arrivals rule out of this one.
+    /// Applies an arrival and checks it against the earlier arrivals.
     fn arrive(&mut self, facts: &Facts<'_>, row: &ArrivalRow) -> Option<String> {
         let network = &facts.run.manifest.config.network;
         let before_us = self.last_us.replace(row.at_us);
@@ -143,18 +144,18 @@ impl Follower {
             self.held.insert(row.key, row.version);
         }
         if let Some(before_us) = before_us.filter(|before_us| *before_us > row.at_us) {
-            return Some(format!("arrived at {} us, and the line before it at {before_us} us", row.at_us));
+            return Some(format!("arrived at {} us, earlier than the previous row at {before_us} us", row.at_us));
         }
         match network.order {
             ReplicationOrder::Arrival if network.catch_up == CatchUp::Off && !row.applied => {
-                Some("was not applied, and followers apply in arrival order".to_owned())
+                Some("was not applied, although followers apply writes in arrival order".to_owned())
             }
             ReplicationOrder::Version if facts.run.manifest.trace_dropped == 0 => {
                 let newer = held.is_none_or(|held| row.version > held);
                 let held = held.map_or(0, Version::get);
                 match (newer, row.applied) {
                     (true, false) => Some(format!("was not applied over version {held}, which is older")),
-                    (false, true) => Some(format!("was applied over version {held}, which is as new")),
+                    (false, true) => Some(format!("was applied over version {held}, which is not older")),
                     _ => None,
                 }
             }

@@ -1,9 +1,9 @@
-//! Folders of runs: saved, replaced, set aside, found, locked.
+//! Tests for saving, replacing, archiving, finding and locking run directories.
 
 use super::*;
 
 #[test]
-fn saving_again_replaces_the_run_whole_and_leaves_nothing_beside_it() {
+fn saving_again_replaces_the_run_without_leftovers() {
     let (folder, path) = saved();
     fs::remove_file(path.join("logs/leader.log")).unwrap();
     assert_eq!(run().save(&path).unwrap(), None);
@@ -12,7 +12,7 @@ fn saving_again_replaces_the_run_whole_and_leaves_nothing_beside_it() {
 }
 
 #[test]
-fn a_run_with_a_users_note_is_set_aside_and_not_deleted() {
+fn a_run_with_user_files_is_archived() {
     let (folder, path) = saved();
     let data = folder.path().join("data");
     for (note, kept) in [("note.txt", "aside.1"), ("logs/mine.txt", "aside.2"), ("at-last-ack/a", "aside.3")] {
@@ -23,11 +23,11 @@ fn a_run_with_a_users_note_is_set_aside_and_not_deleted() {
         let listed = SetAside::list(&data).unwrap().pop().unwrap();
         assert_eq!((listed.path, listed.foreign_files), (data.join(kept), vec![format!("W3/{note}")]));
     }
-    // A damaged run does not tell who made it.
+    // Without a manifest, there is no proof that labctl created the run.
     fs::remove_file(path.join("manifest.json")).unwrap();
     assert_eq!(run().save(&path).unwrap(), Some(data.join("aside.4/W3")));
     assert_eq!(names_in(&data), ["W3", "aside.1", "aside.2", "aside.3", "aside.4"]);
-    assert_eq!(DataFolder::at(&data).runs().unwrap(), [(quorum(3), path)], "what was set aside is no run");
+    assert_eq!(DataFolder::at(&data).runs().unwrap(), [(quorum(3), path)], "archives are not listed as runs");
     assert_eq!(DataFolder::experiments(&data).unwrap().len(), 1);
 }
 
@@ -35,21 +35,24 @@ fn a_run_with_a_users_note_is_set_aside_and_not_deleted() {
 fn a_folder_of_another_program_is_never_replaced() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("W3");
-    // Some of its names are labctl's, too.
+    // The other program happens to use some of labctl's file names.
     fs::create_dir_all(path.join("logs")).unwrap();
     fs::write(path.join("logs/train.log"), "mine").unwrap();
     fs::write(path.join("manifest.json"), "{\"manifest_version\": 3}").unwrap();
     let error = run().save(&path).unwrap_err();
-    assert!(error.to_string().contains("a run is to be saved here, and this folder holds something else"), "{error}");
+    assert!(
+        error.to_string().contains("cannot save a run here because the folder contains unrelated files"),
+        "{error}"
+    );
     assert_eq!(names_in(&path), ["logs", "manifest.json"]);
-    // Nor is its lock written over.
+    // The other program's lock file is also preserved.
     fs::write(folder.path().join(".lock"), "mine").unwrap();
     assert!(matches!(DataFolder::lock(folder.path()), Err(DataError::ForeignLock { .. })));
     assert_eq!(fs::read_to_string(folder.path().join(".lock")).unwrap(), "mine");
 }
 
 #[test]
-fn what_is_no_folder_is_not_replaced() {
+fn files_and_symlinks_are_not_replaced() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("W3");
     for link in [false, true] {
@@ -75,7 +78,7 @@ fn what_is_no_folder_is_not_replaced() {
 }
 
 #[test]
-fn runs_under_other_conditions_are_told_and_set_aside() {
+fn runs_with_different_conditions_are_archived() {
     let folder = tempfile::tempdir().unwrap();
     let at = |w: &str| folder.path().join(w);
     for (w, change) in [
@@ -83,7 +86,7 @@ fn runs_under_other_conditions_are_told_and_set_aside() {
         ("W2", |manifest| manifest.config.seed = 7),
         ("W4", |manifest| manifest.config.workload.writes = 50.try_into().unwrap()),
         ("W5", |manifest| manifest.node_sha256 = Some("ab".to_owned())),
-        // Neither the plan of quorums nor what is expected bears on a run.
+        // The list of quorums does not affect a run's results.
         ("W6", |manifest| manifest.config.quorums.clear()),
         ("rounds/2/W1", |manifest| manifest.config.seed = 7),
     ] {
@@ -103,7 +106,7 @@ fn runs_under_other_conditions_are_told_and_set_aside() {
     assert_eq!(names_in(folder.path()), ["W1", "W6", "aside.1", "rounds"]);
     assert!(placement.set_unlike_aside().unwrap().is_none(), "once");
     assert!(survey(&[quorum(1)]).set_unlike_aside().unwrap().is_none(), "nothing is left that differs");
-    // It is a data folder like any other, and gone without a trace.
+    // The archive is an ordinary data directory, and removing it leaves nothing behind.
     let runs = DataFolder::at(&to).runs().unwrap().len() + DataFolder::at(&to).rounds().unwrap().len();
     assert_eq!(runs, 4);
     let listed = SetAside::list(folder.path()).unwrap();
@@ -116,20 +119,20 @@ fn runs_under_other_conditions_are_told_and_set_aside() {
 }
 
 #[test]
-fn only_what_labctl_has_set_aside_is_listed() {
+fn lists_only_archives_created_by_labctl() {
     let folder = tempfile::tempdir().unwrap();
     let at = |name: &str| folder.path().join(name);
     fs::create_dir_all(at("aside.1")).unwrap();
     fs::write(at("aside.1/mine"), "").unwrap();
     std::os::unix::fs::symlink(at("aside.1"), at("aside.2")).unwrap();
     assert!(SetAside::list(folder.path()).unwrap().is_empty());
-    // As labctl 0.1 did it.
+    // The archive format of labctl 0.1.
     run().save(&at("versioned/W3")).unwrap();
     fs::rename(at("versioned/W3"), at("versioned/W3.aside-1")).unwrap();
     fs::create_dir(at("versioned/W4.aside-1")).unwrap();
     let listed = SetAside::list(folder.path()).unwrap();
     assert_eq!((listed.len(), listed[0].what.as_str()), (1, "W = 3 of quorum"));
-    // What is put into it later is the user's.
+    // Files added to an archive later belong to the user.
     let names = [PathBuf::from("mine")];
     fs::write(at("mine"), "").unwrap();
     let to = Earlier { folder: folder.path(), names: &names, is_own: true, what: "x" }.set_aside().unwrap();
@@ -138,7 +141,7 @@ fn only_what_labctl_has_set_aside_is_listed() {
 }
 
 #[test]
-fn what_cannot_be_set_aside_whole_stays_where_it_is() {
+fn failed_archiving_is_rolled_back() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("a"), "").unwrap();
     let names = ["a", "gone"].map(PathBuf::from);
@@ -147,7 +150,7 @@ fn what_cannot_be_set_aside_whole_stays_where_it_is() {
 }
 
 #[test]
-fn a_copy_of_a_run_does_not_count_and_is_told() {
+fn copied_runs_are_ignored_with_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let data = DataFolder::at(folder.path());
     for copy in ["W3", "W03", "W3 copy", "W3 (1)", "w1", "quorum/W3", "copy/W3"] {
@@ -155,34 +158,34 @@ fn a_copy_of_a_run_does_not_count_and_is_told() {
     }
     assert_eq!(data.runs().unwrap(), [(quorum(3), folder.path().join("W3"))]);
     assert_eq!(DataFolder::experiments(folder.path()).unwrap(), [("quorum".parse().unwrap(), data.clone())]);
-    let told = data.misnamed();
-    assert_eq!(told.len(), 4, "{told:?}");
-    assert!(told[1].ends_with("W3 (1) does not count: the run at W = 3 is in a folder W3"), "{told:?}");
+    let warnings = data.misnamed();
+    assert_eq!(warnings.len(), 4, "{warnings:?}");
+    assert!(warnings[1].ends_with("W3 (1) is ignored: the run at W = 3 is in the folder W3"), "{warnings:?}");
 }
 
 #[test]
-fn runs_that_are_not_where_they_are_looked_for_are_found() {
+fn suggests_the_location_of_misplaced_runs() {
     let folder = tempfile::tempdir().unwrap();
     let at = |name: &str| DataFolder::at(folder.path().join(name));
     run().save(&folder.path().join("deep/data/data/W3")).unwrap();
     run().save(&folder.path().join("lower/w3")).unwrap();
     run().save(&folder.path().join("other/quorum/W3")).unwrap();
-    for (name, told) in [
+    for (name, expected) in [
         ("deep/data", "deep/data/data` reads them"),
         ("deep", "deep/data/data` reads them"),
         ("deep/data/data/W3", "this is a single run; `--data "),
-        ("lower", "w3 does not count: the run at W = 3 has to be in a folder W3"),
+        ("lower", "w3 is ignored: the run at W = 3 must be in the folder W3"),
         ("other", "but in "),
         ("other", "`-e quorum` reads them"),
     ] {
         let found = at(name).elsewhere().unwrap();
-        assert!(found.contains(told), "{name}: {found}");
+        assert!(found.contains(expected), "{name}: {found}");
     }
     assert_eq!(at("nowhere").elsewhere(), None);
 }
 
 #[test]
-fn a_folder_of_runs_and_the_one_around_it_are_not_written_at_the_same_time() {
+fn a_lock_excludes_parent_and_child_directories() {
     let folder = tempfile::tempdir().unwrap();
     let (data, redis) = (folder.path().join("data"), folder.path().join("data/redis"));
     std::fs::create_dir_all(&redis).unwrap();
@@ -196,16 +199,16 @@ fn a_folder_of_runs_and_the_one_around_it_are_not_written_at_the_same_time() {
 }
 
 #[test]
-fn asking_who_holds_a_lock_never_keeps_another_from_taking_it() {
+fn inspecting_a_lock_does_not_prevent_taking_it() {
     let folder = tempfile::tempdir().unwrap();
     let root = folder.path();
     drop(Lock::take(root, "lock").unwrap());
-    let over = std::sync::atomic::AtomicBool::new(false);
+    let done = std::sync::atomic::AtomicBool::new(false);
     std::thread::scope(|scope| {
         for _ in 0..2 {
             scope.spawn(|| {
-                while !over.load(std::sync::atomic::Ordering::Relaxed) {
-                    // While others only ask, no other process is ever named as the holder.
+                while !done.load(std::sync::atomic::Ordering::Relaxed) {
+                    // A thread that only inspects the lock must never be mistaken for its owner.
                     assert!(Lock::holder(root, "lock").is_none_or(|pid| pid == std::process::id()));
                     std::thread::sleep(std::time::Duration::from_micros(50));
                 }
@@ -214,7 +217,7 @@ fn asking_who_holds_a_lock_never_keeps_another_from_taking_it() {
         for _ in 0..300 {
             drop(Lock::take(root, "lock").unwrap());
         }
-        over.store(true, std::sync::atomic::Ordering::Relaxed);
+        done.store(true, std::sync::atomic::Ordering::Relaxed);
     });
     assert_eq!(Lock::holder(root, "lock"), None);
     let _held = Lock::take(root, "lock").unwrap();
@@ -229,10 +232,10 @@ fn folders_are_synced() {
 }
 
 #[test]
-fn a_run_that_cannot_be_written_leaves_the_earlier_one() {
+fn a_failed_save_preserves_the_previous_run() {
     let (folder, path) = saved();
     let mut broken = run();
-    // A name that no file can have: the folder is half written by then.
+    // This invalid file name makes the save fail partway through.
     broken.logs.insert("no/such/folder".to_owned(), Vec::new());
     assert!(broken.save(&path).is_err());
     assert!(RunData::load(&path).is_ok());
@@ -256,7 +259,7 @@ fn experiments_are_found_by_their_manifests() {
 }
 
 #[test]
-fn a_locked_folder_says_who_holds_it() {
+fn the_lock_error_names_the_owner() {
     let folder = tempfile::tempdir().unwrap();
     let lock = DataFolder::lock(folder.path()).unwrap();
     let message = DataFolder::lock(folder.path()).unwrap_err().to_string();

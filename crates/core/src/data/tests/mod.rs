@@ -15,7 +15,7 @@ fn quorum(w: i64) -> Quorum {
     Quorum::try_from(w).unwrap()
 }
 
-/// A whole run of the default experiment in which nothing special happens.
+/// A complete run of the default experiment, without faults.
 fn run() -> RunData {
     let config = Experiment::default();
     let dump = |node: NodeId| StoreDump {
@@ -136,7 +136,7 @@ fn probe(read: u64, outcome: ReadOutcome, write: Option<u64>, error: Option<&str
     }
 }
 
-/// A saved run, the folder that holds it and the path of the run.
+/// Saves a run and returns the temporary directory and the run's path.
 fn saved() -> (tempfile::TempDir, PathBuf) {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("data/W3");
@@ -149,12 +149,12 @@ fn edit(path: &Path, change: impl FnOnce(String) -> String) {
     fs::write(path, change(text)).unwrap();
 }
 
-fn refusal(path: &Path) -> String {
+fn load_error(path: &Path) -> String {
     RunData::load(path).unwrap_err().to_string()
 }
 
 #[test]
-fn a_run_comes_back_as_it_was_saved() {
+fn a_saved_run_round_trips() {
     let (_folder, path) = saved();
     let mut expected = run();
     assert_eq!(fs::read(path.join("logs/leader.log")).unwrap(), b"line\n");
@@ -163,7 +163,7 @@ fn a_run_comes_back_as_it_was_saved() {
 }
 
 #[test]
-fn files_have_the_columns_of_the_contract() {
+fn files_have_the_documented_columns() {
     let (_folder, path) = saved();
     let first_line = |name: &str| fs::read_to_string(path.join(name)).unwrap().lines().next().unwrap().to_owned();
     assert_eq!(first_line("writes.csv"), "write,key,value,start_us,latency_us,outcome,http_status,version,acks,error");
@@ -187,7 +187,7 @@ fn names_in(folder: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_run_whose_followers_were_not_asked_has_no_file_of_reads() {
+fn a_run_without_reads_has_no_reads_file() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("W3");
     RunData { reads: Vec::new(), ..run() }.save(&path).unwrap();
@@ -196,7 +196,7 @@ fn a_run_whose_followers_were_not_asked_has_no_file_of_reads() {
 }
 
 #[test]
-fn files_from_before_a_column_was_kept_are_read() {
+fn loads_older_files_without_optional_columns() {
     let (_folder, path) = saved();
     edit(&path.join("replication.csv"), |text| text.replace("ack_delay_us,", "").replace(",7,2,", ",7,"));
     edit(&path.join("arrivals.csv"), |text| text.replace(",catch_up", "").replace(",true,12,true", ",true,12"));
@@ -206,7 +206,7 @@ fn files_from_before_a_column_was_kept_are_read() {
 }
 
 #[test]
-fn a_length_of_time_that_is_negative_is_refused_with_its_line_and_column() {
+fn rejects_negative_durations_with_line_and_column() {
     let cases = [
         ("writes.csv", ",5000,", ",-5000,", "writes.csv:2: column `latency_us`: -5000 is negative"),
         ("writes.csv", ",1000,5000,", ",-1,5000,", "writes.csv:3: column `start_us`: write 1 begins before the run"),
@@ -223,17 +223,21 @@ fn a_length_of_time_that_is_negative_is_refused_with_its_line_and_column() {
 }
 
 #[test]
-fn damage_is_named_with_file_and_line() {
+fn reports_corruption_with_file_and_line() {
     type Change = fn(String) -> String;
     let cases: [(&str, Change, &str); 16] = [
-        ("reads.csv", |text| text.replacen("\n1,", "\n0,", 1), "reads.csv:3: read 0 of f1 is there twice"),
+        ("reads.csv", |text| text.replacen("\n1,", "\n0,", 1), "reads.csv:3: read 0 of f1 appears twice"),
         ("reads.csv", |text| text.replacen(",f1,", ",f9,", 1), "reads.csv:2: there is no node `f9`"),
-        ("reads.csv", |text| text.replacen("found,0,", "found,100,", 1), "write 100 is not among the 100 of the plan"),
+        (
+            "reads.csv",
+            |text| text.replacen("found,0,", "found,100,", 1),
+            "write 100 is not among the 100 planned writes",
+        ),
         ("reads.csv", |text| text.replacen("found,0,", "absent,0,", 1), "reads.csv:3: read 1 has a write or a version"),
-        ("reads.csv", |text| text.replacen("absent,,,", "failed,,,", 1), "read 0 failed, and does not say why"),
+        ("reads.csv", |text| text.replacen("absent,,,", "failed,,,", 1), "read 0 failed, but has no error message"),
         ("reads.csv", |text| text.replacen("probe,", "curious,", 1), "reads.csv:2: unknown variant `curious`"),
         ("reads.csv", |text| text.replacen(",250,", ",-250,", 1), "reads.csv:2: column `latency_us`"),
-        ("writes.csv", |text| text.replacen("\n1,", "\n0,", 1), "writes.csv:3: write 0 is there twice"),
+        ("writes.csv", |text| text.replacen("\n1,", "\n0,", 1), "writes.csv:3: write 0 appears twice"),
         (
             "writes.csv",
             |text| text.replacen("latency_us", "latency", 1),
@@ -242,7 +246,7 @@ fn damage_is_named_with_file_and_line() {
         ("writes.csv", |text| text[..text.len() - 60].to_owned(), "writes.csv:10"),
         ("writes.csv", |text| text.replacen(",5000,", ",-5,", 1), "writes.csv:2:"),
         ("writes.csv", |text| text.replacen(",5000,", ",999999999999999999,", 1), "over ten years"),
-        ("writes.csv", |text| text.replacen("\n99,", "\n100,", 1), "write 100 is not among the 100 of the plan"),
+        ("writes.csv", |text| text.replacen("\n99,", "\n100,", 1), "write 100 is not among the 100 planned writes"),
         ("replication.csv", |text| text.replacen(",f1,", ",f9,", 1), "`f9` is not among the followers f1 to f5"),
         ("manifest.json", |text| text.replacen("\"schema\": 2", "\"schema\": 3", 1), "reads 1 to 2"),
         ("f2.json", |text| text[..text.len() / 2].to_owned(), "f2.json:"),
@@ -250,13 +254,13 @@ fn damage_is_named_with_file_and_line() {
     for (file, change, expected) in cases {
         let (_folder, path) = saved();
         edit(&path.join(file), change);
-        let message = refusal(&path);
+        let message = load_error(&path);
         assert!(message.contains(expected), "{file}: {message} has no {expected}");
     }
 }
 
 #[test]
-fn a_run_of_a_system_that_this_labctl_does_not_know_is_read() {
+fn loads_a_run_of_an_unknown_system() {
     let (_folder, path) = saved();
     edit(&path.join("manifest.json"), |text| {
         let mut manifest: serde_json::Value = serde_json::from_str(&text).unwrap();
@@ -272,7 +276,7 @@ fn a_run_of_a_system_that_this_labctl_does_not_know_is_read() {
 }
 
 #[test]
-fn a_run_that_does_not_say_what_it_measured_is_refused_but_in_the_schema_that_could_not() {
+fn the_system_field_is_required_from_schema_2() {
     let without_system = |schema: u32| {
         let (folder, path) = saved();
         edit(&path.join("manifest.json"), |text| {
@@ -284,21 +288,21 @@ fn a_run_that_does_not_say_what_it_measured_is_refused_but_in_the_schema_that_co
         (folder, path)
     };
     let (_folder, path) = without_system(2);
-    let message = refusal(&path);
-    assert!(message.ends_with("manifest.json:1: `system` is missing: data of schema 2 say which system was measured"));
+    let message = load_error(&path);
+    assert!(message.ends_with("manifest.json:1: `system` is missing: it is required in schema 2"));
     let (_folder, path) = without_system(1);
     assert!(RunData::load(&path).is_ok());
 }
 
 #[test]
-fn missing_files_and_bytes_that_are_no_text_are_told_apart() {
+fn distinguishes_missing_files_from_invalid_utf8() {
     let (_folder, path) = saved();
     fs::write(path.join("writes.csv"), b"write,key\n\xff\xfe,k0\n").unwrap();
-    assert!(refusal(&path).contains("writes.csv:1: column"));
+    assert!(load_error(&path).contains("writes.csv:1: column"));
     fs::write(path.join("f1.json"), b"{\n\xff").unwrap();
     run().save(&path).unwrap();
     fs::write(path.join("f1.json"), b"{\n\xff").unwrap();
-    assert!(refusal(&path).ends_with("f1.json:2: not UTF-8"));
+    assert!(load_error(&path).ends_with("f1.json:2: not UTF-8"));
     fs::remove_file(path.join("f1.json")).unwrap();
     let error = RunData::load(&path).unwrap_err();
     assert!(matches!(error, DataError::Missing { .. }), "{error}");

@@ -1,15 +1,14 @@
-//! Runs of systems that keep no trace and number no writes.
+//! Tests for runs of systems without traces or versions.
 
 use super::*;
 use crate::model::{TimeSpan, Version};
 
-/// The run of a system without a trace, versions and delays of its own.
 fn untraced() -> RunData {
     without_trace(run())
 }
 
 #[test]
-fn a_run_without_a_trace_has_no_files_of_one_and_comes_back_as_it_was_saved() {
+fn an_untraced_run_round_trips_without_trace_files() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("W3");
     untraced().save(&path).unwrap();
@@ -19,8 +18,8 @@ fn a_run_without_a_trace_has_no_files_of_one_and_comes_back_as_it_was_saved() {
     }
     let read = RunData::load(&path).unwrap();
     assert_eq!(read, RunData { logs: BTreeMap::new(), ..untraced() });
-    // Nothing of a trace is looked for where there can be none.
-    assert_eq!(read.cross_check().iter().filter(|one| one.file != RunFile::Writes).count(), 0);
+    // Trace checks are skipped for a system without tracing.
+    assert_eq!(read.cross_check().iter().filter(|found| found.file != RunFile::Writes).count(), 0);
     assert!(read.settled.values().all(|dump| dump.versions.is_empty()));
     edit(&path.join("f1.json"), |text| {
         assert!(text.contains("\"versions\": {}"), "{text}");
@@ -30,33 +29,33 @@ fn a_run_without_a_trace_has_no_files_of_one_and_comes_back_as_it_was_saved() {
 }
 
 #[test]
-fn a_trace_is_there_if_and_only_if_the_manifest_says_so() {
+fn trace_files_must_match_the_manifest() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("W3");
     untraced().save(&path).unwrap();
     fs::write(path.join("arrivals.csv"), "follower,version,key,applied,at_us,catch_up\n").unwrap();
-    let told = refusal(&path);
-    let expected = "arrivals.csv:1: a trace, and by manifest.json the system `store` keeps none: remove this file if it is \
-                    not of this run";
-    assert!(told.ends_with(expected), "{told}");
+    let message = load_error(&path);
+    let expected = "arrivals.csv:1: unexpected trace: according to manifest.json, the system `store` keeps no trace; \
+     remove this file if it belongs to another run";
+    assert!(message.ends_with(expected), "{message}");
     let (_folder, path) = saved();
     fs::remove_file(path.join("replication.csv")).unwrap();
-    assert!(refusal(&path).ends_with("replication.csv: missing; run this quorum again: `labctl run 3`"));
+    assert!(load_error(&path).ends_with("replication.csv: missing; run this quorum again: `labctl run 3`"));
 }
 
 #[test]
-fn versions_of_a_system_that_tells_none_are_a_contradiction() {
-    let told = |run: RunData| -> Vec<String> { run.cross_check().iter().map(ToString::to_string).collect() };
-    let mut spoiled = untraced();
-    spoiled.manifest.load_us = TimeSpan::new(1_000_000);
-    assert_eq!(told(spoiled.clone()), Vec::<String>::new());
-    spoiled.writes[4].version = Some(Version::new(5));
-    spoiled.settled.get_mut(&NodeId::Follower(1)).unwrap().versions.insert("k0".to_owned(), 100);
+fn versions_from_an_unversioned_system_are_a_contradiction() {
+    let contradictions = |run: RunData| -> Vec<String> { run.cross_check().iter().map(ToString::to_string).collect() };
+    let mut corrupt = untraced();
+    corrupt.manifest.load_us = TimeSpan::new(1_000_000);
+    assert_eq!(contradictions(corrupt.clone()), Vec::<String>::new());
+    corrupt.writes[4].version = Some(Version::new(5));
+    corrupt.settled.get_mut(&NodeId::Follower(1)).unwrap().versions.insert("k0".to_owned(), 100);
     assert_eq!(
-        told(spoiled),
+        contradictions(corrupt),
         [
-            "writes.csv:7: k4: write 4 has a version, and by manifest.json `store` tells none",
-            "f2.json: f2, key k0: it has a version, and by manifest.json `store` tells none",
+            "writes.csv:7: k4: write 4 has a version, but according to manifest.json `store` reports no versions",
+            "f2.json: f2, key k0: the dump has a version, but according to manifest.json `store` reports no versions",
         ]
     );
 }
