@@ -34,6 +34,14 @@ use labctl_core::model::{Act, BackendFacts, Dialer, Endpoints, NodeId, NodeSpec,
 /// The leader's port in the cluster of `labctl up`; the followers' follow it.
 pub const FIRST_PLAY_PORT: u16 = 8080;
 
+/// The leader's port for `labctl up`: the value of `LABCTL_UP_PORT`, or [`FIRST_PLAY_PORT`] if that is not set.
+fn up_port() -> Result<u16, String> {
+    let Some(value) = std::env::var_os("LABCTL_UP_PORT") else { return Ok(FIRST_PLAY_PORT) };
+    // The upper bound leaves room for the followers' ports.
+    let port = value.to_str().and_then(|text| text.parse().ok()).filter(|port| (1..=65_000).contains(port));
+    port.ok_or_else(|| format!("LABCTL_UP_PORT must be a port number from 1 to 65000, not {value:?}"))
+}
+
 /// The port of a node where the leader has `first`, and the followers those after it.
 fn port_after(first: u16, node: NodeId) -> u16 {
     let place = node.follower_index().map_or(0, |index| index + 1);

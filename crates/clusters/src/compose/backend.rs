@@ -122,7 +122,8 @@ impl Backend for Deployment {
     }
 
     fn play(&self, spec: ClusterSpec) -> Result<PlayCluster, String> {
-        Ok(PlayCluster { cluster: Box::new(ComposeCluster::play(self, spec)), outlives_labctl: true })
+        let cluster = ComposeCluster::named(super::PLAY_PROJECT, self, spec, Some(crate::up_port()?));
+        Ok(PlayCluster { cluster: Box::new(cluster), outlives_labctl: true })
     }
 
     fn make_room(&self, replace: bool, tell: Tell, cancel: &CancellationToken) -> Result<(), ClusterError> {

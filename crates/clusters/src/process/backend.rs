@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::{NAME, ProcessCluster};
 use crate::backend::{Backend, BackendKind, BackendRequest, PlayCluster, Refusal};
-use crate::{Cluster, ClusterError, ClusterSpec, FIRST_PLAY_PORT};
+use crate::{Cluster, ClusterError, ClusterSpec, up_port};
 use labctl_core::model::{NodeProgram, sha256};
 use labctl_core::programs::find_program;
 
@@ -88,7 +88,7 @@ impl Backend for LocalProcesses {
     }
 
     fn play(&self, spec: ClusterSpec) -> Result<PlayCluster, String> {
-        let cluster = Box::new(self.new_cluster(spec).on_ports(FIRST_PLAY_PORT));
+        let cluster = Box::new(self.new_cluster(spec).on_ports(up_port()?));
         Ok(PlayCluster { cluster, outlives_labctl: false })
     }
 
