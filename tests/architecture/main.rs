@@ -1,126 +1,77 @@
-//! Keeps the rooms of docs/architecture.md apart: which module may use which, no circles
-//! between modules or files, and who may name the crate of the lab's node.
+//! Checks the dependency rules inside each crate. Cargo enforces those between crates.
 //!
-//! Reads the sources with `syn`, so it sees what the code says, not what a comment says. Paths
-//! inside macro calls are not seen.
+//! The sources are parsed with `syn`. Test code and paths inside macro calls are not checked.
 #![expect(clippy::expect_used, clippy::panic, reason = "a test may panic")]
 
-mod circles;
+mod cycles;
 mod sources;
 
-use std::collections::BTreeSet;
-use std::fmt::Write as _;
+use std::fs;
 
-use self::circles::circles;
+use self::cycles::cycles;
 use self::sources::Sources;
 
-/// Which rooms of `src/` each room may use directly. `main` is `main.rs`.
-const ALLOWED: &[(&str, &[&str])] = &[
-    ("model", &[]),
-    ("programs", &[]),
-    ("config", &["model"]),
-    ("data", &["config", "model"]),
-    ("metrics", &["data", "config", "model"]),
-    ("report", &["metrics", "data", "config", "model"]),
-    ("systems", &["config", "model", "programs"]),
-    ("clusters", &["config", "model", "programs"]),
-    ("load", &["systems", "clusters", "data", "config", "model"]),
-    ("conformance", &["systems", "config", "model"]),
-    ("sim", &["load", "systems", "clusters", "data", "config", "model"]),
-    ("explore", &["sim", "report", "metrics", "data", "config", "model"]),
-    (
-        "commands",
-        &[
-            "conformance",
-            "explore",
-            "sim",
-            "load",
-            "clusters",
-            "systems",
-            "report",
-            "metrics",
-            "data",
-            "config",
-            "model",
-            "programs",
-        ],
-    ),
-    ("main", &["commands"]),
+/// The top-level modules of a crate, lowest layer first. A module must not use one that is listed after it.
+const MODULE_ORDER: &[(&str, &[&str])] = &[
+    ("crates/core/src", &["platform", "programs", "model", "config", "data"]),
+    ("crates/run/src", &["systems", "load", "sim"]),
 ];
 
-/// Folders below a room that may use only these, and themselves.
-const ALLOWED_BELOW: &[(&str, &[&str])] = &[
-    ("src/report/charts/", &["src/model/"]),
-    ("src/clusters/network/", &["src/config/", "src/model/"]),
-    ("src/commands/cli", &["src/config/", "src/model/"]),
+/// Modules that may use only themselves and the listed parts of other labctl crates.
+const ALLOWED_BELOW: &[(&str, &str, &[&str])] = &[
+    ("crates/report/src", "charts", &["labctl_core::model"]),
+    ("crates/clusters/src", "network", &["labctl_core::config", "labctl_core::model"]),
+    ("src", "commands/cli", &["labctl_core::config", "labctl_core::model"]),
 ];
 
-/// The only places that may name the crate `labnode`.
-const MAY_NAME_LABNODE: &[&str] = &["src/model/", "src/systems/labnode/", "src/sim/"];
+/// The only modules that may use `labnode`, in the crates that depend on it.
+const MAY_USE_LABNODE: &[(&str, &[&str])] =
+    &[("crates/core/src", &["model"]), ("crates/run/src", &["systems/labnode", "sim"])];
 
-#[test]
-fn every_room_uses_only_the_rooms_it_may() {
-    let sources = Sources::read("src");
-    let mut wrong = BTreeSet::new();
-    for (from, to) in sources.edges() {
-        let (room, used) = (room_of(&from), room_of(&to));
-        let allowed = ALLOWED.iter().find(|(name, _)| *name == room).map(|(_, allowed)| *allowed);
-        match allowed {
-            None => wrong.insert(format!("{from}: room `{room}` is not in the list")),
-            Some(allowed) if room != used && !allowed.contains(&used.as_str()) => {
-                wrong.insert(format!("{from} uses {to}: `{room}` may use {allowed:?}"))
-            }
-            Some(_) => false,
-        };
-    }
-    assert!(wrong.is_empty(), "{}", list(&wrong));
+fn is_in_module(file: &str, root: &str, module: &str) -> bool {
+    file.strip_prefix(&format!("{root}/{module}")).is_some_and(|rest| rest.starts_with(['/', '.']))
 }
 
 #[test]
-fn forms_of_figures_know_no_topic_and_no_data() {
-    let edges = Sources::read("src").edges();
-    for (folder, allowed) in ALLOWED_BELOW {
-        let from_here: Vec<_> = edges.iter().filter(|(from, _)| from.starts_with(folder)).collect();
-        assert!(!from_here.is_empty(), "there is nothing in {folder}");
-        let is_allowed = |to: &str| to.starts_with(folder) || allowed.iter().any(|place| to.starts_with(place));
-        let wrong: Vec<String> = from_here
-            .into_iter()
-            .filter(|(_, to)| !is_allowed(to))
-            .map(|(from, to)| format!("{from} uses {to}: {folder} may use {allowed:?}"))
-            .collect();
-        assert!(wrong.is_empty(), "{}", list(&wrong));
+fn modules_use_only_lower_layers() {
+    for (root, order) in MODULE_ORDER {
+        // Modules that are not listed form the top layer.
+        let layer = |file: &str| order.iter().take_while(|module| !is_in_module(file, root, module)).count();
+        let mut upward = Sources::read(root).edges();
+        upward.retain(|(from, to)| layer(from) < layer(to));
+        assert!(upward.is_empty(), "these imports violate the order {order:?}: {upward:#?}");
     }
 }
 
 #[test]
-fn no_files_use_each_other_in_a_circle() {
-    let found: Vec<String> = ["src", "node/src"]
-        .into_iter()
-        .flat_map(|root| circles(&Sources::read(root).edges()))
-        .map(|circle| circle.join(" -> "))
-        .collect();
-    assert!(found.is_empty(), "{}", list(&found));
+fn restricted_modules_use_only_their_allowed_dependencies() {
+    for (root, module, allowed) in ALLOWED_BELOW {
+        let sources = Sources::read(root);
+        let mut imports = sources.edges();
+        imports.extend(sources.external_uses("labctl_"));
+        imports.retain(|(from, _)| is_in_module(from, root, module));
+        assert!(!imports.is_empty(), "{root}/{module} does not exist");
+        imports.retain(|(_, to)| !is_in_module(to, root, module) && !allowed.iter().any(|path| to.starts_with(path)));
+        assert!(imports.is_empty(), "{root}/{module} may use only {allowed:?}: {imports:#?}");
+    }
 }
 
 #[test]
-fn only_the_border_names_the_crate_of_the_labs_node() {
-    let wrong: Vec<String> = Sources::read("src")
-        .files
-        .values()
-        .filter(|file| file.names_labnode && !MAY_NAME_LABNODE.iter().any(|place| file.path.starts_with(place)))
-        .map(|file| file.path.clone())
-        .collect();
-    assert!(wrong.is_empty(), "{}", list(&wrong));
+fn only_designated_modules_use_labnode() {
+    for (root, modules) in MAY_USE_LABNODE {
+        let mut imports = Sources::read(root).external_uses("labnode");
+        imports.retain(|(file, _)| !modules.iter().any(|module| is_in_module(file, root, module)));
+        assert!(imports.is_empty(), "only {modules:?} may use labnode: {imports:#?}");
+    }
 }
 
-/// The first folder or file below `src/`.
-fn room_of(path: &str) -> String {
-    path.trim_start_matches("src/").split(['/', '.']).next().unwrap_or_default().to_owned()
-}
-
-fn list(lines: impl IntoIterator<Item = impl AsRef<str>>) -> String {
-    lines.into_iter().fold(String::new(), |mut text, line| {
-        let _ = writeln!(text, "\n  {}", line.as_ref());
-        text
-    })
+#[test]
+fn files_have_no_import_cycles() {
+    let crates = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/crates")).expect("crates/ exists").flatten();
+    let roots = crates
+        .map(|entry| entry.path().join("src"))
+        .filter(|root| root.is_dir())
+        .chain(["src".into(), "node/src".into()]);
+    let found: Vec<_> = roots.flat_map(|root| cycles(&Sources::read(root).edges())).collect();
+    assert!(found.is_empty(), "the files in each group import each other: {found:#?}");
 }

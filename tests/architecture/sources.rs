@@ -1,4 +1,4 @@
-//! Reads the sources: which file names what.
+//! Parses a crate and resolves its imports to the files that define the imported items.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -6,38 +6,33 @@ use std::path::{Path, PathBuf};
 
 use syn::visit::{self, Visit};
 
-/// The names that a module can lead to.
+/// The declarations and imports of one source file. Module paths start at the crate root.
 #[derive(Default)]
-pub(crate) struct File {
-    /// Relative to the repository, with `/`.
-    pub(crate) path: String,
-    /// Modules below it, by name.
+struct File {
+    /// The file's path relative to the repository.
+    path: String,
+    /// Submodules that have their own file.
     children: BTreeSet<String>,
-    /// What each imported name stands for: a path from the crate's root.
+    /// The path that each imported name refers to.
     imports: BTreeMap<String, Vec<String>>,
-    /// Modules all of whose names are imported.
+    /// Modules imported with `*`.
     globs: Vec<Vec<String>>,
-    /// Paths that the code names, from the crate's root; re-exports of modules below excepted,
-    /// since they only pass on what those modules define.
+    /// Paths that the code uses. Re-exporting from a submodule does not count as a use.
     used: BTreeSet<Vec<String>>,
-    /// Whether it names the crate of the lab's node.
-    pub(crate) names_labnode: bool,
+    /// Paths that do not start in this crate.
+    external: BTreeSet<String>,
 }
 
-/// All sources below one folder, by module path from the crate's root.
+/// The files of a library crate, indexed by module path.
 pub(crate) struct Sources {
-    pub(crate) files: BTreeMap<Vec<String>, File>,
+    files: BTreeMap<Vec<String>, File>,
 }
 
 impl Sources {
-    pub(crate) fn read(root: &str) -> Self {
+    pub(crate) fn read(root: impl AsRef<Path>) -> Self {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(root);
         let mut sources = Self { files: BTreeMap::new() };
         sources.add(&folder.join("lib.rs"), &[]);
-        let main = folder.join("main.rs");
-        if main.exists() {
-            sources.add(&main, &["main".to_owned()]);
-        }
         sources
     }
 
@@ -46,24 +41,24 @@ impl Sources {
         let tree = syn::parse_file(&text).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         let relative = path.strip_prefix(env!("CARGO_MANIFEST_DIR")).expect("below the repository");
         let mut file = File { path: relative.to_string_lossy().replace('\\', "/"), ..File::default() };
-        let (mut below, mut names) = (Vec::new(), Names { module, file: &mut file, skip: false });
+        let (mut submodules, mut names) = (Vec::new(), PathCollector { module, file: &mut file });
         for item in tree.items.iter().filter(|item| !is_test(item)) {
             match item {
                 syn::Item::Mod(module) if module.content.is_none() => {
                     names.file.children.insert(module.ident.to_string());
-                    below.push((module.ident.to_string(), file_of(path, module)));
+                    submodules.push((module.ident.to_string(), file_of(path, module)));
                 }
                 item => names.visit_item(item),
             }
         }
         self.files.insert(module.to_vec(), file);
-        for (child, path) in below {
+        for (child, path) in submodules {
             let module: Vec<String> = module.iter().cloned().chain([child]).collect();
             self.add(&path, &module);
         }
     }
 
-    /// Which file uses which.
+    /// Pairs of a file and another file that it uses.
     pub(crate) fn edges(&self) -> BTreeSet<(String, String)> {
         let mut edges = BTreeSet::new();
         for file in self.files.values() {
@@ -76,7 +71,14 @@ impl Sources {
         edges
     }
 
-    /// The file that defines what a path from the crate's root names, through re-exports.
+    /// Pairs of a file and a path that it uses from another crate, for paths that start with `prefix`.
+    pub(crate) fn external_uses(&self, prefix: &str) -> BTreeSet<(String, String)> {
+        let uses =
+            self.files.values().flat_map(|file| file.external.iter().map(|path| (file.path.clone(), path.clone())));
+        uses.filter(|(_, path)| path.starts_with(prefix)).collect()
+    }
+
+    /// Follows re-exports to the file that defines `path`.
     fn resolve(&self, path: &[String], depth: usize) -> Option<String> {
         let mut module = Vec::new();
         for (i, name) in path.iter().enumerate() {
@@ -104,25 +106,19 @@ impl Sources {
     }
 }
 
-/// Collects the names of one file.
-struct Names<'a> {
+/// Collects the paths that one file uses.
+struct PathCollector<'a> {
     module: &'a [String],
     file: &'a mut File,
-    skip: bool,
 }
 
-impl Names<'_> {
-    /// The path from the crate's root that `segments` stand for here, or `None` for other crates.
+impl PathCollector<'_> {
+    /// Resolves `segments` to a path from the crate root. Returns `None` for other crates.
     fn absolute(&self, segments: &[String]) -> Option<Vec<String>> {
         let mut base = self.module.to_vec();
         let mut rest = segments;
         match rest.first()?.as_str() {
             "crate" => {
-                base.clear();
-                rest = &rest[1..];
-            }
-            // `main.rs` is the root of the binary crate, which names the library.
-            "labctl" => {
                 base.clear();
                 rest = &rest[1..];
             }
@@ -162,7 +158,7 @@ impl Names<'_> {
                 self.bind(rename.rename.to_string(), &prefix, is_public);
             }
             syn::UseTree::Glob(_) => {
-                self.note_labnode(&prefix);
+                self.record_external(&prefix);
                 if let Some(path) = self.absolute(&prefix) {
                     self.use_path(path.clone(), is_public);
                     self.file.globs.push(path);
@@ -172,7 +168,7 @@ impl Names<'_> {
     }
 
     fn bind(&mut self, name: String, path: &[String], is_public: bool) {
-        self.note_labnode(path);
+        self.record_external(path);
         if let Some(path) = self.absolute(path) {
             self.use_path(path.clone(), is_public);
             self.file.imports.insert(name, path);
@@ -186,14 +182,16 @@ impl Names<'_> {
         }
     }
 
-    fn note_labnode(&mut self, segments: &[String]) {
-        self.file.names_labnode |= segments.first().is_some_and(|first| first == "labnode");
+    fn record_external(&mut self, segments: &[String]) {
+        if self.absolute(segments).is_none() {
+            self.file.external.insert(segments.join("::"));
+        }
     }
 }
 
-impl<'ast> Visit<'ast> for Names<'_> {
+impl<'ast> Visit<'ast> for PathCollector<'_> {
     fn visit_item(&mut self, item: &'ast syn::Item) {
-        if !is_test(item) && !self.skip {
+        if !is_test(item) {
             visit::visit_item(self, item);
         }
     }
@@ -205,7 +203,7 @@ impl<'ast> Visit<'ast> for Names<'_> {
     fn visit_path(&mut self, path: &'ast syn::Path) {
         let segments: Vec<String> = path.segments.iter().map(|segment| segment.ident.to_string()).collect();
         if segments.len() > 1 {
-            self.note_labnode(&segments);
+            self.record_external(&segments);
             if let Some(path) = self.absolute(&segments) {
                 self.use_path(path, false);
             }
@@ -214,7 +212,7 @@ impl<'ast> Visit<'ast> for Names<'_> {
     }
 }
 
-/// Whether an item is compiled for tests alone.
+/// Whether the item is compiled only for tests, including those of other crates.
 fn is_test(item: &syn::Item) -> bool {
     let attributes = match item {
         syn::Item::Mod(item) => &item.attrs,
@@ -225,12 +223,14 @@ fn is_test(item: &syn::Item) -> bool {
     };
     attributes.iter().any(|attribute| {
         attribute.path().is_ident("cfg")
-            && attribute.parse_args::<syn::Path>().is_ok_and(|condition| condition.is_ident("test"))
+            && attribute.meta.require_list().is_ok_and(|list| {
+                let condition = list.tokens.to_string();
+                condition == "test" || condition.contains("test-support")
+            })
     })
 }
 
-/// Where the module `child`, declared in `parent`, is written: where its attribute `path` says, or
-/// else in a file of its name.
+/// The file of the module `child`, which is declared in the file `parent`.
 fn file_of(parent: &Path, child: &syn::ItemMod) -> PathBuf {
     let at = child.attrs.iter().filter(|attribute| attribute.path().is_ident("path")).find_map(path_of);
     if let (Some(at), Some(folder)) = (at, parent.parent()) {
@@ -245,7 +245,7 @@ fn file_of(parent: &Path, child: &syn::ItemMod) -> PathBuf {
     if flat.exists() { flat } else { folder.join(child).join("mod.rs") }
 }
 
-/// The text of an attribute `#[path = "..."]`.
+/// The value of a `#[path = "..."]` attribute.
 fn path_of(attribute: &syn::Attribute) -> Option<String> {
     let syn::Expr::Lit(value) = &attribute.meta.require_name_value().ok()?.value else { return None };
     let syn::Lit::Str(text) = &value.lit else { return None };
@@ -253,10 +253,10 @@ fn path_of(attribute: &syn::Attribute) -> Option<String> {
 }
 
 #[test]
-fn a_module_is_found_where_it_is_said_to_be() {
+fn path_attribute_overrides_the_default_file() {
     let module = |text: &str| syn::parse_str::<syn::ItemMod>(text).expect("a module");
     let list = Path::new("src/systems/list.rs");
-    let said = module("#[path = \"redis/mod.rs\"] mod redis;");
-    assert_eq!(file_of(list, &said), Path::new("src/systems/redis/mod.rs"));
+    let explicit = module("#[path = \"redis/mod.rs\"] mod redis;");
+    assert_eq!(file_of(list, &explicit), Path::new("src/systems/redis/mod.rs"));
     assert_eq!(file_of(list, &module("mod redis;")), Path::new("src/systems/list/redis/mod.rs"));
 }
