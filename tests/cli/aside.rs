@@ -2,9 +2,11 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 
 use crate::lab::{Ended, Lab, SMALL, files};
+use crate::program;
 
 /// Runs of `small` with one seed, after those with another.
 fn run_twice() -> Lab {
@@ -86,7 +88,7 @@ fn a_data_folder_of_another_program_keeps_what_it_holds() {
     fs::create_dir_all(lab.path("data/W1/logs")).unwrap();
     fs::write(lab.path("data/W1/logs/train.log"), "mine").unwrap();
     fs::write(lab.path("data/train.csv"), "mine").unwrap();
-    let ended = lab.run(&["run", "1", "--backend", "sim"]);
+    let ended = lab.run(&["run", "1", "--backend", "sim", "--no-report"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
     assert!(
         ended.stderr.contains("data/W1: cannot save a run here because the folder contains unrelated files"),
@@ -95,7 +97,7 @@ fn a_data_folder_of_another_program_keeps_what_it_holds() {
     assert_eq!(lab.read("data/W1/logs/train.log"), "mine");
     // Beside such files runs may lie.
     fs::remove_dir_all(lab.path("data/W1")).unwrap();
-    let ended = lab.run(&["run", "1", "--backend", "sim"]);
+    let ended = lab.run(&["run", "1", "--backend", "sim", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
     assert!(ended.stderr.contains("data holds train.csv, which labctl did not write: all of that stays"), "{ended:?}");
     assert_eq!(lab.read("data/train.csv"), "mine");
@@ -104,33 +106,32 @@ fn a_data_folder_of_another_program_keeps_what_it_holds() {
 #[test]
 fn runs_in_the_wrong_folder_are_named_and_copies_do_not_count() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "all", "--backend", "sim", "--data", "data/data"]);
+    lab.ok(&["run", "all", "--backend", "sim", "--data", "data/data", "--no-report"]);
     let ended = lab.run(&["report"]);
     assert_eq!(ended.code, Some(4), "{ended:?}");
-    let told = "data: the runs are not directly in this folder but in data/data; `--data data/data` reads them\\n";
-    assert!(
-        ended.stderr.ends_with(told.trim_end_matches("\\n").to_owned().as_str())
-            || ended.stderr.contains("`--data data/data` reads them"),
-        "{ended:?}"
-    );
+    assert!(ended.stderr.contains("`--data data/data` reads them"), "{ended:?}");
     fs::rename(lab.path("data/data/W1"), lab.path("data/w1")).unwrap();
     fs::remove_dir_all(lab.path("data/data")).unwrap();
     let ended = lab.run(&["check-consistency"]);
     assert_eq!(ended.code, Some(4), "{ended:?}");
     assert!(ended.stderr.contains("data/w1 is ignored: the run at W = 1 must be in the folder W1"), "{ended:?}");
     fs::rename(lab.path("data/w1"), lab.path("data/W01")).unwrap();
-    lab.ok(&["run", "all", "--backend", "sim"]);
+    lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     let ended = lab.run(&["report"]);
     assert!(ended.stderr.contains("data/W01 does not count: the run at W = 1 is in a folder W1"), "{ended:?}");
     assert_eq!(lab.read("report/summary.csv").lines().count(), 3);
 }
 
-/// Runs `labctl` as a user without rights; `None` where this test cannot become one.
-fn as_nobody(lab: &Lab, args: &[&str]) -> Option<Ended> {
-    let mut command = Command::new("setpriv");
-    command.args(["--reuid=65534", "--regid=65534", "--clear-groups", env!("CARGO_BIN_EXE_labctl")]);
-    let output = command.args(args).current_dir(lab.path(".")).output().ok()?;
-    output.status.code().filter(|code| *code != 126 && *code != 127).map(|_| output.into())
+/// Runs labctl as a user to whom file permissions apply: the current user, or `nobody` instead of root.
+fn run_unprivileged(lab: &Lab, args: &[&str]) -> Ended {
+    const NOBODY: u32 = 65_534;
+    if !rustix::process::geteuid().is_root() {
+        return lab.run(args);
+    }
+    // `nobody` may have no access to the build directory. Copying in another process avoids ETXTBSY.
+    let copy = lab.path("labctl");
+    assert!(Command::new("install").arg(program::labctl()).arg(&copy).status().unwrap().success());
+    Command::new(copy).args(args).uid(NOBODY).gid(NOBODY).current_dir(lab.path(".")).output().unwrap().into()
 }
 
 #[test]
@@ -139,15 +140,15 @@ fn folders_without_write_permission_are_told_before_anything_runs() {
     lab.ok(&["run", "1", "--backend", "sim"]);
     let mode = |name: &str, mode| fs::set_permissions(lab.path(name), fs::Permissions::from_mode(mode)).unwrap();
     mode(".", 0o777);
+    for name in ["data", "report", "data/W1", "data/.lock", "report/.report.lock"] {
+        mode(name, 0o555);
+    }
     for (name, told) in [
         ("data", "data: cannot write in the folder: Permission denied"),
         ("report", "report: cannot write the report here: Permission denied"),
         ("data/W1", "data/W1: cannot replace this run: Permission denied"),
     ] {
-        let Some(ended) = as_nobody(&lab, &["run", "1", "--backend", "sim"]) else {
-            eprintln!("skipped: this test cannot become another user");
-            return;
-        };
+        let ended = run_unprivileged(&lab, &["run", "1", "--backend", "sim"]);
         assert_eq!(ended.code, Some(5), "{ended:?}");
         assert!(ended.stderr.contains(told), "{ended:?}");
         assert_eq!(ended.stdout, "");

@@ -23,7 +23,7 @@ fn without_data_it_says_what_makes_them() {
 #[test]
 fn a_missing_quorum_is_named_after_the_others_are_judged() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "1"]);
+    lab.ok(&["run", "1", "--no-report"]);
     let ended = lab.run(&["check-consistency"]);
     assert_eq!(ended.code, Some(4), "{ended:?}");
     assert!(ended.stdout.contains("W=1  "), "{}", ended.stdout);
@@ -51,7 +51,7 @@ fn expectations_decide_the_exit_code() {
 #[test]
 fn what_never_settled_is_unknown_and_never_consistent() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "all", "-e", "versioned"]);
+    lab.ok(&["run", "all", "-e", "versioned", "--no-report"]);
     lab.edit("data/versioned/W1/manifest.json", |text| text.replace("\"settled\": true", "\"settled\": false"));
     let ended = lab.run(&["check-consistency", "-e", "versioned"]);
     assert_eq!(ended.code, Some(1), "{ended:?}");
@@ -61,7 +61,7 @@ fn what_never_settled_is_unknown_and_never_consistent() {
 #[test]
 fn json_has_the_counts_of_both_moments() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "all"]);
+    lab.ok(&["run", "all", "--no-report"]);
     let runs: serde_json::Value = serde_json::from_str(&lab.ok(&["check-consistency", "--format", "json"])).unwrap();
     assert_eq!(runs.as_array().unwrap().len(), 2);
     for run in runs.as_array().unwrap() {
@@ -77,7 +77,7 @@ fn json_has_the_counts_of_both_moments() {
 #[test]
 fn damage_is_one_line_with_file_and_line_and_exit_code_two() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "1"]);
+    lab.ok(&["run", "1", "--no-report"]);
     lab.edit("data/W1/writes.csv", |text| text.replacen("\n3,", "\nthree,", 1));
     for command in ["check-consistency", "report"] {
         let ended = lab.run(&[command]);
@@ -90,7 +90,7 @@ fn damage_is_one_line_with_file_and_line_and_exit_code_two() {
 #[test]
 fn a_run_in_the_wrong_place_is_refused() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "1"]);
+    lab.ok(&["run", "1", "--no-report"]);
     fs::rename(lab.path("data/W1"), lab.path("data/W2")).unwrap();
     let ended = lab.run(&["check-consistency"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
@@ -104,7 +104,7 @@ fn a_run_in_the_wrong_place_is_refused() {
 #[test]
 fn a_reader_that_goes_away_is_no_error() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "1"]);
+    lab.ok(&["run", "1", "--no-report"]);
     let (reader, writer) = std::io::pipe().unwrap();
     drop(reader);
     let output = lab.command(&["report"]).stdout(writer).output().unwrap();
@@ -116,7 +116,7 @@ fn a_reader_that_goes_away_is_no_error() {
 /// The simulated runs of `small`, at W = 1 and 3.
 fn simulated() -> Lab {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "all", "--backend", "sim"]);
+    lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     lab
 }
 
@@ -215,8 +215,8 @@ fn runs_under_other_conditions_are_told_beforehand_and_never_mixed() {
 #[test]
 fn the_newest_of_runs_mixed_by_hand_are_reported() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "1", "--seed", "50"]);
-    lab.ok(&["run", "3", "--seed", "8", "--data", "b"]);
+    lab.ok(&["run", "1", "--seed", "50", "--no-report"]);
+    lab.ok(&["run", "3", "--seed", "8", "--data", "b", "--no-report"]);
     fs::rename(lab.path("b/W3"), lab.path("data/W3")).unwrap();
     let ended = lab.run(&["check-consistency"]);
     let told = "In data W = 1 is left out: made under other conditions than W = 3 (seed 50 instead of 8)";
@@ -242,7 +242,7 @@ fn what_is_in_a_runs_place_is_told_beforehand_and_kept() {
     let lab = Lab::new(SMALL);
     fs::create_dir(lab.path("data")).unwrap();
     fs::write(lab.path("data/W1"), "mine").unwrap();
-    let ended = lab.run(&["run", "1", "--backend", "sim"]);
+    let ended = lab.run(&["run", "1", "--backend", "sim", "--no-report"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
     assert!(
         ended.stderr.contains("data/W1: cannot save a run here because the path is not a folder"),
@@ -251,9 +251,9 @@ fn what_is_in_a_runs_place_is_told_beforehand_and_kept() {
     );
     assert_eq!((lab.read("data/W1").as_str(), ended.stdout.as_str()), ("mine", ""));
     fs::remove_file(lab.path("data/W1")).unwrap();
-    lab.ok(&["run", "1", "--backend", "sim"]);
+    lab.ok(&["run", "1", "--backend", "sim", "--no-report"]);
     fs::write(lab.path("data/W1/note.txt"), "mine").unwrap();
-    let ended = lab.run(&["run", "1", "--backend", "sim"]);
+    let ended = lab.run(&["run", "1", "--backend", "sim", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
     let told = "data/W1 contains note.txt, which labctl did not write; it will be archived when the new run finishes";
     assert!(ended.stderr.contains(told), "{}", ended.stderr);
@@ -265,6 +265,7 @@ fn what_is_in_a_runs_place_is_told_beforehand_and_kept() {
 #[test]
 fn a_second_labctl_in_a_folder_of_reports_names_the_first() {
     let lab = simulated();
+    lab.ok(&["report"]);
     let before = files(&lab.path("report"));
     let _held = labctl::data::Lock::take(&lab.path("report"), ".report.lock").unwrap();
     for args in [&["run", "1", "--backend", "sim", "--data", "b"][..], &["report"]] {

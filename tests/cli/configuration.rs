@@ -28,7 +28,7 @@ fn what_can_have_no_effect_is_told_by_validate_and_before_a_run() {
     assert!(ended.stdout.starts_with("experiments.toml: 2 experiments, 2 warnings\n"), "{}", ended.stdout);
     insta::assert_snapshot!("warnings", ended.stderr);
     // A run is told of what it does itself, and no more.
-    let ended = lab.run(&["run", "1", "-e", "versioned", "--backend", "sim"]);
+    let ended = lab.run(&["run", "1", "-e", "versioned", "--backend", "sim", "--no-report"]);
     assert!(ended.stderr.contains("every copy to f3 is given up"), "{}", ended.stderr);
     assert!(!ended.stderr.contains("kill f1"), "{}", ended.stderr);
 }
@@ -135,11 +135,16 @@ fn doctor_says_what_auto_would_take_and_why() {
 #[test]
 fn auto_falls_back_to_processes_and_says_so_everywhere() {
     let lab = Lab::new(&SMALL.replace("backend = \"process\"", "backend = \"auto\""));
-    let output = lab.command(&["run", "1"]).env("DOCKER_HOST", "tcp://127.0.0.1:1").output().unwrap();
+    let output = lab.command(&["run", "1", "--no-report"]).env("DOCKER_HOST", "tcp://127.0.0.1:1").output().unwrap();
     let stderr = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(0), "{stderr}");
-    assert!(stderr.contains("backend process: no Docker engine answers") || stderr.contains("there is no `docker`"));
     let manifest: serde_json::Value = serde_json::from_str(&lab.read("data/W1/manifest.json")).unwrap();
     assert_eq!(manifest["backend"]["name"], "process");
-    assert!(manifest["backend"]["reason"].as_str().is_some_and(|reason| reason.to_lowercase().contains("docker")));
+    // On macOS `auto` chooses processes without trying Docker.
+    if cfg!(target_os = "linux") {
+        assert!(
+            stderr.contains("backend process: no Docker engine answers") || stderr.contains("there is no `docker`")
+        );
+        assert!(manifest["backend"]["reason"].as_str().is_some_and(|reason| reason.to_lowercase().contains("docker")));
+    }
 }

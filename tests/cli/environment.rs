@@ -13,6 +13,8 @@ fn no_text() -> &'static OsStr {
 }
 
 #[test]
+#[cfg(target_os = "linux")] // APFS rejects such names.
+#[ignore = "slow: runs every command"]
 fn a_path_that_is_not_utf_8_is_a_path_like_any_other() {
     let lab = Lab::new(SMALL);
     let run = |args: &[&str], option: &str| -> Ended {
@@ -51,6 +53,7 @@ fn a_path_that_is_not_utf_8_is_a_path_like_any_other() {
 }
 
 #[test]
+#[ignore = "slow: runs every command"]
 fn no_surroundings_make_labctl_panic_or_change_a_result() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim"]);

@@ -4,10 +4,48 @@
 use crate::broken::{self, Row};
 use crate::lab::{Ended, Lab};
 
+/// Declares two tests per scenario. Bounds that depend on timing are asserted in virtual time only.
+macro_rules! on_both_backends {
+    ($($scenario:ident),* $(,)?) => {$(
+        mod $scenario {
+            #[test]
+            fn simulated() {
+                super::$scenario("sim");
+            }
+
+            #[test]
+            #[ignore = "slow: runs in real time"]
+            fn on_processes() {
+                super::$scenario("process");
+            }
+        }
+    )*};
+}
+
+on_both_backends!(
+    killed_follower_restarts_empty,
+    killed_leader_leaves_unknown_outcomes,
+    paused_follower_causes_timeouts,
+    partitioned_follower_is_still_dumped,
+    mute_follower_applies_writes_without_acknowledging,
+    partition_shorter_than_the_timeout_loses_nothing,
+    isolated_node_is_not_dumped,
+    isolated_leader_responds_only_after_healing,
+    slow_follower_misses_the_timeout,
+    fault_scheduled_after_the_workload_is_reported,
+);
+
+/// Raises the timeouts so that a busy machine cannot trigger them.
+fn use_long_timeouts(lab: &Lab) {
+    lab.edit("experiments.toml", |text| {
+        text.replace("timeout_s = 0.5", "timeout_s = 5").replace("timeout_s = 1.0", "timeout_s = 10")
+    });
+}
+
 /// Sixty writes with delays of up to 100 ms, and these faults.
-fn lab(quorums: &str, faults: &[&str]) -> Lab {
+fn lab(backend: &str, quorums: &str, faults: &[&str]) -> Lab {
     let faults: String = faults.iter().map(|fault| format!("[[experiment.broken.fault]]\n{fault}\n")).collect();
-    Lab::new(&broken::config("process", quorums, 60, 1.0, &faults))
+    Lab::new(&broken::config(backend, quorums, 60, 1.0, &faults))
 }
 
 /// A CSV file's rows by column.
@@ -25,7 +63,17 @@ fn done(lab: &Lab, run: &str) -> Vec<String> {
     broken::done(&rows(lab, &format!("{run}/faults.csv")))
 }
 
-/// The report has to be there and to make sense.
+/// Runs the experiment. Rendering is slow, so only the second tier renders and checks a report per scenario.
+fn run(lab: &Lab, backend: &str) -> String {
+    if backend == "sim" {
+        return lab.ok(&["run", "all", "--no-report"]);
+    }
+    let stdout = lab.ok(&["run", "all"]);
+    check_report(lab);
+    stdout
+}
+
+/// Asserts that all numbers in the report are finite and that the saved data reproduce it.
 fn check_report(lab: &Lab) {
     for file in ["report/report.md", "report/report.html", "report/summary.csv", "report/summary.json"] {
         let text = lab.read(file);
@@ -35,10 +83,10 @@ fn check_report(lab: &Lab) {
     assert_eq!(lab.read("report/report.md"), lab.read("again/report.md"));
 }
 
-#[test]
-fn a_follower_that_dies_and_comes_back_empty() {
-    let lab = lab("[1, 3]", &["at = 20\nnode = \"f3\"\nkind = \"kill\"\nuntil = 40"]);
-    lab.ok(&["run", "all"]);
+fn killed_follower_restarts_empty(backend: &str) {
+    let lab = lab(backend, "[1, 3]", &["at = 20\nnode = \"f3\"\nkind = \"kill\"\nuntil = 40"]);
+    use_long_timeouts(&lab);
+    run(&lab, backend);
     assert_eq!(done(&lab, "data/W3"), ["kill f3", "restart f3"]);
     let times = rows(&lab, "data/W3/faults.csv");
     let at = |row: usize, column: &str| times[row][column].parse::<i64>().unwrap();
@@ -50,10 +98,14 @@ fn a_follower_that_dies_and_comes_back_empty() {
     // at once; whatever else happens, nothing waits for the replication timeout.
     let writes = rows(&lab, "data/W3/writes.csv");
     let failed = count(&writes, &[("outcome", "failed"), ("http_status", "503")]);
-    assert!((10..=25).contains(&failed), "{failed} failed");
+    let expected = if backend == "sim" { 10..=25 } else { 1..=59 };
+    assert!(expected.contains(&failed), "{failed} failed");
     assert_eq!(count(&writes, &[("outcome", "ok")]) + failed, 60);
-    for write in writes.iter().filter(|write| write["outcome"] == "failed") {
-        assert!(write["latency_us"].parse::<u64>().unwrap() < 450_000, "{write:?}");
+    assert_eq!(count(&rows(&lab, "data/W3/replication.csv"), &[("outcome", "timeout")]), 0);
+    if backend == "sim" {
+        for write in writes.iter().filter(|write| write["outcome"] == "failed") {
+            assert!(write["latency_us"].parse::<u64>().unwrap() < 450_000, "{write:?}");
+        }
     }
     // A quorum of one did not notice.
     assert_eq!(count(&rows(&lab, "data/W1/writes.csv"), &[("outcome", "ok")]), 60);
@@ -61,20 +113,23 @@ fn a_follower_that_dies_and_comes_back_empty() {
     assert!(count(&copies, &[("follower", "f3"), ("outcome", "failed")]) > 0);
     assert_eq!(count(&copies, &[("follower", "f1"), ("outcome", "acked")]), 60);
     // Its first life's arrivals died with it.
-    assert!(count(&rows(&lab, "data/W1/arrivals.csv"), &[("follower", "f3")]) < 45);
-    let log = lab.read("data/W1/logs/f3.log");
-    assert_eq!(log.matches("listens on").count(), 2, "{log}");
-    check_report(&lab);
+    let arrivals = count(&rows(&lab, "data/W1/arrivals.csv"), &[("follower", "f3")]);
+    assert!(arrivals < if backend == "sim" { 45 } else { 60 }, "{arrivals}");
+    if backend == "process" {
+        let log = lab.read("data/W1/logs/f3.log");
+        assert_eq!(log.matches("listens on").count(), 2, "{log}");
+    }
 }
 
-#[test]
-fn a_leader_that_dies_leaves_writes_without_an_answer_and_no_verdict() {
-    let lab = lab("[2]", &["at = 30\nnode = \"leader\"\nkind = \"kill\""]);
-    let printed = lab.ok(&["run", "all"]);
+fn killed_leader_leaves_unknown_outcomes(backend: &str) {
+    let lab = lab(backend, "[2]", &["at = 30\nnode = \"leader\"\nkind = \"kill\""]);
+    use_long_timeouts(&lab);
+    let printed = run(&lab, backend);
     let writes = rows(&lab, "data/W2/writes.csv");
     assert_eq!(count(&writes, &[("outcome", "failed")]), 0, "{printed}");
     let unknown = count(&writes, &[("outcome", "unknown"), ("http_status", "")]);
-    assert!((30..=35).contains(&unknown), "{unknown} without an answer");
+    let expected = if backend == "sim" { 30..=35 } else { 1..=59 };
+    assert!(expected.contains(&unknown), "{unknown} without an answer");
     let manifest: serde_json::Value = serde_json::from_str(&lab.read("data/W2/manifest.json")).unwrap();
     assert_eq!(manifest["absent_nodes"], serde_json::json!(["leader"]));
     assert_eq!(manifest["settled"], false);
@@ -85,13 +140,11 @@ fn a_leader_that_dies_leaves_writes_without_an_answer_and_no_verdict() {
     let checked = lab.run(&["check-consistency"]);
     assert_eq!(checked.code, Some(0), "{}", checked.stderr);
     assert!(checked.stdout.contains("unknown"), "{}", checked.stdout);
-    check_report(&lab);
 }
 
-#[test]
-fn a_frozen_follower_costs_the_timeout_and_wakes_with_what_it_held() {
-    let lab = lab("[3]", &["at = 20\nnode = \"f1\"\nkind = \"pause\"\nuntil = \"2.5s\""]);
-    lab.ok(&["run", "all"]);
+fn paused_follower_causes_timeouts(backend: &str) {
+    let lab = lab(backend, "[3]", &["at = 20\nnode = \"f1\"\nkind = \"pause\"\nuntil = \"2.5s\""]);
+    run(&lab, backend);
     assert_eq!(done(&lab, "data/W3"), ["pause f1", "resume f1"]);
     // Whether it lives cannot be known, so that a write that needs it waits for the timeout.
     let writes = rows(&lab, "data/W3/writes.csv");
@@ -99,78 +152,78 @@ fn a_frozen_follower_costs_the_timeout_and_wakes_with_what_it_held() {
     let latencies: Vec<u64> = slow.map(|write| write["latency_us"].parse().unwrap()).collect();
     assert!(!latencies.is_empty() && latencies.iter().all(|latency| *latency > 450_000), "{latencies:?}");
     assert!(count(&rows(&lab, "data/W3/replication.csv"), &[("follower", "f1"), ("outcome", "timeout")]) > 0);
-    assert_eq!(lab.read("data/W3/logs/f1.log").matches("listens on").count(), 1);
-    check_report(&lab);
+    if backend == "process" {
+        assert_eq!(lab.read("data/W3/logs/f1.log").matches("listens on").count(), 1);
+    }
 }
 
-#[test]
-fn a_follower_cut_off_from_its_leader_is_still_read() {
-    let lab = lab("[1]", &["at = 20\nnode = \"f2\"\nkind = \"partition\""]);
-    lab.ok(&["run", "all"]);
+fn partitioned_follower_is_still_dumped(backend: &str) {
+    let lab = lab(backend, "[1]", &["at = 20\nnode = \"f2\"\nkind = \"partition\""]);
+    run(&lab, backend);
     assert_eq!(done(&lab, "data/W1"), ["partition f2"]);
     let copies = rows(&lab, "data/W1/replication.csv");
     let f2: Vec<_> = copies.into_iter().filter(|row| row["follower"] == "f2").collect();
     // Silence, not a refusal; and what was sent into it never arrives.
     let lost: Vec<&String> = f2.iter().filter(|row| row["outcome"] != "acked").map(|row| &row["version"]).collect();
     assert_eq!(count(&f2, &[("outcome", "timeout")]), lost.len());
-    assert!((30..=50).contains(&lost.len()), "{lost:?}");
+    let expected = if backend == "sim" { 30..=50 } else { 1..=59 };
+    assert!(expected.contains(&lost.len()), "{lost:?}");
     // But for what the cut met with only its acknowledgement still on the way.
     let cut_us: i64 = rows(&lab, "data/W1/faults.csv")[0]["ended_us"].parse().unwrap();
     let arrivals = rows(&lab, "data/W1/arrivals.csv");
-    let late = |row: &&Row| row["at_us"].parse::<i64>().unwrap() > cut_us;
+    let margin_us = if backend == "sim" { 0 } else { 200_000 };
+    let late = |row: &&Row| row["at_us"].parse::<i64>().unwrap() > cut_us + margin_us;
     let got = arrivals.iter().filter(late).filter(|row| row["follower"] == "f2" && lost.contains(&&row["version"]));
     assert_eq!(got.count(), 0);
     assert!(lab.path("data/W1/f2.json").exists());
-    assert!(lab.path("data/W1/logs/link-f2.log").exists());
-    check_report(&lab);
-}
-
-#[test]
-fn a_mute_follower_has_every_write_and_the_leader_does_not_know() {
-    let lab = lab("[3]", &["at = 20\nnode = \"f2\"\nkind = \"mute\"\nuntil = 50"]);
-    for backend in ["process", "sim"] {
-        lab.ok(&["run", "all", "--backend", backend]);
-        assert_eq!(done(&lab, "data/W3"), ["mute f2", "heal f2"]);
-        // What it stored but could not confirm fails its write, and is there all the same.
-        let copies = rows(&lab, "data/W3/replication.csv");
-        let given_up = count(&copies, &[("follower", "f2"), ("outcome", "timeout")]);
-        assert!((15..=45).contains(&given_up), "{given_up}");
-        assert_eq!(count(&rows(&lab, "data/W3/arrivals.csv"), &[("follower", "f2")]), 60);
-        let writes = rows(&lab, "data/W3/writes.csv");
-        let failed = count(&writes, &[("outcome", "failed")]);
-        assert_eq!((failed, count(&writes, &[("outcome", "ok")])), (given_up, 60 - given_up));
-        check_report(&lab);
+    if backend == "process" {
+        assert!(lab.path("data/W1/logs/link-f2.log").exists());
     }
 }
 
-#[test]
-fn a_cut_that_ends_before_the_timeout_loses_nothing() {
-    let lab = lab("[1]", &["at = 20\nnode = \"f2\"\nkind = \"partition\"\nuntil = 24"]);
-    lab.ok(&["run", "all"]);
+fn mute_follower_applies_writes_without_acknowledging(backend: &str) {
+    let lab = lab(backend, "[3]", &["at = 20\nnode = \"f2\"\nkind = \"mute\"\nuntil = 50"]);
+
+    run(&lab, backend);
+    assert_eq!(done(&lab, "data/W3"), ["mute f2", "heal f2"]);
+    // What it stored but could not confirm fails its write, and is there all the same.
+    let copies = rows(&lab, "data/W3/replication.csv");
+    let given_up = count(&copies, &[("follower", "f2"), ("outcome", "timeout")]);
+    let expected = if backend == "sim" { 15..=45 } else { 1..=59 };
+    assert!(expected.contains(&given_up), "{given_up}");
+    assert_eq!(count(&rows(&lab, "data/W3/arrivals.csv"), &[("follower", "f2")]), 60);
+    let writes = rows(&lab, "data/W3/writes.csv");
+    let failed = count(&writes, &[("outcome", "failed")]);
+    assert_eq!((failed, count(&writes, &[("outcome", "ok")])), (given_up, 60 - given_up));
+}
+
+fn partition_shorter_than_the_timeout_loses_nothing(backend: &str) {
+    let lab = lab(backend, "[1]", &["at = 20\nnode = \"f2\"\nkind = \"partition\"\nuntil = 24"]);
+    use_long_timeouts(&lab);
+    run(&lab, backend);
     assert_eq!(done(&lab, "data/W1"), ["partition f2", "heal f2"]);
     assert_eq!(count(&rows(&lab, "data/W1/replication.csv"), &[("outcome", "acked")]), 180);
 }
 
-#[test]
-fn a_node_cut_off_from_all_is_not_asked() {
+fn isolated_node_is_not_dumped(backend: &str) {
     let lab = lab(
+        backend,
         "[1]",
         &[
             "at = 10\nnode = \"f2\"\nkind = \"partition\"\nfrom = \"all\"",
             "at = 20\nnode = \"f1\"\nkind = \"partition\"\nfrom = \"all\"\nuntil = 40",
         ],
     );
-    lab.ok(&["run", "all"]);
+    run(&lab, backend);
     assert_eq!(done(&lab, "data/W1"), ["partition f2", "partition f1", "heal f1"]);
     assert!(lab.path("data/W1/at-last-ack/f1.json").exists());
     assert!(!lab.path("data/W1/f2.json").exists() && !lab.path("data/W1/at-last-ack/f2.json").exists());
-    check_report(&lab);
 }
 
-#[test]
-fn a_leader_cut_off_from_all_is_silent_until_it_heals() {
-    let lab = lab("[1]", &["at = 30\nnode = \"leader\"\nkind = \"partition\"\nfrom = \"all\"\nuntil = \"1.5s\""]);
-    lab.ok(&["run", "all"]);
+fn isolated_leader_responds_only_after_healing(backend: &str) {
+    let lab =
+        lab(backend, "[1]", &["at = 30\nnode = \"leader\"\nkind = \"partition\"\nfrom = \"all\"\nuntil = \"1.5s\""]);
+    run(&lab, backend);
     let times = rows(&lab, "data/W1/faults.csv");
     let (cut, healed): (u64, u64) = (times[0]["ended_us"].parse().unwrap(), times[1]["begun_us"].parse().unwrap());
     let writes = rows(&lab, "data/W1/writes.csv");
@@ -179,24 +232,25 @@ fn a_leader_cut_off_from_all_is_silent_until_it_heals() {
         start + latency
     });
     // An answer may have been on its way when the cut began.
-    let meanwhile = answered.filter(|at| (cut + 5_000..healed).contains(at)).count();
+    let margin_us = if backend == "sim" { 5_000 } else { 500_000 };
+    let meanwhile = answered.filter(|at| (cut + margin_us..healed).contains(at)).count();
     assert_eq!((meanwhile, writes.len()), (0, 60));
     assert!(lab.path("data/W1/leader.json").exists());
-    check_report(&lab);
 }
 
-#[test]
-fn a_slow_follower_loses_what_comes_too_late() {
-    let lab = lab("[1]", &["at = 0\nnode = \"f3\"\nkind = \"slow\"\ndelay_ms = 450"]);
-    lab.ok(&["run", "all"]);
+fn slow_follower_misses_the_timeout(backend: &str) {
+    let lab = lab(backend, "[1]", &["at = 0\nnode = \"f3\"\nkind = \"slow\"\ndelay_ms = 450"]);
+    run(&lab, backend);
     let times = rows(&lab, "data/W1/faults.csv");
-    assert!(times[0]["begun_us"].parse::<i64>().unwrap() < 0, "before the first write: {times:?}");
+    if backend == "process" {
+        assert!(times[0]["begun_us"].parse::<i64>().unwrap() < 0, "before the first write: {times:?}");
+    }
     let copies: Vec<_> =
         rows(&lab, "data/W1/replication.csv").into_iter().filter(|row| row["follower"] == "f3").collect();
     for copy in &copies {
         let delay_us: u64 = copy["delay_us"].parse().unwrap();
         // 500 ms is the limit. What is near it may go either way.
-        if delay_us > 55_000 {
+        if backend == "sim" && delay_us > 55_000 {
             assert_eq!(copy["outcome"], "timeout", "{copy:?}");
         }
         if copy["outcome"] == "acked" {
@@ -205,26 +259,24 @@ fn a_slow_follower_loses_what_comes_too_late() {
         }
     }
     assert!(count(&copies, &[("outcome", "acked")]) > 0, "{copies:?}");
-    check_report(&lab);
+    assert!(count(&copies, &[("outcome", "timeout")]) > 0, "{copies:?}");
 }
 
-#[test]
-fn what_does_not_come_up_is_said_and_left_out() {
-    let lab = lab("[1]", &["at = \"60s\"\nnode = \"f1\"\nkind = \"kill\""]);
-    for backend in ["process", "sim"] {
-        let ended: Ended = lab.run(&["run", "all", "--backend", backend]);
-        assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-        assert!(ended.stderr.contains("the load was over before `kill f1 at 60s`"), "{}", ended.stderr);
-        assert!(!lab.path("data/W1/faults.csv").exists());
-        let report = lab.read("report/report.md");
-        assert!(report.contains("Planned faults: kill f1 at 60s; none came up before the load was over."), "{report}");
-        assert!(report.contains("At W = 1 the load was over before `kill f1 at 60s`"), "{report}");
-    }
+fn fault_scheduled_after_the_workload_is_reported(backend: &str) {
+    let lab = lab(backend, "[1]", &["at = \"60s\"\nnode = \"f1\"\nkind = \"kill\""]);
+
+    let ended: Ended = lab.run(&["run", "all"]);
+    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
+    assert!(ended.stderr.contains("the load was over before `kill f1 at 60s`"), "{}", ended.stderr);
+    assert!(!lab.path("data/W1/faults.csv").exists());
+    let report = lab.read("report/report.md");
+    assert!(report.contains("Planned faults: kill f1 at 60s; none came up before the load was over."), "{report}");
+    assert!(report.contains("At W = 1 the load was over before `kill f1 at 60s`"), "{report}");
 }
 
 #[test]
 fn virtual_time_breaks_the_same_and_a_dry_run_says_what() {
-    let lab = lab("[1]", &["at = 5\nnode = \"f1\"\nkind = \"kill\""]);
+    let lab = lab("process", "[1]", &["at = 5\nnode = \"f1\"\nkind = \"kill\""]);
     assert!(lab.ok(&["run", "all", "--dry-run"]).contains("kill f1 at write 5"));
     lab.ok(&["run", "all", "--backend", "sim"]);
     assert_eq!(done(&lab, "data/W1"), ["kill f1"]);

@@ -14,7 +14,7 @@ fn empty() -> Lab {
 #[test]
 fn a_run_takes_the_built_in_experiments_and_says_so() {
     let lab = empty();
-    let ended = lab.run(&["run", "1", "--backend", "sim"]);
+    let ended = lab.run(&["run", "1", "--backend", "sim", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     let told = "no experiments.toml here: these are labctl's own experiments; `labctl init --lab` writes them down";
     assert!(ended.stderr.contains(told), "{}", ended.stderr);
@@ -27,7 +27,7 @@ fn a_run_takes_the_built_in_experiments_and_says_so() {
     assert_eq!(lab.read("experiments.toml"), labctl::catalog::LAB);
     lab.ok(&["init", "-e", "all"]);
     assert_eq!(lab.ok(&["run", "--list"]), listed);
-    let again = lab.run(&["run", "1", "--backend", "sim", "--resume"]);
+    let again = lab.run(&["run", "1", "--backend", "sim", "--resume", "--no-report"]);
     assert_eq!(again.code, Some(0), "{}", again.stderr);
     assert!(!again.stderr.contains("no experiments.toml"), "{}", again.stderr);
 }

@@ -4,21 +4,23 @@ use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Stdio};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
+use labctl_test_support::wait::wait_until;
+use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, prlimit};
 
 use crate::lab::{Ended, Lab, SMALL, files};
+use crate::processes::{find_node, nodes_started_by, wait_for_cpu_time, wait_for_exit, wait_for_replication};
 
 /// A run that takes long enough to be interrupted.
-pub(crate) fn slow() -> Lab {
-    let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", "max_delay_ms = 2000"));
-    lab.ok(&["run", "1", "-e", "versioned", "--seed", "3"]);
+fn slow() -> Lab {
+    let lab = Lab::new(&SMALL.replacen("max_delay_ms = 20", "max_delay_ms = 2000", 1));
+    lab.ok(&["run", "1", "-e", "versioned", "--seed", "3", "--no-report"]);
     lab
 }
 
 /// labctl on its way through W = 3 of `small`, W = 1 being done; and its nodes' process ids.
-pub(crate) fn started(lab: &Lab) -> (Child, Vec<Pid>) {
+fn started(lab: &Lab) -> (Child, Vec<Pid>) {
     started_with(lab, &["run", "3"], 4)
 }
 
@@ -26,42 +28,12 @@ pub(crate) fn started(lab: &Lab) -> (Child, Vec<Pid>) {
 fn started_with(lab: &Lab, args: &[&str], count: usize) -> (Child, Vec<Pid>) {
     let mut command = lab.command(args);
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let begun = Instant::now();
     let mut nodes = Vec::new();
-    while nodes.len() < count {
-        assert!(begun.elapsed() < Duration::from_secs(60), "the nodes do not start");
-        thread::sleep(Duration::from_millis(5));
-        nodes = children(child.id());
-    }
+    wait_until("the nodes to start", || {
+        nodes = nodes_started_by(&child);
+        nodes.len() >= count
+    });
     (child, nodes)
-}
-
-/// The processes whose parent is this one.
-fn children(parent: u32) -> Vec<Pid> {
-    let tasks = format!("/proc/{parent}/task");
-    let lists = fs::read_dir(tasks).into_iter().flatten().flatten();
-    let pids = lists.filter_map(|task| fs::read_to_string(task.path().join("children")).ok());
-    pids.flat_map(|list| list.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
-        .filter_map(|pid| pid.parse().ok().and_then(Pid::from_raw))
-        .collect()
-}
-
-/// Whether a process has gone, or gone but for its parent's asking.
-fn gone(pid: Pid) -> bool {
-    let stat = fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero())).unwrap_or_default();
-    stat.rsplit(')').next().is_none_or(|rest| rest.trim().is_empty() || rest.trim().starts_with('Z'))
-}
-
-fn await_gone(nodes: &[Pid]) {
-    let begun = Instant::now();
-    while !nodes.iter().all(|pid| gone(*pid)) {
-        assert!(begun.elapsed() < Duration::from_secs(60), "nodes are left");
-        thread::sleep(Duration::from_millis(5));
-    }
-}
-
-fn pid(child: &Child) -> Pid {
-    Pid::from_raw(child.id().try_into().unwrap()).unwrap()
 }
 
 #[test]
@@ -69,12 +41,12 @@ fn an_interrupted_run_ends_with_130_and_leaves_nothing_but_earlier_data() {
     let lab = slow();
     let before = lab.read("data/versioned/W1/writes.csv");
     let (child, nodes) = started(&lab);
-    kill_process(pid(&child), Signal::INT).unwrap();
-    kill_process(pid(&child), Signal::INT).unwrap();
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
     let ended: Ended = child.wait_with_output().unwrap().into();
     assert_eq!(ended.code, Some(130), "{}", ended.stderr);
     assert!(ended.stderr.contains("interrupted; stopping the nodes"), "{}", ended.stderr);
-    await_gone(&nodes);
+    wait_for_exit(&nodes);
     assert_eq!(lab.read("data/versioned/W1/writes.csv"), before);
     let left: Vec<_> = fs::read_dir(lab.path("data")).unwrap().map(|entry| entry.unwrap().file_name()).collect();
     assert!(!left.iter().any(|name| name.to_string_lossy().contains("W3")), "{left:?}");
@@ -83,8 +55,8 @@ fn an_interrupted_run_ends_with_130_and_leaves_nothing_but_earlier_data() {
 #[test]
 fn an_interruption_of_runs_side_by_side_ends_the_nodes_of_all() {
     let lab = slow();
-    let (child, nodes) = started_with(&lab, &["run", "all", "--jobs", "2"], 8);
-    kill_process(pid(&child), Signal::INT).unwrap();
+    let (child, nodes) = started_with(&lab, &["run", "all", "--jobs", "2", "--no-report"], 8);
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
     let ended: Ended = child.wait_with_output().unwrap().into();
     assert_eq!(ended.code, Some(130), "{}", ended.stderr);
     assert!(
@@ -92,11 +64,12 @@ fn an_interruption_of_runs_side_by_side_ends_the_nodes_of_all() {
         "{}",
         ended.stderr
     );
-    await_gone(&nodes);
+    wait_for_exit(&nodes);
     assert!(!lab.path("data/W1").exists() && !lab.path("data/W3").exists());
 }
 
 #[test]
+#[ignore = "slow: runs in real time"]
 fn an_interruption_during_the_report_finishes_it_and_says_so() {
     let lab = Lab::new(&SMALL.replace("writes = 20", "writes = 2000"));
     let mut command = lab.command(&["run", "1", "--backend", "sim"]);
@@ -105,11 +78,16 @@ fn an_interruption_during_the_report_finishes_it_and_says_so() {
     let mut line = String::new();
     BufReader::new(child.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
     assert!(line.starts_with("W=1"), "{line}");
-    thread::sleep(Duration::from_millis(50));
-    kill_process(pid(&child), Signal::INT).unwrap();
-    thread::sleep(Duration::from_millis(100));
-    kill_process(pid(&child), Signal::INT).unwrap();
-    let ended: Ended = child.wait_with_output().unwrap().into();
+    // From then on, labctl spends CPU time only on the report.
+    wait_for_cpu_time(&child, 3);
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    // Signals that are pending together count as one, so wait for the reaction to the first.
+    let mut reaction = String::new();
+    let mut stderr = BufReader::new(child.stderr.as_mut().unwrap());
+    while !reaction.contains("interrupted") && stderr.read_line(&mut reaction).unwrap() > 0 {}
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    let mut ended: Ended = child.wait_with_output().unwrap().into();
+    ended.stderr.insert_str(0, &reaction);
     assert_eq!(ended.code, Some(130), "{}", ended.stderr);
     assert!(ended.stderr.contains("interrupted; finishing the report"), "{}", ended.stderr);
     assert!(ended.stderr.contains("still finishing the report"), "{}", ended.stderr);
@@ -129,19 +107,86 @@ fn nodes_die_with_a_labctl_that_is_killed_and_the_next_run_works() {
     kill_process(nodes[0], Signal::STOP).unwrap();
     child.kill().unwrap();
     child.wait().unwrap();
-    await_gone(&nodes[1..]);
-    lab.ok(&["run", "1", "-e", "versioned"]);
-    await_gone(&nodes);
+    wait_for_exit(&nodes[1..]);
+    lab.ok(&["run", "1", "-e", "versioned", "--no-report"]);
+    wait_for_exit(&nodes);
 }
 
 #[test]
 fn a_second_labctl_in_a_folder_names_the_first() {
     let lab = slow();
     let (child, nodes) = started(&lab);
-    let second = lab.run(&["run", "1"]);
+    let second = lab.run(&["run", "1", "--no-report"]);
     assert_eq!(second.code, Some(2), "{}", second.stderr);
     assert!(second.stderr.contains(&format!("process {}", child.id())), "{}", second.stderr);
-    kill_process(pid(&child), Signal::TERM).unwrap();
+    kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
     assert_eq!(child.wait_with_output().unwrap().status.code(), Some(130));
-    await_gone(&nodes);
+    wait_for_exit(&nodes);
+}
+
+#[test]
+#[ignore = "slow: runs in real time"]
+fn a_node_that_runs_out_of_descriptors_is_no_loss_of_the_network() {
+    // The leader connects to its followers a second after the load's start.
+    let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", "min_delay_ms = 1000\nmax_delay_ms = 1500"));
+    let (child, nodes) = started(&lab);
+    let leader = find_node(&nodes, "leader");
+    // All five clients are connected once each has a write in flight to three followers.
+    wait_for_replication(&nodes, 5 * 3);
+    prlimit(Some(leader), Resource::Nofile, Rlimit { current: Some(3), ..getrlimit(Resource::Nofile) }).unwrap();
+    let ended: Ended = child.wait_with_output().unwrap().into();
+    assert_eq!(ended.code, Some(5), "{}", ended.stderr);
+    let said = ended.stderr.lines().last().unwrap();
+    assert!(said.contains("leader: ") && said.contains("this process has no file descriptor left (EMFILE)"), "{said}");
+    assert!(!lab.path("data/W3").exists());
+}
+
+#[test]
+#[ignore = "slow: runs in real time"]
+fn a_labctl_that_stood_still_says_so_and_marks_what_it_measured() {
+    let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", "max_delay_ms = 400"));
+    let (child, nodes) = started(&lab);
+    wait_for_replication(&nodes, 1);
+    let labctl = Pid::from_child(&child);
+    kill_process(labctl, Signal::STOP).unwrap();
+    thread::sleep(Duration::from_millis(900));
+    kill_process(labctl, Signal::CONT).unwrap();
+    let ended: Ended = child.wait_with_output().unwrap().into();
+    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
+    assert!(ended.stderr.contains("W = 3: labctl or this machine stood still"), "{}", ended.stderr);
+    let manifest: serde_json::Value = serde_json::from_str(&lab.read("data/W3/manifest.json")).unwrap();
+    let gaps = manifest["gaps"].as_array().unwrap();
+    assert!(gaps.iter().any(|gap| gap["length_us"].as_u64().unwrap() >= 800_000), "{gaps:?}");
+    assert!(lab.read("report/report.md").contains("At W = 3 labctl stood still "));
+    let summary = lab.read("report/summary.csv");
+    assert!(summary.lines().nth(1).unwrap().rsplit(',').next().unwrap().parse::<u64>().unwrap() >= 1, "{summary}");
+}
+
+#[test]
+#[ignore = "slow: runs in real time"]
+fn a_node_that_dies_in_mid_run_is_named_with_its_log() {
+    for name in ["f2", "leader"] {
+        let lab = slow();
+        let (child, nodes) = started(&lab);
+        wait_for_replication(&nodes, 1);
+        kill_process(find_node(&nodes, name), Signal::KILL).unwrap();
+        let ended: Ended = child.wait_with_output().unwrap().into();
+        assert_eq!(ended.code, Some(3), "{}", ended.stderr);
+        assert!(ended.stderr.contains(&format!("{name}: its process ended (killed by signal 9)")), "{}", ended.stderr);
+        assert!(ended.stderr.contains("listens on 127.0.0.1"), "{}", ended.stderr);
+        assert!(!lab.path("data/W3").exists());
+    }
+}
+
+/// Each write would wait for the follower, and labctl would tell of its end once a million writes had failed.
+#[test]
+#[ignore = "slow: runs in real time"]
+fn a_long_load_ends_with_the_node_that_its_writes_wait_for() {
+    let lab = Lab::new(&SMALL.replace("writes = 20", "writes = 1000000"));
+    let (child, nodes) = started(&lab);
+    wait_for_replication(&nodes, 1);
+    kill_process(find_node(&nodes, "f2"), Signal::KILL).unwrap();
+    let ended: Ended = child.wait_with_output().unwrap().into();
+    assert_eq!(ended.code, Some(3), "{}", ended.stderr);
+    assert!(ended.stderr.contains("f2: its process ended (killed by signal 9)"), "{}", ended.stderr);
 }

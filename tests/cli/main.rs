@@ -13,8 +13,11 @@ mod exploring;
 mod faults;
 mod hardship;
 mod installed;
+#[cfg(target_os = "linux")]
 mod interruption;
 mod output;
+#[cfg(target_os = "linux")]
+mod processes;
 mod proxies;
 mod released;
 mod running;

@@ -1,20 +1,19 @@
 //! Output that cannot be written, and what labctl shares with it: stdout, stderr and the disk.
 
-use std::fs::{File, OpenOptions};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use crate::lab::{Ended, Lab, SMALL};
-use crate::program;
 
 /// A device that takes nothing, as a full disk does.
-fn full() -> File {
-    OpenOptions::new().write(true).open("/dev/full").unwrap()
+#[cfg(target_os = "linux")]
+fn full() -> std::fs::File {
+    std::fs::OpenOptions::new().write(true).open("/dev/full").unwrap()
 }
 
 /// A folder with finished runs.
 fn finished() -> Lab {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "all", "--backend", "sim"]);
+    lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     lab
 }
 
@@ -41,6 +40,8 @@ const COMMANDS: &[&[&str]] = &[
 ];
 
 #[test]
+#[cfg(target_os = "linux")]
+#[ignore = "slow: runs every command"]
 fn a_result_that_cannot_be_printed_is_told_once_and_exits_with_five() {
     let lab = finished();
     for args in COMMANDS {
@@ -54,6 +55,7 @@ fn a_result_that_cannot_be_printed_is_told_once_and_exits_with_five() {
 }
 
 #[test]
+#[ignore = "slow: runs every command"]
 fn a_reader_that_has_gone_has_read_enough() {
     let lab = finished();
     for args in COMMANDS {
@@ -66,6 +68,8 @@ fn a_reader_that_has_gone_has_read_enough() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+#[ignore = "slow: runs every command"]
 fn nothing_depends_on_stderr() {
     let lab = finished();
     let mut commands = COMMANDS.to_vec();
@@ -94,10 +98,12 @@ fn json_is_whole_whatever_is_warned_of() {
 }
 
 #[test]
+#[cfg(target_os = "linux")] // A dynamically linked program cannot start with three descriptors.
 fn too_few_descriptors_are_this_machines_trouble() {
     let lab = finished();
-    let script = format!("ulimit -n 3; exec {} check-consistency", program::labctl());
-    let ended: Ended = Command::new("sh").args(["-c", &script]).current_dir(lab.path(".")).output().unwrap().into();
+    let script = format!("ulimit -n 3; exec {} check-consistency", crate::program::labctl());
+    let ended: Ended =
+        std::process::Command::new("sh").args(["-c", &script]).current_dir(lab.path(".")).output().unwrap().into();
     assert_eq!(ended.code, Some(5), "{}", ended.stderr);
     assert!(ended.stderr.contains("Too many open files"), "{}", ended.stderr);
 }

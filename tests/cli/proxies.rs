@@ -11,6 +11,7 @@ use labctl::config::{Experiment, Network};
 use labctl::model::{Act, Dialer, NodeId};
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
+use labctl_test_support::wait::wait_until;
 use tokio_util::sync::CancellationToken;
 
 use crate::program;
@@ -81,6 +82,7 @@ fn every_proxy_is_told_when_the_load_starts() {
     let mut cluster = cluster();
     cluster.start_epoch().unwrap();
     for link in ["link-f1", "link-f2"] {
+        wait_until("the proxy to log the command", || log(&mut cluster, link).contains("epoch"));
         let log = log(&mut cluster, link);
         assert_eq!(log.matches("epoch").count(), 1, "{log}");
     }

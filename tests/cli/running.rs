@@ -59,7 +59,7 @@ fn the_same_data_give_the_same_report() {
 fn one_seed_draws_the_same_delays_and_another_does_not() {
     let lab = Lab::new(SMALL);
     for (seed, folder) in [("7", "a"), ("7", "b"), ("8", "c")] {
-        lab.ok(&["run", "1", "--seed", seed, "--data", folder, "--report", "r"]);
+        lab.ok(&["run", "1", "--seed", seed, "--data", folder, "--no-report"]);
     }
     assert_eq!(delays(&lab, "a/W1"), delays(&lab, "b/W1"));
     assert_ne!(delays(&lab, "a/W1"), delays(&lab, "c/W1"));
@@ -97,13 +97,13 @@ fn json_is_one_value_and_the_only_thing_on_stdout() {
 #[test]
 fn resume_keeps_what_is_there_and_makes_what_is_missing() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "1"]);
+    lab.ok(&["run", "1", "--no-report"]);
     let before = lab.read("data/W1/manifest.json");
-    let printed = lab.ok(&["run", "all", "--resume"]);
+    let printed = lab.ok(&["run", "all", "--resume", "--no-report"]);
     assert!(printed.lines().next().unwrap().ends_with("(kept)"), "{printed}");
     assert_eq!(lab.read("data/W1/manifest.json"), before);
     assert!(lab.path("data/W3").is_dir());
-    let ended = lab.run(&["run", "all", "--resume", "--seed", "1"]);
+    let ended = lab.run(&["run", "all", "--resume", "--seed", "1", "--no-report"]);
     assert_eq!(ended.code, Some(2));
     assert!(ended.stderr.contains("data/W1: this run was made with another seed"), "{}", ended.stderr);
 }
@@ -116,7 +116,7 @@ fn began_and_ended(lab: &Lab, run: &str) -> [jiff::Timestamp; 2] {
 
 #[test]
 fn quorums_are_measured_side_by_side_if_asked_and_meet_the_same_delays() {
-    let lab = Lab::new(SMALL);
+    let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", "max_delay_ms = 200"));
     let printed = lab.ok(&["run", "all", "--jobs", "2"]);
     let lines: Vec<&str> = printed.lines().take(2).map(|line| &line[..3]).collect();
     assert_eq!(lines, ["W=1", "W=3"], "{printed}");
@@ -130,7 +130,7 @@ fn quorums_are_measured_side_by_side_if_asked_and_meet_the_same_delays() {
 #[test]
 fn nodes_start_while_those_of_the_run_before_stop_and_not_sooner() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "all"]);
+    lab.ok(&["run", "all", "--no-report"]);
     // `finished` is before the nodes stop.
     let [[_, first_ended], [second_began, _]] = ["data/W1", "data/W3"].map(|run| began_and_ended(&lab, run));
     assert!(second_began >= first_ended);
@@ -149,14 +149,11 @@ fn a_dry_run_says_what_it_would_do_and_does_nothing() {
 #[test]
 fn a_node_that_cannot_start_is_named_with_its_log() {
     let lab = Lab::new(&SMALL.replace("followers = 3", "followers = 3\nseed = 5"));
-    // The port of the leader of `labctl up` is taken.
-    let taken = std::net::TcpListener::bind("127.0.0.1:8080");
-    let ended = lab.run(&["up", "1", "--backend", "process"]);
-    drop(taken);
+    let (ended, port) = lab.up_on_taken_port();
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    let told = "leader: another program listens on its port, 127.0.0.1:8080";
+    let told = &format!("leader: another program listens on its port, 127.0.0.1:{port}");
     assert!(ended.stderr.contains(told), "{}", ended.stderr);
-    assert!(ended.stderr.contains("labnode: cannot listen on 127.0.0.1:8080"), "{}", ended.stderr);
+    assert!(ended.stderr.contains(&format!("labnode: cannot listen on 127.0.0.1:{port}")), "{}", ended.stderr);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::lab::{Lab, SMALL};
 #[test]
 fn other_reads_are_told_of_the_saved_runs() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "all", "--backend", "sim"]);
+    lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     let ended = lab.run(&["staleness", "--replicas", "3,4"]);
     assert_eq!((ended.code, ended.stdout.as_str()), (Some(2), ""));
     assert!(ended.stderr.contains("--replicas 4: a read can ask at most the 3 followers of "), "{}", ended.stderr);

@@ -16,7 +16,7 @@ fn older_data() -> Lab {
 #[test]
 fn a_run_of_a_system_that_this_labctl_does_not_know_is_checked_and_reported() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "all", "--backend", "sim"]);
+    lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     for run in ["W1", "W3"] {
         lab.edit(&format!("data/{run}/manifest.json"), |text| {
             let mut manifest: serde_json::Value = serde_json::from_str(&text).unwrap();

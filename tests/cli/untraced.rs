@@ -10,7 +10,7 @@ use labctl::data::without_trace;
 /// The lab's runs in `data`, and in `store` the same of a system without a trace.
 fn lab() -> Lab {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "all", "--backend", "sim"]);
+    lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     change(&lab, "store", without_trace);
     lab
 }

@@ -39,7 +39,12 @@ fn new_cluster(spec: ClusterSpec) -> Box<dyn Cluster + Send> {
     static ANNOUNCE: Once = Once::new();
     // The test harness would capture `eprintln!`.
     let announce = |backend: &str| ANNOUNCE.call_once(|| writeln!(io::stderr(), "lab tests run on {backend}").unwrap());
-    match try_deployment() {
+    let deployment = if cfg!(target_os = "linux") {
+        try_deployment().as_ref().map_err(String::as_str)
+    } else {
+        Err("building the node image from source takes minutes")
+    };
+    match deployment {
         Ok(deployment) => {
             announce("Docker Compose");
             Box::new(ComposeCluster::new(deployment, spec))

@@ -120,7 +120,7 @@ fn with(more: &str) -> Lab {
 fn an_adapter_reaches_the_nodes_that_labctl_starts_and_proxies_delay_them() {
     require::python();
     let lab = with("");
-    let ended = lab.run(&["run", "all"]);
+    let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     let writes = lab.read("data/W2/writes.csv");
     assert_eq!(column(&writes, "outcome"), vec!["ok"; 24]);
@@ -134,7 +134,7 @@ fn an_adapter_reaches_the_nodes_that_labctl_starts_and_proxies_delay_them() {
 fn a_node_that_was_killed_is_missed_and_comes_back() {
     require::python();
     let lab = with("[[experiment.mine.fault]]\nat = 8\nnode = \"f1\"\nkind = \"kill\"\nuntil = 16\n");
-    let ended = lab.run(&["run", "all"]);
+    let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     let writes = lab.read("data/W2/writes.csv");
     let outcomes = column(&writes, "outcome");

@@ -128,7 +128,7 @@ fn done(lab: &Lab) -> Vec<String> {
 fn proxies_stand_in_front_of_the_leader_where_followers_connect_to_it() {
     require::python();
     let lab = with("resync", "", "");
-    let ended = lab.run(&["run", "all"]);
+    let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     let writes = lab.read("data/W2/writes.csv");
     assert_eq!(column(&writes, "outcome"), vec!["ok"; 24]);
@@ -144,7 +144,7 @@ fn proxies_stand_in_front_of_the_leader_where_followers_connect_to_it() {
 fn a_follower_that_was_killed_fetches_what_it_lacks() {
     require::python();
     let lab = with("resync", "", &LEADER_IS_KILLED.replace("leader", "f1"));
-    let ended = lab.run(&["run", "all"]);
+    let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert_eq!(done(&lab), ["kill", "restart"]);
     assert_eq!(final_values(&lab, 2, "f1"), final_values(&lab, 2, "leader"));
@@ -156,7 +156,7 @@ fn a_follower_that_was_killed_fetches_what_it_lacks() {
 fn a_leader_that_was_killed_and_keeps_its_log_on_disk_loses_no_acknowledged_write() {
     require::python();
     let lab = with("durable", KEPT, LEADER_IS_KILLED);
-    let ended = lab.run(&["run", "all"]);
+    let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert_eq!(done(&lab), ["kill", "restart"]);
     let writes = lab.read("data/W2/writes.csv");
@@ -178,7 +178,7 @@ fn a_leader_that_was_started_again_is_told_its_quorum_again() {
     lab.edit("experiments.toml", |text| {
         text.replace("\"adapter.py\"]", "\"adapter.py\", \"by_request\"]\nquorum = \"by_request\"")
     });
-    let ended = lab.run(&["run", "all"]);
+    let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert_eq!(done(&lab), ["kill", "restart"]);
     assert_acknowledged_by_both(&lab.read("data/W2/writes.csv"));

@@ -65,7 +65,7 @@ fn containers_have_the_configuration_that_processes_have() {
         CONFIG.replace("\"process\"", "\"compose\"").replace("[1, 3]", "[1]").replace("followers = 3", "followers = 1");
     let config = config.lines().filter(|line| !line.starts_with("f2") && !line.starts_with("f3")).collect::<Vec<_>>();
     let lab = Lab::new(&format!("{}\n[system.cassandra]\nimage = \"{name}\"\n", config.join("\n")));
-    let ended = lab.run(&["run", "all"]);
+    let ended = lab.run(&["run", "all", "--no-report"]);
     let _ = Command::new("docker").args(["image", "rm", &name]).output();
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     let writes = lab.read("data/W1/writes.csv");

@@ -62,7 +62,7 @@ fn broken(image: &Image, what: &str) -> Lab {
 fn containers_are_delayed_as_processes_are() {
     let image = Image::redis();
     let lab = lab(&image.0, "");
-    lab.ok(&["run", "all"]);
+    lab.ok(&["run", "all", "--no-report"]);
     for (quorum, delay_ms) in [(1, 10), (3, 30)] {
         let writes = lab.read(&format!("data/W{quorum}/writes.csv"));
         assert_eq!(column(&writes, "outcome"), vec!["ok"; 30]);
@@ -139,13 +139,13 @@ fn an_image_that_is_missing_is_told_in_a_line_and_auto_takes_the_program() {
     let _image = Image::redis();
     let none = "127.0.0.1:1/labctl/none:1";
     let missing = format!("the image {none} is not on this machine and cannot be pulled");
-    let ended = lab(none, "").run(&["run", "1"]);
+    let ended = lab(none, "").run(&["run", "1", "--no-report"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     let line = ended.stderr.lines().last().unwrap();
     assert!(line.contains(&missing) && line.contains("[system.redis] image"), "{line}");
 
     let auto = lab(none, "");
-    let ended = auto.run(&["run", "1", "--backend", "auto"]);
+    let ended = auto.run(&["run", "1", "--backend", "auto", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert!(ended.stderr.contains(&format!("experiment redis, backend process: {missing}: ")), "{}", ended.stderr);
     let backend = &json(&auto, "data/W1/manifest.json")["backend"];
@@ -153,7 +153,7 @@ fn an_image_that_is_missing_is_told_in_a_line_and_auto_takes_the_program() {
     assert!(backend["reason"].as_str().unwrap().starts_with(&missing), "{backend}");
 
     auto.edit("experiments.toml", |text| format!("{text}program = \"no-such-server\"\n"));
-    let ended = auto.run(&["run", "1", "--backend", "auto"]);
+    let ended = auto.run(&["run", "1", "--backend", "auto", "--no-report"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     let line = ended.stderr.lines().last().unwrap();
     assert!(line.contains(&missing), "{line}");

@@ -2,7 +2,7 @@
 
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
-use labctl_test_support::results::{column, final_values, json};
+use labctl_test_support::results::{column, final_values, json, render_report};
 
 use crate::compose::Image;
 use crate::faults::{checked, done};
@@ -129,7 +129,7 @@ fn where_the_leader_dies_another_is_elected_and_the_report_says_so() {
     assert!(outcomes.iter().skip(10).all(|outcome| outcome == "ok"), "{outcomes:?}");
     // A write without an answer may be on no member.
     assert!(said.contains("W=1  consistent: all "), "{said}");
-    let report = lab.read("report/report.md");
+    let report = render_report(&lab);
     assert!(report.contains(&format!("ms on {elected} was the leader")), "{report}");
 }
 

@@ -30,7 +30,7 @@ preset = "lab"
 delays = "proxies"
 [system.mine.start]
 command = ["python3", "node.py", "{port}"]
-start_limit_s = 10
+start_limit_s = 60
 [system.mine.environment]
 "#;
 
@@ -128,12 +128,12 @@ fn readers_leave_a_node_that_answers_slowly_to_the_writes() {
 #[ignore = "needs python"]
 fn a_node_that_hangs_is_told_with_what_it_printed_and_one_that_listens_elsewhere_with_its_address() {
     let silent = lab("silent", "");
-    silent.edit("experiments.toml", |text| text.replace("start_limit_s = 10", "start_limit_s = 2"));
+    silent.edit("experiments.toml", |text| text.replace("start_limit_s = 60", "start_limit_s = 5"));
     let ended = run(&silent, 3);
     assert!(ended.stderr.contains("\n    waiting for the database\n"), "{}", ended.stderr);
     silent.edit("experiments.toml", |text| text.replace("BAD = \"silent\"", "BAD = \"\"\nHOST = \"::1\""));
     let ended = run(&silent, 3);
-    assert!(ended.stderr.contains(" within 2 s, but on [::1]:"), "{}", ended.stderr);
+    assert!(ended.stderr.contains(" within 5 s, but on [::1]:"), "{}", ended.stderr);
     assert!(ended.stderr.contains("(it printed nothing, or kept it in a buffer"), "{}", ended.stderr);
 }
 
@@ -162,7 +162,7 @@ fn localhost_is_reached_on_either_address() {
         format!("urls = {{ leader = \"http://localhost:{of_leader}\", followers = [\"localhost:{of_follower}\"] }}\n");
     let config =
         CONFIG.replace("followers = 2\nbackend = \"process\"", "followers = 1").replace("delays = \"proxies\"\n", "");
-    let config = config.replace("command = [\"python3\", \"node.py\", \"{port}\"]\nstart_limit_s = 10\n", &urls);
+    let config = config.replace("command = [\"python3\", \"node.py\", \"{port}\"]\nstart_limit_s = 60\n", &urls);
     let lab = Lab::new(&config.replace("[system.mine.environment]\n", ""));
     assert!(run(&lab, 0).stdout.contains("W=1  20 ok"));
 }

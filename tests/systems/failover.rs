@@ -204,6 +204,7 @@ pub(crate) fn assert_lost_at_w_0_alone(lab: &Lab) {
 }
 
 #[test]
+#[ignore = "slow: runs in real time"]
 fn of_the_labs_node_the_most_advanced_follower_is_read() {
     let lab = of_the_lab();
     lab.ok(&["run", "all"]);

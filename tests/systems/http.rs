@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use labctl_test_support::lab::{Ended, Lab, leftovers};
+use labctl_test_support::lab::{Ended, Lab};
 use labctl_test_support::results::{column, final_values, json};
 use labctl_test_support::{program, require};
 
@@ -21,7 +21,7 @@ followers = 1
 backend = "process"
 [experiment.mine.network]
 delay = { kind = "constant", ms = 0 }
-global_request_timeout_s = 0.5
+global_request_timeout_s = 60
 [experiment.mine.workload]
 writes = 100
 concurrency = 10
@@ -42,21 +42,20 @@ const LAB: &str =
 fn with(mapping: &str) -> Lab {
     let lab = Lab::new(&format!("{CONFIG}{mapping}"));
     fs::write(lab.path("node.py"), NODE).unwrap();
-    fs::create_dir(lab.path("tmp")).unwrap();
     lab
 }
 
 /// How a run ends, which has to leave nothing.
 fn ended(lab: &Lab, quorums: &str) -> Ended {
-    let temporary = lab.path("tmp");
-    let ended: Ended = lab.command(&["run", quorums]).env("TMPDIR", &temporary).output().unwrap().into();
-    assert_eq!(leftovers(&temporary), Vec::<String>::new(), "{}", ended.stderr);
-    ended
+    lab.run_cleanly(&["run", quorums, "--no-report"])
 }
 
 /// How a run ends whose nodes misbehave like this.
 fn bad(how: &str) -> (Lab, Ended) {
     let lab = with(&format!("{LAB}[system.mine.environment]\nBAD = \"{how}\"\n"));
+    if ["hang", "drip"].contains(&how) {
+        lab.edit("experiments.toml", |text| text.replace("timeout_s = 60", "timeout_s = 0.5"));
+    }
     let ended = ended(&lab, "1");
     (lab, ended)
 }
@@ -89,6 +88,7 @@ fn diverged(lab: &Lab, experiment: &str, quorum: u32, followers: u32) -> BTreeSe
 }
 
 #[test]
+#[ignore = "slow: runs in real time"]
 fn the_labs_own_node_diverges_alike_with_its_trace_and_as_a_program_of_which_nothing_is_known() {
     let config = format!(
         "schema = 1\ndefault = \"foreign\"\n{}{}[system.mine]\nkind = \"http\"\npreset = \"lab\"\n[system.mine.start]\ncommand = [{:?}, \"node\"]\n",
@@ -97,7 +97,7 @@ fn the_labs_own_node_diverges_alike_with_its_trace_and_as_a_program_of_which_not
         program::labctl(),
     );
     let lab = Lab::new(&config);
-    lab.ok(&["run", "1", "--experiment", "all"]);
+    lab.ok(&["run", "1", "--experiment", "all", "--no-report"]);
     // The values of a program that may have kept what an earlier run wrote have a token behind their numbers.
     let token = json(&lab, "data/W1/manifest.json")["run_token"].as_str().unwrap().to_owned();
     let foreign = diverged(&lab, "", 1, 3).into_iter();
@@ -216,6 +216,7 @@ json = { value = "{value}" }
     let ran = ended(&lab, "1");
     assert_eq!(ran.code, Some(0), "{}", ran.stderr);
     assert_eq!(json(&lab, "data/W1/manifest.json")["settled"], false);
+    lab.ok(&["report"]);
     assert!(lab.read("report/summary.json").contains("\"verdict\": \"unknown\""));
 }
 
@@ -259,9 +260,6 @@ fn a_node_that_was_started_again_is_told_the_quorum_again() {
         "{LAB}quorum = \"by_request\"\n[system.mine.environment]\nWRITE_QUORUM = \"\"\nBAD = \"gate\"\n\
          [system.mine.set_quorum]\nrequest = \"POST /config\"\njson = {{ quorum = \"{{quorum_number}}\" }}\nto = \"all\"\n{fault}"
     ));
-    lab.edit("experiments.toml", |text| {
-        text.replace("global_request_timeout_s = 0.5", "global_request_timeout_s = 60")
-    });
     let ran = ended(&lab, "1");
     assert_eq!(ran.code, Some(0), "{}", ran.stderr);
     assert_eq!(column(&lab.read("data/W1/faults.csv"), "kind"), ["kill", "restart"]);

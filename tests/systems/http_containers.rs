@@ -39,10 +39,13 @@ HOST = "0.0.0.0"
 fn ended(how: &str) -> (Lab, Ended) {
     let lab = Lab::new(&format!("{CONFIG}BAD = \"{how}\"\n"));
     fs::write(lab.path("node.py"), include_str!("node.py")).unwrap();
+    if how == "hang" {
+        lab.edit("experiments.toml", |text| text.replace("ms = 0 }", "ms = 0 }\nglobal_request_timeout_s = 0.5"));
+    }
     let service =
         format!("{{image: {BASE}, command: [python3, /node.py, '8000'], volumes: ['./node.py:/node.py:ro']}}");
     fs::write(lab.path("docker-compose.yml"), format!("services:\n  leader: {service}\n  f1: {service}\n")).unwrap();
-    let ended = lab.run(&["run", "1"]);
+    let ended = lab.run(&["run", "1", "--no-report"]);
     assert_nothing_left(&folder_label(&lab.path("")));
     (lab, ended)
 }

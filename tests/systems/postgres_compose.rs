@@ -48,7 +48,7 @@ fn containers_are_delayed_as_processes_are_and_leave_no_volume() {
     let image = PostgresImage::build("delays");
     let lab = image.in_containers(Lab::new(&CONFIG.replace("experiment.postgres", "experiment.pg-volumes")));
     lab.edit("experiments.toml", |text| text.replace("default = \"postgres\"", "default = \"pg-volumes\""));
-    lab.ok(&["run", "all"]);
+    lab.ok(&["run", "all", "--no-report"]);
     for (quorum, delay_ms) in [(1, 10), (3, 30)] {
         let writes = lab.read(&format!("data/W{quorum}/writes.csv"));
         assert_eq!(column(&writes, "outcome"), vec!["ok"; 23]);

@@ -63,7 +63,7 @@ fn a_probe_writes_reads_and_dumps() {
 fn a_write_takes_as_long_as_the_link_of_the_replica_it_waits_for() {
     require::redis();
     let lab = Lab::new(CONFIG);
-    let ended = lab.run(&["run", "all"]);
+    let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     for (quorum, delay_ms) in [(1, 10), (3, 30)] {
         let manifest = assert_all_delayed(&lab, quorum, delay_ms, 30, 4);

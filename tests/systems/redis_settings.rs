@@ -2,7 +2,7 @@
 
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
-use labctl_test_support::results::{column, final_values, json};
+use labctl_test_support::results::{column, final_values, json, render_report};
 
 use crate::faults::{checked, done, fault, over_a_slow_link};
 use crate::redis::{CONFIG, with};
@@ -35,7 +35,7 @@ fn a_leader_that_keeps_a_log_of_its_writes_comes_back_with_them() {
         assert_eq!(final_values(&lab, 3, follower), leader, "{follower}");
     }
     assert!(!said.contains("on no node any more"), "{said}");
-    let report = lab.read("report/report.md");
+    let report = render_report(&lab);
     assert!(report.contains("With `appendonly yes` and `appendfsync everysec`"), "{report}");
 }
 

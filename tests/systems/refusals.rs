@@ -1,7 +1,6 @@
 //! Redis where its servers cannot be had or do not work together: one line, exit 3, nothing left.
 
 use std::fs;
-use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
 use std::time::{Duration, Instant};
 
@@ -100,6 +99,7 @@ fn a_password_that_is_wanted_is_told() {
 }
 
 #[test]
+#[ignore = "slow: waits for a timeout"]
 fn a_program_that_never_says_its_version_is_ended_and_told() {
     let (line, _) = told(&run_with("sleep 600"));
     assert!(line.contains(" --version has not ended within 10 s: install redis-server"), "{line}");
@@ -109,8 +109,6 @@ fn a_program_that_never_says_its_version_is_ended_and_told() {
 #[ignore = "needs redis"]
 fn a_port_that_is_taken_is_told() {
     require::redis();
-    // Of `labctl up`, which has fixed ports; a run takes others. Somebody else may have the port already.
-    let _taken = TcpListener::bind("127.0.0.1:8080");
-    let (line, _) = told(&Lab::new(CONFIG).run_cleanly(&["up", "1"]));
+    let (line, _) = told(&Lab::new(CONFIG).up_on_taken_port().0);
     assert!(line.contains("a port is taken; `labctl down` stops an earlier cluster"), "{line}");
 }

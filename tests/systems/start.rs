@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use labctl_test_support::docker::build_image;
-use labctl_test_support::lab::{Ended, Lab, leftovers};
+use labctl_test_support::lab::{Ended, Lab};
 use labctl_test_support::program;
 use labctl_test_support::results::{column, json};
 
@@ -69,18 +69,13 @@ fn build_base_image() {
 fn lab(system: &str, compose: &str) -> Lab {
     let lab = Lab::new("");
     fs::create_dir(lab.path("theirs")).unwrap();
-    fs::create_dir(lab.path("tmp")).unwrap();
     fs::write(lab.path("theirs/experiments.toml"), format!("{CONFIG}{system}")).unwrap();
     fs::write(lab.path("theirs/lab.yml"), compose).unwrap();
     lab
 }
 
 fn run(lab: &Lab, arguments: &[&str]) -> Ended {
-    let temporary = lab.path("tmp");
-    let mut command = lab.command(&["--config", "theirs/experiments.toml"]);
-    let ended: Ended = command.args(arguments).env("TMPDIR", &temporary).output().unwrap().into();
-    assert_eq!(leftovers(&temporary), Vec::<String>::new(), "{}", ended.stderr);
-    ended
+    lab.run_cleanly(&[&["--config", "theirs/experiments.toml"], arguments].concat())
 }
 
 /// The line that says why a run did not come about.
@@ -113,7 +108,7 @@ fn services_of_a_users_compose_file_are_measured_with_proxies_between_them() {
         "delays = \"proxies\"\n[system.mine.start]\n{SERVICES}[system.mine.environment]\nMIN_DELAY_MS = \"0\"\nMAX_DELAY_MS = \"0\"\n"
     );
     let lab = lab(&system, COMPOSE);
-    let ended = run(&lab, &["run", "all"]);
+    let ended = run(&lab, &["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert!(latencies_ms(&lab).iter().all(|ms| *ms >= 20.0));
     let manifest = json(&lab, "data/W2/manifest.json");
@@ -134,7 +129,7 @@ fn a_service_that_was_killed_is_found_again_where_it_listens_then() {
     let fault = "[[experiment.mine.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 2\nuntil = 4\n";
     let lab = lab(&format!("[system.mine.start]\n{SERVICES}{fault}"), COMPOSE);
     lab.edit("theirs/experiments.toml", |text| text.replace("ms = 20 }", "ms = 1500 }"));
-    let ended = run(&lab, &["run", "all"]);
+    let ended = run(&lab, &["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert_eq!(column(&lab.read("data/W2/faults.csv"), "kind"), ["kill", "restart"]);
     // The engine has published its port anew, and what it got since is in its dump.
@@ -208,7 +203,7 @@ fn nodes_that_run_already_are_measured_and_left_alone() {
     );
     let lab = lab(&urls, "");
     for run_again in [false, true] {
-        let ended = run(&lab, &["run", "all"]);
+        let ended = run(&lab, &["run", "all", "--no-report"]);
         assert_eq!(ended.code, Some(0), "{run_again}: {}", ended.stderr);
         assert!(ended.stderr.contains("backend running: labctl starts no nodes"), "{}", ended.stderr);
         assert!(latencies_ms(&lab).iter().all(|ms| *ms >= 20.0));
@@ -219,7 +214,7 @@ fn nodes_that_run_already_are_measured_and_left_alone() {
     assert!(probed.stdout.ends_with("every answer is as the mapping says: labctl can measure this system\n"));
     let up = run(&lab, &["up", "2"]);
     assert!(up.stderr.contains("the nodes of mine run already: there is nothing to start"), "{}", up.stderr);
-    let several = run(&lab, &["run", "1,2"]);
+    let several = run(&lab, &["run", "1,2", "--no-report"]);
     assert_eq!(several.code, Some(2), "{}", several.stderr);
     assert!(several.stderr.contains("quorums must have one value, not 2"), "{}", several.stderr);
     let fault = refusal_of_validate(&lab, "[[experiment.mine.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 3");

@@ -1,6 +1,7 @@
 //! Runs labctl in a temporary working directory.
 
 use std::fs;
+use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -110,6 +111,15 @@ impl Lab {
         ended.stdout
     }
 
+    /// Runs `labctl up` on local processes while the leader's port is in use. Returns the result and that port.
+    pub fn up_on_taken_port(&self) -> (Ended, u16) {
+        // The followers use the next ports. Stay below the ephemeral range, from which all other tests get theirs.
+        let bind = |port| Some((TcpListener::bind(("127.0.0.1", port)).ok()?, port));
+        let (_listener, port) = (20_000..30_000).step_by(10).find_map(bind).unwrap();
+        let mut command = self.command(&["up", "1", "--backend", "process"]);
+        (self.assert_clean_run(command.env("LABCTL_UP_PORT", port.to_string())), port)
+    }
+
     /// A directory to use as `TMPDIR`. Every user may enter it, because PostgreSQL does not run as root.
     pub fn temp_dir(&self) -> PathBuf {
         let directory = self.path("tmp");
@@ -122,8 +132,12 @@ impl Lab {
 
     /// Runs labctl and asserts that it leaves no temporary files or processes behind.
     pub fn run_cleanly(&self, args: &[&str]) -> Ended {
+        self.assert_clean_run(&mut self.command(args))
+    }
+
+    fn assert_clean_run(&self, command: &mut Command) -> Ended {
         let temp_dir = self.temp_dir();
-        let ended = run_with_timeout(self.command(args).env("TMPDIR", &temp_dir));
+        let ended = run_with_timeout(command.env("TMPDIR", &temp_dir));
         assert_eq!(leftovers(&temp_dir), Vec::<String>::new(), "{}", ended.stderr);
         ended
     }

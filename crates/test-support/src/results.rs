@@ -22,3 +22,9 @@ pub fn column(csv: &str, name: &str) -> Vec<String> {
 pub fn final_values(lab: &Lab, quorum: u32, node: &str) -> BTreeMap<String, String> {
     serde_json::from_value(json(lab, &format!("data/W{quorum}/{node}.json"))["store"].clone()).unwrap()
 }
+
+/// Renders the report of runs that were made with `--no-report`, and returns its Markdown.
+pub fn render_report(lab: &Lab) -> String {
+    lab.ok(&["report"]);
+    lab.read("report/report.md")
+}

@@ -2,10 +2,10 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use crate::support::{Node, PATIENCE};
-use rustix::process::{Pid, Resource, Signal, getrlimit, kill_process, setrlimit};
+use rustix::process::{Pid, Signal, kill_process};
 
 #[test]
 fn keys_of_any_kind_reach_the_followers() {
@@ -194,7 +194,10 @@ fn pipelined_requests_are_answered_in_their_order() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn idle_and_half_open_connections_lock_nobody_out() {
+    use rustix::process::{Resource, getrlimit, setrlimit};
+
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = limit.maximum;
     setrlimit(Resource::Nofile, limit).unwrap();
@@ -202,11 +205,11 @@ fn idle_and_half_open_connections_lock_nobody_out() {
     let many = limit.maximum.unwrap_or(u64::MAX).saturating_sub(1_200).min(10_000);
     let mut node = Node::follower();
     assert_eq!(node.ask("GET", "/health", "").0, 200);
-    let before = resident_kb(&node);
+    let before = node.resident_kb();
     let mut idle: Vec<TcpStream> = (0..many).map(|_| node.connect()).collect();
     assert_eq!(node.ask("GET", "/health", "").0, 200);
     // Measured: 1.2 kB a connection. With hyper's buffers it would be ten.
-    let grown = resident_kb(&node).saturating_sub(before);
+    let grown = node.resident_kb().saturating_sub(before);
     assert!(grown < 4 * many, "{grown} kB for {many} connections");
     let half_open: Vec<TcpStream> = (0..1_000)
         .map(|_| {
@@ -230,19 +233,11 @@ fn many_clients_connect_while_a_node_accepts_none() {
     let pid = Pid::from_child(&node.child);
     kill_process(pid, Signal::STOP).unwrap();
     let address = node.address.parse().unwrap();
-    let connect = |_| TcpStream::connect_timeout(&address, Duration::from_millis(900));
+    let connect = |_| TcpStream::connect_timeout(&address, PATIENCE);
     let connected: Result<Vec<_>, _> = (0..many).map(connect).collect();
     kill_process(pid, Signal::CONT).unwrap();
     assert_eq!(connected.unwrap().len(), many);
     assert_eq!(node.ask("GET", "/health", "").0, 200);
-}
-
-/// The memory of a node's process, as Linux tells it; 0 elsewhere.
-fn resident_kb(node: &Node) -> u64 {
-    let path = format!("/proc/{}/status", node.child.id());
-    let status = std::fs::read_to_string(path).unwrap_or_default();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-    line.and_then(|line| line.split_whitespace().next()?.parse().ok()).unwrap_or(0)
 }
 
 fn health_on(stream: &mut TcpStream) {

@@ -4,5 +4,6 @@
 mod http;
 mod ordered;
 mod program;
+#[cfg(target_os = "linux")] // Reads memory usage from `/proc`.
 mod soak;
 mod support;

@@ -78,7 +78,7 @@ fn a_follower_that_dies_loses_what_it_was_sent_and_the_order_goes_on_when_it_is_
 #[test]
 fn a_follower_that_answers_again_gets_its_copies_in_order_and_nothing_is_in_flight_for_ever() {
     let followers = [Node::follower(), Node::follower()];
-    let leader = leader(&followers, &[("REPLICATION_TIMEOUT_S", "0.3")]);
+    let leader = leader(&followers, &[("REPLICATION_TIMEOUT_S", "2")]);
     assert_eq!(leader.put("k0", "before").0, 200);
     settle(&leader);
     let frozen = rustix::process::Pid::from_raw(followers[1].child.id().cast_signed()).unwrap();

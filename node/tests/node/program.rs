@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::process::Stdio;
 
 use crate::support::{Node, command, wait};
-use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, prlimit};
+use rustix::process::{Pid, Signal, kill_process};
 
 fn stderr_of(vars: &[(&str, &str)], args: &[&str]) -> (Option<i32>, String) {
     let output = command(vars).args(args).stdin(Stdio::null()).output().unwrap();
@@ -124,7 +124,10 @@ fn the_health_check_tells_a_node_that_answers_from_one_that_does_not() {
 }
 
 /// Lets a process open only this many more files.
+#[cfg(target_os = "linux")]
 fn leave_files(pid: Pid, more: usize) {
+    use rustix::process::{Resource, Rlimit, getrlimit, prlimit};
+
     let open = std::fs::read_dir(format!("/proc/{}/fd", pid.as_raw_nonzero())).unwrap();
     let open: Vec<u64> = open.map(|entry| entry.unwrap().file_name().to_string_lossy().parse().unwrap()).collect();
     // The numbers of those that were closed are taken first.
@@ -133,6 +136,7 @@ fn leave_files(pid: Pid, more: usize) {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn a_leader_that_has_no_descriptor_left_says_so_and_one_whose_follower_is_dead_does_not() {
     for is_short in [true, false] {
         let dead = Node::follower();

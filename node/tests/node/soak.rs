@@ -21,8 +21,6 @@ use crate::support::Node;
 const WRITERS: usize = 64;
 /// Keys that the writes go round.
 const KEYS: u64 = 1_000;
-/// Small, so that it is full, and takes no more memory, long before half of a short soak.
-const TRACE_CAPACITY: u64 = 100_000;
 /// How often memory is looked at.
 const SAMPLES: u32 = 60;
 /// What the later half may take beyond the earlier one, in kB: an allocator's whims. A leak of
@@ -30,10 +28,12 @@ const SAMPLES: u32 = 60;
 const SLACK_KB: u64 = 2_048;
 
 #[test]
-#[ignore = "takes a minute, or LABNODE_SOAK_S seconds"]
+#[ignore = "slow: runs for LABNODE_SOAK_S seconds (default 10)"]
 fn soak_loses_no_write_and_leaks_no_memory() {
-    let seconds = std::env::var("LABNODE_SOAK_S").map_or(60, |text| text.parse().unwrap());
-    let capacity = TRACE_CAPACITY.to_string();
+    let seconds: u64 = std::env::var("LABNODE_SOAK_S").map_or(10, |text| text.parse().unwrap());
+    // The trace must be full, and stop growing, well before the middle of the test.
+    let trace_capacity = (100 * seconds).min(100_000);
+    let capacity = trace_capacity.to_string();
     let vars = [
         ("REPLICATION_ORDER", "version"),
         ("TRACE_CAPACITY", capacity.as_str()),
@@ -58,7 +58,7 @@ fn soak_loses_no_write_and_leaks_no_memory() {
     let mut memory_kb = Vec::new();
     for _ in 0..SAMPLES {
         std::thread::sleep(Duration::from_secs(seconds) / SAMPLES);
-        let sample: Vec<u64> = nodes.iter().map(|node| resident_kb(node)).collect();
+        let sample: Vec<u64> = nodes.iter().map(|node| node.resident_kb()).collect();
         println!("{:>10} writes, resident kB: {sample:?}", writes.load(Ordering::Relaxed));
         memory_kb.push(sample);
     }
@@ -71,8 +71,8 @@ fn soak_loses_no_write_and_leaks_no_memory() {
     for follower in &followers {
         assert_eq!(follower.ask("GET", "/debug/store", "").1["versions"], versions);
         let trace = follower.ask("GET", "/debug/trace", "").1;
-        assert_eq!(trace["dropped"], writes.saturating_sub(TRACE_CAPACITY));
-        assert_eq!(trace["records"].as_array().unwrap().len() as u64, writes.min(TRACE_CAPACITY));
+        assert_eq!(trace["dropped"], writes.saturating_sub(trace_capacity));
+        assert_eq!(trace["records"].as_array().unwrap().len() as u64, writes.min(trace_capacity));
     }
     let (earlier, later) = memory_kb.split_at(memory_kb.len() / 2);
     for (index, node) in nodes.iter().enumerate() {
@@ -104,11 +104,4 @@ async fn write(client: Client<HttpConnector, Full<Bytes>>, leader: String, write
         assert_eq!(answer.status(), StatusCode::OK, "write {number}");
         answer.into_body().collect().await.unwrap();
     }
-}
-
-/// What a node's process has in memory now.
-fn resident_kb(node: &Node) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{}/status", node.child.id())).unwrap();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
-    line.trim().trim_end_matches(" kB").parse().unwrap()
 }

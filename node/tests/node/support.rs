@@ -88,6 +88,13 @@ impl Node {
         self.ask("PUT", &format!("/kv/{path_key}"), &body)
     }
 
+    #[cfg(target_os = "linux")]
+    pub(crate) fn resident_kb(&self) -> u64 {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
+        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
+        line.trim().trim_end_matches(" kB").parse().unwrap()
+    }
+
     pub(crate) fn exit(&mut self) -> ExitStatus {
         wait(&mut self.child)
     }

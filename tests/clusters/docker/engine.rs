@@ -17,9 +17,6 @@ pub(crate) fn own_image() -> OwnImage {
 pub(crate) fn try_deployment() -> &'static Result<Deployment, String> {
     static DEPLOYMENT: OnceLock<Result<Deployment, String>> = OnceLock::new();
     DEPLOYMENT.get_or_init(|| {
-        if !cfg!(target_os = "linux") {
-            return Err("only a Linux build of labctl can run in a container".to_owned());
-        }
         let cancel = CancellationToken::new();
         let docker = Docker::new(Programs::default(), &cancel).map_err(|reason| reason.to_string())?;
         let log = |text: &str| eprintln!("{text}");

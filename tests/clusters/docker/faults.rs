@@ -23,7 +23,8 @@ impl Lab {
     fn new(quorums: &str, fault: &str) -> Self {
         deployment();
         let folder = tempfile::tempdir().unwrap();
-        let config = broken::config("compose", quorums, 150, 2.0, fault);
+        // A busy engine needs seconds to inject a fault. Two clients keep the workload running for that long.
+        let config = broken::config("compose", quorums, 150, 2.0, fault).replace("concurrency = 5", "concurrency = 2");
         fs::write(folder.path().join("experiments.toml"), config).unwrap();
         Self(folder)
     }
@@ -82,7 +83,7 @@ impl Lab {
 fn a_follower_that_is_killed_and_restarted() {
     let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f3\"\nkind = \"kill\"\nuntil = 100";
     let lab = Lab::new("[3]", fault);
-    lab.run(&["run", "all"]);
+    lab.run(&["run", "all", "--no-report"]);
     assert_eq!(lab.done(), ["kill f3", "restart f3"]);
     let latencies = lab.latencies();
     assert!(latencies["failed"].len() >= 10 && latencies["ok"].len() >= 20, "{latencies:?}");
@@ -95,9 +96,9 @@ fn a_follower_that_is_killed_and_restarted() {
 #[test]
 #[ignore = "needs docker"]
 fn a_follower_that_is_paused_and_resumed() {
-    let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f1\"\nkind = \"pause\"\nuntil = \"3s\"";
+    let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f1\"\nkind = \"pause\"\nuntil = \"6s\"";
     let lab = Lab::new("[3]", fault);
-    lab.run(&["run", "all"]);
+    lab.run(&["run", "all", "--no-report"]);
     assert_eq!(lab.done(), ["pause f1", "resume f1"]);
     // A frozen follower refuses nothing: what needs it waits for the replication timeout.
     let latencies = lab.latencies();
@@ -110,9 +111,9 @@ fn a_follower_that_is_paused_and_resumed() {
 #[ignore = "needs docker"]
 fn a_follower_that_is_cut_off_from_all_and_healed() {
     let fault =
-        "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"partition\"\nfrom = \"all\"\nuntil = \"3s\"";
+        "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"partition\"\nfrom = \"all\"\nuntil = \"6s\"";
     let lab = Lab::new("[3]", fault);
-    lab.run(&["run", "all"]);
+    lab.run(&["run", "all", "--no-report"]);
     assert_eq!(lab.done(), ["partition f2", "heal f2"]);
     assert!(lab.copies("f2", "timeout") > 0 && lab.copies("f2", "acked") >= 15);
     // It was reached again in the end, and by another port.
@@ -123,9 +124,9 @@ fn a_follower_that_is_cut_off_from_all_and_healed() {
 #[test]
 #[ignore = "needs docker"]
 fn a_follower_that_is_mute_and_heard_again() {
-    let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"mute\"\nuntil = \"3s\"";
+    let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"mute\"\nuntil = \"6s\"";
     let lab = Lab::new("[3]", fault);
-    lab.run(&["run", "all"]);
+    lab.run(&["run", "all", "--no-report"]);
     assert_eq!(lab.done(), ["mute f2", "heal f2"]);
     assert!(lab.copies("f2", "timeout") > 0 && lab.copies("f2", "acked") >= 15);
     let arrivals = lab.rows("data/W3/arrivals.csv");
@@ -138,7 +139,7 @@ fn a_follower_that_is_mute_and_heard_again() {
 fn a_leader_that_is_killed_leaves_writes_without_an_answer() {
     let fault = "[[experiment.broken.fault]]\nat = 30\nnode = \"leader\"\nkind = \"kill\"";
     let lab = Lab::new("[3]", fault);
-    lab.run(&["run", "all"]);
+    lab.run(&["run", "all", "--no-report"]);
     assert_eq!(lab.done(), ["kill leader"]);
     let latencies = lab.latencies();
     assert!(latencies["unknown"].len() >= 10 && !latencies.contains_key("failed"), "{latencies:?}");
@@ -151,9 +152,10 @@ fn a_leader_that_is_killed_leaves_writes_without_an_answer() {
 #[ignore = "needs docker"]
 fn what_a_killed_labctl_leaves_is_cleared_by_the_next_and_finished_runs_stay() {
     let lab = Lab::new("[1, 3]", "");
-    lab.run(&["run", "1"]);
+    lab.run(&["run", "1", "--no-report"]);
     let before = fs::read(lab.path("data/W1/writes.csv")).unwrap();
-    let mut child = lab.command(&["run", "3"]).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    let mut child =
+        lab.command(&["run", "3", "--no-report"]).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let started = Instant::now();
     while left(&lab.label()).len() < 5 {
         assert!(started.elapsed() < Duration::from_secs(120), "the nodes do not start");
@@ -163,7 +165,7 @@ fn what_a_killed_labctl_leaves_is_cleared_by_the_next_and_finished_runs_stay() {
     child.kill().unwrap();
     child.wait().unwrap();
     assert!(!lab.path("data/W3").exists());
-    lab.run(&["run", "all", "--resume"]);
+    lab.run(&["run", "all", "--resume", "--no-report"]);
     assert_nothing_left(&lab.label());
     assert_eq!(fs::read(lab.path("data/W1/writes.csv")).unwrap(), before, "W1 was run again");
     assert!(lab.path("data/W3/manifest.json").exists());

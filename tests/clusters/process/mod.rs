@@ -114,7 +114,7 @@ fn a_stop_asks_the_program_and_ends_what_it_leaves_behind() {
     scripts.await_marked(SPREAD);
     inject(&mut cluster, Act::Stop);
     assert!(scripts.marked().is_empty());
-    assert!(text_of(&mut cluster, "leader").contains("stops: SIGTERM"));
+    text_with(&mut cluster, "leader", "stops: SIGTERM");
 }
 
 #[test]
@@ -232,7 +232,7 @@ fn a_follower_that_dials_reaches_the_leader_through_the_proxy_of_its_link() {
     let log = text_with(&mut cluster, "f1", "listens on ");
     let reached = log.lines().next().unwrap().strip_prefix("leader at ").unwrap().to_owned();
     assert_ne!(reached, endpoints.leader);
-    let proxy = text_of(&mut cluster, "link-f1");
+    let proxy = text_with(&mut cluster, "link-f1", &endpoints.leader);
     assert!(proxy.contains(&format!("link-f1 listens on {reached} and leads to {}", endpoints.leader)), "{proxy}");
 }
 
@@ -267,10 +267,11 @@ fn what_cannot_start_is_told_in_a_line() {
     assert!(error.starts_with("cannot run `") && error.contains("No such file or directory"), "{error}");
     let dies = refusal(vec![scripts.node(LEADER, "echo bad option; exit 3")]);
     assert_eq!(dies, "leader: it ended before it listened (exit status 3)\n    bad option");
-    let silent = NodeSpec { start_limit: Duration::from_millis(300), ..scripts.node(LEADER, "echo works; sleep 1000") };
+    let silent =
+        NodeSpec { start_limit: Duration::from_millis(2_000), ..scripts.node(LEADER, "echo works; sleep 1000") };
     let silent = refusal(vec![silent]);
     assert!(silent.starts_with("leader: it did not listen on 127.0.0.1:"), "{silent}");
-    assert!(silent.ends_with(" within 300 ms\n    works"), "{silent}");
+    assert!(silent.ends_with(" within 2 s\n    works"), "{silent}");
 }
 
 #[test]
@@ -340,6 +341,7 @@ fn own_a_cluster_until_killed(folder: OsString) {
 }
 
 #[test]
+#[ignore = "slow: starts and kills 21 clusters"]
 fn down_cleans_up_after_a_kill_at_any_moment() {
     if let Some(folder) = std::env::var_os("LABCTL_TEST_SCRIPTS") {
         return own_a_cluster_until_killed(folder);

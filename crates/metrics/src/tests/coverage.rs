@@ -12,7 +12,12 @@ use labctl_core::data::RunData;
 use labctl_core::model::{Micros, Millis, named_stream};
 use labctl_run::sim::simulate;
 
-const SEEDS: u64 = 500;
+/// The number of seeds that `scripts/acceptance/coverage` uses.
+const FULL_SEEDS: u64 = 500;
+
+fn seed_count() -> u64 {
+    std::env::var("COVERAGE_SEEDS").map_or(20, |count| count.parse().unwrap())
+}
 
 /// Times after the acknowledgement at which the chance of a read is told.
 const AT_MS: [f64; 3] = [50.0, 200.0, 500.0];
@@ -82,9 +87,11 @@ impl Tally {
         if self.intervals == 0 { 1.0 } else { self.hits as f64 / self.intervals as f64 }
     }
 
-    /// Twice the standard error that the share of the seeds has by chance if it is `nominal`.
+    /// The sampling error allowed around a coverage of `nominal`. With few seeds the normal approximation is poor, and
+    /// some of the many cells would exceed two standard errors by chance.
     fn margin(&self, nominal: f64) -> f64 {
-        2.0 * (nominal * (1.0 - nominal) / self.intervals.max(1) as f64).sqrt()
+        let standard_errors = if seed_count() >= FULL_SEEDS { 2.0 } else { 4.0 };
+        standard_errors * (nominal * (1.0 - nominal) / self.intervals.max(1) as f64).sqrt()
     }
 
     fn is_too_low(&self) -> bool {
@@ -118,13 +125,13 @@ impl Tally {
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/acceptance/coverage runs it"]
+#[ignore = "slow: simulates COVERAGE_SEEDS seeds (default 20)"]
 fn coverage_of_every_interval() {
     let mut coverage = Coverage::default();
     let mut base = Experiment { seed: 42, ..Experiment::default() };
     base.reads.at_ms = AT_MS.map(|ms| Millis::try_from(ms).unwrap()).into();
     let expected: Vec<Expected> = base.quorums.iter().map(|w| Expected::simulate(&base, *w, 2_000)).collect();
-    for seed in 0..SEEDS {
+    for seed in 0..seed_count() {
         // Seeds apart from those that tests and examples use.
         let config = Experiment { seed: 10_000 + seed, ..base.clone() };
         let name = "quorum".parse().unwrap();
