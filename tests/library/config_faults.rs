@@ -96,8 +96,8 @@ fn every_problem_is_found_in_one_go_with_its_place() {
 #[test]
 fn a_leader_neither_comes_back_nor_is_slowed() {
     for (lines, part) in [
-        ("kind = \"kill\"\nuntil = 9", "cannot come back"),
-        ("kind = \"stop\"\nuntil = \"9s\"", "cannot come back"),
+        ("kind = \"kill\"\nuntil = 9", "cannot be restarted"),
+        ("kind = \"stop\"\nuntil = \"9s\"", "cannot be restarted"),
         ("kind = \"partition\"", "set from = \"all\""),
         ("kind = \"slow\"\ndelay_ms = 5", "node must be a follower"),
         ("kind = \"mute\"", "node must be a follower: what it sends to the leader is held back"),

@@ -124,22 +124,22 @@ fn a_session_begins_in_the_folder_of_experiments_toml() {
 fn what_a_broken_adapter_says_is_quoted() {
     require::python();
     let adapter = "the adapter `python3 adapter.py`: ";
-    let garbage = "it wrote a line that is no JSON (standard output is for answers, standard error for all else): ";
+    let garbage = "it wrote a line that is not JSON (standard output is for responses; log to standard error): ";
     let cases: &[(&str, &str, &str)] = &[
         // It dies.
         (
             "raise SystemExit('no server at db:5432')",
             SOUND,
-            "it ended (exit status 1); it said \"no server at db:5432\"",
+            "it exited (exit status 1); its last message was \"no server at db:5432\"",
         ),
         (
             "import no_such_client",
             SOUND,
-            "it ended (exit status 1); it said \"ModuleNotFoundError: No module named 'no_such_client'\"",
+            "it exited (exit status 1); its last message was \"ModuleNotFoundError: No module named 'no_such_client'\"",
         ),
-        ("", "os.kill(os.getpid(), 9)", "it ended (killed by signal 9)"),
-        ("", "request['no such']", "it ended (exit status 1); it said \"KeyError: 'no such'\""),
-        ("", "sys.exit(0)", "it ended (exit status 0)"),
+        ("", "os.kill(os.getpid(), 9)", "it exited (killed by signal 9)"),
+        ("", "request['no such']", "it exited (exit status 1); its last message was \"KeyError: 'no such'\""),
+        ("", "sys.exit(0)", "it exited (exit status 0)"),
         // It talks of other things.
         ("print('Connected to db')", SOUND, &format!("{garbage}\"Connected to db\"")),
         (
@@ -147,20 +147,20 @@ fn what_a_broken_adapter_says_is_quoted() {
             "print('<!DOCTYPE html>\\n<h1>502 Bad Gateway</h1>', flush=True)",
             &format!("{garbage}\"<!DOCTYPE html>\""),
         ),
-        ("", "print('[1, 2]', flush=True)", "it wrote a line that is no JSON object: \"[1, 2]\""),
+        ("", "print('[1, 2]', flush=True)", "it wrote a line that is not a JSON object: \"[1, 2]\""),
         (
             "",
             "print('{\"ok\": true}', flush=True)",
-            "it wrote a line without the `id` of a request, a whole number: \"{\\\"ok\\\": true}\"",
+            "it wrote a line without the `id` of a request, an integer: \"{\\\"ok\\\": true}\"",
         ),
         ("", "sys.stdout.buffer.write(bytes(range(128, 200)) + b'\\n'); sys.stdout.flush()", garbage),
         // It loses count.
-        ("", "say(id=4711, outcome='ok')", "it answered request 4711, which was never made"),
+        ("", "say(id=4711, outcome='ok')", "it responded to request 4711, which was never made"),
         ("", "write(request); say(id=request['id'], outcome='ok')", "twice"),
         (
             "",
             "say(id=request['id'], outcome='fine')",
-            "outcome must be \"ok\", \"failed\" or \"unknown\"; it answered {\"id\":",
+            "outcome must be \"ok\", \"failed\" or \"unknown\"; the response was {\"id\":",
         ),
         // It never stops.
         ("", "[sys.stdout.write('x' * 65536) for _ in iter(int, 1)]", "it wrote a line longer than 1 MiB: \"xxxxx"),
@@ -169,14 +169,14 @@ fn what_a_broken_adapter_says_is_quoted() {
         (
             "",
             "sys.stdout.write('{\"id\": 1'); sys.stdout.flush(); os._exit(7)",
-            "it ended (exit status 7); it said \"{\\\"id\\\": 1\"",
+            "it exited (exit status 7); its last message was \"{\\\"id\\\": 1\"",
         ),
         // It does not want to.
-        ("for line in sys.stdin: say(id=0, error='only SQLite 4')", SOUND, "it says \"only SQLite 4\""),
+        ("for line in sys.stdin: say(id=0, error='only SQLite 4')", SOUND, "it reported \"only SQLite 4\""),
         (
             "for line in sys.stdin: say(id=0, protocol=2)",
             SOUND,
-            "protocol must be 1, the protocol of this labctl; it answered {\"id\":0,\"protocol\":2}",
+            "protocol must be 1, the protocol of this labctl; the response was {\"id\":0,\"protocol\":2}",
         ),
     ];
     let check = |(start, write, expected): &(&str, &str, &str)| {
@@ -209,7 +209,7 @@ fn megabytes_on_standard_error_are_read_and_their_end_is_kept() {
     let done = lab.run_cleanly(&["run", "all", "--no-report"]);
     assert_eq!(done.code, Some(0), "{}", done.stderr);
     let log = lab.read("data/W1/logs/adapter.log");
-    assert!(log.contains("bytes left out]") && log.len() < 200_000, "{}", log.len());
+    assert!(log.contains("bytes omitted]") && log.len() < 200_000, "{}", log.len());
 }
 
 #[test]
@@ -228,7 +228,7 @@ fn a_write_that_is_never_answered_is_unknown_and_many_end_the_run() {
     let outcomes = column(&lab.read("data/W1/writes.csv"), "outcome");
     let unknown: Vec<usize> = (0..40).filter(|index| outcomes[*index] == "unknown").collect();
     assert_eq!(unknown, [5, 11]);
-    assert!(lab.read("data/W1/writes.csv").contains("it did not answer within 2.5 s"));
+    assert!(lab.read("data/W1/writes.csv").contains("it did not respond within 2.5 s"));
     let line = told(&with_short_timeout("time.sleep(600)"));
     assert!(line.starts_with("it runs, but none of the last 20 writes was answered; of the last: "), "{line}");
 }
@@ -293,8 +293,8 @@ fn an_adapter_that_answers_no_read_is_measured_without_readers_if_its_table_says
     let lab = with("", SOUND, "");
     lab.edit("experiments.toml", |text| text.replace("[experiment.mine.reads]\nprobe = \"off\"\n", ""));
     let line = told(&lab);
-    let expected = "value must be a text, or null where the node does not have the key (a system whose adapter cannot read \
-                    has reads = false); it answered {\"id\":";
+    let expected = "value must be a string, or null if the node does not have the key (a system whose adapter cannot read \
+                    has reads = false); the response was {\"id\":";
     assert!(line.contains(expected), "{line}");
     lab.edit("experiments.toml", |text| format!("{text}reads = false\n"));
     let done = lab.run_cleanly(&["run", "all"]);
@@ -355,18 +355,10 @@ fn what_a_system_without_nodes_cannot_take_is_told_with_its_place() {
     }
     let nothing = Lab::new(&CONFIG.replace("session = [\"python3\", \"adapter.py\"]\n", ""));
     let told = nothing.run(&["validate"]);
-    assert!(
-        told.stderr.contains("system.mine.session is missing; it must be a list of texts in quotes"),
-        "{}",
-        told.stderr
-    );
+    assert!(told.stderr.contains("system.mine.session is missing; it must be a list of strings"), "{}", told.stderr);
     for wrong in ["[]", "[\"\"]", "\"python3 adapter.py\"", "[1]"] {
         let lab = Lab::new(&CONFIG.replace("[\"python3\", \"adapter.py\"]", wrong));
         let told = lab.run(&["validate"]);
-        assert!(
-            told.stderr.contains("system.mine.session must be a list of texts in quotes"),
-            "{wrong}: {}",
-            told.stderr
-        );
+        assert!(told.stderr.contains("system.mine.session must be a list of strings"), "{wrong}: {}", told.stderr);
     }
 }

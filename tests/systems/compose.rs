@@ -124,7 +124,7 @@ fn a_leader_in_a_container_that_was_frozen_or_cut_off_goes_on_where_it_was() {
         let writes = lab.read("data/W3/writes.csv");
         let outcomes = column(&writes, "outcome");
         assert!(outcomes.iter().all(|outcome| outcome == "ok" || outcome == "unknown"), "{outcomes:?}");
-        assert!(column(&writes, "error").iter().any(|error| error == "no answer within 3 s"), "{writes}");
+        assert!(column(&writes, "error").iter().any(|error| error == "no response within 3 s"), "{writes}");
         assert_eq!(json(&lab, "data/W3/manifest.json")["settled"], true);
         for follower in ["f1", "f2", "f3"] {
             assert_eq!(final_values(&lab, 3, follower), final_values(&lab, 3, "leader"), "{follower}");

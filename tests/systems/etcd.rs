@@ -143,7 +143,7 @@ fn what_etcd_cannot_do_is_told_with_line_and_column() {
     };
     let three = problems(&|text| text.replace("[1, 2]\n", "[1, 2]\nfollowers = 3\n"));
     assert!(
-        three.contains("7:13: experiment.etcd.followers: 4 members bear the loss of no more members than 3 do"),
+        three.contains("7:13: experiment.etcd.followers: 4 members tolerate no more failures than 3 do"),
         "{three}"
     );
     let four = problems(&|text| text.replace("[1, 2]\n", "[1, 2]\nfollowers = 4\n"));
@@ -152,7 +152,7 @@ fn what_etcd_cannot_do_is_told_with_line_and_column() {
     assert!(none.contains("each value must be from 1 to 49, not 0"), "{none}");
     let jitter =
         problems(&|text| text.replace("kind = \"constant\", ms = 30", "kind = \"uniform\", min_ms = 0, max_ms = 9"));
-    assert!(jitter.contains("all links have one delay that never changes"), "{jitter}");
+    assert!(jitter.contains("all links must have the same constant delay"), "{jitter}");
     let far = problems(&|text| text.replace("ms = 30", "ms = 2001"));
     assert!(far.contains("the delay must be at most 2000 ms, not 2001"), "{far}");
     let fault = |node: &str, kind: &str| {
@@ -161,15 +161,18 @@ fn what_etcd_cannot_do_is_told_with_line_and_column() {
     };
     assert!(fault("f1", "mute").contains("kind must be kill, stop or pause"));
     let absent = fault("f3", "kill");
-    assert!(absent.contains("the smallest cluster of the experiment has 2 followers, and no f3"), "{absent}");
+    assert!(
+        absent.contains("the smallest cluster of the experiment has 2 followers, so f3 does not exist"),
+        "{absent}"
+    );
     let tmpfs = problems(&|text| text.replace("\"process\"", "\"compose\"") + "[system.etcd]\nstorage = \"tmpfs\"\n");
-    assert!(tmpfs.contains("system.etcd.storage: in a container nothing in memory outlives"), "{tmpfs}");
+    assert!(tmpfs.contains("system.etcd.storage: a container loses its in-memory files"), "{tmpfs}");
 }
 
 #[test]
 fn a_program_that_is_missing_or_no_etcd_is_told_before_anything_starts() {
     for (program, expected) in
-        [("no-such-etcd", "no-such-etcd cannot be started"), ("true", "true is no etcd: --version says")]
+        [("no-such-etcd", "no-such-etcd cannot be started"), ("true", "true is not etcd: --version printed")]
     {
         let lab = Lab::new(&format!("{CONFIG}[system.etcd]\nprogram = \"{program}\"\n"));
         let ended = lab.run(&["run", "1"]);
@@ -183,7 +186,7 @@ fn a_program_that_is_missing_or_no_etcd_is_told_before_anything_starts() {
 fn a_member_that_is_too_old_or_refuses_to_start_is_told() {
     require::etcd();
     let (line, log) = told(&run_of(CONFIG, "etcd", "echo 'etcd Version: 3.3.27'"));
-    assert!(line.contains(" is version 3.3.27, and 3.4 is the oldest that works: install etcd-server"), "{line}");
+    assert!(line.contains(" is version 3.3.27, but labctl requires 3.4 or later: install etcd-server"), "{line}");
     assert_eq!(log, "");
     let refuses = "case \"$*\" in --version) exec etcd --version;; esac\necho no room\nexit 4";
     let (line, log) = told(&run_of(CONFIG, "etcd", refuses));

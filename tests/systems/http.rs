@@ -234,8 +234,8 @@ fn a_leader_that_crashes_hangs_or_breaks_connections_is_told_in_one_line() {
 fn an_answer_that_fits_no_rule_is_told_with_the_rule() {
     require::python();
     let entries = "GET /debug/store: status 200: entries = `.store | to_entries[]`: cannot ";
-    refused("html", &[entries, "cannot index", "the answer was: <!DOCTYPE html>"]);
-    refused("everything", &[entries, "the answer was: {\"status\": \"ok\"}"]);
+    refused("html", &[entries, "cannot index", "the response was: <!DOCTYPE html>"]);
+    refused("everything", &[entries, "the response was: {\"status\": \"ok\"}"]);
     refused("redirect", &["writes was answered", "redirects to /elsewhere, which labctl does not follow"]);
 }
 
@@ -246,8 +246,8 @@ fn a_read_that_never_finds_a_value_is_told_with_its_rule_although_null_is_an_ans
     let lab = with(&format!("{LAB}[system.mine.read]\nvalue = \".vlaue\"\n"));
     let ended = ended(&lab, "1");
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    let told = " and acknowledged, and no read shows it: read.status = `200` gave 200; experiments.toml:22:9: read.value = \
-                `.vlaue` gave null: it does not have the key; the answer was: {\"value\": \"v";
+    let told = " and acknowledged, and no read shows it: read.status = `200` returned 200; experiments.toml:22:9: read.value = \
+                `.vlaue` returned null: it does not have the key; the response was: {\"value\": \"v";
     assert!(ended.stderr.contains("leader: GET /kv/k") && ended.stderr.contains(told), "{}", ended.stderr);
 }
 
@@ -271,9 +271,9 @@ fn a_node_that_was_started_again_is_told_the_quorum_again() {
 #[ignore = "needs python"]
 fn an_answer_without_an_end_is_given_up() {
     require::python();
-    refused("stream", &["writes was answered", "the answer is longer than 1 MiB"]);
-    refused("drip", &["writes was answered", "the answer did not end within 2.5 s"]);
-    refused("large", &["GET /debug/store: the answer is longer than 32 MiB"]);
+    refused("stream", &["writes was answered", "the response is longer than 1 MiB"]);
+    refused("drip", &["writes was answered", "the response did not end within 2.5 s"]);
+    refused("large", &["GET /debug/store: the response is longer than 32 MiB"]);
 }
 
 #[test]

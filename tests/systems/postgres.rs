@@ -81,7 +81,7 @@ fn a_write_takes_as_long_as_the_link_of_the_standby_it_waits_for() {
     }
     assert!(lab.ok(&["check-consistency"]).contains("W=3  consistent: all 69 copies match"));
     let report = lab.read("report/report.md");
-    assert!(report.contains("With `synchronous_commit = on` a follower acknowledges a write that"), "{report}");
+    assert!(report.contains("With `synchronous_commit = on` a follower acknowledges a write once"), "{report}");
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn a_commit_that_waits_for_no_standby_is_said_to_be_one() {
     assert!(latencies.iter().all(|us| us.parse::<u64>().unwrap() < 1_500_000), "{latencies:?}");
     assert_nothing_lost(&lab, &lab.ok(&["check-consistency"]));
     let report = lab.read("report/report.md");
-    assert!(report.contains("W does not hold") && report.contains("Databases lie in memory"), "{report}");
+    assert!(report.contains("W has no effect") && report.contains("Data files are stored in memory"), "{report}");
 }
 
 #[test]
@@ -117,7 +117,7 @@ fn a_standby_that_was_away_for_a_time_has_everything_in_the_end() {
         let writes = lab.read("data/W3/writes.csv");
         let errors: Vec<String> = column(&writes, "error").into_iter().filter(|error| !error.is_empty()).collect();
         // Those that needed it: a commit without its quorum has no answer.
-        assert!(!errors.is_empty() && errors.iter().all(|error| error == "no answer within 2 s"), "{errors:?}");
+        assert!(!errors.is_empty() && errors.iter().all(|error| error == "no response within 2 s"), "{errors:?}");
         assert!(outcomes(&lab, 3).iter().all(|outcome| outcome == "ok" || outcome == "unknown"));
         assert_nothing_lost(&lab, &said);
     }
@@ -208,17 +208,16 @@ fn refused(scripts: &[(&str, &str)]) -> (String, String) {
 #[test]
 #[ignore = "needs postgres"]
 fn programs_that_are_missing_or_too_old_are_told_before_anything_starts() {
-    let advice =
-        "or say in [system.postgres] programs in which folder postgres, initdb, pg_basebackup and pg_isready are";
+    let advice = "to the directory that contains postgres, initdb, pg_basebackup and pg_isready";
     let lab = Lab::new(&format!("{CONFIG}[system.postgres]\nprograms = \"/no/such\"\n"));
     let (line, log) = told(&lab.run_cleanly(&["run", "1"]));
     assert!(line.contains("there is no /no/such/postgres: install PostgreSQL") && line.ends_with(advice), "{line}");
     assert_eq!(log, "");
     require::postgres();
     let (line, _) = refused(&[("postgres", "echo 'postgres (PostgreSQL) 12.22'")]);
-    assert!(line.contains("postgres is PostgreSQL 12.22, and 13 is the oldest that works: install"), "{line}");
+    assert!(line.contains("postgres is PostgreSQL 12.22, but labctl requires 13 or later: install"), "{line}");
     let (line, _) = refused(&[("postgres", "echo hello")]);
-    assert!(line.contains("postgres is no PostgreSQL server: --version says \"hello\": install"), "{line}");
+    assert!(line.contains("postgres is not a PostgreSQL server: --version printed \"hello\": install"), "{line}");
 }
 
 #[test]

@@ -68,6 +68,6 @@ fn wrong_settings_are_told_with_line_and_column() {
     }
     let lab = Lab::new(&format!("{CONFIG}[system.redis]\nappendfsync = \"always\"\n"));
     let ended = lab.run(&["validate"]);
-    let expected = "system.redis.appendfsync is only for servers that keep a log of all writes; set appendonly = true";
+    let expected = "system.redis.appendfsync applies only to the append-only file; set appendonly = true";
     assert!(ended.code == Some(2) && ended.stderr.contains(expected), "{}", ended.stderr);
 }

@@ -43,17 +43,17 @@ pub(crate) fn told(ended: &Ended) -> (String, String) {
 #[test]
 fn a_server_that_is_not_there_or_too_old_is_told_before_anything_starts() {
     let lab = Lab::new(&format!("{CONFIG}[system.redis]\nprogram = \"no-such-server\"\n"));
-    let advice = ": install redis-server or valkey-server, or say in [system.redis] program where it is";
+    let advice = ": install redis-server or valkey-server, or set program in [system.redis] to its path";
     for args in [["run", "1"], ["up", "1"]] {
         let (line, log) = told(&lab.run_cleanly(&args));
         assert!(line.contains("no-such-server cannot be started: No such file") && line.ends_with(advice), "{line}");
         assert_eq!(log, "");
     }
     let (line, log) = told(&run_with("echo 'Redis server v=4.0.9 sha=0'"));
-    assert!(line.contains(" is version 4.0.9, and 5 is the oldest that works") && line.ends_with(advice), "{line}");
+    assert!(line.contains(" is version 4.0.9, but labctl requires 5 or later") && line.ends_with(advice), "{line}");
     assert_eq!(log, "");
     let (line, log) = told(&run_with("echo hello"));
-    assert!(line.contains("is no Redis server: --version says \"hello\"") && line.ends_with(advice), "{line}");
+    assert!(line.contains("is not a Redis server: --version printed \"hello\"") && line.ends_with(advice), "{line}");
     assert_eq!(log, "");
 }
 
@@ -82,7 +82,7 @@ fn a_replica_that_never_comes_online_is_told() {
     require::redis();
     let elsewhere = "case \"$*\" in *--replicaof*) exec redis-server \"$@\" --replicaof 127.0.0.1 1;; esac\nexec redis-server \"$@\"";
     let (line, log) = told(&run_with(elsewhere));
-    assert!(line.contains("W = 1: f1: INFO replication: it does not come online"), "{line}");
+    assert!(line.contains("W = 1: f1: INFO replication: the replica has not finished"), "{line}");
     assert!(log.contains("Connection refused"), "{log}");
 }
 
@@ -94,15 +94,15 @@ fn a_password_that_is_wanted_is_told() {
     let (line, _) = told(&run_with("exec redis-server \"$@\" --requirepass x"));
     // Not after the time that a server has to get ready.
     assert!(begun.elapsed() < Duration::from_secs(25), "{:?}", begun.elapsed());
-    assert!(line.contains("W = 1: leader: PING: the server wants a password"), "{line}");
-    assert!(line.ends_with("use an image or a program that sets none"), "{line}");
+    assert!(line.contains("W = 1: leader: PING: the server requires a password"), "{line}");
+    assert!(line.ends_with("use an image or program that sets none"), "{line}");
 }
 
 #[test]
 #[ignore = "slow: waits for a timeout"]
 fn a_program_that_never_says_its_version_is_ended_and_told() {
     let (line, _) = told(&run_with("sleep 600"));
-    assert!(line.contains(" --version has not ended within 10 s: install redis-server"), "{line}");
+    assert!(line.contains(" --version did not exit within 10 s: install redis-server"), "{line}");
 }
 
 #[test]

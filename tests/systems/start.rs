@@ -218,7 +218,7 @@ fn nodes_that_run_already_are_measured_and_left_alone() {
     assert_eq!(several.code, Some(2), "{}", several.stderr);
     assert!(several.stderr.contains("quorums must have one value, not 2"), "{}", several.stderr);
     let fault = refusal_of_validate(&lab, "[[experiment.mine.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 3");
-    assert!(fault.contains("labctl does not start the nodes of mine, so it can break none"), "{fault}");
+    assert!(fault.contains("labctl does not start the nodes of mine, so it cannot inject faults"), "{fault}");
     for node in followers.iter_mut().chain([&mut leader]) {
         assert!(node.0.try_wait().unwrap().is_none(), "it still runs");
     }

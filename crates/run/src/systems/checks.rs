@@ -1,4 +1,4 @@
-//! Settings of an experiment that its system cannot take, as far as its capabilities say so.
+//! Validates an experiment's settings against the capabilities of its system.
 
 use std::fmt::Display;
 
@@ -25,7 +25,7 @@ pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &
         unsupported.add("backend", format!("{why}; backend must be {accepted}, not \"{backend}\""));
     }
     if experiment.after_leader_death == AfterLeaderDeath::Promote && system.failover().is_none() {
-        let why = format!("labctl cannot have a follower of {name} take the leader's place");
+        let why = format!("labctl does not support failover for {name}");
         refuse("after_leader_death", "promote", "nothing", &why, unsupported);
     }
     if experiment.reads.probe == Probing::On && !capabilities.reads {
@@ -38,28 +38,27 @@ pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &
         check_majority(system, experiment, unsupported);
     }
     if matches!(system.hosting(experiment), Hosting::Running(_)) {
-        check_running(system, experiment, unsupported);
+        check_external_nodes(system, experiment, unsupported);
     }
     for (index, fault) in experiment.faults.iter().enumerate() {
-        let comes_back_empty = fault.kind.ends_the_node() && capabilities.restart == RestartState::Empty;
-        if fault.node.is_leader() && fault.until.is_some() && comes_back_empty {
-            let why = "a leader that was killed or stopped cannot come back: it would be empty and number its writes from \
-                       1 again. Leave out until";
+        let restarts_empty = fault.kind.ends_the_node() && capabilities.restart == RestartState::Empty;
+        if fault.node.is_leader() && fault.until.is_some() && restarts_empty {
+            let why = "a leader that was killed or stopped cannot be restarted, because it would be empty and reuse version numbers; remove until";
             unsupported.add(format!("fault[{index}].until"), why);
         }
     }
 }
 
-/// Reports faults that a swarm cannot bring about.
+/// Rejects faults that Docker Swarm cannot inject.
 fn check_swarm_faults(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
     for (index, fault) in experiment.faults.iter().enumerate() {
         let (acts, is_durable) = (fault.kind.acts(), system.capabilities().restart == RestartState::Durable);
         let why = if acts.contains(&Act::Freeze) {
-            "a swarm cannot pause a container; take kind = \"partition\""
+            "a swarm cannot pause a container; use kind = \"partition\""
         } else if acts.contains(&Act::Stop) && experiment.killed().any(|node| node == fault.node) {
-            "a service of a swarm has one stop signal; either kill this node or stop it"
+            "a swarm service has only one stop signal; either kill this node or stop it"
         } else if fault.kind.ends_the_node() && fault.until.is_some() && is_durable {
-            "a swarm starts a node again in a new container, without its data; leave out until"
+            "a swarm restarts a node in a new container, without its data; remove until"
         } else {
             continue;
         };
@@ -67,31 +66,29 @@ fn check_swarm_faults(system: &dyn System, experiment: &Experiment, unsupported:
     }
 }
 
-/// Reports the value of a setting that may only have another one.
+/// Rejects `given` for a setting that must have the value `accepted`.
 fn refuse(key: &str, given: impl Display, accepted: &str, why: &str, unsupported: &mut UnsupportedSettings) {
     let name = key.rsplit('.').next().unwrap_or(key);
-    unsupported.add(key, format!("{why}; {name} must be \"{accepted}\" or left out, not \"{given}\""));
+    unsupported.add(key, format!("{why}; {name} must be \"{accepted}\" or omitted, not \"{given}\""));
 }
 
 fn check_network(name: &str, capabilities: Capabilities, network: &Network, unsupported: &mut UnsupportedSettings) {
-    let is_in_order = match capabilities {
+    let ordering_reason = match capabilities {
         Capabilities { ordered_log: true, .. } => Some("replicates one ordered log over one connection"),
-        Capabilities { own_delays: false, .. } => {
-            Some("is delayed by proxies, which keep what passes through them in order")
-        }
+        Capabilities { own_delays: false, .. } => Some("is delayed by proxies, which preserve message order"),
         _ => None,
     };
-    if let Some(why) = is_in_order.filter(|_| network.link == Some(LinkOrder::Independent)) {
+    if let Some(why) = ordering_reason.filter(|_| network.link == Some(LinkOrder::Independent)) {
         refuse("network.link", "independent", "ordered", &format!("{name} {why}"), unsupported);
     }
     if capabilities.ordered_log && network.order != ReplicationOrder::Arrival {
-        let why = format!("{name} replicates one ordered log, so that a follower never has two writes to choose from");
+        let why = format!("{name} replicates one ordered log, so writes never arrive out of order");
         refuse("network.order", network.order, "arrival", &why, unsupported);
     }
     let timeout = network.replication_timeout_s;
     if capabilities.ordered_log && timeout != Network::default().replication_timeout_s {
-        let why = format!("the log of {name} waits for a slow follower, and no copy is given up");
-        unsupported.add("network.replication_timeout_s", format!("{why}; leave replication_timeout_s out"));
+        let why = format!("{name} never abandons replication to a slow follower");
+        unsupported.add("network.replication_timeout_s", format!("{why}; remove replication_timeout_s"));
     }
     if (capabilities.restart == RestartState::Resync || capabilities.ordered_log) && network.catch_up != CatchUp::Off {
         let why = format!("{name} brings its followers up to date by itself");
@@ -99,22 +96,23 @@ fn check_network(name: &str, capabilities: Capabilities, network: &Network, unsu
     }
 }
 
-/// Reports quorums that are no majority, and faults of nodes that the smallest cluster does not have.
+/// Rejects quorums other than a majority, and faults on nodes that the smallest cluster lacks.
 fn check_majority(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
     let name = system.name();
     for (index, quorum) in experiment.quorums.iter().enumerate() {
         let key = format!("quorums[{index}]");
         if experiment.followers_by_quorum.0 && FollowersByQuorum::of(*quorum).is_none() {
-            let why = format!("{name} waits for a majority, and has 2 W followers where followers is left out");
+            let why = format!("{name} waits for a majority, and has 2W followers when followers is omitted");
             unsupported.add(key, format!("{why}; each value must be from 1 to 49, not {quorum}"));
             continue;
         }
         let followers = experiment.at(*quorum).followers;
-        // More than half of the followers and the leader together, which counts itself.
+        // The leader counts itself, so this many followers complete a majority.
         let majority = followers.get().div_ceil(2);
         if quorum.get() != majority {
-            let why =
-                format!("{name} waits for a majority, which with {followers} followers is the leader and {majority}");
+            let why = format!(
+                "{name} waits for a majority, which is the leader plus {majority} of the {followers} followers"
+            );
             unsupported.add(key, format!("{why}; quorums must be [{majority}], not {quorum}"));
         }
     }
@@ -122,19 +120,19 @@ fn check_majority(system: &dyn System, experiment: &Experiment, unsupported: &mu
     for (index, fault) in experiment.faults.iter().enumerate() {
         if let Some(fewest) = fewest.filter(|fewest| !fault.node.is_in(*fewest)) {
             let why = format!("the smallest cluster of the experiment has {fewest} followers");
-            unsupported.add(format!("fault[{index}].node"), format!("{why}, and no {}", fault.node));
+            unsupported.add(format!("fault[{index}].node"), format!("{why}, so {} does not exist", fault.node));
         }
     }
 }
 
-/// Reports every setting that needs nodes that labctl starts.
-fn check_running(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
+/// Rejects settings that work only if labctl starts the nodes itself.
+fn check_external_nodes(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
     let (name, capabilities, backend) = (system.name(), system.capabilities(), experiment.backend);
     if backend.starts_nodes() {
         refuse("backend", backend, "auto", &format!("labctl does not start the nodes of {name}"), unsupported);
     }
     if capabilities.quorum == QuorumControl::PerStart && experiment.quorums.len() > 1 {
-        let why = format!("the nodes of {name} run already, with the quorum with which they were started");
+        let why = format!("the nodes of {name} are already running with a fixed quorum");
         unsupported.add("quorums", format!("{why}; quorums must have one value, not {}", experiment.quorums.len()));
     }
     if !capabilities.own_delays && experiment.network.has_delays(experiment.followers.get()) {
@@ -145,7 +143,7 @@ fn check_running(system: &dyn System, experiment: &Experiment, unsupported: &mut
         );
     }
     for (index, fault) in experiment.faults.iter().enumerate() {
-        let why = format!("labctl does not start the nodes of {name}, so it can break none");
-        unsupported.add(format!("fault[{index}]"), format!("{why}; leave out the fault of {}", fault.node));
+        let why = format!("labctl does not start the nodes of {name}, so it cannot inject faults");
+        unsupported.add(format!("fault[{index}]"), format!("{why}; remove the fault on {}", fault.node));
     }
 }

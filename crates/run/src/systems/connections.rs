@@ -1,4 +1,4 @@
-//! How sessions reach nodes: the HTTP client of every system whose nodes speak HTTP, and a pool of connections for databases.
+//! Connection handling shared by sessions: an HTTP client and a connection pool for databases.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -12,24 +12,22 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, utf8_percent_e
 use super::limits;
 use labctl_core::model::{Endpoints, NodeId, ignore_poison};
 
-/// What stays as it is in a path, a query and a form (RFC 3986, unreserved characters).
+/// Every character except the unreserved characters of RFC 3986.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// A text as it stands in a path, a query or a form.
+/// Percent-encodes text for a URL path, a query string or a form.
 pub(super) fn url_encoded(text: &str) -> PercentEncode<'_> {
     utf8_percent_encode(text, ESCAPED)
 }
 
-/// How long it may take to connect.
-pub(super) const CONNECT_LIMIT: Duration = Duration::from_secs(5);
-/// How long a client waits before it tries again to reach a leader that takes no connections.
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The pause between attempts to connect to the leader.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
-/// A client that sends each request once, follows no redirection, and uses a connection again that was idle for less than `idle`.
-/// With an `idle` of zero each request opens a connection: requests that share them also open some that stay unused.
+/// Creates an HTTP client that never retries or follows redirects, and reuses connections for up to `idle`.
 ///
-/// # Errors
-/// When it cannot be set up.
+/// If `idle` is zero, each request opens exactly one connection. A pooling client may open extra connections that it
+/// never uses.
 pub(super) fn plain_client(idle: Duration) -> reqwest::Result<reqwest::Client> {
     reqwest::Client::builder()
         .no_proxy()
@@ -38,14 +36,14 @@ pub(super) fn plain_client(idle: Duration) -> reqwest::Result<reqwest::Client> {
         .tcp_nodelay(true)
         .pool_max_idle_per_host(if idle.is_zero() { 0 } else { usize::MAX })
         .pool_idle_timeout(idle)
-        // Servers listen on either, and not every file of hosts names both. Port 0 stands for that of the URL.
+        // A server may listen on either address, and not every hosts file lists both. Port 0 means the URL's port.
         .resolve_to_addrs("localhost", &[(Ipv4Addr::LOCALHOST, 0).into(), (Ipv6Addr::LOCALHOST, 0).into()])
         .build()
 }
 
-/// reqwest says what failed only in an error's sources.
+/// Formats an error with its sources, which is where reqwest puts the cause.
 pub(super) fn chain(error: &reqwest::Error) -> String {
-    limits::note("asking a node", error);
+    limits::note("connecting to a node", error);
     let mut text = error.to_string();
     let mut source = error.source();
     while let Some(inner) = source {
@@ -64,48 +62,45 @@ impl NodeUrls {
         Self(RwLock::new(endpoints.urls().collect()))
     }
 
-    /// The URL of a path at a node.
     pub(super) fn url(&self, node: NodeId, path: &str) -> String {
         ignore_poison(self.0.read()).get(&node).cloned().unwrap_or_default() + path
     }
 
-    /// Finds the nodes here from now on.
+    /// Updates the node addresses.
     pub(super) fn redirect(&self, endpoints: &Endpoints) {
         *ignore_poison(self.0.write()) = endpoints.urls().collect();
     }
 }
 
-/// What a connection is for.
+/// Determines a connection's timeouts and server-side settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ConnectionPurpose {
-    /// Writes, of which each may wait this long for its quorum.
+    /// Workload writes, each of which may wait this long for its quorum.
     Writes(Duration),
-    Questions,
+    Queries,
 }
 
 /// A connection to one server.
 pub(super) trait ServerConnection: Clone + Send {
-    /// Why there is no connection.
     type Error: Send;
 
     /// Connects to the server at `HOST:PORT`.
     fn open(address: &str, purpose: ConnectionPurpose) -> impl Future<Output = Result<Self, Self::Error>> + Send;
 
-    /// Whether it is known that the server has closed it.
+    /// Whether the server is known to have closed the connection.
     fn is_closed(&self) -> bool;
 
-    /// Whether a server that could not be reached may be there in a moment, as one that is started again.
-    fn may_pass(error: &Self::Error) -> bool;
+    /// Whether a connection error may clear soon, for example because the server is restarting.
+    fn is_transient(error: &Self::Error) -> bool;
 }
 
-/// Connections for writes, of which each carries one write at a time, and one for questions to each node.
+/// Exclusive connections to the leader for writes, and one shared connection per node for other queries.
 #[derive(Debug)]
 pub(super) struct ConnectionPool<C> {
     addresses: Mutex<BTreeMap<NodeId, String>>,
-    /// Connections to the leader that carry no write at the moment.
+    /// Write connections that are not in use.
     idle: Mutex<Vec<C>>,
-    /// Connections for questions.
-    asking: Mutex<BTreeMap<NodeId, C>>,
+    queries: Mutex<BTreeMap<NodeId, C>>,
     /// How long a write may wait for its quorum.
     wait: Duration,
 }
@@ -113,17 +108,18 @@ pub(super) struct ConnectionPool<C> {
 impl<C: ServerConnection> ConnectionPool<C> {
     pub(super) fn new(endpoints: &Endpoints, wait: Duration) -> Self {
         let addresses = Mutex::new(endpoints.by_node());
-        Self { addresses, idle: Mutex::default(), asking: Mutex::default(), wait }
+        Self { addresses, idle: Mutex::default(), queries: Mutex::default(), wait }
     }
 
-    /// A connection to the leader for one write. Give it back with [`Self::keep`] once the write has been answered;
-    /// otherwise drop it: a late answer must not be taken for the next write's. A leader that takes no connections is tried
-    /// for as long as a write may wait.
-    pub(super) async fn for_a_write(&self) -> Result<C, C::Error> {
+    /// Takes a connection to the leader for one write, retrying transient errors until the write timeout.
+    ///
+    /// Return it with [`Self::keep`] only after the response has arrived. Otherwise drop it, so that the next write
+    /// cannot receive a late response.
+    pub(super) async fn writer_with_retry(&self) -> Result<C, C::Error> {
         let deadline = Instant::now() + self.wait;
         loop {
             match self.writer().await {
-                Err(error) if C::may_pass(&error) && Instant::now() + RETRY_DELAY < deadline => {
+                Err(error) if C::is_transient(&error) && Instant::now() + RETRY_DELAY < deadline => {
                     tokio::time::sleep(RETRY_DELAY).await;
                 }
                 connected => return connected,
@@ -131,14 +127,14 @@ impl<C: ServerConnection> ConnectionPool<C> {
         }
     }
 
-    /// Opens connections for writes beforehand.
+    /// Opens write connections in advance.
     pub(super) async fn open(&self, connections: usize) -> Result<(), C::Error> {
-        let opened = try_join_all((0..connections).map(|_| self.for_a_write())).await?;
+        let opened = try_join_all((0..connections).map(|_| self.writer_with_retry())).await?;
         opened.into_iter().for_each(|connection| self.keep(connection));
         Ok(())
     }
 
-    /// A connection for one write, tried once.
+    /// Takes a write connection without retrying.
     pub(super) async fn writer(&self) -> Result<C, C::Error> {
         let idle = {
             let mut idle = ignore_poison(self.idle.lock());
@@ -151,37 +147,37 @@ impl<C: ServerConnection> ConnectionPool<C> {
         }
     }
 
-    /// Keeps a connection for the next write.
+    /// Returns a write connection to the pool.
     pub(super) fn keep(&self, connection: C) {
         ignore_poison(self.idle.lock()).push(connection);
     }
 
-    /// A connection over which a write has been sent, if one is idle.
+    /// The most recently used idle write connection, if any.
     pub(super) fn idle_writer(&self) -> Option<C> {
         ignore_poison(self.idle.lock()).last().cloned()
     }
 
-    /// The connection for questions to a node.
+    /// The query connection to a node, opened if necessary.
     pub(super) async fn to(&self, node: NodeId) -> Result<C, C::Error> {
-        let open = ignore_poison(self.asking.lock()).get(&node).cloned();
+        let open = ignore_poison(self.queries.lock()).get(&node).cloned();
         if let Some(connection) = open.filter(|open| !open.is_closed()) {
             return Ok(connection);
         }
-        let connection = C::open(&self.address(node), ConnectionPurpose::Questions).await?;
-        ignore_poison(self.asking.lock()).insert(node, connection.clone());
+        let connection = C::open(&self.address(node), ConnectionPurpose::Queries).await?;
+        ignore_poison(self.queries.lock()).insert(node, connection.clone());
         Ok(connection)
     }
 
-    /// Closes the connection for questions to a node after an error: the next question opens another.
+    /// Discards a node's query connection after an error, so that the next query reconnects.
     pub(super) fn close(&self, node: NodeId) {
-        ignore_poison(self.asking.lock()).remove(&node);
+        ignore_poison(self.queries.lock()).remove(&node);
     }
 
-    /// Finds the nodes here from now on.
+    /// Updates the node addresses and closes connections to nodes that moved.
     pub(super) fn redirect(&self, endpoints: &Endpoints) {
         let now = endpoints.by_node();
         let before = std::mem::replace(&mut *ignore_poison(self.addresses.lock()), now.clone());
-        ignore_poison(self.asking.lock()).retain(|node, _| before.get(node) == now.get(node));
+        ignore_poison(self.queries.lock()).retain(|node, _| before.get(node) == now.get(node));
         if before.get(&NodeId::Leader) != now.get(&NodeId::Leader) {
             ignore_poison(self.idle.lock()).clear();
         }

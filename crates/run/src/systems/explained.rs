@@ -59,7 +59,7 @@ impl fmt::Display for Rule {
             write!(f, "{place}: ")?;
         }
         let (verb, detail) = match &self.gave {
-            Ok(gave) => ("gave", gave),
+            Ok(gave) => ("returned", gave),
             Err(why) => ("failed:", why),
         };
         write!(f, "{} = `{}` {verb} {detail}", self.key, self.written)

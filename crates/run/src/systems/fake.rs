@@ -1,5 +1,4 @@
-//! Kinds of systems for tests: they have what the lab's node does not, so that what is said of
-//! systems in general is tried on more than one.
+//! Fake system kinds whose capabilities differ from labnode's, for testing code that is generic over systems.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -16,23 +15,23 @@ use labctl_core::model::{
     Settling,
 };
 
-/// The lab's node and the kinds of this file.
+/// labnode and the fake kinds.
 pub static FAKES: &[&dyn SystemKind] = &[KINDS[0], &ChainKind, &RemoteKind];
 
 settings! {
     /// `[system.NAME]` of kind `chain`.
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub(crate) struct ChainSettings {
-        /// The server.
+        /// The server program.
         program: PathBuf = PathBuf::from("chain-server");
         /// Whether each write waits for a majority, instead of W.
         majority: bool = false;
-        /// The longest chain.
+        /// The maximum number of followers.
         most_followers: Followers = Followers::constant(9);
     }
 }
 
-/// A store that replicates one ordered log, whose followers fetch what they lack.
+/// A store that replicates one ordered log and whose followers catch up automatically.
 #[derive(Debug)]
 pub(crate) struct ChainKind;
 
@@ -67,12 +66,12 @@ impl SystemKind for ChainKind {
                 what: format!("there is no {}", settings.program.display()),
                 advice: "install it".to_owned(),
             },
-            Err(error) => Presence::Missing { what: error.to_string(), advice: "mend the table".to_owned() },
+            Err(error) => Presence::Missing { what: error.to_string(), advice: "fix the table".to_owned() },
         }
     }
 }
 
-/// A store that runs already: it needs a table that says where.
+/// An external store, which requires a table with its URL.
 #[derive(Debug)]
 pub(crate) struct RemoteKind;
 

@@ -1,4 +1,4 @@
-//! Programs of servers: how one runs as a node, and what it says of its version and of its troubles.
+//! Helpers for database server programs: node and image specifications, version checks and log searches.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read};
@@ -14,12 +14,12 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use super::settings::Named;
 use labctl_core::model::{ImageSource, ImageSpec, Lifecycle, NodeId, NodeProgram, NodeSpec, Readiness, SystemName};
 
-/// How much of what a program prints is read.
+/// The maximum amount of version output to read.
 const MAX_READ_BYTES: u64 = 64 * 1024;
-/// How often a program is looked at.
+/// How often to check whether the program has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// A node that runs this program, and takes connections on its port once it is ready.
+/// A node that runs `program` and counts as started once its port accepts connections.
 pub(super) fn server_node(node: NodeId, program: impl Into<PathBuf>, start_limit: Duration) -> NodeSpec {
     NodeSpec {
         node,
@@ -34,7 +34,7 @@ pub(super) fn server_node(node: NodeId, program: impl Into<PathBuf>, start_limit
     }
 }
 
-/// The image of a server, as `[system.NAME] image` says it, with the command that runs it and the folder of what outlives it.
+/// The image named by `[system.NAME] image`. `storage` is the data directory inside the container.
 pub(super) fn server_image(
     system: &SystemName,
     image: &Named,
@@ -52,36 +52,31 @@ pub(super) fn server_image(
     }
 }
 
-/// The first line of a log that has one of these texts in it.
+/// The first log line that contains any of `texts`.
 pub(super) fn line_with(log: &[u8], texts: &[&str]) -> Option<String> {
     let log = String::from_utf8_lossy(log);
     let line = log.lines().find(|line| texts.iter().any(|text| line.contains(text)))?;
     Some(line.trim().to_owned())
 }
 
-/// What became of asking a program for its version.
+/// The result of running a program's version command.
 #[derive(Debug, PartialEq, Eq)]
-enum VersionAnswer {
-    Ended {
-        /// Whether with status 0.
+enum VersionResult {
+    Exited {
         is_success: bool,
-        /// What it printed.
-        said: String,
+        output: String,
     },
-    /// It did not end in time, and was killed.
-    Silent,
+    /// The program timed out and was killed.
+    TimedOut,
 }
 
-/// Asks a program for its version by this argument. One that has not ended within `limit` is killed with its process group.
-///
-/// # Errors
-/// When it cannot be started.
-fn ask_version(program: &str, argument: &str, limit: Duration) -> io::Result<VersionAnswer> {
+/// Runs `program argument`. Kills its process group if it has not exited within `limit`.
+fn run_version_command(program: &str, argument: &str, limit: Duration) -> io::Result<VersionResult> {
     let deadline = Instant::now() + limit;
     let mut command = Command::new(program);
     command.arg(argument).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).process_group(0);
     let mut child = command.spawn()?;
-    let said = read_aside(&mut child);
+    let output = read_in_background(&mut child);
     let status = loop {
         match child.try_wait()? {
             Some(status) => break Some(status),
@@ -89,56 +84,51 @@ fn ask_version(program: &str, argument: &str, limit: Duration) -> io::Result<Ver
             None => thread::sleep(POLL_INTERVAL),
         }
     };
-    let answer = match status {
-        // What it has left behind may hold its output open.
-        Some(status) => said
+    let result = match status {
+        // A surviving child process may keep the pipe open.
+        Some(status) => output
             .recv_timeout(deadline.saturating_duration_since(Instant::now()))
-            .map_or(VersionAnswer::Silent, |said| VersionAnswer::Ended { is_success: status.success(), said }),
-        None => VersionAnswer::Silent,
+            .map_or(VersionResult::TimedOut, |output| VersionResult::Exited { is_success: status.success(), output }),
+        None => VersionResult::TimedOut,
     };
-    if answer == VersionAnswer::Silent {
+    if result == VersionResult::TimedOut {
         if let Some(group) = i32::try_from(child.id()).ok().and_then(Pid::from_raw) {
-            // It fails if all of them have ended meanwhile.
+            // This fails harmlessly if the whole group has already exited.
             let _ = kill_process_group(group, Signal::KILL);
         }
         child.wait()?;
     }
-    Ok(answer)
+    Ok(result)
 }
 
-/// Whether a program that is asked for its version ends with status 0, and what it says.
-///
-/// # Errors
-/// Why it says nothing.
+/// Runs a version command, and returns whether it succeeded and its standard output. Fails if the program cannot be
+/// started or times out.
 pub(crate) fn version_and_status(program: &str, argument: &str, limit: Duration) -> Result<(bool, String), String> {
-    match ask_version(program, argument, limit) {
+    match run_version_command(program, argument, limit) {
         Err(error) => Err(format!("{program} cannot be started: {error}")),
-        Ok(VersionAnswer::Silent) => Err(format!("{program} {argument} has not ended within {} s", limit.as_secs())),
-        Ok(VersionAnswer::Ended { is_success, said }) => Ok((is_success, said)),
+        Ok(VersionResult::TimedOut) => Err(format!("{program} {argument} did not exit within {} s", limit.as_secs())),
+        Ok(VersionResult::Exited { is_success, output }) => Ok((is_success, output)),
     }
 }
 
-/// What a program says of its version.
-///
-/// # Errors
-/// Why it says nothing.
-pub(crate) fn said_version(program: &str, argument: &str, limit: Duration) -> Result<String, String> {
-    version_and_status(program, argument, limit).map(|(_, said)| said)
+/// Like [`version_and_status`], but ignores the exit status.
+pub(crate) fn version_output(program: &str, argument: &str, limit: Duration) -> Result<String, String> {
+    version_and_status(program, argument, limit).map(|(_, output)| output)
 }
 
-/// Reads a child's output on a separate thread, which ends with the output.
-fn read_aside(child: &mut Child) -> Receiver<String> {
-    let (tell, said) = mpsc::channel();
+/// Reads a child's standard output to its end on a separate thread.
+fn read_in_background(child: &mut Child) -> Receiver<String> {
+    let (sender, output) = mpsc::channel();
     if let Some(stdout) = child.stdout.take() {
         thread::spawn(move || {
             let mut bytes = Vec::new();
-            // What was read before an error is all there is.
+            // After a read error, use the partial output.
             let _ = stdout.take(MAX_READ_BYTES).read_to_end(&mut bytes);
-            // Nobody listens any more if it took too long.
-            let _ = tell.send(String::from_utf8_lossy(&bytes).into_owned());
+            // The receiver is gone after a timeout.
+            let _ = sender.send(String::from_utf8_lossy(&bytes).into_owned());
         });
     }
-    said
+    output
 }
 
 #[cfg(test)]
@@ -151,34 +141,37 @@ mod tests {
 
     use super::*;
 
-    /// A folder with a script `server` of these lines, and what that answers within a time.
-    fn answer_of(script: &str, limit: Duration) -> (TempDir, VersionAnswer) {
+    /// Runs `script` as a version command. Also returns the directory that contains the script.
+    fn run_script(script: &str, limit: Duration) -> (TempDir, VersionResult) {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("server");
         fs::write(&file, format!("#!/bin/sh\n{script}\n")).unwrap();
         fs::set_permissions(&file, Permissions::from_mode(0o755)).unwrap();
-        let answer = ask_version(file.to_str().unwrap(), "--version", limit).unwrap();
-        (folder, answer)
+        let result = run_version_command(file.to_str().unwrap(), "--version", limit).unwrap();
+        (folder, result)
     }
 
     #[test]
-    fn a_program_says_its_version_and_its_status() {
-        let said = "v=7\n".to_owned();
+    fn output_and_exit_status_are_captured() {
+        let output = "v=7\n".to_owned();
         let minute = Duration::from_mins(1);
-        assert_eq!(answer_of("echo v=7", minute).1, VersionAnswer::Ended { is_success: true, said: said.clone() });
-        assert_eq!(answer_of("echo v=7; exit 1", minute).1, VersionAnswer::Ended { is_success: false, said });
+        assert_eq!(
+            run_script("echo v=7", minute).1,
+            VersionResult::Exited { is_success: true, output: output.clone() }
+        );
+        assert_eq!(run_script("echo v=7; exit 1", minute).1, VersionResult::Exited { is_success: false, output });
     }
 
     #[test]
     fn a_program_that_never_ends_is_killed_with_its_children() {
-        // Its child holds the output open, also where the program itself has ended.
+        // The child process keeps the pipe open, even after the script has exited.
         for script in ["sleep 600 & echo $! >\"$0.child\"; wait", "sleep 600 & echo $! >\"$0.child\""] {
-            let (folder, answer) = answer_of(script, Duration::from_secs(1));
-            assert_eq!(answer, VersionAnswer::Silent);
+            let (folder, result) = run_script(script, Duration::from_secs(1));
+            assert_eq!(result, VersionResult::TimedOut);
             let child = fs::read_to_string(folder.path().join("server.child")).unwrap();
             let state = || fs::read_to_string(format!("/proc/{}/stat", child.trim())).unwrap_or_default();
             let begun = Instant::now();
-            // Gone, or dead and not yet reaped by its new parent.
+            // The child has either disappeared or become a zombie.
             while !(state().is_empty() || state().contains(") Z ")) {
                 assert!(begun.elapsed() < Duration::from_mins(1), "{}", state());
                 thread::sleep(POLL_INTERVAL);
@@ -187,11 +180,11 @@ mod tests {
     }
 
     #[test]
-    fn only_the_beginning_of_an_endless_answer_is_read() {
-        let said = match answer_of("exec yes", Duration::from_mins(1)).1 {
-            VersionAnswer::Ended { said, .. } => said,
-            VersionAnswer::Silent => String::new(),
+    fn endless_output_is_truncated() {
+        let output = match run_script("exec yes", Duration::from_mins(1)).1 {
+            VersionResult::Exited { output, .. } => output,
+            VersionResult::TimedOut => String::new(),
         };
-        assert_eq!(said.len() as u64, MAX_READ_BYTES);
+        assert_eq!(output.len() as u64, MAX_READ_BYTES);
     }
 }

@@ -1,4 +1,4 @@
-//! What is said of systems in general, on kinds that differ from the lab's node.
+//! Tests of generic system configuration, using the fake kinds.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use super::Presence;
@@ -7,7 +7,7 @@ use labctl_core::config::{Config, SystemConfig, SystemKinds as _, default_settin
 
 fn read(text: &str) -> Result<Config, Vec<(usize, usize, String)>> {
     parse(&format!("default = \"a\"\n{text}"), &|_| Err(std::io::ErrorKind::NotFound.into()), &FAKES)
-        .map_err(|found| found.into_iter().map(|one| (one.line, one.column, one.message)).collect())
+        .map_err(|found| found.into_iter().map(|problem| (problem.line, problem.column, problem.message)).collect())
 }
 
 /// The problems of a file as `line:column: message`.
@@ -35,26 +35,26 @@ fn an_experiment_names_a_kind_or_a_table_and_has_its_settings_resolved() {
         long.in_words(),
         "system long (chain): majority = false, most_followers = 50, program = \"chain-server\""
     );
-    // A table with the name of its kind needs to say no kind.
+    // A table named after its kind may omit `kind`.
     let own = system("[experiment.a]\nsystem = \"chain\"\n[system.chain]\nmost_followers = 5\n");
     assert_eq!(own.settings.parse::<ChainSettings>().unwrap().most_followers.get(), 5);
 }
 
 #[test]
-fn a_manifest_holds_the_settings_and_is_read_where_the_system_is_not_known() {
+fn settings_of_an_unknown_system_round_trip_through_json() {
     let text = "[experiment.a]\nsystem = \"long\"\n[system.long]\nkind = \"chain\"\nmost_followers = 50\n";
     let experiment = read(text).unwrap().experiments.into_values().next().unwrap();
     let json = serde_json::to_string(&experiment).unwrap();
     let expected = r#"{"system":{"name":"long","kind":"chain","settings":{"majority":false,"most_followers":50,"program":"chain-server"}},"quorums""#;
     assert!(json.starts_with(expected), "{json}");
     assert_eq!(serde_json::from_str::<labctl_core::config::Experiment>(&json).unwrap(), experiment);
-    // The list has no chain.
+    // `chain` is not a registered kind.
     let unknown = super::system_of(&experiment).unwrap_err().to_string();
     assert!(unknown.starts_with("unknown system long (chain); the supported systems are labnode"), "{unknown}");
 }
 
 #[test]
-fn what_the_capabilities_of_a_system_rule_out_is_told_with_its_place() {
+fn unsupported_settings_are_reported_with_their_location() {
     let text = "[experiment.a]\n\
                 system = \"chain\"\n\
                 backend = \"sim\"\n\
@@ -70,12 +70,12 @@ fn what_the_capabilities_of_a_system_rule_out_is_told_with_its_place() {
             "4:11: experiment.a.backend: chain cannot run in virtual time; backend must be \"auto\", \"compose\", \
              \"process\" or \"swarm\", not \"sim\"",
             "5:15: experiment.a.quorums: a chain acknowledges no write by itself; W must be at least 1",
-            "8:9: experiment.a.network.order: chain replicates one ordered log, so that a follower never has two writes to \
-             choose from; order must be \"arrival\" or left out, not \"version\"",
+            "8:9: experiment.a.network.order: chain replicates one ordered log, so writes never arrive out of order; \
+             order must be \"arrival\" or omitted, not \"version\"",
             "9:12: experiment.a.network.catch_up: chain brings its followers up to date by itself; catch_up must be \"off\" \
-             or left out, not \"snapshot\"",
-            "10:25: experiment.a.network.replication_timeout_s: the log of chain waits for a slow follower, and no copy is \
-             given up; leave replication_timeout_s out",
+             or omitted, not \"snapshot\"",
+            "10:25: experiment.a.network.replication_timeout_s: chain never abandons replication to a slow follower; \
+             remove replication_timeout_s",
         ]
     );
 }
@@ -93,15 +93,14 @@ fn a_system_that_waits_for_a_majority_has_no_other_quorum() {
     }
     assert_eq!(
         problems(&text("[2, 3]", 4)),
-        [
-            "4:15: experiment.a.quorums: raft waits for a majority, which with 4 followers is the leader and 2; quorums must \
-          be [2], not 3"
-        ]
+        ["4:15: experiment.a.quorums: raft waits for a majority, which is the leader plus 2 of the 4 followers; \
+             quorums must \
+          be [2], not 3"]
     );
 }
 
 #[test]
-fn only_a_leader_that_comes_back_empty_must_stay_away() {
+fn a_leader_without_durable_state_cannot_be_restarted() {
     let fault = |system: &str| {
         format!(
             "[experiment.a]\nsystem = \"{system}\"\n[[experiment.a.fault]]\nnode = \"leader\"\nkind = \"kill\"\nat = \
@@ -115,7 +114,7 @@ fn only_a_leader_that_comes_back_empty_must_stay_away() {
 }
 
 #[test]
-fn what_only_the_system_knows_is_told_where_it_stands() {
+fn system_specific_errors_have_a_location() {
     let table = "[system.short]\nkind = \"chain\"\nmost_followers = 2\n";
     let text = format!("[experiment.a]\nsystem = \"short\"\n{table}");
     assert_eq!(problems(&text), ["6:18: system.short.most_followers: the experiment has 5 followers, more than 2"]);
@@ -129,7 +128,7 @@ fn what_only_the_system_knows_is_told_where_it_stands() {
 }
 
 #[test]
-fn a_kind_that_needs_a_table_says_so_where_it_is_used_without() {
+fn a_missing_table_is_reported_at_the_system_key() {
     assert_eq!(
         problems("[experiment.a]\nsystem = \"remote\"\n"),
         ["3:10: system.remote.url is missing; it must be a text in quotes"]
@@ -139,7 +138,7 @@ fn a_kind_that_needs_a_table_says_so_where_it_is_used_without() {
 }
 
 #[test]
-fn a_slow_follower_of_a_log_is_waited_for() {
+fn log_replication_has_no_slow_follower_warning() {
     let far = "[experiment.a.network.follower.f1]\nextra_ms = 2500\n";
     let warned = |system: &str| read(&format!("[experiment.a]\nsystem = \"{system}\"\n{far}")).unwrap().warnings.len();
     assert_eq!((warned("labnode"), warned("chain")), (2, 0));
@@ -151,12 +150,11 @@ fn links_that_keep_order_cannot_be_independent() {
         let table = "[system.remote]\nurl = \"u\"\n";
         format!("[experiment.a]\nsystem = \"{system}\"\n[experiment.a.network]\nlink = \"{link}\"\n{table}")
     };
-    let only = "; link must be \"ordered\" or left out, not \"independent\"";
+    let only = "; link must be \"ordered\" or omitted, not \"independent\"";
     let log = format!("5:8: experiment.a.network.link: chain replicates one ordered log over one connection{only}");
     assert_eq!(problems(&text("chain", "independent")), [log]);
-    let proxied = format!(
-        "5:8: experiment.a.network.link: remote is delayed by proxies, which keep what passes through them in order{only}"
-    );
+    let proxied =
+        format!("5:8: experiment.a.network.link: remote is delayed by proxies, which preserve message order{only}");
     assert_eq!(problems(&text("remote", "independent")), [proxied]);
     for (system, link) in [("labnode", "independent"), ("labnode", "ordered"), ("chain", "ordered")] {
         assert!(read(&text(system, link)).is_ok(), "{system} {link}");
@@ -164,7 +162,7 @@ fn links_that_keep_order_cannot_be_independent() {
 }
 
 #[test]
-fn each_kind_says_what_this_machine_has_of_it() {
+fn each_kind_reports_whether_it_is_installed() {
     let presence = |name: &str| {
         let settings = default_settings(name, &FAKES).unwrap();
         FAKES.iter().find(|kind| kind.name() == name).unwrap().presence(&settings)

@@ -1,4 +1,4 @@
-//! The adapters of one session: a process for each request that is under way at once.
+//! A session's pool of adapter processes, with one process per concurrent request.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -9,130 +9,122 @@ use futures_util::future::try_join_all;
 use tokio::sync::{Mutex as AsyncMutex, Semaphore};
 
 use super::process::{Failure, Handle, Launch, Process};
-use super::protocol::{AdapterAnswer, Hello, Question, quoted};
+use super::protocol::{AdapterResponse, Hello, Operation, quoted};
 use labctl_core::model::{NodeId, ignore_poison};
 
-/// How long an adapter may take to answer `hello`.
+/// The timeout for the response to `hello`.
 const START_LIMIT: Duration = Duration::from_secs(20);
-/// The most processes that answer questions about nodes.
-const MAX_ASKED: usize = 8;
-/// How long all processes may take to end: longer than their supervisors give them.
+/// The maximum number of processes for control requests.
+const MAX_CONTROL_PROCESSES: usize = 8;
+/// How long to wait for all processes to exit. This exceeds their supervisors' grace period.
 const END_LIMIT: Duration = Duration::from_secs(15);
-/// How often they are looked at meanwhile.
 const POLL: Duration = Duration::from_millis(2);
 
-/// What a process is asked for. One that serves writes serves nothing else, so that no write waits for a question.
+/// The type of request that a process serves. Writes have dedicated processes, so they never wait for other requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// Writes: a process for each that is under way.
     Writes,
-    /// Reads of the load: likewise.
     Reads,
-    /// Questions about nodes.
-    Questions,
+    /// Dumps, readiness checks and other requests outside the workload.
+    Control,
 }
 
-/// The processes of one session. Dropping this ends them, and waits for that.
+/// The processes of one session. Dropping the pool stops them and waits for them to exit.
 #[derive(Debug)]
 pub(super) struct Adapters {
     launch: Launch,
     hello: Mutex<Hello>,
-    /// How many processes answer questions about nodes.
-    most_asked: usize,
-    /// Whether one process takes requests while it works on others.
+    /// The number of processes for control requests.
+    control_processes: usize,
+    /// Whether a single process handles concurrent requests.
     overlaps: bool,
     idle: Mutex<Vec<(Purpose, Arc<Process>)>>,
-    asked: Semaphore,
-    /// The only process, if it overlaps.
-    only: AsyncMutex<Option<Arc<Process>>>,
+    control_permits: Semaphore,
+    /// That single process, if `overlaps` is set.
+    shared: AsyncMutex<Option<Arc<Process>>>,
     handles: Mutex<Vec<Handle>>,
     version: OnceLock<String>,
 }
 
-/// A process while somebody asks it something.
-struct Taken<'a> {
+/// A process checked out for one request.
+struct Lease<'a> {
     adapters: &'a Adapters,
     purpose: Purpose,
     process: Arc<Process>,
-    is_sound: bool,
+    is_reusable: bool,
 }
 
 impl Adapters {
     pub(super) fn new(launch: Launch, hello: Hello, overlaps: bool) -> Self {
-        let most_asked = MAX_ASKED.min(hello.nodes.len());
+        let control_processes = MAX_CONTROL_PROCESSES.min(hello.nodes.len());
         Self {
             launch,
             overlaps,
             idle: Mutex::default(),
-            asked: Semaphore::new(most_asked),
-            most_asked,
+            control_permits: Semaphore::new(control_processes),
+            control_processes,
             hello: Mutex::new(hello),
-            only: AsyncMutex::default(),
+            shared: AsyncMutex::default(),
             handles: Mutex::default(),
             version: OnceLock::new(),
         }
     }
 
-    /// Asks a process something and waits for the answer.
-    ///
-    /// # Errors
-    /// When none comes within `limit`, or the process is broken. What the adapter calls an error is an answer.
-    pub(super) async fn ask(
+    /// Sends a request and waits for the response. Fails on a timeout or a protocol violation. An error reported by the
+    /// adapter counts as a response.
+    pub(super) async fn request(
         &self,
         purpose: Purpose,
-        question: &Question<'_>,
+        operation: &Operation<'_>,
         limit: Duration,
-    ) -> Result<AdapterAnswer, Failure> {
+    ) -> Result<AdapterResponse, Failure> {
         let _permit = match purpose {
-            Purpose::Questions => self.asked.acquire().await.ok(),
+            Purpose::Control => self.control_permits.acquire().await.ok(),
             Purpose::Writes | Purpose::Reads => None,
         };
-        let taken = self.take(purpose).await?;
-        let answered = taken.process.ask(question, limit).await;
+        let lease = self.take(purpose).await?;
+        let answered = lease.process.request(operation, limit).await;
         match answered {
-            Ok(_) => taken.give_back(),
-            Err(_) => drop(taken),
+            Ok(_) => lease.release(),
+            Err(_) => drop(lease),
         }
-        if matches!(answered, Err(Failure::Late(_))) && purpose == Purpose::Writes && !self.overlaps {
-            // Now, so that the next write need not wait for it.
+        if matches!(answered, Err(Failure::TimedOut(_))) && purpose == Purpose::Writes && !self.overlaps {
+            // Replace the killed process now, so that the next write's latency excludes its startup.
             let fresh = self.start().await?;
             self.keep(purpose, fresh);
         }
         answered
     }
 
-    /// Has a process for each question that may be asked at once.
-    ///
-    /// # Errors
-    /// When one does not start.
-    pub(super) async fn start_asked(&self) -> Result<(), Failure> {
+    /// Starts all processes for control requests in advance.
+    pub(super) async fn start_control_processes(&self) -> Result<(), Failure> {
         if self.overlaps {
             return Ok(());
         }
-        let all = (0..self.most_asked).map(|_| self.take(Purpose::Questions));
-        try_join_all(all).await?.into_iter().for_each(Taken::give_back);
+        let all = (0..self.control_processes).map(|_| self.take(Purpose::Control));
+        try_join_all(all).await?.into_iter().for_each(Lease::release);
         Ok(())
     }
 
-    /// The version of the store; empty if it tells none, or no process was started yet.
+    /// The store's version. Empty if the adapter reports none or has not started.
     pub(super) fn version(&self) -> String {
         self.version.get().cloned().unwrap_or_default()
     }
 
-    /// What the processes have printed on their standard error, one after the other.
-    pub(super) fn said(&self) -> String {
+    /// The standard error output of each process.
+    pub(super) fn stderr(&self) -> String {
         let handles = ignore_poison(self.handles.lock());
         let mut text = String::new();
         for (index, handle) in handles.iter().enumerate() {
-            let said = ignore_poison(handle.said.lock()).text();
-            if !said.is_empty() {
-                text.push_str(&format!("process {}:\n{}\n", index + 1, said.trim_end()));
+            let stderr = ignore_poison(handle.stderr.lock()).text();
+            if !stderr.is_empty() {
+                text.push_str(&format!("process {}:\n{}\n", index + 1, stderr.trim_end()));
             }
         }
         text
     }
 
-    /// Nodes listen here from now on: processes that were told otherwise are replaced.
+    /// Updates the node addresses and discards idle processes that have the old ones.
     pub(super) fn redirect(&self, addresses: BTreeMap<NodeId, String>) {
         let mut hello = ignore_poison(self.hello.lock());
         if hello.addresses != addresses {
@@ -141,18 +133,18 @@ impl Adapters {
         }
     }
 
-    /// Kills every process, and all that it has started.
+    /// Kills every process and its descendants.
     pub(super) fn kill(&self) {
         ignore_poison(self.handles.lock()).iter().for_each(Handle::kill);
     }
 
-    /// A process for one request.
-    async fn take(&self, purpose: Purpose) -> Result<Taken<'_>, Failure> {
+    /// Checks out a process, starting one if necessary.
+    async fn take(&self, purpose: Purpose) -> Result<Lease<'_>, Failure> {
         let process = if self.overlaps {
-            let mut only = self.only.lock().await;
-            match &*only {
+            let mut shared = self.shared.lock().await;
+            match &*shared {
                 Some(process) => Arc::clone(process),
-                None => Arc::clone(only.insert(self.start().await?)),
+                None => Arc::clone(shared.insert(self.start().await?)),
             }
         } else {
             match self.take_idle(purpose) {
@@ -160,12 +152,12 @@ impl Adapters {
                 None => self.start().await?,
             }
         };
-        Ok(Taken { adapters: self, purpose, process, is_sound: false })
+        Ok(Lease { adapters: self, purpose, process, is_reusable: false })
     }
 
     fn take_idle(&self, purpose: Purpose) -> Option<Arc<Process>> {
         let mut idle = ignore_poison(self.idle.lock());
-        let index = idle.iter().rposition(|(its, _)| *its == purpose)?;
+        let index = idle.iter().rposition(|(idle_purpose, _)| *idle_purpose == purpose)?;
         Some(idle.swap_remove(index).1)
     }
 
@@ -173,21 +165,21 @@ impl Adapters {
         ignore_poison(self.idle.lock()).push((purpose, process));
     }
 
-    /// Starts a process and tells it what is measured.
+    /// Starts a process and sends it `hello`.
     async fn start(&self) -> Result<Arc<Process>, Failure> {
         let started = self.launch.start();
         let process = started.map_err(|error| Failure::Broken(format!("its supervisor cannot be started: {error}")))?;
         ignore_poison(self.handles.lock()).push(process.handle.clone());
         let hello = ignore_poison(self.hello.lock()).clone();
-        let greeted = match process.ask(&Question::Hello(&hello), START_LIMIT).await {
-            Ok(answer) => match answer.error() {
-                None => answer.hello(),
+        let greeted = match process.request(&Operation::Hello(&hello), START_LIMIT).await {
+            Ok(response) => match response.error() {
+                None => response.hello(),
                 Some(error) => Err(Failure::Refused(error).to_string()),
             },
-            Err(Failure::Late(_)) => Err(silent(&process.handle)),
+            Err(Failure::TimedOut(_)) => Err(hello_timeout_message(&process.handle)),
             Err(failure) => Err(failure.to_string()),
         };
-        // One process speaks for all.
+        // The first process determines the reported version.
         let version = greeted.map_err(|why| {
             process.handle.kill();
             Failure::Broken(why)
@@ -197,25 +189,25 @@ impl Adapters {
     }
 }
 
-/// Why an adapter that does not greet may be silent.
-fn silent(handle: &Handle) -> String {
-    let said = ignore_poison(handle.said.lock()).last_words();
-    let said = said.map(|said| format!("; it said {}", quoted(&said))).unwrap_or_default();
+/// The error for an adapter that does not respond to `hello`.
+fn hello_timeout_message(handle: &Handle) -> String {
+    let stderr = ignore_poison(handle.stderr.lock()).last_message();
+    let stderr = stderr.map(|stderr| format!("; its last message was {}", quoted(&stderr))).unwrap_or_default();
     let limit_s = START_LIMIT.as_secs();
-    format!("it did not answer within {limit_s} s; an adapter flushes its output after each line{said}")
+    format!("it did not respond within {limit_s} s; an adapter must flush its output after each line{stderr}")
 }
 
-impl Taken<'_> {
-    /// Keeps the process for the next request.
-    fn give_back(mut self) {
-        self.is_sound = true;
+impl Lease<'_> {
+    /// Returns the process to the pool.
+    fn release(mut self) {
+        self.is_reusable = true;
     }
 }
 
-impl Drop for Taken<'_> {
-    /// Ends a process that owes an answer, unless others use it too.
+impl Drop for Lease<'_> {
+    /// Kills a process with an outstanding request, unless it is shared.
     fn drop(&mut self) {
-        match (self.adapters.overlaps, self.is_sound) {
+        match (self.adapters.overlaps, self.is_reusable) {
             (true, _) => {}
             (false, true) => self.adapters.keep(self.purpose, Arc::clone(&self.process)),
             (false, false) => self.process.handle.kill(),
@@ -224,17 +216,17 @@ impl Drop for Taken<'_> {
 }
 
 impl Drop for Adapters {
-    /// Closes the input of every process and waits for their ends; what does not end by itself its supervisor kills.
+    /// Closes every process's input and waits for it to exit. Its supervisor kills it if necessary.
     fn drop(&mut self) {
         ignore_poison(self.idle.get_mut()).clear();
-        *self.only.get_mut() = None;
+        *self.shared.get_mut() = None;
         let handles = ignore_poison(self.handles.get_mut());
         let deadline = Instant::now() + END_LIMIT;
         while Instant::now() < deadline && !handles.iter().all(Handle::has_ended) {
             thread::sleep(POLL);
         }
         if handles.iter().any(|handle| !handle.has_ended()) {
-            tracing::warn!("an adapter cannot be ended");
+            tracing::warn!("an adapter process did not exit");
         }
     }
 }

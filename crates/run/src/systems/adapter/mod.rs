@@ -1,5 +1,5 @@
-//! Adapters: programs of the user's own through which any store can be measured, whatever its client library.
-//! An adapter speaks JSON lines on its standard streams; docs/adapter.md tells the protocol.
+//! Adapters are user-supplied programs that connect labctl to any store through the store's own client library. They
+//! exchange JSON lines over standard input and output, as specified in docs/adapter.md.
 
 mod adapters;
 mod output;
@@ -24,14 +24,14 @@ use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, Unsuppor
 use labctl_core::model::{Capabilities, Dialer, Endpoints, Hosting, NodeId, NodeSpec, Quorum, SystemName};
 use labctl_core::programs::{find_program, is_path};
 
-/// The most writes at a time, each of which has a process of its own.
+/// The maximum write concurrency when each write needs its own process.
 const MAX_PROCESSES: u32 = 64;
-/// What a dump may have beside the keys and values of the plan.
+/// The size allowed for a dump in addition to its entries.
 const DUMP_MARGIN_BYTES: usize = 1 << 20;
-/// What a dump may have around each value.
+/// The size allowed for each dump entry in addition to its value.
 const ENTRY_BYTES: usize = 256;
 
-/// Adapters in the list of systems.
+/// The `adapter` system kind.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct AdapterKind;
 
@@ -50,7 +50,7 @@ impl SystemKind for AdapterKind {
         if experiment.backend.spans_machines() {
             unsupported.add(
                 "backend",
-                "an adapter runs on this machine, where it reaches no node of a swarm; take another backend",
+                "an adapter runs on this machine and cannot reach nodes on a swarm; use another backend",
             );
         }
         Some(Arc::new(Adapter { name: experiment.system.name.clone(), settings }))
@@ -60,20 +60,19 @@ impl SystemKind for AdapterKind {
         let folder = settings.folder();
         let settings: AdapterSettings = settings.parse().unwrap_or_default();
         let words = settings.session.words();
-        // A name is looked up on the path alone.
+        // A bare name is searched for only on `PATH`.
         let start_in = |program: &Path| is_path(program).then_some(folder);
         match words.first().map(Path::new).and_then(|program| find_program(program, start_in(program)).ok()) {
             Some(_) => Presence::Found(words.join(" ")),
             None => Presence::Missing {
                 what: format!("there is no program {}", words.first().map(String::as_str).unwrap_or_default()),
-                advice: "install it, or say another session; a relative path begins in the folder of experiments.toml"
-                    .to_owned(),
+                advice: "install it, or change the session setting; paths are relative to experiments.toml".to_owned(),
             },
         }
     }
 }
 
-/// Reports what an experiment asks for that cannot be done, or not where labctl starts no nodes.
+/// Reports unsupported experiment settings, most of which require labctl to start the nodes.
 fn check(settings: &AdapterSettings, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
     let (name, is_given) = (&experiment.system.name, settings.start.is_given());
     let is_started = is_given && !matches!(settings.start.hosting(experiment), Hosting::Running(_));
@@ -82,13 +81,14 @@ fn check(settings: &AdapterSettings, experiment: &Experiment, unsupported: &mut 
         let replication = Replication { dialer: settings.dialer, proxied: by_proxies };
         settings.start.check(&settings.environment, experiment, replication, unsupported);
     } else if !is_default(&settings.environment) {
-        let why = format!("these are variables of nodes that labctl starts, and there is no [system.{name}.start]");
+        let why = format!("environment applies to nodes that labctl starts, but there is no [system.{name}.start]");
         unsupported.add("system.environment", why);
     }
     if !is_started {
         if by_proxies && experiment.network.has_delays(experiment.followers.get()) {
             let why = format!(
-                "labctl does not start the nodes of {name}, so that no proxy stands between them; delays must be \"own\" \
+                "labctl does not start the nodes of {name}, so it cannot put proxies between them; delays must be \
+                 \"own\" \
                  in [system.{name}] if the adapter or its store delays messages, or the experiment's network must have \
                  delay = {{ kind = \"constant\", ms = 0 }}"
             );
@@ -96,15 +96,15 @@ fn check(settings: &AdapterSettings, experiment: &Experiment, unsupported: &mut 
         }
         for (index, fault) in experiment.faults.iter().enumerate() {
             let why =
-                format!("`{fault}`: labctl does not start the nodes of {name}, so it cannot break them; leave it out");
+                format!("`{fault}`: labctl does not start the nodes of {name}, so it cannot inject faults; remove it");
             unsupported.add(format!("fault[{index}]"), why);
         }
     }
     let concurrency = experiment.workload.concurrency.get();
     if !settings.overlap && concurrency > MAX_PROCESSES {
         let why = format!(
-            "each write that is under way has a process of its own; concurrency must be at most {MAX_PROCESSES}, or \
-             [system.{name}] overlap = true if the adapter takes several requests at once"
+            "each concurrent write needs its own process; concurrency must be at most {MAX_PROCESSES}, or \
+             [system.{name}] overlap = true if the adapter handles concurrent requests"
         );
         unsupported.add("workload.concurrency", why);
     }
@@ -118,7 +118,7 @@ struct Adapter {
 }
 
 impl Adapter {
-    /// What every process is told first.
+    /// The first message sent to every process.
     fn hello(&self, endpoints: &Endpoints, experiment: &Experiment, quorum: Quorum) -> Hello {
         let network = &experiment.network;
         let links =

@@ -1,4 +1,4 @@
-//! One running adapter: a child of `labctl supervise --session`, which ends with it all that it has started.
+//! One adapter process. It runs under `labctl supervise --session`, which also stops the adapter's descendants.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -15,28 +15,26 @@ use tokio::sync::{Mutex as AsyncMutex, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use super::output::{NoLine, Tail, next_line};
-use super::protocol::{AdapterAnswer, AdapterRequest, Question, quoted, shortened};
+use super::output::{LineError, Tail, next_line};
+use super::protocol::{AdapterRequest, AdapterResponse, Operation, quoted, shortened};
 use labctl_core::model::ignore_poison;
 
-/// How long the end of a process may stay unseen after the end of its output, and the end of its standard error.
-const END_NOTICE: Duration = Duration::from_secs(1);
-/// How often a process that is to end is looked at.
+/// After standard output closes, how long to wait for the exit status and then for the rest of standard error.
+const EXIT_GRACE: Duration = Duration::from_secs(1);
 const POLL: Duration = Duration::from_millis(5);
-/// The longest answer to anything but a dump.
+/// The maximum size of any response other than a dump.
 const MAX_LINE_BYTES: usize = 1 << 20;
 
-/// Why an adapter did not answer.
+/// A failed request to an adapter.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Failure {
-    /// It does not keep to the protocol, or has ended: nothing more can be measured through it.
+    /// The adapter exited or violated the protocol. This ends the session.
     #[error("{0}")]
     Broken(String),
-    /// It says nothing.
-    #[error("it did not answer within {} s", .0.as_secs_f64())]
-    Late(Duration),
-    /// It says itself that it could not do what it was asked.
-    #[error("it says {0:?}")]
+    #[error("it did not respond within {} s", .0.as_secs_f64())]
+    TimedOut(Duration),
+    /// The adapter responded with an error.
+    #[error("it reported {0:?}")]
     Refused(String),
 }
 
@@ -45,9 +43,9 @@ pub(super) enum Failure {
 pub(super) struct Launch {
     /// The program and its arguments.
     pub(super) command: Vec<String>,
-    /// Where it starts. Empty: where labctl runs.
+    /// The working directory. If empty, labctl's own is used.
     pub(super) folder: PathBuf,
-    /// The longest dump.
+    /// The maximum size of a dump response.
     pub(super) max_dump_bytes: usize,
 }
 
@@ -60,49 +58,47 @@ pub(super) struct Process {
     pub(super) handle: Handle,
 }
 
-/// A running adapter as those see it who have to end it.
+/// A handle for stopping an adapter and reading its standard error.
 #[derive(Debug, Clone)]
 pub(super) struct Handle {
     supervisor: Arc<Mutex<Child>>,
-    pub(super) said: Arc<Mutex<Tail>>,
+    pub(super) stderr: Arc<Mutex<Tail>>,
 }
 
-/// Requests under way.
+/// The requests in flight.
 #[derive(Debug, Default)]
 struct Exchange {
-    /// The longest answer, once a dump was asked for.
+    /// The raised response size limit, set once a dump has been requested.
     max_dump_bytes: usize,
-    /// The number of the next one.
+    /// The ID of the next request.
     next: u64,
-    waiting: BTreeMap<u64, oneshot::Sender<AdapterAnswer>>,
-    /// Requests whose caller has given up. Their answers may still come.
-    given_up: BTreeSet<u64>,
-    /// What has ended the exchange.
+    waiting: BTreeMap<u64, oneshot::Sender<AdapterResponse>>,
+    /// Requests that timed out or were cancelled. Their responses may still arrive.
+    abandoned: BTreeSet<u64>,
+    /// The fatal error, if any.
     failure: Option<String>,
 }
 
 impl Launch {
-    /// Starts an adapter; within a runtime.
-    ///
-    /// # Errors
-    /// When its supervisor cannot be started. What becomes of the adapter is told by its answers.
+    /// Starts an adapter. Must be called within a Tokio runtime. Fails only if the supervisor cannot start; a failure
+    /// of the adapter itself is reported by the first request.
     pub(super) fn start(&self) -> io::Result<Process> {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["supervise", "--session", "--"]).args(&self.command);
         if !self.folder.as_os_str().is_empty() {
             command.current_dir(&self.folder);
         }
-        // Python would keep its answers back until there are many.
+        // Otherwise Python buffers the responses.
         command.env("PYTHONUNBUFFERED", "1").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        // A Ctrl-C on the terminal is labctl's to handle.
+        // Use a separate process group, so that only labctl receives Ctrl-C.
         let mut supervisor = command.process_group(0).spawn()?;
         let no_stream = || io::Error::other("it has no streams");
         let input = ChildStdin::from_std(supervisor.stdin.take().ok_or_else(no_stream)?)?;
         let output = ChildStdout::from_std(supervisor.stdout.take().ok_or_else(no_stream)?)?;
         let errors = ChildStderr::from_std(supervisor.stderr.take().ok_or_else(no_stream)?)?;
-        let handle = Handle { supervisor: Arc::new(Mutex::new(supervisor)), said: Arc::default() };
+        let handle = Handle { supervisor: Arc::new(Mutex::new(supervisor)), stderr: Arc::default() };
         let exchange = Arc::<Mutex<Exchange>>::default();
-        let drained = tokio::spawn(Tail::drain(errors, Arc::clone(&handle.said)));
+        let drained = tokio::spawn(Tail::drain(errors, Arc::clone(&handle.stderr)));
         let reader = Reader { handle: handle.clone(), exchange: Arc::clone(&exchange) };
         tokio::spawn(reader.read(output, drained));
         Ok(Process { input: AsyncMutex::new(input), exchange, max_dump_bytes: self.max_dump_bytes, handle })
@@ -110,19 +106,16 @@ impl Launch {
 }
 
 impl Process {
-    /// Asks something and waits for the answer.
-    ///
-    /// # Errors
-    /// When none comes within `limit`, or the adapter is broken. What the adapter itself calls an error is an
-    /// answer.
-    pub(super) async fn ask(&self, question: &Question<'_>, limit: Duration) -> Result<AdapterAnswer, Failure> {
-        let (sender, answer) = oneshot::channel();
+    /// Sends a request and waits for the response. Fails on a timeout or a protocol violation. An error reported by the
+    /// adapter counts as a response.
+    pub(super) async fn request(&self, operation: &Operation<'_>, limit: Duration) -> Result<AdapterResponse, Failure> {
+        let (sender, response) = oneshot::channel();
         let id = {
             let mut exchange = ignore_poison(self.exchange.lock());
             if let Some(why) = &exchange.failure {
                 return Err(Failure::Broken(why.clone()));
             }
-            if matches!(question, Question::Dump { .. }) {
+            if matches!(operation, Operation::Dump { .. }) {
                 exchange.max_dump_bytes = self.max_dump_bytes;
             }
             let id = exchange.next;
@@ -130,28 +123,28 @@ impl Process {
             exchange.waiting.insert(id, sender);
             id
         };
-        // Also where the caller gives up first.
+        // The guard also covers cancellation of this future.
         let _waiting = Waiting { exchange: &self.exchange, id };
-        let mut line = serde_json::to_vec(&AdapterRequest { id, question })
-            .map_err(|error| Failure::Broken(format!("cannot ask it: {error}")))?;
+        let mut line = serde_json::to_vec(&AdapterRequest { id, operation })
+            .map_err(|error| Failure::Broken(format!("cannot encode the request: {error}")))?;
         line.push(b'\n');
         let exchanged = async {
-            // An adapter that has ended cannot be written to; its output says why.
+            // If the adapter has exited, the reader reports the cause.
             let _ = self.input.lock().await.write_all(&line).await;
-            answer.await
+            response.await
         };
         match timeout(limit, exchanged).await {
-            Ok(Ok(answer)) => Ok(answer),
+            Ok(Ok(response)) => Ok(response),
             Ok(Err(_)) => {
                 let why = ignore_poison(self.exchange.lock()).failure.clone();
-                Err(Failure::Broken(why.unwrap_or_else(|| "its answers cannot be read any more".to_owned())))
+                Err(Failure::Broken(why.unwrap_or_else(|| "its responses cannot be read any more".to_owned())))
             }
-            Err(_) => Err(Failure::Late(limit)),
+            Err(_) => Err(Failure::TimedOut(limit)),
         }
     }
 }
 
-/// A request that is given up when this is dropped, unless it was answered.
+/// Marks a request as abandoned if it is dropped before the response arrives.
 struct Waiting<'a> {
     exchange: &'a Mutex<Exchange>,
     id: u64,
@@ -161,32 +154,29 @@ impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         let mut exchange = ignore_poison(self.exchange.lock());
         if exchange.waiting.remove(&self.id).is_some() {
-            exchange.given_up.insert(self.id);
+            exchange.abandoned.insert(self.id);
         }
     }
 }
 
 impl Exchange {
-    /// Gives an answer to who waits for it.
-    ///
-    /// # Errors
-    /// If there was no such request.
-    fn answer(&mut self, answer: AdapterAnswer) -> Result<(), String> {
-        let id = answer.id;
+    /// Delivers a response to its caller. Fails if its ID matches no outstanding request.
+    fn response(&mut self, response: AdapterResponse) -> Result<(), String> {
+        let id = response.id;
         if let Some(waiting) = self.waiting.remove(&id) {
-            // Whoever asked may have given up at this moment.
-            let _ = waiting.send(answer);
+            // The caller may have just been cancelled.
+            let _ = waiting.send(response);
             return Ok(());
         }
-        match self.given_up.remove(&id) {
+        match self.abandoned.remove(&id) {
             true => Ok(()),
-            false if id < self.next => Err(format!("it answered request {id} twice")),
-            false => Err(format!("it answered request {id}, which was never made")),
+            false if id < self.next => Err(format!("it responded to request {id} twice")),
+            false => Err(format!("it responded to request {id}, which was never made")),
         }
     }
 }
 
-/// Reads an adapter's answers until it breaks or ends.
+/// Reads an adapter's responses until it exits or violates the protocol.
 struct Reader {
     handle: Handle,
     exchange: Arc<Mutex<Exchange>>,
@@ -202,10 +192,10 @@ impl Reader {
         let why = loop {
             let line = match next_line(&mut output, || self.max_line_bytes()).await {
                 Ok(line) => line,
-                Err(no_line) => break self.why_no_line(no_line, drained).await,
+                Err(no_line) => break self.describe_failure(no_line, drained).await,
             };
-            let answered =
-                AdapterAnswer::parse(&line).and_then(|answer| ignore_poison(self.exchange.lock()).answer(answer));
+            let answered = AdapterResponse::parse(&line)
+                .and_then(|response| ignore_poison(self.exchange.lock()).response(response));
             if let Err(why) = answered {
                 break why;
             }
@@ -215,36 +205,36 @@ impl Reader {
         exchange.waiting.clear();
     }
 
-    /// Why an adapter says nothing more.
-    async fn why_no_line(&self, no_line: NoLine, drained: JoinHandle<()>) -> String {
+    /// Describes why no more responses can be read.
+    async fn describe_failure(&self, no_line: LineError, drained: JoinHandle<()>) -> String {
         match no_line {
-            NoLine::TooLong(line) => {
+            LineError::TooLong(line) => {
                 let (limit, line) = (self.max_line_bytes() >> 20, String::from_utf8_lossy(&line));
                 format!("it wrote a line longer than {limit} MiB: {}", quoted(&line))
             }
-            NoLine::Unreadable(error) => format!("its answers cannot be read: {error}"),
-            NoLine::Ended(rest) => {
+            LineError::Unreadable(error) => format!("its responses cannot be read: {error}"),
+            LineError::Ended(rest) => {
                 let how = match self.exit_status().await {
                     Some(status) => {
-                        // What it said last may still be on its way.
-                        let _ = timeout(END_NOTICE, drained).await;
-                        format!("it ended ({status})")
+                        // Wait for the rest of standard error.
+                        let _ = timeout(EXIT_GRACE, drained).await;
+                        format!("it exited ({status})")
                     }
                     None => "it closed its standard output".to_owned(),
                 };
                 let rest = String::from_utf8_lossy(&rest);
-                let unended = if rest.trim().is_empty() { None } else { Some(shortened(&rest)) };
-                match ignore_poison(self.handle.said.lock()).last_words().or(unended) {
-                    Some(said) => format!("{how}; it said {}", quoted(&said)),
+                let partial_line = if rest.trim().is_empty() { None } else { Some(shortened(&rest)) };
+                match ignore_poison(self.handle.stderr.lock()).last_message().or(partial_line) {
+                    Some(stderr) => format!("{how}; its last message was {}", quoted(&stderr)),
                     None => how,
                 }
             }
         }
     }
 
-    /// How the adapter has ended. `None` if it runs on.
+    /// Describes the adapter's exit status, or returns `None` if it is still running.
     async fn exit_status(&self) -> Option<String> {
-        let deadline = Instant::now() + END_NOTICE;
+        let deadline = Instant::now() + EXIT_GRACE;
         loop {
             let ended = ignore_poison(self.handle.supervisor.lock()).try_wait();
             match ended {
@@ -256,8 +246,7 @@ impl Reader {
     }
 }
 
-/// How an adapter ended, by the exit code of its supervisor: it is the adapter's, or 128 and the number of the
-/// signal that has ended it.
+/// Describes a supervisor's exit code, which is either the adapter's code or 128 plus a signal number.
 fn status_text(code: Option<i32>) -> String {
     match code {
         Some(code @ 129..=192) => format!("killed by signal {}", code - 128),
@@ -267,16 +256,16 @@ fn status_text(code: Option<i32>) -> String {
 }
 
 impl Handle {
-    /// Whether the adapter, and all that it had started, has ended.
+    /// Whether the adapter and its descendants have exited.
     pub(super) fn has_ended(&self) -> bool {
-        // What cannot be asked any more is no child any more.
+        // An error means that the child no longer exists.
         !matches!(ignore_poison(self.supervisor.lock()).try_wait(), Ok(None))
     }
 
-    /// Has the adapter, and all that it has started, be killed.
+    /// Makes the supervisor kill the adapter and its descendants.
     pub(super) fn kill(&self) {
         let mut supervisor = ignore_poison(self.supervisor.lock());
-        // Until it was waited for, its id is not given out anew.
+        // The process ID cannot be reused until the child has been reaped.
         if let Ok(None) = supervisor.try_wait() {
             let _ = kill_process(Pid::from_child(&supervisor), Signal::TERM);
         }

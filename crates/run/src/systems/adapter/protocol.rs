@@ -1,4 +1,4 @@
-//! What labctl and an adapter say to each other, a line of JSON each.
+//! The adapter protocol: one line of JSON per request and per response.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,39 +14,37 @@ pub(super) const PROTOCOL: u64 = 1;
 /// How much of a line a message quotes, in characters.
 const QUOTED: usize = 120;
 
-/// One request.
 #[derive(Debug, Serialize)]
 pub(super) struct AdapterRequest<'a> {
-    /// By this number its answer is told apart from others.
+    /// The ID that the response must repeat.
     pub(super) id: u64,
-    /// What is asked.
     #[serde(flatten)]
-    pub(super) question: &'a Question<'a>,
+    pub(super) operation: &'a Operation<'a>,
 }
 
-/// What labctl asks.
+/// An operation and its arguments.
 #[derive(Debug, Serialize)]
 #[serde(tag = "op", rename_all = "snake_case")]
-pub(super) enum Question<'a> {
-    /// The first question to every process: what is measured.
+pub(super) enum Operation<'a> {
+    /// Describes the experiment. This is the first request to every process.
     Hello(&'a Hello),
-    /// Get ready for a run: empty the store, set the quorum. Asked once.
+    /// Empties the store and sets the quorum. Sent once per run.
     Prepare { quorum: u32 },
-    /// Set the quorum again: a node was started again since.
+    /// Sets the quorum again after a node has restarted.
     SetQuorum { node: NodeId, quorum: u32 },
-    /// Whether a node takes requests.
+    /// Checks whether a node accepts requests.
     Ready { node: NodeId },
-    /// Write a value.
+    /// Writes a value.
     Write { key: &'a str, value: &'a str, quorum: u32 },
-    /// Read a key from one node.
+    /// Reads a key from one node.
     Read { node: NodeId, key: &'a str },
-    /// Everything that one node holds.
+    /// Lists all entries on one node.
     Dump { node: NodeId },
-    /// How many copies are under way.
+    /// Counts the replication messages in flight.
     InFlight,
 }
 
-/// What every process is told first.
+/// The description of the experiment that every process receives first.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(super) struct Hello {
     /// The version of the protocol.
@@ -55,11 +53,11 @@ pub(super) struct Hello {
     pub(super) nodes: Vec<NodeId>,
     /// How many acknowledgements a write needs.
     pub(super) quorum: u32,
-    /// How long a write may take.
+    /// The write timeout.
     pub(super) request_timeout_s: f64,
-    /// How long one replication may take.
+    /// The timeout for replicating to one follower.
     pub(super) replication_timeout_s: f64,
-    /// The seed of everything random.
+    /// The experiment's random seed.
     pub(super) seed: u64,
     /// The delays that the store is to inject, by follower; empty if it injects none.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -72,14 +70,14 @@ pub(super) struct Hello {
 /// The delays that the store is to inject between the leader and one follower.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(super) struct InjectedDelays {
-    /// Of a write on its way there.
+    /// The delay from the leader to the follower.
     pub(super) write: Distribution,
-    /// Of an acknowledgement on its way back. `None`: it takes no time.
+    /// The delay of acknowledgements, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) ack: Option<Distribution>,
 }
 
-impl Question<'_> {
+impl Operation<'_> {
     pub(super) const fn name(&self) -> &'static str {
         match self {
             Self::Hello(_) => "hello",
@@ -93,7 +91,7 @@ impl Question<'_> {
         }
     }
 
-    /// The node that it is about.
+    /// The node that the operation addresses.
     pub(super) const fn node(&self) -> NodeId {
         match self {
             Self::SetQuorum { node, .. } | Self::Ready { node } | Self::Read { node, .. } | Self::Dump { node } => {
@@ -104,39 +102,36 @@ impl Question<'_> {
     }
 }
 
-/// One answer.
+/// A response whose fields have not been validated yet.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct AdapterAnswer {
-    /// The number of its request.
+pub(super) struct AdapterResponse {
+    /// The ID of the request.
     pub(super) id: u64,
     fields: Map<String, Value>,
 }
 
-impl fmt::Display for AdapterAnswer {
+impl fmt::Display for AdapterResponse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         Value::Object(self.fields.clone()).fmt(f)
     }
 }
 
-impl AdapterAnswer {
-    /// The answer in a line.
-    ///
-    /// # Errors
-    /// When it is no JSON object with an `id`; the reason quotes it.
+impl AdapterResponse {
+    /// Parses a line, which must be a JSON object with an `id`.
     pub(super) fn parse(line: &[u8]) -> Result<Self, String> {
         let text = String::from_utf8_lossy(line);
-        let not = |what: &str| format!("{what}: {}", quoted(&text));
+        let invalid = |what: &str| format!("{what}: {}", quoted(&text));
         let value: Value = serde_json::from_str(&text).map_err(|_| {
-            not("it wrote a line that is no JSON (standard output is for answers, standard error for all else)")
+            invalid("it wrote a line that is not JSON (standard output is for responses; log to standard error)")
         })?;
-        let Value::Object(fields) = value else { return Err(not("it wrote a line that is no JSON object")) };
+        let Value::Object(fields) = value else { return Err(invalid("it wrote a line that is not a JSON object")) };
         match fields.get("id").and_then(Value::as_u64) {
             Some(id) => Ok(Self { id, fields }),
-            None => Err(not("it wrote a line without the `id` of a request, a whole number")),
+            None => Err(invalid("it wrote a line without the `id` of a request, an integer")),
         }
     }
 
-    /// The error that it tells. `None` if it tells none.
+    /// The error that the adapter reported, if any.
     pub(super) fn error(&self) -> Option<String> {
         match self.fields.get("error") {
             None | Some(Value::Null) => None,
@@ -145,50 +140,41 @@ impl AdapterAnswer {
         }
     }
 
-    /// The store's version, as an answer to `hello` tells it.
-    ///
-    /// # Errors
-    /// When the adapter speaks another version of the protocol.
+    /// Checks the protocol version in a response to `hello`, and returns the store's version.
     pub(super) fn hello(&self) -> Result<String, String> {
         match self.fields.get("protocol").and_then(Value::as_u64) {
             Some(PROTOCOL) => {}
-            _ => return Err(self.must("protocol", &format!("{PROTOCOL}, the protocol of this labctl"))),
+            _ => return Err(self.field_error("protocol", &format!("{PROTOCOL}, the protocol of this labctl"))),
         }
         match self.fields.get("version") {
             None | Some(Value::Null) => Ok(String::new()),
             Some(Value::String(version)) => Ok(shortened(version)),
-            Some(_) => Err(self.must("version", "a text, or left out")),
+            Some(_) => Err(self.field_error("version", "a string or omitted")),
         }
     }
 
-    /// What became of a write. `counts_leader` says whether the leader is one of its acknowledgements.
-    ///
-    /// # Errors
-    /// When it does not say that.
+    /// Parses a response to `write`. `counts_leader` is true if `acks` includes the leader.
     pub(super) fn written(&self, reads_versions: bool, counts_leader: bool) -> Result<WriteAnswer, String> {
         let outcome = match self.fields.get("outcome") {
-            // An adapter that could not ask its store does not know what became of the write.
+            // An error without an outcome does not show whether the write was applied.
             None if self.error().is_some() => Some(WriteOutcome::Unknown),
             outcome => outcome.and_then(|outcome| serde_json::from_value(outcome.clone()).ok()),
         };
         let Some(outcome) = outcome else {
-            return Err(self.must("outcome", "\"ok\", \"failed\" or \"unknown\""));
+            return Err(self.field_error("outcome", "\"ok\", \"failed\" or \"unknown\""));
         };
         let acks = match self.fields.get("acks") {
             None | Some(Value::Null) => None,
             Some(acks) => match acks.as_u64().and_then(|acks| u32::try_from(acks).ok()) {
                 Some(acks) => Some(acks.saturating_sub(u32::from(counts_leader))),
-                None => return Err(self.must("acks", "a whole number, or left out")),
+                None => return Err(self.field_error("acks", "an integer or omitted")),
             },
         };
         let version = self.version(&self.fields, "version")?.filter(|_| reads_versions);
         Ok(WriteAnswer { outcome, version, acks, error: self.error(), ..WriteAnswer::ok() })
     }
 
-    /// The value that was read. `None` if the node does not have the key.
-    ///
-    /// # Errors
-    /// When it does not say that.
+    /// Parses a response to `read`. Returns `None` if the key is absent.
     pub(super) fn found(&self, reads_versions: bool) -> Result<Option<Found>, String> {
         match self.fields.get("value") {
             Some(Value::Null) => Ok(None),
@@ -196,31 +182,29 @@ impl AdapterAnswer {
                 let version = self.version_of(&self.fields, "version", reads_versions)?;
                 Ok(Some(Found { value: value.clone(), version }))
             }
-            _ => Err(self.must(
+            _ => Err(self.field_error(
                 "value",
-                "a text, or null where the node does not have the key (a system whose adapter cannot read has reads = \
+                "a string, or null if the node does not have the key (a system whose adapter cannot read has reads = \
                  false)",
             )),
         }
     }
 
-    /// Every key, its value and its version.
-    ///
-    /// # Errors
-    /// When it does not say that, or a key twice.
+    /// Parses a response to `dump`, rejecting duplicate keys.
     pub(super) fn entries(&self, reads_versions: bool) -> Result<BTreeMap<String, Found>, String> {
         let Some(Value::Array(entries)) = self.fields.get("entries") else {
-            return Err(self.must("entries", "a list of {\"key\", \"value\"}"));
+            return Err(self.field_error("entries", "a list of {\"key\", \"value\"}"));
         };
         let mut found = BTreeMap::new();
         for (index, entry) in entries.iter().enumerate() {
             let name = |field: &str| format!("entries[{index}].{field}");
             let text = |field: &str| {
                 let text = entry.get(field).and_then(Value::as_str).map(str::to_owned);
-                text.ok_or_else(|| self.must(&name(field), "a text"))
+                text.ok_or_else(|| self.field_error(&name(field), "a string"))
             };
             let (key, value) = (text("key")?, text("value")?);
-            let fields = entry.as_object().ok_or_else(|| self.must(&format!("entries[{index}]"), "an object"))?;
+            let fields =
+                entry.as_object().ok_or_else(|| self.field_error(&format!("entries[{index}]"), "an object"))?;
             let version = self.version_of(fields, &name("version"), reads_versions)?;
             if found.insert(key.clone(), Found { value, version }).is_some() {
                 return Err(format!("entries has the key {key:?} twice"));
@@ -229,13 +213,10 @@ impl AdapterAnswer {
         Ok(found)
     }
 
-    /// How many copies are under way, and to which followers none is.
-    ///
-    /// # Errors
-    /// When it does not say that.
+    /// Parses a response to `in_flight`.
     pub(super) fn pending(&self) -> Result<PendingCopies, String> {
         let Some(copies) = self.fields.get("copies").and_then(Value::as_u64) else {
-            return Err(self.must("copies", "a whole number"));
+            return Err(self.field_error("copies", "an integer"));
         };
         let unreachable = match self.fields.get("unreachable") {
             None | Some(Value::Null) => Some(Vec::new()),
@@ -243,15 +224,20 @@ impl AdapterAnswer {
         };
         match unreachable {
             Some(nodes) => Ok(PendingCopies { copies, unreachable: nodes.iter().map(ToString::to_string).collect() }),
-            None => Err(self.must("unreachable", "a list of followers, [\"f1\"], or left out")),
+            None => Err(self.field_error("unreachable", "a list of followers, [\"f1\"] or omitted")),
         }
     }
 
-    /// A version that has to be there if the system tells versions, and is not looked at if not.
-    fn version_of(&self, fields: &Map<String, Value>, name: &str, is_told: bool) -> Result<Option<Version>, String> {
+    /// Reads a version, which is required if the system has versions and ignored otherwise.
+    fn version_of(
+        &self,
+        fields: &Map<String, Value>,
+        name: &str,
+        has_versions: bool,
+    ) -> Result<Option<Version>, String> {
         match self.version(fields, name)? {
-            Some(version) => Ok(Some(version).filter(|_| is_told)),
-            None if is_told => Err(self.must(name, "a whole number, since the system has versions = true")),
+            Some(version) => Ok(Some(version).filter(|_| has_versions)),
+            None if has_versions => Err(self.field_error(name, "an integer, since the system has versions = true")),
             None => Ok(None),
         }
     }
@@ -261,23 +247,23 @@ impl AdapterAnswer {
             None | Some(Value::Null) => Ok(None),
             Some(version) => match version.as_u64() {
                 Some(version) => Ok(Some(Version::new(version))),
-                None => Err(self.must(name, "a whole number, or left out")),
+                None => Err(self.field_error(name, "an integer or omitted")),
             },
         }
     }
 
-    /// Why an answer says nothing, and the answer.
-    fn must(&self, name: &str, accepted: &str) -> String {
-        format!("{name} must be {accepted}; it answered {}", shortened(&self.to_string()))
+    /// The error for an invalid field, quoting the response.
+    fn field_error(&self, name: &str, accepted: &str) -> String {
+        format!("{name} must be {accepted}; the response was {}", shortened(&self.to_string()))
     }
 }
 
-/// A text in quotes, with its beginning if it is long.
+/// Truncates and quotes text for a message.
 pub(super) fn quoted(text: &str) -> String {
     format!("{:?}", shortened(text))
 }
 
-/// One line, or the beginning of one.
+/// Truncates text to one short line.
 pub(super) fn shortened(text: &str) -> String {
     let line = text.trim().replace(['\n', '\r'], " ");
     let mut short: String = line.chars().take(QUOTED).collect();

@@ -1,4 +1,4 @@
-//! Sessions with a store through adapters.
+//! The [`Session`] implementation for adapters.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 
 use super::adapters::{Adapters, Purpose};
 use super::process::Failure;
-use super::protocol::{AdapterAnswer, AdapterRequest, Question, shortened};
+use super::protocol::{AdapterRequest, AdapterResponse, Operation, shortened};
 use super::settings::AdapterSettings;
 use crate::systems::Clock;
 use crate::systems::delays::Quiet;
@@ -21,10 +21,10 @@ use crate::systems::session::{
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Micros, NodeId, QuorumControl, Settling, StoreDump, TimeSpan};
 
-/// How much longer than the store itself labctl waits for the answer to a write.
-const ANSWER_MARGIN: Duration = Duration::from_secs(2);
-/// How long the answer to anything else may take.
-const QUESTION_LIMIT: Duration = Duration::from_secs(10);
+/// How long labctl keeps waiting after the store's write timeout has expired.
+const RESPONSE_MARGIN: Duration = Duration::from_secs(2);
+/// The timeout for requests other than writes.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A session with the store behind an adapter.
 #[derive(Debug)]
@@ -33,16 +33,15 @@ pub(super) struct AdapterSession {
     settings: AdapterSettings,
     /// W as the store counts it.
     quorum: u32,
-    /// How long a write may take.
+    /// The store's write timeout.
     timeout: Duration,
-    /// How long dumps must stay equal until the run counts as settled.
     quiet: Quiet,
     clock: Clock,
-    /// What has ended the session.
+    /// The fatal error that ended the session, if any.
     failure: OnceLock<SessionError>,
 }
 
-/// Where nodes listen, if labctl knows it.
+/// The node addresses that labctl knows.
 pub(super) fn addresses(endpoints: &Endpoints) -> BTreeMap<NodeId, String> {
     let known = endpoints.addresses().filter(|(_, address)| !address.is_empty());
     known.map(|(node, address)| (node, address.to_owned())).collect()
@@ -71,120 +70,122 @@ impl AdapterSession {
         self.clock.now_us().into()
     }
 
-    /// The answer to a question as it came.
-    async fn answer_to(&self, purpose: Purpose, question: &Question<'_>) -> Result<AdapterAnswer, SessionError> {
+    /// Sends a request and returns the unvalidated response.
+    async fn exchange(&self, purpose: Purpose, operation: &Operation<'_>) -> Result<AdapterResponse, SessionError> {
         if let Some(failure) = self.failure.get() {
             return Err(failure.clone());
         }
-        let limit = if purpose == Purpose::Writes { self.timeout + ANSWER_MARGIN } else { QUESTION_LIMIT };
-        let answer = self.adapters.ask(purpose, question, limit).await;
-        answer.map_err(|failure| self.refuse(question, &failure))
+        let limit = if purpose == Purpose::Writes { self.timeout + RESPONSE_MARGIN } else { REQUEST_TIMEOUT };
+        let response = self.adapters.request(purpose, operation, limit).await;
+        response.map_err(|failure| self.session_error(operation, &failure))
     }
 
-    /// Asks a question that the adapter may refuse, and makes of the answer what `read` makes of it.
-    async fn ask<T>(
+    /// Sends a request and parses a successful response with `read`.
+    async fn request<T>(
         &self,
         purpose: Purpose,
-        question: Question<'_>,
-        read: impl FnOnce(&AdapterAnswer) -> Result<T, String>,
+        operation: Operation<'_>,
+        read: impl FnOnce(&AdapterResponse) -> Result<T, String>,
     ) -> Result<T, SessionError> {
-        let answer = self.answer_to(purpose, &question).await?;
-        match answer.error() {
-            Some(error) => Err(self.refuse(&question, &Failure::Refused(error))),
-            None => read(&answer).map_err(|why| self.refuse(&question, &Failure::Broken(why))),
+        let response = self.exchange(purpose, &operation).await?;
+        match response.error() {
+            Some(error) => Err(self.session_error(&operation, &Failure::Refused(error))),
+            None => read(&response).map_err(|why| self.session_error(&operation, &Failure::Broken(why))),
         }
     }
 
-    /// Why a question was not answered. What is broken ends the session.
-    fn refuse(&self, question: &Question<'_>, failure: &Failure) -> SessionError {
+    /// Converts a failure to a session error. A broken adapter also ends the session.
+    fn session_error(&self, operation: &Operation<'_>, failure: &Failure) -> SessionError {
         let command = self.settings.session.words().join(" ");
-        let error = SessionError::new(question.node(), question.name(), format!("the adapter `{command}`: {failure}"));
+        let error =
+            SessionError::new(operation.node(), operation.name(), format!("the adapter `{command}`: {failure}"));
         if matches!(failure, Failure::Broken(_)) {
             return self.failure.get_or_init(|| error.lasting()).clone();
         }
         error
     }
 
-    fn question_of<'a>(&self, write: &'a PlannedWrite) -> Question<'a> {
-        Question::Write { key: &write.key, value: &write.value, quorum: self.quorum }
+    fn write_operation<'a>(&self, write: &'a PlannedWrite) -> Operation<'a> {
+        Operation::Write { key: &write.key, value: &write.value, quorum: self.quorum }
     }
 
     async fn send(&self, write: &PlannedWrite) -> WriteAnswer {
-        let question = self.question_of(write);
+        let operation = self.write_operation(write);
         let AdapterSettings { versions, counts_leader, .. } = self.settings;
         let began = self.now();
-        let answered = self.answer_to(Purpose::Writes, &question).await.and_then(|answer| {
-            let written = answer.written(versions, counts_leader);
-            written.map_err(|why| self.refuse(&question, &Failure::Broken(why)))
+        let answered = self.exchange(Purpose::Writes, &operation).await.and_then(|response| {
+            let written = response.written(versions, counts_leader);
+            written.map_err(|why| self.session_error(&operation, &Failure::Broken(why)))
         });
         answered.unwrap_or_else(|error| WriteAnswer {
-            // Not when the process that takes the place of this one was there.
-            answered_us: Some(self.now().min(began + TimeSpan::from(self.timeout + ANSWER_MARGIN))),
+            // Exclude the time spent starting a replacement process.
+            answered_us: Some(self.now().min(began + TimeSpan::from(self.timeout + RESPONSE_MARGIN))),
             ..WriteAnswer::none(error.reason)
         })
     }
 
-    async fn held_by(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+    async fn dump_node(&self, node: NodeId) -> Result<StoreDump, SessionError> {
         let versions = self.settings.versions;
-        let entries = self.ask(Purpose::Questions, Question::Dump { node }, |answer| answer.entries(versions)).await?;
+        let entries =
+            self.request(Purpose::Control, Operation::Dump { node }, |response| response.entries(versions)).await?;
         let version = |(key, found): (&String, &Found)| Some((key.clone(), found.version?.get()));
         let versions = entries.iter().filter_map(version).collect();
         Ok(store_dump(node, entries.into_iter().map(|(key, found)| (key, found.value)).collect(), versions))
     }
 
-    /// Asks something and tells the request, the answer and what follows from it.
+    /// Sends a request and returns its details for `labctl probe`.
     async fn explained(&self, step: ProbeStep<'_>) -> Explained {
-        let (purpose, question) = match step {
-            ProbeStep::Ready(node) => (Purpose::Questions, Question::Ready { node }),
-            ProbeStep::Write(write) => (Purpose::Writes, self.question_of(write)),
-            ProbeStep::Read(node, key) => (Purpose::Reads, Question::Read { node, key }),
-            ProbeStep::Dump(node) => (Purpose::Questions, Question::Dump { node }),
+        let (purpose, operation) = match step {
+            ProbeStep::Ready(node) => (Purpose::Control, Operation::Ready { node }),
+            ProbeStep::Write(write) => (Purpose::Writes, self.write_operation(write)),
+            ProbeStep::Read(node, key) => (Purpose::Reads, Operation::Read { node, key }),
+            ProbeStep::Dump(node) => (Purpose::Control, Operation::Dump { node }),
         };
         let began = self.now();
-        let answered = self.answer_to(purpose, &question).await;
+        let answered = self.exchange(purpose, &operation).await;
         let latency_us = self.now().since(began);
-        let (answer, result) = match answered {
-            Ok(answer) => (answer.to_string(), self.meaning(&question, &answer)),
+        let (response, result) = match answered {
+            Ok(response) => (response.to_string(), self.meaning(&operation, &response)),
             Err(error) => (String::new(), Err(error.reason)),
         };
         Explained {
-            node: question.node(),
-            // What cannot be written as JSON cannot be asked either.
-            request: serde_json::to_string(&AdapterRequest { id: 0, question: &question }).unwrap_or_default(),
+            node: operation.node(),
+            // A serialization failure is already reported in `result`.
+            request: serde_json::to_string(&AdapterRequest { id: 0, operation: &operation }).unwrap_or_default(),
             headers: Vec::new(),
             body: None,
             status: None,
-            answer_bytes: answer.len(),
-            answer: shortened(&answer),
+            answer_bytes: response.len(),
+            answer: shortened(&response),
             latency_us,
             rules: Vec::new(),
             result,
         }
     }
 
-    /// What an answer means, in words.
-    fn meaning(&self, question: &Question<'_>, answer: &AdapterAnswer) -> Result<String, String> {
+    /// Summarizes a response.
+    fn meaning(&self, operation: &Operation<'_>, response: &AdapterResponse) -> Result<String, String> {
         let AdapterSettings { versions, counts_leader, .. } = self.settings;
-        if matches!(question, Question::Write { .. }) {
-            let written = answer.written(versions, counts_leader)?;
+        if matches!(operation, Operation::Write { .. }) {
+            let written = response.written(versions, counts_leader)?;
             return Ok(format!("{:?}", written.outcome).to_lowercase());
         }
-        if let Some(error) = answer.error() {
+        if let Some(error) = response.error() {
             return Err(error);
         }
-        match question {
-            Question::Read { .. } => match answer.found(versions)? {
+        match operation {
+            Operation::Read { .. } => match response.found(versions)? {
                 Some(found) => Ok(format!("{:?}", found.value)),
                 None => Ok("the node does not have the key".to_owned()),
             },
-            Question::Dump { .. } => Ok(format!("{} keys", answer.entries(versions)?.len())),
+            Operation::Dump { .. } => Ok(format!("{} keys", response.entries(versions)?.len())),
             _ => Ok("ready".to_owned()),
         }
     }
 }
 
 impl Drop for AdapterSession {
-    /// A broken adapter has no time to end by itself.
+    /// Kills a broken adapter without waiting for it to exit.
     fn drop(&mut self) {
         if self.failure.get().is_some() {
             self.adapters.kill();
@@ -199,43 +200,43 @@ impl Session for AdapterSession {
 
     fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
         if !self.settings.reads {
-            let error = SessionError::new(node, "read", "its table says reads = false");
+            let error = SessionError::new(node, "read", "the system is configured with reads = false");
             return std::future::ready(Err(error)).boxed();
         }
         let versions = self.settings.versions;
-        let question = Question::Read { node, key };
-        self.ask(Purpose::Reads, question, move |answer| answer.found(versions)).boxed()
+        let operation = Operation::Read { node, key };
+        self.request(Purpose::Reads, operation, move |response| response.found(versions)).boxed()
     }
 
     fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
-        self.held_by(node).boxed()
+        self.dump_node(node).boxed()
     }
 
     fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        // The load asks the leader as often at once as it writes, so that no write has to wait for a process.
-        let purpose = if node.is_leader() { Purpose::Writes } else { Purpose::Questions };
-        self.ask(purpose, Question::Ready { node }, |_| Ok(())).boxed()
+        // Warm-up sends one readiness check per concurrent write, which starts the write processes in advance.
+        let purpose = if node.is_leader() { Purpose::Writes } else { Purpose::Control };
+        self.request(purpose, Operation::Ready { node }, |_| Ok(())).boxed()
     }
 
     fn prepare(&self) -> SessionFuture<'_, ()> {
         let prepared = async move {
-            let question = Question::Prepare { quorum: self.quorum };
-            self.ask(Purpose::Questions, question, |_| Ok(())).await?;
-            let started = self.adapters.start_asked().await;
-            started.map_err(|failure| self.refuse(&Question::Ready { node: NodeId::Leader }, &failure))
+            let operation = Operation::Prepare { quorum: self.quorum };
+            self.request(Purpose::Control, operation, |_| Ok(())).await?;
+            let started = self.adapters.start_control_processes().await;
+            started.map_err(|failure| self.session_error(&Operation::Ready { node: NodeId::Leader }, &failure))
         };
         prepared.boxed()
     }
 
     fn restarted(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        let told = async move {
+        let reconfigure = async move {
             if self.settings.quorum != QuorumControl::ByRequest {
                 return Ok(());
             }
-            let question = Question::SetQuorum { node, quorum: self.quorum };
-            self.ask(Purpose::Questions, question, |_| Ok(())).await
+            let operation = Operation::SetQuorum { node, quorum: self.quorum };
+            self.request(Purpose::Control, operation, |_| Ok(())).await
         };
-        told.boxed()
+        reconfigure.boxed()
     }
 
     fn failure(&self) -> Option<SessionError> {
@@ -251,7 +252,7 @@ impl Session for AdapterSession {
     }
 
     fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
-        self.ask(Purpose::Questions, Question::InFlight, AdapterAnswer::pending).boxed()
+        self.request(Purpose::Control, Operation::InFlight, AdapterResponse::pending).boxed()
     }
 
     fn settle_limits(&self) -> SettleLimits {
@@ -274,8 +275,8 @@ impl Session for AdapterSession {
     }
 
     fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
-        let said = self.adapters.said();
-        let notes = if said.is_empty() { BTreeMap::new() } else { BTreeMap::from([("adapter".to_owned(), said)]) };
+        let stderr = self.adapters.stderr();
+        let notes = if stderr.is_empty() { BTreeMap::new() } else { BTreeMap::from([("adapter".to_owned(), stderr)]) };
         std::future::ready(notes).boxed()
     }
 }

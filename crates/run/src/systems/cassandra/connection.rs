@@ -1,4 +1,4 @@
-//! One connection to one node: no driver, which would ask others as well.
+//! A direct connection to one node. A driver is not used because it would also route requests to other nodes.
 
 use std::io;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::frame::{CqlAnswer, CqlRefusal, HEADER_BYTES, MAX_BODY_BYTES, Row, Statement, answer, header, startup};
+use super::frame::{CqlRefusal, CqlReply, HEADER_BYTES, MAX_BODY_BYTES, Row, Statement, answer, header, startup};
 
 /// A connection that carries one request at a time.
 #[derive(Debug)]
@@ -15,65 +15,59 @@ pub(super) struct CqlConnection {
     stream: TcpStream,
 }
 
-/// Why there is no connection, or no answer.
+/// A failed connection attempt or request.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CqlError {
-    /// It takes no connections, so it was not asked.
+    /// The connection failed, so the request was not sent.
     #[error(transparent)]
     Unreachable(io::Error),
     #[error(transparent)]
     Broken(#[from] io::Error),
-    #[error("no answer within {} s", .0.as_secs_f64())]
-    Silent(Duration),
+    #[error("no response within {} s", .0.as_secs_f64())]
+    TimedOut(Duration),
     #[error(transparent)]
     Refused(#[from] CqlRefusal),
-    #[error(
-        "the server wants a password; labctl starts its servers without one: use an image or a program that sets none"
-    )]
+    #[error("the server requires a password, but labctl connects without one; use an image or program that sets none")]
     WantsPassword,
-    #[error("an answer that is none of the protocol's version 4; is this Cassandra?")]
+    #[error("the response is not valid in native protocol version 4; is this Cassandra?")]
     Unreadable,
 }
 
 impl CqlError {
-    /// Whether the server itself has answered, so that the connection is still of use.
-    pub(super) const fn is_an_answer(&self) -> bool {
+    /// Whether the error is a reply from the server, in which case the connection remains usable.
+    pub(super) const fn is_server_error(&self) -> bool {
         matches!(self, Self::Refused(_))
     }
 }
 
 impl CqlConnection {
-    /// Connects to the server at `HOST:PORT`.
-    ///
-    /// # Errors
-    /// When it does not answer within `limit`, or does not let labctl in.
-    pub(super) async fn to(address: &str, limit: Duration) -> Result<Self, CqlError> {
+    /// Connects to the server at `HOST:PORT` and completes the handshake within `limit`.
+    pub(super) async fn open(address: &str, limit: Duration) -> Result<Self, CqlError> {
         let connect = async {
             let stream = TcpStream::connect(address).await.map_err(CqlError::Unreachable)?;
             stream.set_nodelay(true)?;
             let mut connection = Self { stream };
             match connection.exchange(&startup()).await? {
-                CqlAnswer::Ready => Ok(connection),
-                CqlAnswer::Authenticate => Err(CqlError::WantsPassword),
-                CqlAnswer::Refused(refusal) => Err(refusal.into()),
-                CqlAnswer::Rows(_) => Err(CqlError::Unreadable),
+                CqlReply::Ready => Ok(connection),
+                CqlReply::Authenticate => Err(CqlError::WantsPassword),
+                CqlReply::Refused(refusal) => Err(refusal.into()),
+                CqlReply::Rows(_) => Err(CqlError::Unreadable),
             }
         };
-        timeout(limit, connect).await.map_err(|_| CqlError::Silent(limit))?
+        timeout(limit, connect).await.map_err(|_| CqlError::TimedOut(limit))?
     }
 
-    /// The rows with which the server answers a statement within `limit`. After any error that is no answer the connection is of no
-    /// more use.
-    pub(super) async fn ask(&mut self, statement: &Statement<'_>, limit: Duration) -> Result<Vec<Row>, CqlError> {
+    /// Executes a statement. The connection must be discarded after any error other than a server error.
+    pub(super) async fn execute(&mut self, statement: &Statement<'_>, limit: Duration) -> Result<Vec<Row>, CqlError> {
         let request = statement.request();
-        match timeout(limit, self.exchange(&request)).await.map_err(|_| CqlError::Silent(limit))?? {
-            CqlAnswer::Rows(rows) => Ok(rows),
-            CqlAnswer::Refused(refusal) => Err(refusal.into()),
-            CqlAnswer::Ready | CqlAnswer::Authenticate => Err(CqlError::Unreadable),
+        match timeout(limit, self.exchange(&request)).await.map_err(|_| CqlError::TimedOut(limit))?? {
+            CqlReply::Rows(rows) => Ok(rows),
+            CqlReply::Refused(refusal) => Err(refusal.into()),
+            CqlReply::Ready | CqlReply::Authenticate => Err(CqlError::Unreadable),
         }
     }
 
-    async fn exchange(&mut self, request: &[u8]) -> Result<CqlAnswer, CqlError> {
+    async fn exchange(&mut self, request: &[u8]) -> Result<CqlReply, CqlError> {
         self.stream.write_all(request).await?;
         let mut head = [0; HEADER_BYTES];
         self.stream.read_exact(&mut head).await?;

@@ -9,7 +9,7 @@ use super::frame::{Row, Statement};
 use labctl_core::model::{Endpoints, NodeId, ignore_poison};
 
 /// How long it may take to connect.
-const CONNECT_LIMIT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Connections to each node, of which each carries one request at a time.
 #[derive(Debug)]
@@ -24,7 +24,7 @@ impl Connections {
     }
 
     /// The rows with which a node answers within `limit`.
-    pub(super) async fn ask(
+    pub(super) async fn execute(
         &self,
         node: NodeId,
         statement: &Statement<'_>,
@@ -35,14 +35,14 @@ impl Connections {
             Some(connection) => connection,
             None => self.connect(node).await?,
         };
-        let answer = connection.ask(statement, limit).await;
+        let answer = connection.execute(statement, limit).await;
         match &answer {
             Err(CqlError::Broken(_)) => {
                 // So are the others, if the node has died.
                 ignore_poison(self.idle.lock()).remove(&node);
             }
             // The answer may still come.
-            Err(error) if !error.is_an_answer() => {}
+            Err(error) if !error.is_server_error() => {}
             Ok(_) | Err(_) => self.keep(node, connection),
         }
         answer
@@ -67,6 +67,6 @@ impl Connections {
 
     async fn connect(&self, node: NodeId) -> Result<CqlConnection, CqlError> {
         let address = ignore_poison(self.addresses.lock()).get(&node).cloned().unwrap_or_default();
-        CqlConnection::to(&address, CONNECT_LIMIT).await
+        CqlConnection::open(&address, CONNECT_TIMEOUT).await
     }
 }

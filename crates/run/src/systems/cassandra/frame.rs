@@ -1,12 +1,11 @@
-//! Frames of Cassandra's native protocol, version 4 (`native_protocol_v4.spec` in its repository), as far as labctl needs them.
+//! The subset of Cassandra's native protocol that labctl needs, following `native_protocol_v4.spec`.
 
 use super::level::Level;
 
-/// The version of a request. That of an answer has the highest bit set as well.
+/// The protocol version in a request. Responses also set the highest bit.
 const VERSION: u8 = 4;
-/// Bytes before the body.
 pub(super) const HEADER_BYTES: usize = 9;
-/// The greatest body that the protocol allows.
+/// The largest body that the protocol allows.
 pub(super) const MAX_BODY_BYTES: usize = 256 * 1024 * 1024;
 
 const STARTUP: u8 = 0x01;
@@ -15,10 +14,10 @@ const ERROR: u8 = 0x00;
 const READY: u8 = 0x02;
 const AUTHENTICATE: u8 = 0x03;
 const RESULT: u8 = 0x08;
-/// A result of this kind has rows.
+/// The result kind that contains rows.
 const ROWS: i32 = 2;
 
-/// The first request of a connection.
+/// The first request on a connection.
 pub(super) fn startup() -> Vec<u8> {
     let mut body = 1_u16.to_be_bytes().to_vec();
     for text in ["CQL_VERSION", "3.0.0"] {
@@ -27,13 +26,13 @@ pub(super) fn startup() -> Vec<u8> {
     request(STARTUP, &body)
 }
 
-/// A statement and its values, each of them text.
+/// A statement and its bound values, all of type `text`.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Statement<'a> {
     pub(super) text: &'a str,
     pub(super) values: &'a [&'a str],
     pub(super) level: Level,
-    /// The time of the write, in microseconds since 1970. `None`: the coordinator's.
+    /// The write timestamp in microseconds since the Unix epoch. `None` lets the coordinator assign it.
     pub(super) written_us: Option<i64>,
 }
 
@@ -56,7 +55,7 @@ impl Statement<'_> {
 
 fn request(opcode: u8, body: &[u8]) -> Vec<u8> {
     let length = u32::try_from(body.len()).unwrap_or(u32::MAX).to_be_bytes();
-    // No flags, and stream 0: a connection has one request under way.
+    // No flags are set. The stream ID is always 0, because only one request is in flight per connection.
     [&[VERSION, 0, 0, 0, opcode][..], &length, body].concat()
 }
 
@@ -70,34 +69,33 @@ fn put_long_string(body: &mut Vec<u8>, text: &str) {
     body.extend(text.as_bytes());
 }
 
-/// What an answer's header says: its opcode, and the length of its body.
+/// Parses a response header into its opcode and body length.
 pub(super) fn header(bytes: [u8; HEADER_BYTES]) -> (u8, usize) {
     let [_, _, _, _, opcode, a, b, c, d] = bytes;
     (opcode, u32::from_be_bytes([a, b, c, d]) as usize)
 }
 
-/// A row of a result: what each column holds, if anything.
+/// The column values of one row, with `None` for null.
 pub(super) type Row = Vec<Option<Vec<u8>>>;
 
-/// What a server answers.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum CqlAnswer {
-    /// It takes requests.
+pub(super) enum CqlReply {
+    /// The handshake succeeded.
     Ready,
-    /// It wants a password.
+    /// The server requires authentication.
     Authenticate,
-    /// It has done what was asked.
+    /// The statement succeeded.
     Rows(Vec<Row>),
     Refused(CqlRefusal),
 }
 
-/// Why a server has not done what was asked.
+/// An error response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub(super) struct CqlRefusal {
     code: i32,
     pub(super) message: String,
-    /// How many replicas had acknowledged the write when its time was over. `None` if it was refused for another reason.
+    /// For a write timeout, the number of replicas that had acknowledged the write.
     pub(super) acknowledged: Option<u32>,
 }
 
@@ -105,34 +103,34 @@ impl CqlRefusal {
     const UNAVAILABLE: i32 = 0x1000;
     const WRITE_TIMEOUT: i32 = 0x1100;
 
-    /// Whether too few replicas are alive for the level, so that the write went to none.
+    /// Whether too few replicas were alive for the consistency level, so that the write was not attempted.
     pub(super) const fn is_unavailable(&self) -> bool {
         self.code == Self::UNAVAILABLE
     }
 
     fn read(body: &mut Body<'_>) -> Option<Self> {
         let (code, message) = (body.int()?, body.string()?);
-        // After the level.
+        // The count follows the consistency level.
         let acknowledged = if code == Self::WRITE_TIMEOUT { body.short().and_then(|_| body.int()) } else { None };
         let acknowledged = acknowledged.and_then(|replicas| u32::try_from(replicas).ok());
         Some(Self { code, message, acknowledged })
     }
 }
 
-/// Reads the body of an answer. `None` if it is not as the protocol has it.
-pub(super) fn answer(opcode: u8, body: &[u8]) -> Option<CqlAnswer> {
+/// Parses a response body. Returns `None` if it is malformed.
+pub(super) fn answer(opcode: u8, body: &[u8]) -> Option<CqlReply> {
     let mut body = Body(body);
     match opcode {
-        READY => Some(CqlAnswer::Ready),
-        AUTHENTICATE => Some(CqlAnswer::Authenticate),
-        ERROR => CqlRefusal::read(&mut body).map(CqlAnswer::Refused),
-        RESULT if body.int()? == ROWS => body.rows().map(CqlAnswer::Rows),
-        RESULT => Some(CqlAnswer::Rows(Vec::new())),
+        READY => Some(CqlReply::Ready),
+        AUTHENTICATE => Some(CqlReply::Authenticate),
+        ERROR => CqlRefusal::read(&mut body).map(CqlReply::Refused),
+        RESULT if body.int()? == ROWS => body.rows().map(CqlReply::Rows),
+        RESULT => Some(CqlReply::Rows(Vec::new())),
         _ => None,
     }
 }
 
-/// What is left of a body.
+/// The unread part of a body.
 struct Body<'a>(&'a [u8]);
 
 impl<'a> Body<'a> {
@@ -155,7 +153,7 @@ impl<'a> Body<'a> {
         Some(String::from_utf8_lossy(self.take(length.into())?).into_owned())
     }
 
-    /// The value of a column. One of negative length is none.
+    /// Reads a column value. A negative length means null.
     fn value(&mut self) -> Option<Option<Vec<u8>>> {
         match usize::try_from(self.int()?) {
             Ok(length) => Some(Some(self.take(length)?.to_vec())),
@@ -163,22 +161,22 @@ impl<'a> Body<'a> {
         }
     }
 
-    /// The rows of a result, after what is said of their columns.
+    /// Skips the column metadata and reads the rows.
     fn rows(&mut self) -> Option<Vec<Row>> {
-        const IS_OF_ONE_TABLE: i32 = 0x01;
-        const HAS_NO_COLUMNS: i32 = 0x04;
+        const GLOBAL_TABLES_SPEC: i32 = 0x01;
+        const NO_METADATA: i32 = 0x04;
         let (flags, columns) = (self.int()?, usize::try_from(self.int()?).ok()?);
-        if flags & HAS_NO_COLUMNS == 0 {
+        if flags & NO_METADATA == 0 {
             let skip_table = |body: &mut Self| body.string().and_then(|_| body.string());
-            if flags & IS_OF_ONE_TABLE != 0 {
+            if flags & GLOBAL_TABLES_SPEC != 0 {
                 skip_table(self)?;
             }
             for _ in 0..columns {
-                if flags & IS_OF_ONE_TABLE == 0 {
+                if flags & GLOBAL_TABLES_SPEC == 0 {
                     skip_table(self)?;
                 }
                 self.string()?;
-                // labctl asks for columns of plain types alone: nothing follows their numbers.
+                // labctl selects only primitive types, whose type IDs have no parameters.
                 self.short()?;
             }
         }
@@ -208,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_are_read_past_their_columns() {
+    fn column_metadata_is_skipped() {
         let body = [
             &[0, 0, 0, 2, 0, 0, 0, 1, 0, 0, 0, 2, 0, 1][..],
             b"s\0\x01t\0\x01a\0\x0d\0\x01b\0\x02",
@@ -217,17 +215,17 @@ mod tests {
             &[255, 255, 255, 255],
         ]
         .concat();
-        assert_eq!(answer(RESULT, &body), Some(CqlAnswer::Rows(vec![vec![Some(b"hi".to_vec()), None]])));
+        assert_eq!(answer(RESULT, &body), Some(CqlReply::Rows(vec![vec![Some(b"hi".to_vec()), None]])));
         assert_eq!(answer(RESULT, &body[..body.len() - 1]), None, "cut off");
-        assert_eq!(answer(RESULT, &[0, 0, 0, 1]), Some(CqlAnswer::Rows(Vec::new())));
+        assert_eq!(answer(RESULT, &[0, 0, 0, 1]), Some(CqlReply::Rows(Vec::new())));
     }
 
     #[test]
-    fn a_timeout_says_how_many_had_the_write() {
+    fn a_write_timeout_reports_the_acknowledgement_count() {
         let refusal = |code: u16, rest: &[u8]| {
             let body = [&[0, 0][..], &code.to_be_bytes(), &[0, 2], b"no", rest].concat();
             match answer(ERROR, &body) {
-                Some(CqlAnswer::Refused(refusal)) => Some((refusal.is_unavailable(), refusal.acknowledged)),
+                Some(CqlReply::Refused(refusal)) => Some((refusal.is_unavailable(), refusal.acknowledged)),
                 _ => None,
             }
         };

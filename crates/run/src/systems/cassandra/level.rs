@@ -2,7 +2,7 @@
 
 use labctl_core::model::{Followers, Quorum};
 
-/// A consistency level that waits for a number of replicas, the coordinator's own among them.
+/// A consistency level. The replica count includes the coordinator's own replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Level {
     One,
@@ -13,9 +13,8 @@ pub(super) enum Level {
 }
 
 impl Level {
-    /// The level that waits for W followers beside the coordinator, or for W + 1 replicas whichever they are. `None` if no level
-    /// means that number.
-    pub(super) fn of(quorum: Quorum, followers: Followers) -> Option<Self> {
+    /// The level that waits for W + 1 replicas, or `None` if there is no such level.
+    pub(super) fn for_quorum(quorum: Quorum, followers: Followers) -> Option<Self> {
         let (awaited, all) = (quorum.get() + 1, followers.get() + 1);
         Some(match awaited {
             1 => Self::One,
@@ -27,7 +26,7 @@ impl Level {
         })
     }
 
-    /// Its number in the protocol.
+    /// The level's code in the native protocol.
     pub(super) const fn code(self) -> u16 {
         match self {
             Self::One => 1,
@@ -47,7 +46,7 @@ mod tests {
     #[test]
     fn each_level_is_a_number_of_replicas() {
         let levels = |followers: i64| -> Vec<Option<Level>> {
-            let level = |w: i64| Level::of(w.try_into().unwrap(), followers.try_into().unwrap());
+            let level = |w: i64| Level::for_quorum(w.try_into().unwrap(), followers.try_into().unwrap());
             (0..=followers).map(level).collect()
         };
         assert_eq!(levels(1), [Some(Level::One), Some(Level::All)]);

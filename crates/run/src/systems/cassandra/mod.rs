@@ -1,4 +1,4 @@
-//! Cassandra: the leader coordinates, and every node holds a copy; writes wait for W + 1 of all replicas.
+//! Cassandra. Every node is a replica, the node named `leader` coordinates, and writes wait for W + 1 replicas.
 
 mod connection;
 mod connections;

@@ -1,4 +1,4 @@
-//! Cassandra as a system under test: its nodes, and what they let be seen.
+//! Cassandra's node configuration and capabilities.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use super::level::Level;
 use super::session::CassandraSession;
 use super::settings::{CassandraSettings, CommitlogSync};
 use crate::systems::Clock;
-use crate::systems::server_program::{line_with, said_version};
+use crate::systems::server_program::{line_with, version_output};
 use crate::systems::session::{Session, SessionError};
 use crate::systems::traits::{Presence, System, SystemKind};
 use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings};
@@ -20,26 +20,25 @@ use labctl_core::model::{
     StopRequest, Storage, SystemName, Text,
 };
 
-/// The name of the kind.
 const NAME: &str = "cassandra";
-/// The oldest version: it is the first whose settings have units, as labctl writes them.
-const OLDEST: (u64, u64) = (4, 1);
-/// How long a program may take to say its version: it starts Java for that.
-const VERSION_LIMIT: Duration = Duration::from_secs(30);
-/// How long a node may take until it listens, beside others on two processors.
-const START_LIMIT: Duration = Duration::from_mins(3);
-/// How long a node may take to end: it writes down what it has in memory.
-const STOP_LIMIT: Duration = Duration::from_secs(10);
-/// The port for clients of a node in a container.
+/// The first version that accepts settings with units, such as `1000ms`.
+const MIN_VERSION: (u64, u64) = (4, 1);
+/// Printing the version starts a JVM.
+const VERSION_TIMEOUT: Duration = Duration::from_secs(30);
+/// Allows for several nodes starting concurrently on two CPU cores.
+const START_TIMEOUT: Duration = Duration::from_mins(3);
+/// Allows for flushing the memtables.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+/// The client port inside a container.
 const PORT: u16 = 9042;
-/// Where images of Cassandra keep their data, in a folder that belongs to their user.
+/// The directory that the `cassandra` user owns in Cassandra images.
 const STORAGE: &str = "/var/lib/cassandra";
-/// Java's heap.
+/// The JVM heap size.
 const HEAP: &str = "384M";
-/// What a node takes with that heap.
+/// The memory use of one node with that heap.
 const MEMORY_MIB: u64 = 700;
 
-/// Cassandra in the list of systems.
+/// The `cassandra` system kind.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CassandraKind;
 
@@ -64,41 +63,43 @@ impl SystemKind for CassandraKind {
         let program = settings.program.as_str();
         let missing = |what: String| Presence::Missing {
             what,
-            advice: "install Cassandra and Java, or say in [system.cassandra] program where bin/cassandra is"
+            advice: "install Cassandra and Java, or set program in [system.cassandra] to the path of bin/cassandra"
                 .to_owned(),
         };
-        let said = match said_version(program, "-v", VERSION_LIMIT) {
-            Ok(said) => said,
+        let output = match version_output(program, "-v", VERSION_TIMEOUT) {
+            Ok(output) => output,
             Err(why) => return missing(why),
         };
-        match said.lines().find_map(version_of) {
-            Some((number, version)) if number >= OLDEST => Presence::Found(format!("{program} {version}")),
+        match output.lines().find_map(parse_version) {
+            Some((number, version)) if number >= MIN_VERSION => Presence::Found(format!("{program} {version}")),
             Some((_, version)) => {
-                let (major, minor) = OLDEST;
-                missing(format!("{program} is version {version}, and {major}.{minor} is the oldest that works"))
+                let (major, minor) = MIN_VERSION;
+                missing(format!("{program} is version {version}, but labctl requires {major}.{minor} or later"))
             }
             None => {
-                let first = said.lines().next().unwrap_or_default();
-                missing(format!("{program} -v says no version but {first:?}; is there a Java that fits?"))
+                let first = output.lines().next().unwrap_or_default();
+                missing(format!(
+                    "{program} -v printed {first:?} instead of a version; check that a supported Java is installed"
+                ))
             }
         }
     }
 }
 
-/// A line that is a version, `5.0.6`, and its first two numbers.
-fn version_of(line: &str) -> Option<((u64, u64), String)> {
+/// Parses a line such as `5.0.6` into the major and minor numbers and the full version.
+fn parse_version(line: &str) -> Option<((u64, u64), String)> {
     let line = line.trim();
     let mut numbers = line.split('.').map_while(|number| number.parse().ok());
     Some(((numbers.next()?, numbers.next()?), line.to_owned()))
 }
 
-/// Reports every W that no consistency level means.
+/// Rejects each W that has no matching consistency level.
 fn check_quorums(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
     let followers = experiment.followers;
     for (index, quorum) in experiment.quorums.iter().enumerate().filter(|(_, w)| w.get() <= followers.get()) {
-        if Level::of(*quorum, followers).is_none() {
+        if Level::for_quorum(*quorum, followers).is_none() {
             let possible = (0..=followers.get()).filter_map(|w| Quorum::try_from(i64::from(w)).ok());
-            let possible = possible.filter(|w| Level::of(*w, followers).is_some()).map(|w| w.to_string());
+            let possible = possible.filter(|w| Level::for_quorum(*w, followers).is_some()).map(|w| w.to_string());
             let possible = possible.collect::<Vec<_>>().join(", ");
             let why =
                 format!("no consistency level waits for {} of {} replicas", quorum.get() + 1, followers.get() + 1);
@@ -107,20 +108,20 @@ fn check_quorums(experiment: &Experiment, unsupported: &mut UnsupportedSettings)
     }
 }
 
-/// Reports what cannot be had where all nodes reach a follower at one address, and acknowledge over connections of their own.
+/// Rejects acknowledgement delays and link faults. All nodes reach a follower through one proxy, and acknowledgements
+/// use separate connections.
 fn check_links(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
     if !experiment.network.has_instant_acks(experiment.followers.get()) {
-        let why = "replicas of Cassandra acknowledge over connections of their own, which labctl does not delay";
-        unsupported.add("network.ack_delay", format!("{why}; leave ack_delay out"));
+        let why = "Cassandra replicas acknowledge over separate connections, which labctl does not delay";
+        unsupported.add("network.ack_delay", format!("{why}; remove ack_delay"));
     }
     for (index, fault) in experiment.faults.iter().enumerate().filter(|(_, fault)| fault.kind.works_on_links()) {
-        let why =
-            "nodes of Cassandra reach each other at one address each, so labctl cannot break the link of one alone";
+        let why = "Cassandra nodes share one address list, so labctl cannot disrupt a single link";
         unsupported.add(format!("fault[{index}]"), format!("`{fault}`: {why}; kind must be kill, stop or pause"));
     }
 }
 
-/// A coordinator and its fellow replicas.
+/// A coordinator and the other replicas.
 #[derive(Debug)]
 struct Cassandra {
     name: SystemName,
@@ -137,12 +138,12 @@ impl Cassandra {
             property("cassandra.storagedir", Text::new().place(Place::Storage)),
             property("cassandra.logdir", folder("/logs")),
         ];
-        // It refuses to run as root unless it is told to.
+        // Cassandra refuses to run as root without this flag.
         arguments.extend(geteuid().is_root().then(|| Text::from("-R")));
         let java = [
-            // Any free port: the usual one is taken by the node before.
+            // Use any free port, since the nodes would conflict on the default one.
             "-Dcassandra.jmx.local.port=0",
-            // A node that starts waits for news of others; these are all there.
+            // Shorten the wait for gossip, since all nodes start together.
             "-Dcassandra.ring_delay_ms=2000",
             "-Dcassandra.skip_wait_for_gossip_to_settle=0",
         ];
@@ -160,10 +161,10 @@ impl Cassandra {
             files: BTreeMap::from([("cassandra.yaml".to_owned(), configuration(node, experiment, &self.settings))]),
             start_in: None,
             readiness: Readiness::Accepts,
-            start_limit: START_LIMIT,
+            start_limit: START_TIMEOUT,
             lifecycle: Lifecycle {
                 storage: Some(Storage::Disk),
-                stop: StopRequest { limit: STOP_LIMIT, ..StopRequest::default() },
+                stop: StopRequest { limit: STOP_TIMEOUT, ..StopRequest::default() },
                 memory_mib: MEMORY_MIB,
                 starts_beside_others: true,
                 ..Lifecycle::default()
@@ -175,7 +176,7 @@ impl Cassandra {
 /// A node's `cassandra.yaml`.
 fn configuration(node: NodeId, experiment: &Experiment, settings: &CassandraSettings) -> Text {
     let nodes = experiment.followers.get() + 1;
-    // Every node holds everything, so that tokens only have to differ.
+    // Every node stores all data, so the tokens only need to be distinct.
     let index = i128::from(node.follower_index().map_or(0, |index| index as u32 + 1));
     let token = i128::from(i64::MIN) + (i128::from(u64::MAX) / i128::from(nodes)) * index;
     let hints = settings.hinted_handoff;
@@ -191,7 +192,7 @@ num_tokens: 1
 initial_token: {token}
 auto_bootstrap: false
 partitioner: org.apache.cassandra.dht.Murmur3Partitioner
-# A node that holds a key answers from its own replica.
+# Makes each node serve reads from its own replica.
 endpoint_snitch: RackInferringSnitch
 dynamic_snitch: false
 commitlog_sync: {sync}
@@ -272,13 +273,13 @@ impl System for Cassandra {
         quorum: Quorum,
         _: Clock,
     ) -> Result<Arc<dyn Session>, SessionError> {
-        // More followers than there are: all of them are too few.
-        let level = Level::of(quorum, experiment.followers).unwrap_or(Level::All);
+        // If W exceeds the number of followers, ALL is the closest level.
+        let level = Level::for_quorum(quorum, experiment.followers).unwrap_or(Level::All);
         Ok(Arc::new(CassandraSession::new(endpoints, experiment, level, self.settings.hinted_handoff)))
     }
 
     fn shares_nodes(&self) -> bool {
-        // Each has a keyspace of its own.
+        // Each run uses its own keyspace.
         true
     }
 
@@ -293,7 +294,7 @@ impl System for Cassandra {
     }
 
     fn connections_to_a_follower(&self, _: u64) -> u64 {
-        // Three each way: for small messages, great ones, and gossip.
+        // Three in each direction: small messages, large messages and gossip.
         6
     }
 
@@ -301,18 +302,18 @@ impl System for Cassandra {
         Some(FailoverFacts {
             kind: FailoverKind::AnyNode,
             none_lost_from: Some(1),
-            documented: "Any node of Cassandra takes writes. One that was acknowledged lies on W of the followers at least, so whoever \
-                         reads more than N - W of them finds it; a reader of one follower may miss it."
+            documented: "Any Cassandra node accepts writes. An acknowledged write is on at least W followers, so a \
+             read of more than N - W followers finds it. A read of one follower may miss it."
                 .to_owned(),
         })
     }
 
     fn remarks(&self) -> Vec<String> {
-        let level = "W followers are the consistency level of W + 1 replicas. Cassandra counts whichever answer first, also without the \
-                     leader's own.";
-        let time = "Of two writes of a key the one with the later timestamp stays, in whatever order they arrive.";
-        let killed = "A node that is killed loses what it acknowledged in its last tenth of a second (`commitlog_sync = \"periodic\"`), \
-                      and no other node sends it that again.";
+        let level = "W corresponds to the consistency level that waits for W + 1 replicas. Cassandra counts the \
+         first replicas to respond, which need not include the coordinator.";
+        let time = "The write with the later timestamp wins, regardless of arrival order.";
+        let killed = "A killed node loses the writes that it acknowledged in about the last 100 ms (`commitlog_sync = \"periodic\"`), \
+                      and no other node resends them.";
         let loses = self.settings.commitlog_sync == CommitlogSync::Periodic;
         [Some(level), Some(time), loses.then_some(killed)].into_iter().flatten().map(str::to_owned).collect()
     }

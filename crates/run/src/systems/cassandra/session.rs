@@ -1,4 +1,4 @@
-//! Sessions with the nodes of Cassandra.
+//! The Cassandra session.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -19,42 +19,40 @@ use crate::systems::session::{
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Followers, Micros, NodeId, Role, StoreDump, Version, ignore_poison};
 
-/// How much longer than the coordinator itself the client waits for its answer.
-const ANSWER_MARGIN: Duration = Duration::from_secs(2);
-/// How long a node may take to answer a question.
-const ANSWER_LIMIT: Duration = Duration::from_secs(10);
-/// How long the nodes may take until they answer, and then until they know each other and the tables.
-const READY_LIMIT: Duration = Duration::from_mins(3);
-/// How long a replica that is back may wait for what it missed: nodes look every 10 s for whom they have something.
-const HINTS_LIMIT: Duration = Duration::from_secs(20);
-/// How often a node that does not know them yet is asked again.
+/// How long the client keeps waiting after the coordinator's write timeout has expired.
+const RESPONSE_MARGIN: Duration = Duration::from_secs(2);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time allowed for startup, and again for gossip and schema agreement.
+const READY_TIMEOUT: Duration = Duration::from_mins(3);
+/// How long a recovered replica may wait for its hints, which nodes dispatch every 10 s.
+const HINTS_TIMEOUT: Duration = Duration::from_secs(20);
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 const VERSION: &str = "SELECT release_version FROM system.local";
 
-/// No replica is asked in another's place, and none is brought up to date by a read.
+/// Disables speculative retries and read repair, so that a read neither consults nor changes another replica.
 const READS: &str = "speculative_retry = 'NEVER' AND read_repair = 'NONE'";
 
-/// The statements of one run, whose tables are in a keyspace of its own.
+/// The statements of one run, which has its own keyspace.
 #[derive(Debug)]
 struct Statements {
     keyspace: String,
     write: String,
     read: String,
     dump: String,
-    /// Something for every replica that is no write of the load.
-    greet: String,
+    /// A write outside the workload's table, for readiness checks and warm-up.
+    ping: String,
 }
 
 impl Statements {
     fn new() -> Self {
-        // Several runs may use the same nodes, and on a swarm each is driven by another process.
+        // The name must be unique across processes: runs share nodes, and on a swarm each run has its own driver.
         let keyspace = format!("labctl_{}", UNIX_EPOCH.elapsed().unwrap_or_default().as_micros());
         Self {
             write: format!("INSERT INTO {keyspace}.store (key, value) VALUES (?, ?)"),
             read: format!("SELECT value, WRITETIME(value) FROM {keyspace}.store WHERE key = ?"),
             dump: format!("SELECT key, value, WRITETIME(value) FROM {keyspace}.store"),
-            greet: format!("INSERT INTO {keyspace}.ready (key) VALUES ('labctl')"),
+            ping: format!("INSERT INTO {keyspace}.ready (key) VALUES ('labctl')"),
             keyspace,
         }
     }
@@ -70,9 +68,9 @@ pub(super) struct CassandraSession {
     /// How long the coordinator waits for its replicas.
     wait: Duration,
     quiet: Quiet,
-    /// The time of the newest write: each has one of its own.
+    /// The last write timestamp issued.
     newest_us: AtomicI64,
-    /// The node that takes writes: another one once the first is dead.
+    /// The node that receives writes. It changes on failover.
     coordinator: Mutex<NodeId>,
 }
 
@@ -80,7 +78,7 @@ impl CassandraSession {
     pub(super) fn new(endpoints: &Endpoints, experiment: &Experiment, level: Level, keeps_hints: bool) -> Self {
         let mut quiet = Quiet::new(None, experiment);
         if keeps_hints && !experiment.faults.is_empty() {
-            quiet.differing = quiet.differing.max(HINTS_LIMIT);
+            quiet.differing = quiet.differing.max(HINTS_TIMEOUT);
         }
         Self {
             connections: Connections::new(endpoints),
@@ -94,7 +92,7 @@ impl CassandraSession {
         }
     }
 
-    /// A time later than that of every write before.
+    /// Returns a strictly increasing write timestamp.
     fn next_time_us(&self) -> i64 {
         let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let now = i64::try_from(since_1970.as_micros()).unwrap_or(i64::MAX);
@@ -111,8 +109,8 @@ impl CassandraSession {
         let deadline = Instant::now() + self.wait;
         let answer = loop {
             let coordinator = *ignore_poison(self.coordinator.lock());
-            match self.connections.ask(coordinator, &statement, self.wait + ANSWER_MARGIN).await {
-                // It has not got the write, and another node may take its place.
+            match self.connections.execute(coordinator, &statement, self.wait + RESPONSE_MARGIN).await {
+                // The write was not sent, so it is safe to retry, possibly on a new coordinator.
                 Err(CqlError::Unreachable(_)) if Instant::now() < deadline => tokio::time::sleep(RETRY_DELAY).await,
                 answer => break answer,
             }
@@ -124,30 +122,39 @@ impl CassandraSession {
         }
     }
 
-    /// Asks one node something that it answers from its own replica.
-    async fn ask(&self, node: NodeId, text: &str, values: &[&str]) -> Result<Vec<Row>, SessionError> {
-        self.ask_at(node, text, values, Level::One).await
+    /// Runs a query against one node's own replica.
+    async fn query(&self, node: NodeId, text: &str, values: &[&str]) -> Result<Vec<Row>, SessionError> {
+        self.query_at(node, text, values, Level::One).await
     }
 
-    async fn ask_at(&self, node: NodeId, text: &str, values: &[&str], level: Level) -> Result<Vec<Row>, SessionError> {
+    async fn query_at(
+        &self,
+        node: NodeId,
+        text: &str,
+        values: &[&str],
+        level: Level,
+    ) -> Result<Vec<Row>, SessionError> {
         let statement = Statement { text, values, level, written_us: None };
-        self.connections.ask(node, &statement, ANSWER_LIMIT).await.map_err(|error| refuse(node, text, &error))
+        self.connections
+            .execute(node, &statement, QUERY_TIMEOUT)
+            .await
+            .map_err(|error| session_error(node, text, &error))
     }
 
-    /// The same until it succeeds.
-    async fn ask_until(&self, node: NodeId, text: &str, level: Level) -> Result<(), SessionError> {
-        let deadline = Instant::now() + READY_LIMIT;
+    /// Retries a statement until it succeeds or the readiness timeout expires.
+    async fn retry(&self, node: NodeId, text: &str, level: Level) -> Result<(), SessionError> {
+        let deadline = Instant::now() + READY_TIMEOUT;
         loop {
-            match self.ask_at(node, text, &[], level).await {
+            match self.query_at(node, text, &[], level).await {
                 Err(error) if !error.is_lasting && Instant::now() < deadline => tokio::time::sleep(RETRY_DELAY).await,
                 answer => return answer.map(drop),
             }
         }
     }
 
-    /// Makes the tables, and waits until every node has them and the coordinator knows that all are alive.
+    /// Creates the tables and waits until every node can write to all replicas.
     async fn make_tables(&self) -> Result<(), SessionError> {
-        let (replicas, Statements { keyspace, greet, .. }) = (self.followers.get() + 1, &self.statements);
+        let (replicas, Statements { keyspace, ping, .. }) = (self.followers.get() + 1, &self.statements);
         let replication = format!("{{'class': 'SimpleStrategy', 'replication_factor': {replicas}}}");
         let table = |columns: &str| format!("CREATE TABLE IF NOT EXISTS {keyspace}.{columns} WITH {READS}");
         let steps = [
@@ -156,39 +163,39 @@ impl CassandraSession {
             table("ready (key text PRIMARY KEY)"),
         ];
         for text in &steps {
-            self.ask_until(NodeId::Leader, text, Level::One).await?;
+            self.retry(NodeId::Leader, text, Level::One).await?;
         }
-        let greeted = NodeId::all(self.followers).map(|node| self.ask_until(node, greet, Level::All));
-        try_join_all(greeted).await?;
-        self.have_java_compile().await
+        let pings = NodeId::all(self.followers).map(|node| self.retry(node, ping, Level::All));
+        try_join_all(pings).await?;
+        self.warm_up_jit().await
     }
 
-    /// Writes and reads until that gets no faster: Java compiles what runs often, and takes a thousand requests for it.
-    async fn have_java_compile(&self) -> Result<(), SessionError> {
-        const MOST_ROUNDS: usize = 12;
-        const AT_A_TIME: usize = 10;
+    /// Writes and reads until latency stops improving. The JIT compiler needs about a thousand requests.
+    async fn warm_up_jit(&self) -> Result<(), SessionError> {
+        const MAX_ROUNDS: usize = 12;
+        const CONCURRENCY: usize = 10;
         let mut before = Duration::MAX;
-        for _ in 0..MOST_ROUNDS {
+        for _ in 0..MAX_ROUNDS {
             let begun = Instant::now();
-            let some = |_| async {
+            let client = |_| async {
                 for node in (0..5).flat_map(|_| NodeId::all(self.followers)) {
-                    self.ask(NodeId::Leader, &self.statements.greet, &[]).await?;
-                    self.ask(node, &self.statements.read, &["labctl"]).await?;
+                    self.query(NodeId::Leader, &self.statements.ping, &[]).await?;
+                    self.query(node, &self.statements.read, &["labctl"]).await?;
                 }
                 Ok(())
             };
-            try_join_all((0..AT_A_TIME).map(some)).await?;
-            let taken = begun.elapsed();
-            if taken > before.mul_f64(0.9) {
+            try_join_all((0..CONCURRENCY).map(client)).await?;
+            let elapsed = begun.elapsed();
+            if elapsed > before.mul_f64(0.9) {
                 break;
             }
-            before = taken;
+            before = elapsed;
         }
         Ok(())
     }
 
     async fn found(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
-        let rows = self.ask(node, &self.statements.read, &[key]).await?;
+        let rows = self.query(node, &self.statements.read, &[key]).await?;
         let found = |row: Row| match <[_; 2]>::try_from(row).ok()? {
             [Some(value), time] => Some(Found { value: text(value), version: time.and_then(time_of) }),
             [None, _] => None,
@@ -199,7 +206,7 @@ impl CassandraSession {
     async fn store(&self, node: NodeId) -> Result<StoreDump, SessionError> {
         let role = if node.is_leader() { Role::Leader } else { Role::Follower };
         let (mut store, mut versions) = (BTreeMap::new(), BTreeMap::new());
-        for row in self.ask(node, &self.statements.dump, &[]).await? {
+        for row in self.query(node, &self.statements.dump, &[]).await? {
             if let Ok([Some(key), Some(value), time]) = <[_; 3]>::try_from(row) {
                 let key = text(key);
                 versions.extend(time.and_then(time_of).map(|time| (key.clone(), time.get())));
@@ -214,7 +221,7 @@ fn text(bytes: Vec<u8>) -> String {
     String::from_utf8(bytes).unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
 }
 
-/// The time of a write, which is its version.
+/// Decodes a `WRITETIME` value, which serves as the version.
 fn time_of(bytes: Vec<u8>) -> Option<Version> {
     version(i64::from_be_bytes(bytes.try_into().ok()?))
 }
@@ -223,7 +230,7 @@ fn version(time_us: i64) -> Option<Version> {
     u64::try_from(time_us).ok().map(Version::new)
 }
 
-/// A write that the coordinator refused, or for which too few replicas had answered in time.
+/// Classifies an error response to a write.
 fn refused(refusal: &CqlRefusal) -> WriteAnswer {
     let why = if refusal.is_unavailable() { "too few replicas are alive: " } else { "" };
     // The coordinator counts itself.
@@ -231,8 +238,8 @@ fn refused(refusal: &CqlRefusal) -> WriteAnswer {
     WriteAnswer { acks, ..WriteAnswer::failed(format!("{why}{refusal}")) }
 }
 
-fn refuse(node: NodeId, question: &str, error: &CqlError) -> SessionError {
-    let refusal = SessionError::new(node, question, error.to_string());
+fn session_error(node: NodeId, request: &str, error: &CqlError) -> SessionError {
+    let refusal = SessionError::new(node, request, error.to_string());
     if matches!(error, CqlError::WantsPassword | CqlError::Unreadable) { refusal.lasting() } else { refusal }
 }
 
@@ -250,7 +257,7 @@ impl Session for CassandraSession {
     }
 
     fn ready(&self, node: NodeId) -> BoxFuture<'_, Result<(), SessionError>> {
-        self.ask(node, VERSION, &[]).map_ok(drop).boxed()
+        self.query(node, VERSION, &[]).map_ok(drop).boxed()
     }
 
     fn prepare(&self) -> BoxFuture<'_, Result<(), SessionError>> {
@@ -259,12 +266,12 @@ impl Session for CassandraSession {
 
     fn warm_up(&self, connections: usize) -> BoxFuture<'_, Result<(), SessionError>> {
         let open = |_| self.connections.open(NodeId::Leader);
-        let refuse = |error| refuse(NodeId::Leader, "connect", &error);
-        try_join_all((0..connections).map(open)).map_ok(drop).map_err(refuse).boxed()
+        let session_error = |error| session_error(NodeId::Leader, "connect", &error);
+        try_join_all((0..connections).map(open)).map_ok(drop).map_err(session_error).boxed()
     }
 
     fn ready_limit(&self) -> Duration {
-        READY_LIMIT
+        READY_TIMEOUT
     }
 
     fn quiet(&self) -> Option<Quiet> {
@@ -272,7 +279,7 @@ impl Session for CassandraSession {
     }
 
     fn in_flight(&self) -> BoxFuture<'_, Result<PendingCopies, SessionError>> {
-        // Nothing tells; see `quiet`.
+        // Cassandra does not report replication progress; see `quiet`.
         std::future::ready(Ok(PendingCopies { copies: 0, unreachable: BTreeSet::new() })).boxed()
     }
 
@@ -293,13 +300,13 @@ impl Session for CassandraSession {
         let write = async move {
             let text = self.statements.write.as_str();
             let statement = Statement { text, values: &[key, value], level: self.level, written_us: None };
-            match self.connections.ask(node, &statement, ANSWER_LIMIT).await {
+            match self.connections.execute(node, &statement, QUERY_TIMEOUT).await {
                 Ok(_) => Ok(()),
-                // The dead coordinator is one of the missing replicas, and stays dead.
+                // The failed coordinator is one of the required replicas and will not return.
                 Err(CqlError::Refused(refusal)) if refusal.is_unavailable() => {
                     Err(SessionError::new(node, text, refusal.to_string()).lasting())
                 }
-                Err(error) => Err(refuse(node, text, &error)),
+                Err(error) => Err(session_error(node, text, &error)),
             }
         };
         write.boxed()
@@ -311,9 +318,9 @@ impl Session for CassandraSession {
 
     fn version(&self) -> BoxFuture<'_, Result<String, SessionError>> {
         let version = async move {
-            let rows = self.ask(NodeId::Leader, VERSION, &[]).await?;
+            let rows = self.query(NodeId::Leader, VERSION, &[]).await?;
             let version = rows.into_iter().flatten().flatten().next().map(text);
-            version.ok_or_else(|| SessionError::new(NodeId::Leader, VERSION, "it does not say its version"))
+            version.ok_or_else(|| SessionError::new(NodeId::Leader, VERSION, "the response has no version"))
         };
         version.boxed()
     }

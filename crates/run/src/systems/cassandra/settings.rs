@@ -7,21 +7,21 @@ use crate::systems::settings::Named;
 use labctl_core::config::{choice, settings};
 
 settings! {
-    /// Where the nodes come from.
+    /// The server program and its durability settings.
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub(super) struct CassandraSettings {
-        /// The program: a name on the path, or a path such as that of `bin/cassandra` in an unpacked archive.
+        /// A name to find on `PATH`, or a path such as `bin/cassandra` in an unpacked archive.
         program: Named = Named::new("cassandra");
         /// The nodes' image for containers.
         image: Named = Named::new("cassandra:5");
-        /// Whether a node keeps what it writes for a replica that is down, and delivers it once that is back.
+        /// Whether a coordinator stores writes for an unavailable replica and delivers them when it recovers.
         hinted_handoff: bool = true;
-        /// When a node has a write on its disk: `batch`, before it acknowledges it; `periodic`, some time after.
+        /// Whether the commit log is flushed before each acknowledgement (`batch`) or in the background (`periodic`).
         commitlog_sync: CommitlogSync = CommitlogSync::Periodic;
     }
 }
 
-/// When the log of a node is written to its disk: Cassandra's own setting of this name.
+/// Cassandra's `commitlog_sync` setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 #[value(rename_all = "snake_case")]

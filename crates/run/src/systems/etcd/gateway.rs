@@ -1,4 +1,4 @@
-//! The JSON gateway of each member, and what the member holds: it answers reads itself, and asks no other.
+//! A client for etcd's JSON gateway. Reads here are serializable, so they return one member's local state.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,89 +6,71 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::wire::{Bytes, EtcdRefusal, RangeAnswer, RangeOperation, RangeRequest, RangesAnswer, RangesRequest};
+use super::wire::{Bytes, EtcdRefusal, RangeOperation, RangeReply, RangeRequest, RangesReply, RangesRequest};
 use crate::systems::connections::{NodeUrls, chain, plain_client};
 use crate::systems::session::{Found, SessionError, store_dump};
 use labctl_core::model::{Endpoints, NodeId, StoreDump, Version};
 
-/// How long a connection may be idle and still be used again: a member closes none of itself.
-const IDLE_LIMIT: Duration = Duration::from_secs(30);
+/// How long an idle connection may be reused. etcd never closes idle connections itself.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Reads the keys of a range.
 pub(super) const RANGE: &str = "/v3/kv/range";
-/// Reads several ranges.
 const TXN: &str = "/v3/kv/txn";
 
-/// How long a member may take to read a key.
-const READ_LIMIT: Duration = Duration::from_secs(10);
-/// How long a member may take for one part of a dump.
-const DUMP_LIMIT: Duration = Duration::from_secs(60);
-/// Keys of one part of a dump: before 3.4.17 the gateway takes no answer beyond 4 MiB from its member.
-const KEYS_A_PART: u32 = 200;
-/// Ranges of one request: a member takes no more (`--max-txn-ops`).
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+/// The timeout for one page of a dump.
+const DUMP_TIMEOUT: Duration = Duration::from_secs(60);
+/// Before etcd 3.4.17, the gateway rejects responses larger than 4 MiB, so pages must be small.
+const KEYS_PER_PAGE: u32 = 200;
+/// The maximum number of ranges per transaction, which labctl also passes as `--max-txn-ops`.
 pub(super) const MAX_OPERATIONS: usize = 500;
 
-/// Talks to the members of one cluster.
+/// An HTTP client for the members of one cluster.
 #[derive(Debug)]
 pub(super) struct Gateway {
     client: reqwest::Client,
     urls: NodeUrls,
 }
 
-/// Why there is no answer of use.
+/// A failed gateway request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum GatewayError {
-    /// The member takes no connections, so it was not asked.
+    /// The connection failed, so the request was not sent.
     #[error("{0}")]
     Unreachable(String),
-    /// It was asked, and did not answer.
+    /// The request was sent, but no valid response arrived.
     #[error("{0}")]
     Unanswered(String),
     #[error("{text} (status {status})")]
-    Refused {
-        /// The HTTP status.
-        status: u16,
-        /// What it said.
-        text: String,
-    },
+    Refused { status: u16, text: String },
 }
 
 impl Gateway {
-    /// A client of these members.
-    ///
-    /// # Errors
-    /// When it cannot be set up.
     pub(super) fn new(endpoints: &Endpoints) -> Result<Self, SessionError> {
         let client =
-            plain_client(IDLE_LIMIT).map_err(|error| SessionError::new(NodeId::Leader, "/v3", chain(&error)))?;
+            plain_client(IDLE_TIMEOUT).map_err(|error| SessionError::new(NodeId::Leader, "/v3", chain(&error)))?;
         Ok(Self { client, urls: NodeUrls::new(endpoints) })
     }
 
-    /// Finds the members here from now on.
+    /// Updates the member addresses.
     pub(super) fn redirect(&self, endpoints: &Endpoints) {
         self.urls.redirect(endpoints);
     }
 
-    /// Asks a member something of itself: an answer of any other kind than one of success is an error of the session.
-    ///
-    /// # Errors
-    /// [`SessionError`] with what the member was asked.
-    pub(super) async fn told<T: DeserializeOwned>(
+    /// Like [`Self::post`], but converts failures to a [`SessionError`].
+    pub(super) async fn query<T: DeserializeOwned>(
         &self,
         node: NodeId,
         path: &str,
         body: &impl Serialize,
         limit: Duration,
     ) -> Result<T, SessionError> {
-        let answer = self.ask(node, path, body, limit).await;
-        answer.map_err(|error| SessionError::new(node, format!("POST {path}"), error.to_string()))
+        let reply = self.post(node, path, body, limit).await;
+        reply.map_err(|error| SessionError::new(node, format!("POST {path}"), error.to_string()))
     }
 
-    /// Asks a member something, and waits for its answer up to `limit`.
-    ///
-    /// # Errors
-    /// [`GatewayError`].
-    pub(super) async fn ask<T: DeserializeOwned>(
+    /// Sends one request to a member and waits up to `limit` for the response.
+    pub(super) async fn post<T: DeserializeOwned>(
         &self,
         node: NodeId,
         path: &str,
@@ -97,7 +79,7 @@ impl Gateway {
     ) -> Result<T, GatewayError> {
         let unanswered = |error: &reqwest::Error| match error {
             error if error.is_timeout() => {
-                GatewayError::Unanswered(format!("no answer within {} s", limit.as_secs_f64()))
+                GatewayError::Unanswered(format!("no response within {} s", limit.as_secs_f64()))
             }
             error if error.is_connect() => GatewayError::Unreachable(chain(error)),
             error => GatewayError::Unanswered(chain(error)),
@@ -111,32 +93,32 @@ impl Gateway {
             let text = refusal.unwrap_or_else(|_| String::from_utf8_lossy(&body).trim().to_owned());
             return Err(GatewayError::Refused { status: status.as_u16(), text });
         }
-        serde_json::from_slice(&body).map_err(|error| GatewayError::Unanswered(format!("malformed answer: {error}")))
+        serde_json::from_slice(&body).map_err(|error| GatewayError::Unanswered(format!("malformed response: {error}")))
     }
 
-    /// What one member holds for a key.
+    /// Reads a key from one member.
     pub(super) async fn value(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
-        let answer: RangeAnswer = self.told(node, RANGE, &RangeRequest::own(key), READ_LIMIT).await?;
-        Ok(found(answer))
+        let reply: RangeReply = self.query(node, RANGE, &RangeRequest::local(key), READ_TIMEOUT).await?;
+        Ok(found(reply))
     }
 
-    /// What one member holds for these keys, in their order.
+    /// Reads several keys from one member, preserving their order.
     pub(super) async fn values(&self, node: NodeId, keys: &[&str]) -> Result<Vec<Option<Found>>, SessionError> {
         let mut all = Vec::with_capacity(keys.len());
-        for some in keys.chunks(MAX_OPERATIONS) {
-            let operations = some.iter().map(|key| RangeOperation { request_range: RangeRequest::own(key) });
+        for batch in keys.chunks(MAX_OPERATIONS) {
+            let operations = batch.iter().map(|key| RangeOperation { request_range: RangeRequest::local(key) });
             let request = RangesRequest { success: operations.collect() };
-            let answer: RangesAnswer = self.told(node, TXN, &request, READ_LIMIT).await?;
-            if answer.responses.len() != some.len() {
-                let reason = format!("{} answers to {} ranges", answer.responses.len(), some.len());
+            let reply: RangesReply = self.query(node, TXN, &request, READ_TIMEOUT).await?;
+            if reply.responses.len() != batch.len() {
+                let reason = format!("{} responses for {} ranges", reply.responses.len(), batch.len());
                 return Err(SessionError::new(node, format!("POST {TXN}"), reason));
             }
-            all.extend(answer.responses.into_iter().map(|response| found(response.response_range)));
+            all.extend(reply.responses.into_iter().map(|response| found(response.response_range)));
         }
         Ok(all)
     }
 
-    /// Everything that a member holds, part by part, all of one state.
+    /// Dumps a member page by page. All pages are read at the same revision.
     pub(super) async fn store(&self, node: NodeId) -> Result<StoreDump, SessionError> {
         let (mut store, mut versions) = (BTreeMap::new(), BTreeMap::new());
         let (mut first, mut revision) = (Bytes(vec![0]), 0);
@@ -144,32 +126,32 @@ impl Gateway {
             let request = RangeRequest {
                 key: first.clone(),
                 range_end: Some(Bytes(vec![0])),
-                limit: KEYS_A_PART,
+                limit: KEYS_PER_PAGE,
                 revision,
                 serializable: true,
             };
-            let part: RangeAnswer = self.told(node, RANGE, &request, DUMP_LIMIT).await?;
+            let page: RangeReply = self.query(node, RANGE, &request, DUMP_TIMEOUT).await?;
             if revision == 0 {
-                revision = part.header.revision;
+                revision = page.header.revision;
             }
-            // The next key in their order is the last one and a zero byte.
-            if let Some(last) = part.kvs.last() {
+            // Appending a zero byte gives the smallest key after the last one.
+            if let Some(last) = page.kvs.last() {
                 first = Bytes([last.key.0.as_slice(), &[0]].concat());
             }
-            for kv in part.kvs {
+            for kv in page.kvs {
                 versions.insert(kv.key.text(), kv.mod_revision);
                 store.insert(kv.key.text(), kv.value.text());
             }
-            if !part.more {
+            if !page.more {
                 return Ok(store_dump(node, store, versions));
             }
         }
     }
 }
 
-/// The first key of an answer.
-fn found(answer: RangeAnswer) -> Option<Found> {
-    let kv = answer.kvs.into_iter().next()?;
+/// The first value in a range response.
+fn found(reply: RangeReply) -> Option<Found> {
+    let kv = reply.kvs.into_iter().next()?;
     Some(Found { value: kv.value.text(), version: Some(Version::new(kv.mod_revision)) })
 }
 
@@ -181,26 +163,26 @@ mod tests {
 
     use super::*;
 
-    /// What the client makes of a refusal with this body.
+    /// The error that the client returns for a 400 response with this body.
     async fn refused(body: &str) -> GatewayError {
         let member = TcpListener::bind("127.0.0.1:0").unwrap();
         let leader = member.local_addr().unwrap().to_string();
         let head = format!("HTTP/1.1 400 Bad Request\r\nContent-Length: {}\r\n\r\n", body.len());
-        let answer = format!("{head}{body}");
+        let reply = format!("{head}{body}");
         let answering = std::thread::spawn(move || {
             let (mut connection, _) = member.accept().unwrap();
             assert!(connection.read(&mut [0; 4096]).unwrap() > 0);
-            connection.write_all(answer.as_bytes()).unwrap();
+            connection.write_all(reply.as_bytes()).unwrap();
         });
         let gateway = Gateway::new(&Endpoints { leader, followers: Vec::new() }).unwrap();
         let limit = Duration::from_secs(10);
-        let answer = gateway.ask::<serde_json::Value>(NodeId::Leader, "/v3/kv/put", &"", limit).await;
+        let reply = gateway.post::<serde_json::Value>(NodeId::Leader, "/v3/kv/put", &"", limit).await;
         answering.join().unwrap();
-        answer.unwrap_err()
+        reply.unwrap_err()
     }
 
     #[tokio::test]
-    async fn the_reason_of_a_refusal_is_kept_whichever_version_gives_it() {
+    async fn error_messages_are_parsed_for_every_version() {
         let text = "etcdserver: too many requests";
         let since_3_6 = format!(r#"{{"code":8,"message":"{text}"}}"#);
         let before = format!(r#"{{"error":"{text}","message":"{text}","code":8}}"#);

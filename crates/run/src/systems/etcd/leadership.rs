@@ -1,60 +1,59 @@
-//! Which member leads: how long an election takes, what the members say, and when the leader changed.
+//! Raft timing settings and leader tracking.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use super::wire::StatusAnswer;
+use super::wire::StatusReply;
 use crate::systems::delays::longest_delay;
 use crate::systems::session::LeaderChange;
 use labctl_core::config::Experiment;
 use labctl_core::model::{Micros, NodeId, ignore_poison};
 
-/// etcd's own default.
+/// etcd's default heartbeat interval.
 const HEARTBEAT: Duration = Duration::from_millis(100);
 
-/// How long things take in a cluster.
+/// Raft timing derived from the network delay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Timing {
-    /// The delay of the links.
+    /// The link delay.
     pub(super) delay: Duration,
-    /// How often the leader tells that it is there: the time of a round trip, as etcd's guide has it.
+    /// The heartbeat interval: one round trip, as etcd's tuning guide recommends.
     pub(super) heartbeat: Duration,
-    /// After how long without a leader a member stands for election: ten round trips.
+    /// The election timeout: ten heartbeat intervals.
     pub(super) election: Duration,
 }
 
 impl Timing {
-    /// Those of an experiment's cluster.
-    pub(super) fn of(experiment: &Experiment) -> Self {
+    pub(super) fn new(experiment: &Experiment) -> Self {
         let delay = longest_delay(experiment);
         let heartbeat = delay.max(HEARTBEAT);
         Self { delay, heartbeat, election: heartbeat * 10 }
     }
 }
 
-/// What those members say of themselves that answer.
+/// The status of each member that responded.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Statuses(pub(super) BTreeMap<NodeId, StatusAnswer>);
+pub(super) struct Statuses(pub(super) BTreeMap<NodeId, StatusReply>);
 
 impl Statuses {
-    /// The member that leads, and its term. `None` if none says so. A leader that was frozen takes itself for one until it
-    /// hears of the next, which has a higher term.
+    /// The leader and its term, if any member claims to lead. The highest term wins, because a leader that was paused
+    /// keeps its claim until it learns of its replacement.
     pub(super) fn leader(&self) -> Option<(NodeId, u64)> {
         let leading = self.0.iter().filter(|(_, status)| status.leads());
         leading.map(|(node, status)| (*node, status.header.raft_term)).max_by_key(|(_, term)| *term)
     }
 
-    /// How many entries of the log members still have to apply, all members together.
+    /// The number of committed entries not yet applied, summed over all members.
     pub(super) fn lag(&self) -> u64 {
         let committed = self.0.values().map(|status| status.committed).max().unwrap_or_default();
         self.0.values().map(|status| committed.saturating_sub(status.applied)).sum()
     }
 
-    /// All of them in lines, for a log.
+    /// Formats one log line per member.
     pub(super) fn lines(&self) -> String {
-        let line = |(node, status): (&NodeId, &StatusAnswer)| {
-            let StatusAnswer { header, version, leader, committed, applied } = status;
+        let line = |(node, status): (&NodeId, &StatusReply)| {
+            let StatusReply { header, version, leader, committed, applied } = status;
             format!(
                 "{node}: member {:x}, version {version}, leader {leader:x}, term {}, committed {committed}, applied \
                  {applied}, revision {}\n",
@@ -65,34 +64,34 @@ impl Statuses {
     }
 }
 
-/// Which member leads, as far as it is known.
+/// The session's current knowledge of the leader.
 #[derive(Debug, Default)]
-pub(super) struct Leadership(Mutex<Known>);
+pub(super) struct Leadership(Mutex<LeaderState>);
 
 #[derive(Debug, Default)]
-struct Known {
-    /// The member that leads. `None` if it has to be looked for.
+struct LeaderState {
+    /// `None` if the leader must be rediscovered.
     leader: Option<NodeId>,
-    /// The one that led last.
+    /// The most recent known leader.
     last: Option<NodeId>,
-    /// The newest term of which a member has told.
+    /// The highest term seen in any response.
     term: u64,
     changes: Vec<LeaderChange>,
 }
 
 impl Leadership {
-    /// The member that leads. `None` if it has to be looked for.
+    /// The current leader, or `None` if it must be rediscovered.
     pub(super) fn leader(&self) -> Option<NodeId> {
         ignore_poison(self.0.lock()).leader
     }
 
-    /// Has the leader looked for, since one did not answer.
-    pub(super) fn doubt(&self) {
+    /// Forces rediscovery after a failed request.
+    pub(super) fn invalidate(&self) {
         ignore_poison(self.0.lock()).leader = None;
     }
 
-    /// Takes note of the term in an answer: a newer one is another leader's.
-    pub(super) fn heard(&self, term: u64) {
+    /// Records the term of a response. A higher term means that there was an election.
+    pub(super) fn observe_term(&self, term: u64) {
         let mut known = ignore_poison(self.0.lock());
         if term > known.term {
             known.term = term;
@@ -100,8 +99,8 @@ impl Leadership {
         }
     }
 
-    /// Takes note of who leads in a term. One of an earlier term leads no more, which is false.
-    pub(super) fn found(&self, leader: NodeId, term: u64, at_us: Micros) -> bool {
+    /// Records the leader of a term. Returns false and ignores the claim if the term is outdated.
+    pub(super) fn observe_leader(&self, leader: NodeId, term: u64, at_us: Micros) -> bool {
         let mut known = ignore_poison(self.0.lock());
         if term < known.term {
             return false;
@@ -114,7 +113,7 @@ impl Leadership {
         true
     }
 
-    /// Forgets earlier changes: a run begins.
+    /// Clears the list of changes at the start of a run.
     pub(super) fn begin(&self) {
         ignore_poison(self.0.lock()).changes.clear();
     }
@@ -134,26 +133,26 @@ mod tests {
     use labctl_core::model::Distribution;
 
     #[test]
-    fn members_wait_longer_for_a_leader_that_is_farther_away() {
+    fn timeouts_grow_with_the_delay() {
         let timing = |delay: &str| {
             let network = Network { delay: delay.parse::<Distribution>().unwrap(), ..Network::default() };
-            let Timing { heartbeat, election, .. } = Timing::of(&Experiment { network, ..Experiment::default() });
+            let Timing { heartbeat, election, .. } = Timing::new(&Experiment { network, ..Experiment::default() });
             (heartbeat.as_millis(), election.as_millis())
         };
         assert_eq!(timing("constant(0)"), (100, 1_000));
         assert_eq!(timing("constant(400)"), (400, 4_000));
     }
 
-    fn status(member_id: u64, leader: u64, raft_term: u64, committed: u64, applied: u64) -> StatusAnswer {
+    fn status(member_id: u64, leader: u64, raft_term: u64, committed: u64, applied: u64) -> StatusReply {
         let header = Header { member_id, revision: 1, raft_term };
-        StatusAnswer { header, version: "3.4.23".to_owned(), leader, committed, applied }
+        StatusReply { header, version: "3.4.23".to_owned(), leader, committed, applied }
     }
 
     #[test]
-    fn of_two_that_take_themselves_for_the_leader_the_later_one_is() {
+    fn the_leader_with_the_highest_term_wins() {
         let (leader, f1, f2) = (NodeId::Leader, NodeId::Follower(0), NodeId::Follower(1));
         let mut all = Statuses([(f1, status(2, 0, 2, 5, 5)), (f2, status(3, 1, 2, 5, 5))].into());
-        assert_eq!(all.leader(), None, "one that knows none, and one that names another");
+        assert_eq!(all.leader(), None, "neither member claims to lead");
         all.0.insert(leader, status(1, 1, 2, 5, 5));
         assert_eq!(all.leader(), Some((leader, 2)));
         all.0.insert(f2, status(3, 3, 3, 6, 6));
@@ -161,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn members_lag_behind_what_any_of_them_knows_to_be_committed() {
+    fn lag_is_relative_to_the_highest_commit_index() {
         let (leader, f1, f2) = (NodeId::Leader, NodeId::Follower(0), NodeId::Follower(1));
         let all = [(leader, status(1, 1, 2, 9, 9)), (f1, status(2, 1, 2, 8, 7)), (f2, status(3, 1, 2, 9, 9))];
         assert_eq!(Statuses(all.into()).lag(), 2);
@@ -169,22 +168,22 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_term_has_the_leader_looked_for_and_an_older_one_counts_no_more() {
+    fn a_higher_term_invalidates_the_leader() {
         let (leader, f1) = (NodeId::Leader, NodeId::Follower(0));
         let known = Leadership::default();
-        assert!(known.found(leader, 2, Micros::new(1)));
-        known.heard(2);
+        assert!(known.observe_leader(leader, 2, Micros::new(1)));
+        known.observe_term(2);
         assert_eq!((known.leader(), known.changes()), (Some(leader), Vec::new()));
-        known.heard(3);
+        known.observe_term(3);
         assert_eq!(known.leader(), None);
-        assert!(!known.found(leader, 2, Micros::new(5)), "it was frozen, and takes itself for the leader");
-        assert!(known.found(f1, 3, Micros::new(7)));
+        assert!(!known.observe_leader(leader, 2, Micros::new(5)), "a paused leader's claim is outdated");
+        assert!(known.observe_leader(f1, 3, Micros::new(7)));
         assert_eq!(
             (known.leader(), known.changes()),
             (Some(f1), vec![LeaderChange { at_us: Micros::new(7), leader: f1 }])
         );
-        known.doubt();
-        assert!(known.found(f1, 4, Micros::new(9)));
+        known.invalidate();
+        assert!(known.observe_leader(f1, 4, Micros::new(9)));
         assert_eq!(known.changes().len(), 1, "the same member, elected again");
         known.begin();
         assert_eq!(known.changes(), []);

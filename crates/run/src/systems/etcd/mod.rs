@@ -1,4 +1,4 @@
-//! etcd: members of one raft group, which elect their leader; a write waits for a majority of them.
+//! etcd: a Raft group that elects its leader and commits each write on a majority of members.
 
 mod gateway;
 mod leadership;
@@ -16,7 +16,7 @@ use self::gateway::MAX_OPERATIONS;
 use self::leadership::Timing;
 use self::session::EtcdSession;
 use crate::systems::Clock;
-use crate::systems::server_program::{line_with, said_version, server_image, server_node};
+use crate::systems::server_program::{line_with, server_image, server_node, version_output};
 use crate::systems::settings::{Named, StorageMedium};
 use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
 use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings, settings};
@@ -25,38 +25,36 @@ use labctl_core::model::{
     NodeId, NodeSpec, Place, Quorum, QuorumControl, RestartState, Settling, SystemName, Text,
 };
 
-/// The oldest version: it is the first to tell how far a member has applied its log.
-const OLDEST: (u64, u64) = (3, 4);
-/// How long a program may take to say its version.
-const VERSION_LIMIT: Duration = Duration::from_secs(10);
-/// How long a member may take until it listens.
-const START_LIMIT: Duration = Duration::from_secs(20);
-/// The port for clients of a member in a container.
+/// The first version that reports a member's applied index.
+const MIN_VERSION: (u64, u64) = (3, 4);
+const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
+/// The client port inside a container.
 const PORT: u16 = 2379;
-/// Where the data folder of a member is in a container.
+/// The data directory inside a container.
 const STORAGE: &str = "/data";
-/// Where releases of the default image are: Docker Hub has none.
+/// The registry name of the default image, which is not on Docker Hub.
 const DEFAULT_IMAGE_SOURCE: &str = "gcr.io/etcd-development/etcd:v3.5.21";
-/// The variable without which etcd does not start on an architecture that its makers do not support.
+/// etcd requires this variable to start on an unsupported CPU architecture.
 const ARCHITECTURE: &str = "ETCD_UNSUPPORTED_ARCH";
-/// The longest delay, in milliseconds. A member gives a connection up on which it has read nothing for 5 s, and the leader
-/// writes something every third of that.
+/// The maximum link delay. A member closes a peer connection after 5 s of silence, and the leader sends a keepalive at
+/// a third of that interval.
 const MAX_DELAY_MS: f64 = 2_000.0;
 
 settings! {
-    /// Where the members come from, and where they keep their logs.
+    /// `[system.NAME]` of kind `etcd`.
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     struct EtcdSettings {
-        /// The program for local processes: a name on the path, or a path.
+        /// The program for local processes: a path, or a name to find on `PATH`.
         program: Named = Named::new("etcd");
         /// The image for containers.
         image: Named = Named::new("etcd:v3.5");
-        /// Where the databases lie.
+        /// Where members store their data.
         storage: StorageMedium = StorageMedium::Disk;
     }
 }
 
-/// etcd in the list of systems.
+/// The `etcd` system kind.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct EtcdKind;
 
@@ -85,53 +83,53 @@ impl SystemKind for EtcdKind {
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
         let settings: EtcdSettings = settings.parse().unwrap_or_default();
-        let advice = "install etcd-server (or etcd), or say in [system.etcd] program where it is";
+        let advice = "install etcd-server (or etcd), or set program in [system.etcd] to its path";
         Presence::new(find_server(settings.program.as_str()), advice)
     }
 }
 
-/// The program with its version, or why it is of no use.
+/// Checks the server's version and returns a description of the program.
 fn find_server(program: &str) -> Result<String, String> {
-    let said = said_version(program, "--version", VERSION_LIMIT)?;
-    let (major, minor) = OLDEST;
-    match version_of(&said) {
-        Some((number, version)) if number >= OLDEST => Ok(format!("{program} {version}")),
+    let output = version_output(program, "--version", VERSION_TIMEOUT)?;
+    let (major, minor) = MIN_VERSION;
+    match parse_version(&output) {
+        Some((number, version)) if number >= MIN_VERSION => Ok(format!("{program} {version}")),
         Some((_, version)) => {
-            Err(format!("{program} is version {version}, and {major}.{minor} is the oldest that works"))
+            Err(format!("{program} is version {version}, but labctl requires {major}.{minor} or later"))
         }
         None => {
-            let first = said.lines().next().unwrap_or_default();
-            Err(format!("{program} is no etcd: --version says {first:?}"))
+            let first = output.lines().next().unwrap_or_default();
+            Err(format!("{program} is not etcd: --version printed {first:?}"))
         }
     }
 }
 
-/// What a line of a member's log says of an error.
+/// An error entry in etcd's JSON log.
 #[derive(Deserialize)]
 struct LogLine {
     msg: String,
     error: String,
 }
 
-/// The version in `etcd Version: 3.4.23`, and its first two numbers.
-fn version_of(said: &str) -> Option<((u64, u64), String)> {
-    let version = said.lines().find_map(|line| line.strip_prefix("etcd Version: "))?.trim();
+/// Parses `etcd Version: 3.4.23` into the major and minor numbers and the full version.
+fn parse_version(output: &str) -> Option<((u64, u64), String)> {
+    let version = output.lines().find_map(|line| line.strip_prefix("etcd Version: "))?.trim();
     let mut numbers = version.split('.').map_while(|number| number.parse().ok());
     Some(((numbers.next()?, numbers.next()?), version.to_owned()))
 }
 
-/// Reports an even number of members.
+/// Rejects an even number of members.
 fn check_members(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
     let followers = experiment.followers.get();
     if followers % 2 == 1 {
-        let why = format!("{} members bear the loss of no more members than {followers} do", followers + 1);
-        unsupported.add("followers", format!("{why}; followers must be 2 W, or left out, not {followers}"));
+        let why = format!("{} members tolerate no more failures than {followers} do", followers + 1);
+        unsupported.add("followers", format!("{why}; followers must be 2W or omitted, not {followers}"));
     }
 }
 
-/// Reports links that cannot be had where all followers reach the leader at one address.
+/// Rejects per-link delays and faults, since all followers reach the leader through one proxy.
 fn check_links(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
-    let one = "members of etcd reach their leader at one address, so all links have one delay that never changes";
+    let reason = "etcd members reach their leader at one address, so all links must have the same constant delay";
     match experiment.network.common_delay(experiment.followers.get()).and_then(|delay| delay.as_constant_ms()) {
         None => unsupported.add(
             match &experiment.network {
@@ -140,28 +138,28 @@ fn check_links(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
                 _ => "network",
             },
             format!(
-                "{one}, and acknowledgements have none; set delay = {{ kind = \"constant\", ms = 50 }}, or min_delay_ms \
-                 and max_delay_ms alike, and leave ack_delay and follower out"
+                "{reason} and no acknowledgement delay; set delay = {{ kind = \"constant\", ms = 50 }}, or equal \
+                 min_delay_ms and max_delay_ms, and remove ack_delay and follower"
             ),
         ),
         Some(ms) if ms > MAX_DELAY_MS => {
-            let why = "a member of etcd gives up connections over which nothing comes for 5 s";
+            let why = "etcd closes peer connections after 5 s of silence";
             unsupported.add("network", format!("{why}; the delay must be at most {MAX_DELAY_MS} ms, not {ms}"));
         }
         Some(_) => {}
     }
     for (index, fault) in experiment.faults.iter().enumerate().filter(|(_, fault)| fault.kind.works_on_links()) {
-        let why = "members of etcd reach each other at one address each, so labctl cannot break the link of one alone";
+        let why = "etcd members share one address list, so labctl cannot disrupt a single link";
         unsupported.add(format!("fault[{index}]"), format!("`{fault}`: {why}; kind must be kill, stop or pause"));
     }
 }
 
-/// The members of one cluster. What a member has acknowledged is in its data folder when it comes back.
+/// An etcd cluster. Members keep acknowledged writes across restarts.
 #[derive(Debug)]
 struct Etcd {
     name: SystemName,
     settings: EtcdSettings,
-    /// What members get of the user's environment beside what every program gets.
+    /// Additional variables passed through from the user's environment.
     environment: BTreeMap<String, Text>,
 }
 
@@ -171,13 +169,13 @@ impl Etcd {
         let peer = |node: NodeId| Text::new().url_of(node);
         let members = NodeId::all(experiment.followers)
             .map(|member| Text::joined([Text::from(member.to_string()), peer(member)], "="));
-        let Timing { heartbeat, election, .. } = Timing::of(experiment);
+        let Timing { heartbeat, election, .. } = Timing::new(experiment);
         let ms = |duration: Duration| Text::from(duration.as_millis().to_string());
         let settings = [
             ("name", Text::from(node.to_string())),
             ("data-dir", Text::new().place(Place::Storage).text("/data")),
             ("listen-client-urls", url(Place::Host, Place::Port)),
-            // Nobody asks for it: labctl knows where the members are.
+            // etcd requires this setting, although labctl does not use it.
             ("advertise-client-urls", url(Place::Host, Place::Port)),
             ("listen-peer-urls", url(Place::Host, Place::PeerPort)),
             ("initial-advertise-peer-urls", peer(node)),
@@ -185,7 +183,7 @@ impl Etcd {
             ("initial-cluster-state", Text::from("new")),
             ("heartbeat-interval", ms(heartbeat)),
             ("election-timeout", ms(election)),
-            // A member that comes back does not depose a leader that works. From 3.5 on that is the default.
+            // Prevents a rejoining member from deposing a healthy leader. This is the default since 3.5.
             ("pre-vote", Text::from("true")),
             ("max-txn-ops", Text::from(MAX_OPERATIONS.to_string())),
             ("logger", Text::from("zap")),
@@ -195,7 +193,7 @@ impl Etcd {
             arguments: settings.map(|(name, value)| Text::joined([Text::from(format!("--{name}")), value], "=")).into(),
             environment: self.environment.clone(),
             lifecycle: Lifecycle { storage: Some(self.settings.storage.storage()), ..Lifecycle::default() },
-            ..server_node(node, self.settings.program.as_str(), START_LIMIT)
+            ..server_node(node, self.settings.program.as_str(), START_TIMEOUT)
         }
     }
 }
@@ -239,7 +237,7 @@ impl System for Etcd {
     }
 
     fn connect(&self, endpoints: &Endpoints, experiment: &Experiment, _: Quorum, clock: Clock) -> ConnectResult {
-        Ok(Arc::new(EtcdSession::new(endpoints, experiment, Timing::of(experiment), clock)?))
+        Ok(Arc::new(EtcdSession::new(endpoints, experiment, Timing::new(experiment), clock)?))
     }
 
     fn url(&self, address: &str) -> String {
@@ -255,7 +253,7 @@ impl System for Etcd {
     }
 
     fn connections_to_a_follower(&self, _: u64) -> u64 {
-        // Two streams each way, and up to four connections each way for snapshots and what no stream takes.
+        // Two streams in each direction, plus up to four connections in each direction for snapshots and overflow.
         12
     }
 
@@ -263,9 +261,9 @@ impl System for Etcd {
         Some(FailoverFacts {
             kind: FailoverKind::Election,
             none_lost_from: Some(1),
-            documented: "etcd documents that completed operations are durable (API guarantees): a write is answered once a \
-                         majority of the members has it in its log, and no member that lacks an entry which a majority has \
-                         is elected."
+            documented: "etcd documents that completed operations are durable (API guarantees): a write is \
+             acknowledged once a majority has it in the Raft log, and a member that lacks a committed entry cannot \
+             be elected."
                 .to_owned(),
         })
     }
@@ -277,8 +275,8 @@ impl System for Etcd {
 
     fn limit_met(&self, log: &[u8]) -> Option<String> {
         let line = line_with(log, &["too many open files", "cannot allocate memory", "no space left on device"])?;
-        let told: Option<LogLine> = serde_json::from_str(&line).ok();
-        Some(told.map_or(line, |told| format!("{}: {}", told.msg, told.error)))
+        let parsed: Option<LogLine> = serde_json::from_str(&line).ok();
+        Some(parsed.map_or(line, |parsed| format!("{}: {}", parsed.msg, parsed.error)))
     }
 }
 
@@ -292,17 +290,17 @@ mod tests {
     }
 
     #[test]
-    fn the_version_is_found_in_what_the_program_prints() {
-        let said =
+    fn version_output_is_parsed() {
+        let output =
             "etcd Version: 3.4.23\nGit SHA: Not provided (use ./build instead of go build)\nGo Version: go1.19.8\n";
-        assert_eq!(version_of(said), Some(((3, 4), "3.4.23".to_owned())));
-        assert_eq!(version_of("etcd Version: 3.6.0-rc.1\n"), Some(((3, 6), "3.6.0-rc.1".to_owned())));
-        assert_eq!(version_of("bash: 1.0"), None);
-        assert!((3, 3) < OLDEST && (10, 0) > OLDEST);
+        assert_eq!(parse_version(output), Some(((3, 4), "3.4.23".to_owned())));
+        assert_eq!(parse_version("etcd Version: 3.6.0-rc.1\n"), Some(((3, 6), "3.6.0-rc.1".to_owned())));
+        assert_eq!(parse_version("bash: 1.0"), None);
+        assert!((3, 3) < MIN_VERSION && (10, 0) > MIN_VERSION);
     }
 
     #[test]
-    fn every_member_is_told_the_same_members() {
+    fn all_members_share_one_member_list() {
         let etcd = etcd();
         let experiment = Experiment { followers: 2.try_into().unwrap(), ..Experiment::default() };
         let filled = |spec: &NodeSpec| -> Vec<String> {
@@ -319,11 +317,11 @@ mod tests {
         };
         let nodes = etcd.nodes(&experiment, Quorum::constant(1));
         assert!(nodes.iter().all(NodeSpec::has_peer_port));
-        let told: Vec<Vec<String>> = nodes.iter().map(filled).collect();
+        let parsed: Vec<Vec<String>> = nodes.iter().map(filled).collect();
         let members = "--initial-cluster=leader=http://leader:9,f1=http://f1:9,f2=http://f2:9";
-        assert!(told.iter().all(|arguments| arguments.iter().any(|argument| argument == members)), "{told:?}");
-        assert!(told[1].contains(&"--listen-peer-urls=http://h:2".to_owned()), "{told:?}");
-        assert!(told[1].contains(&"--initial-advertise-peer-urls=http://f1:9".to_owned()), "{told:?}");
+        assert!(parsed.iter().all(|arguments| arguments.iter().any(|argument| argument == members)), "{parsed:?}");
+        assert!(parsed[1].contains(&"--listen-peer-urls=http://h:2".to_owned()), "{parsed:?}");
+        assert!(parsed[1].contains(&"--initial-advertise-peer-urls=http://f1:9".to_owned()), "{parsed:?}");
     }
 
     #[test]
@@ -338,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_of_the_machine_is_found_in_the_log() {
+    fn resource_exhaustion_is_found_in_the_log() {
         let etcd = etcd();
         assert_eq!(etcd.limit_met(b"{\"level\":\"info\",\"msg\":\"ready to serve client requests\"}\n"), None);
         let log = b"{\"level\":\"info\"}\n{\"level\":\"fatal\",\"error\":\"write wal: no space left on device\"}\n";

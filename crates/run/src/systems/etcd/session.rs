@@ -1,4 +1,4 @@
-//! Sessions with etcd: writes to the member that leads, reads and dumps from each.
+//! The etcd session. Writes go to the current leader; reads and dumps go to individual members.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::gateway::{Gateway, GatewayError, RANGE};
 use super::leadership::{Leadership, Statuses, Timing};
-use super::wire::{Bytes, PutAnswer, PutRequest, RangeAnswer, RangeRequest, StatusAnswer};
+use super::wire::{Bytes, PutReply, PutRequest, RangeReply, RangeRequest, StatusReply};
 use crate::systems::Clock;
 use crate::systems::session::{
     Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture, SettleLimits,
@@ -23,12 +23,11 @@ const PUT: &str = "/v3/kv/put";
 const STATUS: &str = "/v3/maintenance/status";
 const TRANSFER: &str = "/v3/maintenance/transfer-leadership";
 
-/// How long a member may take to say something of itself.
-const STATUS_LIMIT: Duration = Duration::from_millis(500);
-/// How long to wait before members are asked again which of them leads.
+const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
+/// The pause between attempts to find the leader.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
-/// Refusals of writes that were not put into the log. After any other error a write may still be applied, or has been, as
-/// after `database space exceeded`.
+/// Errors that guarantee a write never entered the Raft log. After any other error, including `database space
+/// exceeded`, the write may have been applied or may be applied later.
 const NOT_APPLIED: [&str; 4] = [
     "etcdserver: no leader",
     "etcdserver: too many requests",
@@ -43,20 +42,16 @@ pub(super) struct EtcdSession {
     followers: Followers,
     clock: Clock,
     timing: Timing,
-    /// How long a write is waited for.
+    /// The write timeout.
     limit: Duration,
     leadership: Leadership,
-    /// Held while the leader is looked for.
+    /// Held during leader discovery.
     search: tokio::sync::Mutex<()>,
     /// When the last write was sent, on the session's clock.
     sent_us: AtomicU64,
 }
 
 impl EtcdSession {
-    /// A session with the members at `endpoints`.
-    ///
-    /// # Errors
-    /// When the HTTP client cannot be set up.
     pub(super) fn new(
         endpoints: &Endpoints,
         experiment: &Experiment,
@@ -80,32 +75,32 @@ impl EtcdSession {
     }
 
     /// The time from now until `deadline`. `None` if it has passed.
-    fn left(&self, deadline: Micros) -> Option<Duration> {
+    fn remaining(&self, deadline: Micros) -> Option<Duration> {
         let now = self.now();
         (now < deadline).then(|| Duration::from_micros(deadline.since(now).get()))
     }
 
-    /// Sends a write to the member that leads. It is sent once; as long as no connection can be made, the leader is looked
-    /// for again.
+    /// Sends a write to the leader at most once. If the connection fails before sending, rediscovers the leader and
+    /// tries again.
     async fn put(&self, write: &PlannedWrite) -> WriteAnswer {
         let deadline = self.now() + TimeSpan::from(self.limit);
         let request = PutRequest { key: write.key.as_str().into(), value: write.value.as_str().into() };
-        let mut last = "no member says that it leads".to_owned();
-        while let (Some(leader), Some(left)) = (self.leader_by(deadline).await, self.left(deadline)) {
+        let mut last = "no member reports being the leader".to_owned();
+        while let (Some(leader), Some(remaining)) = (self.leader_by(deadline).await, self.remaining(deadline)) {
             self.sent_us.store(self.clock.now_us(), Ordering::Relaxed);
-            let error = match self.gateway.ask::<PutAnswer>(leader, PUT, &request, left).await {
-                Ok(PutAnswer { header }) => {
-                    self.leadership.heard(header.raft_term);
+            let error = match self.gateway.post::<PutReply>(leader, PUT, &request, remaining).await {
+                Ok(PutReply { header }) => {
+                    self.leadership.observe_term(header.raft_term);
                     let version = Some(Version::new(header.revision));
                     return WriteAnswer { http_status: Some(200), version, ..WriteAnswer::ok() };
                 }
                 Err(error) => error,
             };
-            self.leadership.doubt();
+            self.leadership.invalidate();
             match error {
                 GatewayError::Unreachable(reason) => last = reason,
-                GatewayError::Unanswered(_) if self.left(deadline).is_none() => {
-                    return WriteAnswer::none(format!("no answer within {} s", self.limit.as_secs_f64()));
+                GatewayError::Unanswered(_) if self.remaining(deadline).is_none() => {
+                    return WriteAnswer::none(format!("no response within {} s", self.limit.as_secs_f64()));
                 }
                 GatewayError::Unanswered(reason) => return WriteAnswer::none(reason),
                 GatewayError::Refused { status, text } => return refused(status, text),
@@ -115,14 +110,14 @@ impl EtcdSession {
         WriteAnswer::none(format!("{last}, for {} s", self.limit.as_secs_f64()))
     }
 
-    /// The member that leads, looked for until `deadline` if that is not known.
+    /// Returns the leader, polling the members until `deadline` if it is unknown.
     async fn leader_by(&self, deadline: Micros) -> Option<NodeId> {
         if let Some(leader) = self.leadership.leader() {
             return Some(leader);
         }
-        // One looks, and the others wait for what it finds.
+        // One task polls while the others wait for its result.
         let _search = self.search.lock().await;
-        while self.leadership.leader().is_none() && self.left(deadline).is_some() {
+        while self.leadership.leader().is_none() && self.remaining(deadline).is_some() {
             self.statuses().await;
             if self.leadership.leader().is_none() {
                 self.clock.sleep(RETRY_DELAY).await;
@@ -131,29 +126,29 @@ impl EtcdSession {
         self.leadership.leader()
     }
 
-    /// Asks all members for their status, and takes note of who leads.
+    /// Fetches the status of all members and records the leader.
     async fn statuses(&self) -> Statuses {
         let ask = |node| async move { Some((node, self.status(node).await.ok()?)) };
         let answers = join_all(NodeId::all(self.followers).map(ask)).await;
         let statuses = Statuses(answers.into_iter().flatten().collect());
         if let Some((leader, term)) = statuses.leader() {
-            self.leadership.found(leader, term, self.now());
+            self.leadership.observe_leader(leader, term, self.now());
         }
         statuses
     }
 
-    async fn status(&self, node: NodeId) -> Result<StatusAnswer, SessionError> {
-        self.gateway.told(node, STATUS, &json!({}), STATUS_LIMIT).await
+    async fn status(&self, node: NodeId) -> Result<StatusReply, SessionError> {
+        self.gateway.query(node, STATUS, &json!({}), STATUS_TIMEOUT).await
     }
 
-    /// Has the node of the name `leader` lead, over whose address the delays lie.
-    async fn hand_over(&self) -> Result<(), SessionError> {
+    /// Transfers leadership to the node named `leader`, because the delay proxy is in front of that node.
+    async fn transfer_leadership(&self) -> Result<(), SessionError> {
         let deadline = self.now() + TimeSpan::from(self.ready_limit());
         loop {
             let elected = self.leader_by(deadline).await;
-            let Some(elected) = elected.filter(|_| self.left(deadline).is_some()) else {
+            let Some(elected) = elected.filter(|_| self.remaining(deadline).is_some()) else {
                 let question = format!("POST {TRANSFER}");
-                return Err(SessionError::new(NodeId::Leader, question, "it does not become the leader"));
+                return Err(SessionError::new(NodeId::Leader, question, "the leadership transfer timed out"));
             };
             if elected.is_leader() {
                 self.leadership.begin();
@@ -161,18 +156,21 @@ impl EtcdSession {
             }
             let target = self.status(NodeId::Leader).await?.header.member_id.to_string();
             let request = json!({ "targetID": target });
-            // An error is told by who leads then.
+            // The next iteration checks whether the transfer succeeded.
             let limit = self.timing.election * 2;
-            let handed = self.gateway.told::<serde_json::Value>(elected, TRANSFER, &request, limit).await;
-            self.leadership.doubt();
-            if handed.is_err() {
+            let transferred = self.gateway.query::<serde_json::Value>(elected, TRANSFER, &request, limit).await;
+            self.leadership.invalidate();
+            if transferred.is_err() {
                 self.clock.sleep(RETRY_DELAY).await;
             }
         }
     }
 
-    /// Waits until all that the leader sends passes the proxy. It reaches a follower directly, without the delay, until that has
-    /// connected to it. A linearizable read at a follower tells: it waits for a heartbeat of the leader, and then for its answer.
+    /// Waits until all of the leader's messages pass through the proxy.
+    ///
+    /// The leader contacts a follower directly, without delay, until the follower has opened its stream. A linearizable
+    /// read on the follower detects the switch: it then takes two link delays, one for a heartbeat and one for the
+    /// leader's response.
     async fn await_delayed_links(&self) -> Result<(), SessionError> {
         let deadline = self.now() + TimeSpan::from(self.ready_limit());
         let is_delayed = async |node| {
@@ -180,13 +178,13 @@ impl EtcdSession {
             self.knows_committed(node).await && self.now().since(begun) >= (2 * self.timing.delay).into()
         };
         let waits = NodeId::followers(self.followers).map(async |node| {
-            // Twice, since a busy machine may make one read slow.
+            // Check twice, because CPU load may slow down a single read.
             while !(is_delayed(node).await && is_delayed(node).await) {
-                if self.left(deadline).is_none() {
+                if self.remaining(deadline).is_none() {
                     return Err(SessionError::new(
                         node,
                         format!("POST {RANGE}"),
-                        "it does not hear the leader through the proxy",
+                        "the leader's messages to this member bypass the delay proxy",
                     ));
                 }
                 self.clock.sleep(RETRY_DELAY).await;
@@ -196,11 +194,10 @@ impl EtcdSession {
         join_all(waits).await.into_iter().collect()
     }
 
-    /// What members that answer still have to apply.
+    /// Counts the entries that reachable members have yet to apply.
     async fn pending(&self) -> PendingCopies {
-        let deadline = self.now() + TimeSpan::from(STATUS_LIMIT);
-        // A read that is not serializable waits until its leader knows what is committed, which one that was just elected
-        // does not know yet.
+        let deadline = self.now() + TimeSpan::from(STATUS_TIMEOUT);
+        // A newly elected leader does not know the commit index yet. A linearizable read waits until it does.
         let is_known = match self.leader_by(deadline).await {
             Some(leader) => self.knows_committed(leader).await,
             None => false,
@@ -208,9 +205,9 @@ impl EtcdSession {
         let statuses = self.statuses().await;
         let is_absent = |node: &NodeId| !statuses.0.contains_key(node);
         let absent: BTreeSet<NodeId> = NodeId::all(self.followers).filter(is_absent).collect();
-        // A minority that is left changes no more.
+        // Without a majority, nothing more can be committed.
         let has_majority = statuses.0.len() > absent.len();
-        // What was sent a moment ago may not be committed yet.
+        // A recent write may not be committed yet.
         let sent_us = Micros::from(self.sent_us.load(Ordering::Relaxed));
         let is_recent = self.now() < sent_us + TimeSpan::from(self.timing.delay * 2 + RETRY_DELAY);
         let undecided = u64::from((has_majority && !is_known) || is_recent);
@@ -220,30 +217,30 @@ impl EtcdSession {
         }
     }
 
-    /// Whether a member knows what is committed.
+    /// Whether a linearizable read on the member succeeds.
     async fn knows_committed(&self, node: NodeId) -> bool {
         let nothing = RangeRequest { key: Bytes(vec![0]), range_end: None, limit: 1, revision: 0, serializable: false };
-        let limit = STATUS_LIMIT + self.timing.delay * 2;
-        let known = self.gateway.ask::<RangeAnswer>(node, RANGE, &nothing, limit).await.is_ok();
+        let limit = STATUS_TIMEOUT + self.timing.delay * 2;
+        let known = self.gateway.post::<RangeReply>(node, RANGE, &nothing, limit).await.is_ok();
         if !known {
-            self.leadership.doubt();
+            self.leadership.invalidate();
         }
         known
     }
 
-    /// Whether a member knows a leader.
+    /// Succeeds once the member knows a leader.
     async fn is_joined(&self, node: NodeId) -> Result<(), SessionError> {
         match self.status(node).await?.leader {
-            0 => Err(SessionError::new(node, format!("POST {STATUS}"), "it knows no leader")),
+            0 => Err(SessionError::new(node, format!("POST {STATUS}"), "the member has no leader")),
             _ => Ok(()),
         }
     }
 }
 
-/// The answer to a write that a member refused.
+/// Classifies an error response to a write.
 fn refused(status: u16, text: String) -> WriteAnswer {
-    let is_in_no_log = NOT_APPLIED.iter().any(|known| text.contains(known));
-    let outcome = if is_in_no_log { WriteOutcome::Failed } else { WriteOutcome::Unknown };
+    let was_not_logged = NOT_APPLIED.iter().any(|known| text.contains(known));
+    let outcome = if was_not_logged { WriteOutcome::Failed } else { WriteOutcome::Unknown };
     WriteAnswer { outcome, http_status: Some(status), ..WriteAnswer::none(text) }
 }
 
@@ -278,7 +275,7 @@ impl Session for EtcdSession {
 
     fn prepare(&self) -> SessionFuture<'_, ()> {
         async {
-            self.hand_over().await?;
+            self.transfer_leadership().await?;
             self.await_delayed_links().await
         }
         .boxed()
@@ -301,9 +298,9 @@ impl Session for EtcdSession {
     }
 
     fn write_to<'a>(&'a self, node: NodeId, key: &'a str, value: &'a str) -> SessionFuture<'a, ()> {
-        // Any member passes a write on to the one that leads.
+        // Any member forwards writes to the leader.
         let request = PutRequest { key: key.into(), value: value.into() };
-        async move { self.gateway.told::<PutAnswer>(node, PUT, &request, self.limit).await.map(drop) }.boxed()
+        async move { self.gateway.query::<PutReply>(node, PUT, &request, self.limit).await.map(drop) }.boxed()
     }
 
     fn redirect(&self, endpoints: &Endpoints) {

@@ -1,12 +1,12 @@
-//! What the JSON gateway of a member takes and answers. It leaves out fields that are zero or empty, and writes 64-bit
-//! numbers as text and bytes as base64, as protocol buffers have it.
+//! Requests and responses of etcd's JSON gateway. Following the Protocol Buffers JSON mapping, it omits zero and empty
+//! fields, and encodes 64-bit integers as strings and bytes as base64.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Bytes, in JSON as base64.
+/// Bytes encoded as base64 in JSON.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Bytes(pub(super) Vec<u8>);
 
@@ -36,21 +36,21 @@ impl<'de> Deserialize<'de> for Bytes {
     }
 }
 
-/// A number, in JSON as text.
+/// Deserializes an integer encoded as a string.
 fn number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
 }
 
-/// What every answer begins with.
+/// The header of every response.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 pub(super) struct Header {
-    /// The member that answers.
+    /// The responding member.
     #[serde(default, deserialize_with = "number")]
     pub(super) member_id: u64,
-    /// The number of the newest write of the store; of a write its own.
+    /// The store's current revision. In the response to a write, this is the write's revision.
     #[serde(default, deserialize_with = "number")]
     pub(super) revision: u64,
-    /// The term of the leader that the member knows.
+    /// The member's current Raft term.
     #[serde(default, deserialize_with = "number")]
     pub(super) raft_term: u64,
 }
@@ -62,9 +62,8 @@ pub(super) struct PutRequest {
     pub(super) value: Bytes,
 }
 
-/// Its answer.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
-pub(super) struct PutAnswer {
+pub(super) struct PutReply {
     #[serde(default)]
     pub(super) header: Header,
 }
@@ -72,39 +71,38 @@ pub(super) struct PutAnswer {
 /// `POST /v3/kv/range`.
 #[derive(Debug, Serialize)]
 pub(super) struct RangeRequest {
-    /// The key, or the first of the range.
+    /// The key, or the start of the range.
     pub(super) key: Bytes,
-    /// The end of the range; `\0` for all keys from the first. `None`: only the one key.
+    /// The end of the range, or `\0` for no upper bound. `None` reads a single key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) range_end: Option<Bytes>,
-    /// The most keys of one answer; 0 for all.
+    /// The maximum number of keys to return; 0 for no limit.
     pub(super) limit: u32,
-    /// The state to read, by the number of its newest write; 0 for the newest.
+    /// The revision to read; 0 for the latest.
     pub(super) revision: u64,
-    /// Whether the member answers from what it holds itself. Otherwise it would ask the leader first.
+    /// Whether to read the member's local state without consulting the leader.
     pub(super) serializable: bool,
 }
 
 impl RangeRequest {
-    /// One key, as the member itself holds it.
-    pub(super) fn own(key: &str) -> Self {
+    /// A serializable read of one key.
+    pub(super) fn local(key: &str) -> Self {
         Self { key: key.into(), range_end: None, limit: 0, revision: 0, serializable: true }
     }
 }
 
-/// Its answer.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
-pub(super) struct RangeAnswer {
+pub(super) struct RangeReply {
     #[serde(default)]
     pub(super) header: Header,
     #[serde(default)]
     pub(super) kvs: Vec<KeyValue>,
-    /// Whether the range has more keys than the answer.
+    /// Whether the limit truncated the result.
     #[serde(default)]
     pub(super) more: bool,
 }
 
-/// `POST /v3/kv/txn`: ranges that are read from one state. One of serializable ranges alone is serializable itself.
+/// `POST /v3/kv/txn`: reads several ranges at one revision. The transaction is serializable if all ranges are.
 #[derive(Debug, Serialize)]
 pub(super) struct RangesRequest {
     pub(super) success: Vec<RangeOperation>,
@@ -116,56 +114,55 @@ pub(super) struct RangeOperation {
     pub(super) request_range: RangeRequest,
 }
 
-/// Its answer, in the order of the ranges.
+/// The response to a [`RangesRequest`], in request order.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
-pub(super) struct RangesAnswer {
+pub(super) struct RangesReply {
     #[serde(default)]
     pub(super) responses: Vec<RangeResponse>,
 }
 
-/// The answer to one range of a [`RangesRequest`].
+/// The result of one range in a [`RangesRequest`].
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 pub(super) struct RangeResponse {
-    pub(super) response_range: RangeAnswer,
+    pub(super) response_range: RangeReply,
 }
 
-/// A key with its value.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 pub(super) struct KeyValue {
     pub(super) key: Bytes,
     #[serde(default)]
     pub(super) value: Bytes,
-    /// The number of the write that it is from.
+    /// The revision of the last write to the key.
     #[serde(default, deserialize_with = "number")]
     pub(super) mod_revision: u64,
 }
 
-/// The answer to `POST /v3/maintenance/status`.
+/// The response to `POST /v3/maintenance/status`.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-pub(super) struct StatusAnswer {
+pub(super) struct StatusReply {
     #[serde(default)]
     pub(super) header: Header,
     #[serde(default)]
     pub(super) version: String,
-    /// The member that it takes for the leader; 0 if it knows none.
+    /// The leader according to this member; 0 if there is none.
     #[serde(default, deserialize_with = "number")]
     pub(super) leader: u64,
-    /// The newest entry of the log that it knows to be on a majority of the members.
+    /// The member's commit index.
     #[serde(default, rename = "raftIndex", deserialize_with = "number")]
     pub(super) committed: u64,
-    /// The newest entry of the log that it has applied to its store.
+    /// The index of the last entry applied to the member's store.
     #[serde(default, rename = "raftAppliedIndex", deserialize_with = "number")]
     pub(super) applied: u64,
 }
 
-impl StatusAnswer {
-    /// Whether the member that answered takes itself for the leader.
+impl StatusReply {
+    /// Whether the responding member considers itself the leader.
     pub(super) const fn leads(&self) -> bool {
         self.leader != 0 && self.leader == self.header.member_id
     }
 }
 
-/// A refusal. Up to 3.5 it has the same text as `error`, too.
+/// An error response. Versions up to 3.5 repeat the message in an `error` field.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 pub(super) struct EtcdRefusal {
     pub(super) message: String,
@@ -182,7 +179,7 @@ mod tests {
         assert_eq!(serde_json::to_string(&put).unwrap(), r#"{"key":"azA=","value":"dg=="}"#);
         let text = r#"{"header":{"cluster_id":"9","member_id":"18","revision":"5","raft_term":"2"},
             "kvs":[{"key":"azA=","create_revision":"2","mod_revision":"4","version":"3","value":"dg=="}],"count":"1"}"#;
-        let answer: RangeAnswer = serde_json::from_str(text).unwrap();
+        let answer: RangeReply = serde_json::from_str(text).unwrap();
         assert_eq!(answer.header, Header { member_id: 18, revision: 5, raft_term: 2 });
         assert_eq!(answer.kvs.len(), 1, "{answer:?}");
         let kv = &answer.kvs[0];
@@ -192,21 +189,21 @@ mod tests {
 
     #[test]
     fn ranges_of_one_request_are_answered_in_its_order() {
-        let operation = RangeOperation { request_range: RangeRequest::own("k0") };
+        let operation = RangeOperation { request_range: RangeRequest::local("k0") };
         let text = r#"{"success":[{"request_range":{"key":"azA=","limit":0,"revision":0,"serializable":true}}]}"#;
         assert_eq!(serde_json::to_string(&RangesRequest { success: vec![operation] }).unwrap(), text);
         let text = r#"{"succeeded":true,"responses":[{"response_range":{"header":{"revision":"5"}}},
             {"response_range":{"kvs":[{"key":"azA=","mod_revision":"4","value":"dg=="}],"count":"1"}}]}"#;
-        let answer: RangesAnswer = serde_json::from_str(text).unwrap();
+        let answer: RangesReply = serde_json::from_str(text).unwrap();
         let kvs: Vec<usize> = answer.responses.iter().map(|response| response.response_range.kvs.len()).collect();
         assert_eq!(kvs, [0, 1]);
     }
 
     #[test]
-    fn what_is_left_out_is_zero() {
-        let status: StatusAnswer = serde_json::from_str(r#"{"header":{"member_id":"7"},"version":"3.4.23"}"#).unwrap();
+    fn omitted_fields_default_to_zero() {
+        let status: StatusReply = serde_json::from_str(r#"{"header":{"member_id":"7"},"version":"3.4.23"}"#).unwrap();
         assert_eq!((status.leader, status.applied, status.leads()), (0, 0, false));
-        let range: RangeAnswer = serde_json::from_str(r#"{"header":{"revision":"1"}}"#).unwrap();
+        let range: RangeReply = serde_json::from_str(r#"{"header":{"revision":"1"}}"#).unwrap();
         assert_eq!(range.kvs, []);
     }
 }

@@ -1,4 +1,4 @@
-//! Sends requests to nodes, within limits of time and of length.
+//! An HTTP client that limits the duration and size of each response.
 
 use std::sync::RwLock;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,56 +12,51 @@ use crate::systems::Clock;
 use crate::systems::connections::{NodeUrls, chain, plain_client};
 use labctl_core::model::{Endpoints, Micros, NodeId, ignore_poison};
 
-/// How long a connection may be idle and still be used again: common servers close one after 2 s or more.
+/// How long an idle connection may be reused. Common servers close idle connections after 2 s or more.
 const IDLE_LIMIT: Duration = Duration::from_secs(1);
 
-/// How long and how large an answer may be.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Limits {
-    /// From sending until the answer is complete.
+    /// The time allowed for the complete response.
     pub(super) time: Duration,
-    /// The length of its body, in bytes.
+    /// The maximum body size.
     pub(super) bytes: usize,
 }
 
-/// A complete answer.
+/// A complete response.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct HttpAnswer {
+pub(super) struct HttpResponse {
     pub(super) status: u16,
-    /// Where it redirects to.
+    /// The `Location` header of a redirect.
     pub(super) location: Option<String>,
     pub(super) body: Vec<u8>,
 }
 
-/// What came of a request.
+/// The result and timing of one request.
 #[derive(Debug)]
 pub(super) struct ExchangeResult {
-    /// The status, if one came.
+    /// The status, if the response headers arrived.
     pub(super) status: Option<u16>,
-    /// The answer; an error says why there is none that is complete.
-    pub(super) answer: Result<HttpAnswer, String>,
-    /// When it was sent, and when the answer was complete or given up, on the session's clock.
+    /// The complete response, or the reason why there is none.
+    pub(super) response: Result<HttpResponse, String>,
+    /// The start and end of the request, on the session's clock.
     pub(super) sent_us: Micros,
     pub(super) ended_us: Micros,
 }
 
-/// Talks to the nodes of one cluster.
+/// A client for the nodes of one cluster.
 #[derive(Debug)]
 pub(super) struct HttpClient {
     client: RwLock<reqwest::Client>,
-    /// Has no connection that the other keeps open.
+    /// A second client that never reuses connections.
     closing: reqwest::Client,
     urls: NodeUrls,
     clock: Clock,
-    /// Whether each request opens a connection, which ends with the answer.
+    /// Whether keep-alive is disabled.
     closes: AtomicBool,
 }
 
 impl HttpClient {
-    /// A client of these nodes.
-    ///
-    /// # Errors
-    /// When it cannot be set up.
     pub(super) fn new(endpoints: &Endpoints, clock: Clock) -> Result<Self, String> {
         let client = |idle| plain_client(idle).map_err(|error| chain(&error));
         Ok(Self {
@@ -73,42 +68,41 @@ impl HttpClient {
         })
     }
 
-    /// Whether each request gets a connection of its own from now on.
+    /// Sets whether each request uses a new connection.
     pub(super) fn close_each(&self, closes: bool) {
         self.closes.store(closes, Ordering::Relaxed);
     }
 
-    /// Closes the connections that are idle, at once: the library takes up to twice their limit.
+    /// Closes idle connections immediately. reqwest would take up to twice the idle timeout.
     pub(super) fn close_idle(&self) {
         *ignore_poison(self.client.write()) = self.closing.clone();
     }
 
-    /// Finds the nodes here from now on.
+    /// Updates the node addresses.
     pub(super) fn redirect(&self, endpoints: &Endpoints) {
         self.urls.redirect(endpoints);
     }
 
-    /// What the session's clock reads.
     pub(super) fn now(&self) -> Micros {
         self.clock.now_us().into()
     }
 
-    /// Sends a request and waits for the whole answer.
+    /// Sends a request and waits for the complete response.
     pub(super) async fn send(&self, node: NodeId, request: &FilledRequest, limits: Limits) -> ExchangeResult {
         let mut status = None;
         let built = self.build(node, request);
         let sent_us = self.now();
-        let answer = match built {
+        let response = match built {
             Ok(request) => match tokio::time::timeout(limits.time, self.exchange(request, limits, &mut status)).await {
-                Ok(answer) => answer,
+                Ok(response) => response,
                 Err(_) => {
-                    let what = if status.is_some() { "the answer did not end" } else { "no answer" };
+                    let what = if status.is_some() { "the response did not end" } else { "no response" };
                     Err(format!("{what} within {} s", limits.time.as_secs_f64()))
                 }
             },
             Err(reason) => Err(reason),
         };
-        ExchangeResult { status, answer, sent_us, ended_us: self.now() }
+        ExchangeResult { status, response, sent_us, ended_us: self.now() }
     }
 
     fn build(&self, node: NodeId, request: &FilledRequest) -> Result<reqwest::Request, String> {
@@ -133,7 +127,7 @@ impl HttpClient {
         request: reqwest::Request,
         limits: Limits,
         status: &mut Option<u16>,
-    ) -> Result<HttpAnswer, String> {
+    ) -> Result<HttpResponse, String> {
         let client = match self.closes.load(Ordering::Relaxed) {
             true => self.closing.clone(),
             false => ignore_poison(self.client.read()).clone(),
@@ -145,10 +139,10 @@ impl HttpClient {
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(|error| chain(&error))? {
             if body.len() + chunk.len() > limits.bytes {
-                return Err(format!("the answer is longer than {} MiB", limits.bytes >> 20));
+                return Err(format!("the response is longer than {} MiB", limits.bytes >> 20));
             }
             body.extend_from_slice(&chunk);
         }
-        Ok(HttpAnswer { status: code, location, body })
+        Ok(HttpResponse { status: code, location, body })
     }
 }

@@ -1,4 +1,4 @@
-//! jq filters: how they are read and compiled, and what they make of an answer.
+//! Compiles and evaluates the jq filters that extract values from responses.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -15,39 +15,37 @@ use serde_json::Value;
 use crate::systems::start::read_text;
 use labctl_core::config::{Fields, Problems};
 
-/// The longest filter: it is read and run on a stack of a fixed size.
+/// Bounds the nesting depth, because filters are compiled and run on a fixed-size stack.
 const MAX_FILTER_BYTES: usize = 4_096;
-/// The stack of a thread that reads or runs filters. The deepest nesting of a filter takes less.
+/// The stack size for compiling and running filters, which is enough for the deepest possible nesting.
 pub(super) const STACK_BYTES: usize = 64 << 20;
-/// The longest part of a value or an answer that a message shows, in characters.
+/// The maximum number of characters of a value or response quoted in a message.
 const MAX_SHOWN: usize = 200;
 
-/// A filter as it is run.
 type Compiled = jaq_core::Filter<data::JustLut<Val>>;
 
-/// A jq filter that compiles.
+/// The source of a jq filter that is known to compile.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String")]
 pub(in crate::systems) struct Filter(String);
 
-/// Why a text is no filter.
+/// A compilation error.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct NoFilter {
-    /// What is wrong.
+pub(super) struct FilterError {
     pub(super) message: String,
-    /// The bytes of the filter that are meant.
+    /// The byte range of the error in the filter's source.
     pub(super) at: Range<usize>,
 }
 
-impl NoFilter {
-    /// Something that is wrong with the whole of a text.
+impl FilterError {
+    /// An error that applies to the whole filter.
     fn whole(text: &str, message: impl Into<String>) -> Self {
         Self { message: message.into(), at: 0..text.len() }
     }
 }
 
 impl Filter {
-    /// The filter of a key, or `default` if the key is absent or wrong, which is reported.
+    /// Reads the filter at `key`. Returns `default` if the key is absent, or after reporting an invalid filter.
     pub(super) fn read(
         fields: &mut Fields<'_>,
         key: &'static str,
@@ -59,40 +57,37 @@ impl Filter {
         let Some(text) = read_text(&value, &path, "a jq filter in quotes", problems) else { return default };
         match Self::parse(text) {
             Ok(filter) => Some(filter),
-            Err(wrong) => {
-                let at = place_within(problems, text, value.span(), wrong.at);
-                problems.add(at, format!("{path}: {}", wrong.message));
+            Err(error) => {
+                let at = place_within(problems, text, value.span(), error.at);
+                problems.add(at, format!("{path}: {}", error.message));
                 default
             }
         }
     }
 
-    /// Compiles a filter.
-    ///
-    /// # Errors
-    /// What the compiler says, and about which part of the text.
-    pub(super) fn parse(text: &str) -> Result<Self, NoFilter> {
+    /// Checks that a filter compiles.
+    pub(super) fn parse(text: &str) -> Result<Self, FilterError> {
         if text.len() > MAX_FILTER_BYTES {
-            let message = format!("a filter has at most {MAX_FILTER_BYTES} bytes, and this one has {}", text.len());
-            return Err(NoFilter::whole(text, message));
+            let message =
+                format!("a filter may have at most {MAX_FILTER_BYTES} bytes, and this one has {}", text.len());
+            return Err(FilterError::whole(text, message));
         }
         let compile = || compile(text).map(|_| Self(text.to_owned()));
-        on_a_large_stack(compile).unwrap_or_else(|| Err(NoFilter::whole(text, "the filter cannot be compiled")))
+        on_a_large_stack(compile).unwrap_or_else(|| Err(FilterError::whole(text, "the filter cannot be compiled")))
     }
 
-    /// A filter of a preset.
+    /// Creates a built-in filter.
     ///
     /// # Panics
-    /// When it does not compile: it is a constant.
-    #[expect(clippy::panic, reason = "whether a constant compiles is decided where it is written")]
+    /// Panics if the filter does not compile.
+    #[expect(clippy::panic, reason = "an invalid built-in filter is a programming error")]
     pub(super) fn constant(text: &str) -> Self {
         match Self::parse(text) {
             Ok(filter) => filter,
-            Err(wrong) => panic!("{text}: {}", wrong.message),
+            Err(error) => panic!("{text}: {}", error.message),
         }
     }
 
-    /// The filter as it was written.
     pub(super) fn as_str(&self) -> &str {
         &self.0
     }
@@ -102,7 +97,7 @@ impl TryFrom<String> for Filter {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        Self::parse(&text).map_err(|wrong| wrong.message)
+        Self::parse(&text).map_err(|error| error.message)
     }
 }
 
@@ -112,19 +107,19 @@ impl fmt::Display for Filter {
     }
 }
 
-/// Where a part of a text stands, if the file has the text as it is, without escapes; else where the text stands.
+/// Maps a range in `text` to its position in the file. Falls back to the whole string if it contains escapes.
 fn place_within(problems: &Problems<'_>, text: &str, span: Range<usize>, part: Range<usize>) -> Range<usize> {
     match problems.text_at(&span).find(text) {
         Some(start) => {
             let start = span.start + start;
-            // What is missing at the end is meant there.
+            // Widen an empty range, such as an unexpected end of input, to one character.
             start + part.start..start + part.end.max(part.start + 1)
         }
         None => span,
     }
 }
 
-/// What `work` returns on a thread that has room for deep nesting. `None` if it panicked, or there is no thread.
+/// Runs `work` on a thread with a large stack. Returns `None` if the thread cannot start or panics.
 fn on_a_large_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Option<T> {
     thread::scope(|scope| {
         let thread = thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, work).ok()?;
@@ -132,14 +127,14 @@ fn on_a_large_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Option<T> {
     })
 }
 
-/// Compiles a filter, with the definitions of jq's own library.
-fn compile(text: &str) -> Result<Compiled, NoFilter> {
+/// Compiles a filter with jq's standard library.
+fn compile(text: &str) -> Result<Compiled, FilterError> {
     let definitions = jaq_core::defs().chain(jaq_std::defs()).chain(jaq_json::defs());
     let functions = jaq_core::funs().chain(jaq_std::funs()).chain(jaq_json::funs());
     let arena = Arena::default();
     let modules = Loader::new(definitions).load(&arena, File { code: text, path: () });
     let modules = modules.map_err(|errors| {
-        let first = errors.into_iter().find_map(|(_, error)| of_loading(error));
+        let first = errors.into_iter().find_map(|(_, error)| describe_load_error(error));
         located(text, first)
     })?;
     Compiler::default().with_funs(functions).compile(modules).map_err(|errors| {
@@ -149,8 +144,8 @@ fn compile(text: &str) -> Result<Compiled, NoFilter> {
     })
 }
 
-/// What could not be read of a filter, and where.
-fn of_loading(error: load::Error<&str>) -> Option<(String, &str)> {
+/// The message and source fragment of the first lexer or parser error.
+fn describe_load_error(error: load::Error<&str>) -> Option<(String, &str)> {
     match error {
         load::Error::Io(errors) => errors.into_iter().next().map(|(path, message)| (message, path)),
         load::Error::Lex(errors) => {
@@ -166,30 +161,30 @@ fn of_loading(error: load::Error<&str>) -> Option<(String, &str)> {
     }
 }
 
-/// A problem with the place of a part of `text` in it.
-fn located(text: &str, problem: Option<(String, &str)>) -> NoFilter {
-    let Some((message, part)) = problem else { return NoFilter::whole(text, "it is no filter") };
+/// Converts an error's source fragment to a byte range in `text`.
+fn located(text: &str, problem: Option<(String, &str)>) -> FilterError {
+    let Some((message, part)) = problem else { return FilterError::whole(text, "invalid filter") };
     let offset = (part.as_ptr() as usize).wrapping_sub(text.as_ptr() as usize);
     let at = if offset <= text.len() { offset..(offset + part.len()).min(text.len()) } else { 0..text.len() };
-    NoFilter { message, at }
+    FilterError { message, at }
 }
 
-/// How many outputs of a filter are wanted.
+/// How many outputs of a filter to collect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Take {
     First,
     All,
 }
 
-/// What one filter gave: its outputs, or its own message.
+/// A filter's outputs or its error message.
 pub(super) type Outputs = Result<Vec<Value>, String>;
 
-/// Filters that were compiled before.
+/// Runs filters and caches their compiled form.
 #[derive(Default)]
 pub(super) struct Evaluator(HashMap<String, Compiled>);
 
 impl Evaluator {
-    /// What each filter gives for an answer.
+    /// Runs each filter on a response body.
     pub(super) fn run(&mut self, filters: &[String], take: Take, body: &[u8]) -> Vec<Outputs> {
         let input = input(body);
         filters.iter().map(|filter| self.outputs(filter, take, input.clone())).collect()
@@ -198,7 +193,7 @@ impl Evaluator {
     fn outputs(&mut self, text: &str, take: Take, input: Val) -> Outputs {
         let filter = match self.0.entry(text.to_owned()) {
             Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(new) => new.insert(compile(text).map_err(|wrong| wrong.message)?),
+            Entry::Vacant(new) => new.insert(compile(text).map_err(|error| error.message)?),
         };
         let context = Ctx::<data::JustLut<Val>>::new(&filter.lut, Vars::new([]));
         let outputs = filter.id.run((context, input)).map(unwrap_valr);
@@ -210,7 +205,7 @@ impl Evaluator {
     }
 }
 
-/// An answer as filters see it: JSON, or else a text without the line break at its end.
+/// Parses a body as JSON. Any other body becomes a string, without its trailing line break.
 fn input(body: &[u8]) -> Val {
     serde_json::from_slice(body).unwrap_or_else(|_| {
         let text = String::from_utf8_lossy(body);
@@ -218,7 +213,7 @@ fn input(body: &[u8]) -> Val {
     })
 }
 
-/// A value of jq as JSON. Numbers that JSON does not have become null.
+/// Converts a jq value to JSON. NaN and infinities become null.
 fn json(value: &Val) -> Value {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     match value {
@@ -238,14 +233,14 @@ fn json(value: &Val) -> Value {
     }
 }
 
-/// The beginning of a text, on one line.
+/// Truncates text to one short line for a message.
 pub(super) fn shortened(text: &str) -> String {
     let mut rest = text.trim_end().chars();
     let start: String = rest.by_ref().take(MAX_SHOWN).map(|c| if c.is_control() { ' ' } else { c }).collect();
     if rest.next().is_some() { format!("{start}...") } else { start }
 }
 
-/// What filters give, without limits.
+/// Runs filters in this process, without resource limits.
 #[cfg(test)]
 pub(super) fn evaluate(filters: &[&Filter], take: Take, body: &[u8]) -> Vec<Outputs> {
     let filters: Vec<String> = filters.iter().map(|filter| filter.as_str().to_owned()).collect();

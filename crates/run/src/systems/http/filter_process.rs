@@ -1,5 +1,5 @@
-//! Filters run in processes of their own, a few at a time, which can be stopped: `labctl filter`. Each has a limit of memory, and
-//! ends with labctl.
+//! Runs users' filters in a pool of `labctl filter` worker processes, so that a runaway filter can be killed. Workers
+//! have a memory limit and exit when labctl does.
 
 use std::io::{self, BufRead, Write};
 use std::path::{Path, PathBuf};
@@ -20,38 +20,34 @@ use labctl_core::model::ignore_poison;
 
 /// The name of the hidden command.
 const COMMAND: &str = "filter";
-/// How much memory a worker may have, in MiB.
+/// The address-space limit of a worker.
 const MEMORY_MIB: u64 = 1_024;
-/// How many filters run at once.
+/// The maximum number of concurrent workers.
 const WORKERS: usize = 2;
-/// How long filters may take, at least.
-const LIMIT: Duration = Duration::from_secs(5);
-/// How much of an answer filters are given one more second for.
-const BYTES_A_SECOND: usize = 1 << 20;
-/// How much filters may give.
+/// The timeout for a small response.
+const BASE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The timeout grows by one second for each this many bytes of input.
+const BYTES_PER_SECOND: usize = 1 << 20;
 const MAX_OUTPUT_MIB: u64 = 128;
-/// How much of what a worker prints when it fails is read.
-const MAX_SAID_BYTES: u64 = 4_096;
+/// How much of a failed worker's standard error to read.
+const MAX_STDERR_BYTES: u64 = 4_096;
 
-/// Runs filters where they can be stopped.
+/// A pool of worker processes, started on demand.
 #[derive(Debug)]
 pub(super) struct FilterPool {
-    /// labctl itself.
+    /// The path of the labctl executable.
     labctl: PathBuf,
     free: Semaphore,
     idle: Mutex<Vec<Worker>>,
 }
 
 impl FilterPool {
-    /// A pool whose workers are this labctl.
     pub(super) fn new(labctl: PathBuf) -> Self {
         Self { labctl, free: Semaphore::new(WORKERS), idle: Mutex::default() }
     }
 
-    /// What each filter gives for an answer.
-    ///
-    /// # Errors
-    /// When they cannot be run within the limits of time and memory. A filter that fails is no error.
+    /// Runs each filter on a response body. Fails if the worker exceeds its time or memory limit. An error raised by a
+    /// filter is returned in its [`Outputs`] instead.
     pub(super) async fn run(
         &self,
         filters: impl Iterator<Item = &Filter>,
@@ -69,10 +65,10 @@ impl FilterPool {
             Some(worker) => worker,
             None => Worker::start(&self.labctl)?,
         };
-        let limit = LIMIT + Duration::from_secs((body.len() / BYTES_A_SECOND) as u64);
-        // A worker that is dropped is killed.
-        let outputs = match timeout(limit, worker.ask(&job, body)).await {
-            Ok(answered) => answered?,
+        let limit = BASE_TIMEOUT + Duration::from_secs((body.len() / BYTES_PER_SECOND) as u64);
+        // Dropping a worker kills it.
+        let outputs = match timeout(limit, worker.run(&job, body)).await {
+            Ok(outputs) => outputs?,
             Err(_) => return Err(format!("the filter did not end within {} s", limit.as_secs())),
         };
         ignore_poison(self.idle.lock()).push(worker);
@@ -90,7 +86,7 @@ struct Worker {
 
 impl Worker {
     fn start(labctl: &Path) -> Result<Self, String> {
-        let refuse = |reason: String| format!("cannot start the process that runs filters: {reason}");
+        let start_error = |reason: String| format!("cannot start the process that runs filters: {reason}");
         let mut child = Command::new(labctl)
             .arg(COMMAND)
             .env_clear()
@@ -99,23 +95,23 @@ impl Worker {
             .stderr(Stdio::piped())
             .kill_on_drop(true)
             .spawn()
-            .map_err(|error| refuse(error.to_string()))?;
+            .map_err(|error| start_error(error.to_string()))?;
         let pipes = child.stdin.take().zip(child.stdout.take());
-        let (input, output) = pipes.ok_or_else(|| refuse("it has no pipes".to_owned()))?;
+        let (input, output) = pipes.ok_or_else(|| start_error("it has no pipes".to_owned()))?;
         Ok(Self { child, input, output: BufReader::new(output) })
     }
 
-    async fn ask(&mut self, job: &FilterJob, body: &[u8]) -> Result<Vec<Outputs>, String> {
+    async fn run(&mut self, job: &FilterJob, body: &[u8]) -> Result<Vec<Outputs>, String> {
         match self.exchange(job, body).await {
             Ok(Some(line)) if line.ends_with(b"\n") => {
                 serde_json::from_slice(&line).map_err(|error| ended(&error.to_string()))
             }
-            Ok(Some(_)) => Err(format!("the filter gave more than {MAX_OUTPUT_MIB} MiB")),
+            Ok(Some(_)) => Err(format!("the filter returned more than {MAX_OUTPUT_MIB} MiB")),
             Ok(None) | Err(_) => Err(self.explain().await),
         }
     }
 
-    /// Asks, and reads the line of the answer. `None` if the worker ends instead.
+    /// Sends a job and reads one line of output. Returns `None` if the worker exits first.
     async fn exchange(&mut self, job: &FilterJob, body: &[u8]) -> io::Result<Option<Vec<u8>>> {
         let mut line = serde_json::to_vec(job)?;
         line.push(b'\n');
@@ -129,21 +125,21 @@ impl Worker {
         Ok(is_whole.then_some(line))
     }
 
-    /// Why a worker has ended.
+    /// Describes why the worker exited.
     async fn explain(&mut self) -> String {
-        let mut said = Vec::new();
+        let mut stderr = Vec::new();
         if let Some(errors) = self.child.stderr.take() {
-            // What was said so far has to do.
-            let _: io::Result<usize> = errors.take(MAX_SAID_BYTES).read_to_end(&mut said).await;
+            // After a read error, use the partial output.
+            let _: io::Result<usize> = errors.take(MAX_STDERR_BYTES).read_to_end(&mut stderr).await;
         }
-        let said = String::from_utf8_lossy(&said).into_owned();
-        if said.contains("memory allocation") {
+        let stderr = String::from_utf8_lossy(&stderr).into_owned();
+        if stderr.contains("memory allocation") {
             format!("the filter needed more than {MEMORY_MIB} MiB of memory")
-        } else if said.contains("overflowed its stack") {
+        } else if stderr.contains("overflowed its stack") {
             "the filter nests too deeply".to_owned()
         } else {
             let status = self.child.wait().await.map_or_else(|error| error.to_string(), |status| status.to_string());
-            let line = said.lines().find(|line| !line.trim().is_empty()).unwrap_or_default();
+            let line = stderr.lines().find(|line| !line.trim().is_empty()).unwrap_or_default();
             ended(format!("{status} {line}").trim_end())
         }
     }
@@ -153,14 +149,12 @@ fn ended(how: &str) -> String {
     format!("the process that runs filters ended: {how}")
 }
 
-/// What a worker is asked: this line of JSON, then `length` bytes of an answer. It answers with one line of JSON, a list
-/// of [`Outputs`].
+/// A request to a worker: one line of JSON, followed by `length` bytes of input. The worker responds with a JSON list
+/// of [`Outputs`] on one line.
 #[derive(Debug, Serialize, Deserialize)]
 struct FilterJob {
     filters: Vec<String>,
-    /// How many outputs of each are wanted.
     take: Take,
-    /// The length of the answer that follows, in bytes.
     length: usize,
 }
 
@@ -169,7 +163,7 @@ struct FilterJob {
 pub fn run_worker() -> ExitCode {
     let memory = MEMORY_MIB << 20;
     let mut limit = getrlimit(Resource::As);
-    limit.current = Some(limit.maximum.map_or(memory, |most| most.min(memory)));
+    limit.current = Some(limit.maximum.map_or(memory, |maximum| maximum.min(memory)));
     if setrlimit(Resource::As, limit).is_err() {
         return ExitCode::FAILURE;
     }
@@ -181,7 +175,7 @@ pub fn run_worker() -> ExitCode {
                 break;
             }
         }
-        // labctl is gone, or wants no more: whatever a filter does at the moment.
+        // labctl has exited or closed the pool, so stop even if a filter is still running.
         exit(0);
     });
     let work = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
@@ -200,7 +194,7 @@ pub fn run_worker() -> ExitCode {
     }
 }
 
-/// The next job. `None` if there is none.
+/// Reads the next job, or returns `None` at the end of input.
 fn read(input: &mut impl BufRead) -> Option<(FilterJob, Vec<u8>)> {
     let mut line = String::new();
     input.read_line(&mut line).ok()?;

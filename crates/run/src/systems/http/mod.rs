@@ -1,5 +1,5 @@
-//! Systems of which nothing is known but their interface over HTTP: a mapping in experiments.toml says how a write, a
-//! read and a dump look, and how their answers are read.
+//! Any system with an HTTP interface. A mapping in experiments.toml defines the write, read and dump requests and how
+//! to interpret their responses.
 
 mod client;
 mod filter;
@@ -27,10 +27,10 @@ use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
 use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{Capabilities, Dialer, Endpoints, Hosting, NodeSpec, Quorum, Settling, SystemName, Text};
 
-/// How many connections to a follower a leader is expected to open at most.
+/// The assumed maximum number of connections from a leader to one follower.
 const MAX_KNOWN_CONNECTIONS: u64 = 64;
 
-/// Systems that speak HTTP, in the list of systems.
+/// The `http` system kind.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct HttpKind;
 
@@ -53,14 +53,12 @@ impl SystemKind for HttpKind {
     fn presence(&self, settings: &SystemSettings) -> Presence {
         match settings.parse::<HttpSettings>() {
             Ok(parsed) => parsed.start.presence(settings.folder()),
-            Err(error) => {
-                Presence::Missing { what: error.to_string(), advice: "mend the table of the system".to_owned() }
-            }
+            Err(error) => Presence::Missing { what: error.to_string(), advice: "fix the system's table".to_owned() },
         }
     }
 }
 
-/// A leader and its followers that speak HTTP.
+/// A leader and its followers with an HTTP interface.
 #[derive(Debug)]
 struct Http {
     name: SystemName,
@@ -99,8 +97,8 @@ impl System for Http {
     fn nodes(&self, experiment: &Experiment, quorum: Quorum) -> Vec<NodeSpec> {
         let HttpSettings { preset, start, environment, counts_leader, .. } = &self.settings;
         let mut nodes = start.nodes(environment, experiment, quorum.as_counted(*counts_leader));
-        // A preset gives the followers to the leader alone, unless the table says it itself: a node that has followers may take
-        // itself for a leader.
+        // By default the preset passes the follower list only to the leader, because some implementations treat any
+        // node with followers as a leader.
         let list = environment.get(FOLLOWERS).map(ToString::to_string);
         if *preset == Some(Preset::Lab) && list.as_deref() == Some("{followers}") {
             for node in nodes.iter_mut().filter(|spec| !spec.node.is_leader()) {
@@ -123,12 +121,12 @@ impl System for Http {
     }
 
     fn connections_to_a_follower(&self, writes: u64) -> u64 {
-        // Nobody knows. A limit that a node does meet is found in its log.
+        // This is an estimate. If a node runs out of file descriptors, `limit_met` finds that in its log.
         writes.min(MAX_KNOWN_CONNECTIONS)
     }
 
     fn limit_met(&self, log: &[u8]) -> Option<String> {
-        // What common runtimes print.
+        // The messages of common language runtimes.
         line_with(log, &["Too many open files", "too many open files", "EMFILE", "No space left on device"])
     }
 }

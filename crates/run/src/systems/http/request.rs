@@ -1,4 +1,4 @@
-//! One request of a mapping, with placeholders, and the statuses that answer it.
+//! Request templates and the statuses that count as success.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,34 +15,32 @@ use crate::systems::start::{Template, read_text};
 use labctl_core::config::{Fields, Problems, Setting as _};
 use labctl_core::model::ranged_integer;
 
-/// The placeholders of a write.
-pub(super) const OF_A_WRITE: [&str; 4] = ["key", "value", "write", "quorum"];
-/// The placeholders of a read.
-pub(super) const OF_A_READ: [&str; 2] = ["key", "quorum"];
-/// The placeholders of every other request.
-pub(super) const OF_ANY: [&str; 1] = ["quorum"];
+pub(super) const WRITE_PLACEHOLDERS: [&str; 4] = ["key", "value", "write", "quorum"];
+pub(super) const READ_PLACEHOLDERS: [&str; 2] = ["key", "quorum"];
+/// The placeholders available in all other requests.
+pub(super) const COMMON_PLACEHOLDERS: [&str; 1] = ["quorum"];
 
-/// What a request must be.
+/// The expected form of a request, for error messages.
 pub(super) const REQUEST: &str = "a method and a path in quotes, such as \"PUT /kv/{key}\"";
 
 ranged_integer!(
-    /// The status of an answer.
+    /// An HTTP response status.
     Status(u16), "a status", 200..=599
 );
 
-/// What placeholders stand for in one request.
+/// The values of the placeholders in one request.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct RequestValues<'a> {
     pub(super) key: &'a str,
     pub(super) value: &'a str,
     /// The write's number in the plan.
     pub(super) write: u64,
-    /// The number that the system is told for W.
+    /// W as the system counts it.
     pub(super) quorum: u32,
 }
 
 impl RequestValues<'_> {
-    /// What a placeholder stands for. Empty for one that is unknown.
+    /// The value of a placeholder, or an empty string if it is unknown.
     fn get(&self, placeholder: &str) -> String {
         match placeholder {
             "key" => self.key.to_owned(),
@@ -57,9 +55,9 @@ impl RequestValues<'_> {
         template.fill(|placeholder| self.get(placeholder))
     }
 
-    /// JSON with a value in place of each placeholder.
+    /// Substitutes placeholders throughout a JSON value.
     fn fill_json(&self, json: &Value) -> Value {
-        // What is no template stands as it is: it was checked when it was read.
+        // Templates were validated with the configuration, so the fallback is not normally used.
         let text =
             |text: &String| Template::try_from(text.clone()).map_or_else(|_| text.clone(), |text| self.fill(&text));
         match json {
@@ -75,37 +73,34 @@ impl RequestValues<'_> {
     }
 }
 
-/// The placeholder of which a text of JSON is the number: `quorum` of `{quorum_number}`.
+/// The name in a numeric placeholder, such as `quorum` in `{quorum_number}`.
 fn number_named(text: &str) -> Option<&str> {
     let name = text.strip_prefix('{')?.strip_suffix("_number}")?;
     ["quorum", "write"].contains(&name).then_some(name)
 }
 
-/// A request with placeholders, and the statuses of an answer that is as it should be.
+/// A request template and the statuses that count as success.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct Exchange {
     /// Method, path and query.
     pub(super) request: RequestLine,
-    /// Further headers by name.
+    /// Additional headers.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) headers: BTreeMap<String, Template>,
-    /// The body, if there is one.
     #[serde(flatten)]
     pub(super) body: Option<Body>,
-    /// The statuses of success; any if there are none.
+    /// The successful statuses. An empty list accepts any status.
     pub(super) status: Vec<Status>,
 }
 
 /// A request whose placeholders are filled in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct FilledRequest {
-    /// `GET`, `PUT`, ...
     pub(super) method: String,
-    /// The path with its query, as it is sent.
+    /// The percent-encoded path and query.
     pub(super) path: String,
-    /// Headers, the type of the body among them.
+    /// All headers, including the content type.
     pub(super) headers: Vec<(String, String)>,
-    /// The body, if there is one.
     pub(super) body: Option<String>,
 }
 
@@ -116,17 +111,18 @@ impl fmt::Display for FilledRequest {
 }
 
 impl Exchange {
-    /// A request of a preset.
+    /// Creates a built-in request.
     ///
     /// # Panics
-    /// When the line is no request: it is a constant.
-    #[expect(clippy::expect_used, reason = "whether a constant is a request is decided where it is written")]
+    /// Panics if the request line is invalid.
+    #[expect(clippy::expect_used, reason = "an invalid built-in request is a programming error")]
     pub(super) fn constant(request: &str, body: Option<Body>) -> Self {
         let request = RequestLine::try_from(request.to_owned()).expect("the request of a preset");
         Self { request, headers: BTreeMap::new(), body, status: vec![Status::constant(200)] }
     }
 
-    /// Reads the request of a table. `None` if neither the file nor the preset has one, which is not reported.
+    /// Reads a table's request. If neither the table nor the preset has one, returns `None` and leaves the error to the
+    /// caller.
     pub(super) fn read_from(
         fields: &mut Fields<'_>,
         default: Option<Self>,
@@ -145,7 +141,7 @@ impl Exchange {
         let default_status = default.as_ref().map_or_else(|| statuses.to_vec(), |default| default.status.clone());
         let status = Vec::read(fields, "status", default_status, problems);
         let (default_request, default_headers, default_body) =
-            default.map(|own| (Some(own.request), own.headers, own.body)).unwrap_or_default();
+            default.map(|preset| (Some(preset.request), preset.headers, preset.body)).unwrap_or_default();
         Some(Self {
             request: request.or_else(|| default_request.map(Ok))?.ok()?,
             headers: headers.unwrap_or(default_headers),
@@ -168,14 +164,14 @@ impl Exchange {
         FilledRequest { method: self.request.method.clone(), path, headers, body: body.map(|(_, content)| content) }
     }
 
-    /// Whether a placeholder is anywhere in it.
+    /// Whether the path, headers or body contain the placeholder.
     pub(super) fn has(&self, placeholder: &str) -> bool {
         self.request.path.has(placeholder)
             || self.headers.values().any(|value| value.has(placeholder))
             || self.body.as_ref().is_some_and(|body| body.has(placeholder))
     }
 
-    /// Whether a status is one of success.
+    /// Whether the status counts as success.
     pub(super) fn accepts(&self, status: u16) -> bool {
         self.status.is_empty() || self.status.iter().any(|accepted| accepted.get() == status)
     }
@@ -190,12 +186,12 @@ fn read_headers(
     let path = format!("{}headers", fields.path);
     let headers = read_templates(fields, "headers", known, problems)?;
     for name in headers.keys().filter(|name| reqwest::header::HeaderName::from_str(name).is_err()) {
-        problems.add_at(&path, format!("{path}: {name:?} is no name of a header"));
+        problems.add_at(&path, format!("{path}: {name:?} is not a valid header name"));
     }
     Some(headers)
 }
 
-/// A table of templates by name, such as headers. What is wrong is reported and left out.
+/// Reads a table of templates, such as headers. Invalid entries are reported and skipped.
 fn read_templates(
     fields: &mut Fields<'_>,
     key: &'static str,
@@ -259,7 +255,7 @@ impl fmt::Display for RequestLine {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Body {
-    /// JSON, with placeholders in its texts and keys. A text that is one placeholder of a number and nothing else, such as
+    /// JSON with placeholders in its strings and keys. A string that consists only of a numeric placeholder, such as
     /// `"{quorum_number}"`, becomes a number.
     Json(Value),
     /// A form: `name=value&...`.
@@ -274,12 +270,12 @@ impl Body {
         let mut given =
             ["json", "form", "text"].into_iter().filter_map(|key| Some((key, fields.table.get(key)?.span())));
         if let (Some((first, _)), Some((second, span))) = (given.next(), given.next()) {
-            problems.add(span, format!("{path}{second}: a request has one body, and it has {first} already"));
+            problems.add(span, format!("{path}{second}: a request can have only one body, and {first} is already set"));
         }
         let json = fields.take("json").map(|value| {
             problems.record(format!("{path}json"), value.span());
             check_json(&value, &format!("{path}json"), known, problems);
-            // Dates are reported; every other value of TOML is one of JSON.
+            // Dates were reported above. Every other TOML value has a JSON equivalent.
             Self::Json(Value::deserialize(value.into_deserializer()).unwrap_or_default())
         });
         let form = read_templates(fields, "form", known, problems).map(Self::Form);
@@ -288,7 +284,7 @@ impl Body {
         json.or(form).or(text.map(Self::Text))
     }
 
-    /// The type of the content, and the content.
+    /// Returns the content type and the body.
     fn fill(&self, values: &RequestValues<'_>) -> (&'static str, String) {
         match self {
             Self::Json(json) => ("application/json", values.fill_json(json).to_string()),
@@ -302,7 +298,6 @@ impl Body {
         }
     }
 
-    /// Whether it has a placeholder.
     fn has(&self, placeholder: &str) -> bool {
         match self {
             Self::Json(json) => json_has(json, placeholder),
@@ -325,7 +320,7 @@ fn json_has(json: &Value, placeholder: &str) -> bool {
     }
 }
 
-/// Reports texts and keys of JSON that are no templates, and dates.
+/// Reports dates, and strings or keys that are not valid templates.
 fn check_json(value: &Spanned<DeValue<'_>>, path: &str, known: &[&str], problems: &mut Problems<'_>) {
     match value.get_ref() {
         DeValue::String(text) if number_named(text).is_some_and(|name| known.contains(&name)) => {}
@@ -340,7 +335,7 @@ fn check_json(value: &Spanned<DeValue<'_>>, path: &str, known: &[&str], problems
             }
         }
         DeValue::Datetime(_) => {
-            problems.add(value.span(), format!("{path}: JSON has no dates; write it as a text in quotes"));
+            problems.add(value.span(), format!("{path}: JSON has no dates; write it as a string"));
         }
         DeValue::Integer(_) | DeValue::Float(_) | DeValue::Boolean(_) => {}
     }

@@ -1,10 +1,10 @@
-//! Sends the requests of a mapping, and judges the answers by its rules.
+//! Sends the requests of a mapping and applies its rules to the responses.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
-use super::client::{ExchangeResult, HttpAnswer, HttpClient, Limits};
+use super::client::{ExchangeResult, HttpClient, HttpResponse, Limits};
 use super::filter::{Filter, Outputs, Take, shortened};
 use super::filter_process::FilterPool;
 use super::judge::{self, Entries, Judged};
@@ -17,38 +17,36 @@ use crate::systems::session::{Found, PlannedWrite, SessionError, WriteAnswer};
 use labctl_core::config::{Experiment, SystemSettings};
 use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, WriteOutcome, ignore_poison};
 
-/// How long and how large answers may be that are no writes' and no dumps'.
-const SMALL: Limits = Limits { time: Duration::from_secs(5), bytes: MAX_ANSWER_BYTES };
-pub(super) const READY: Limits = Limits { time: Duration::from_secs(2), bytes: MAX_ANSWER_BYTES };
-/// How long and how large a dump may be.
+/// The limits for reads and preparation requests.
+const SMALL: Limits = Limits { time: Duration::from_secs(5), bytes: MAX_RESPONSE_BYTES };
+pub(super) const READY: Limits = Limits { time: Duration::from_secs(2), bytes: MAX_RESPONSE_BYTES };
 const DUMP: Limits = Limits { time: Duration::from_secs(60), bytes: 32 << 20 };
-/// The longest answer that is no dump.
-const MAX_ANSWER_BYTES: usize = 1 << 20;
-/// Past a write's own time limit by this much, the leader is taken not to answer any more.
-const ANSWER_MARGIN: Duration = Duration::from_secs(2);
+/// The maximum size of any response other than a dump.
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
+/// How long the client keeps waiting after the leader's write timeout has expired.
+const RESPONSE_MARGIN: Duration = Duration::from_secs(2);
 
-/// A session with nodes that speak HTTP.
+/// A session with the nodes of an `http` system.
 #[derive(Debug)]
 pub(super) struct HttpSession {
     pub(super) client: HttpClient,
     pub(super) settings: HttpSettings,
-    /// Where the rules stand in their file.
+    /// Provides the file location of each rule.
     table: SystemSettings,
     filters: FilterPool,
     pub(super) followers: Followers,
-    /// The number that the system is told for W.
+    /// W as the system counts it.
     quorum: u32,
-    /// How long the leader may take for a write.
+    /// The leader's write timeout.
     write_limit: Duration,
-    /// How long dumps must stay equal.
     pub(super) quiet: Quiet,
-    /// The keys that were written: those of a node that is dumped by reads.
+    /// The keys written so far, for dumping a node with individual reads.
     pub(super) keys: Mutex<BTreeSet<String>>,
-    /// Why the mapping is of no use: a filter that never ends, or eats memory.
+    /// Set when a filter exceeds its time or memory limit, which ends the session.
     pub(super) broken: OnceLock<SessionError>,
 }
 
-/// One exchange, what each rule made of the answer, and what followed from it.
+/// A completed request with its rule results and interpretation.
 pub(super) struct Done<T> {
     pub(super) explained: Explained,
     pub(super) sent: ExchangeResult,
@@ -56,7 +54,6 @@ pub(super) struct Done<T> {
 }
 
 impl<T> Done<T> {
-    /// The result, or the error of the node that was asked.
     pub(super) fn into_result(self) -> Result<T, SessionError> {
         self.result.map_err(|reason| SessionError::new(self.explained.node, self.explained.request, reason))
     }
@@ -70,11 +67,11 @@ impl HttpSession {
         quorum: Quorum,
         clock: Clock,
     ) -> Result<Self, SessionError> {
-        let refuse = |reason: String| SessionError::new(NodeId::Leader, "/", reason);
+        let setup_error = |reason: String| SessionError::new(NodeId::Leader, "/", reason);
         let labctl = std::env::current_exe();
-        let labctl = labctl.map_err(|error| refuse(format!("cannot tell where labctl itself is: {error}")))?;
+        let labctl = labctl.map_err(|error| setup_error(format!("cannot locate the labctl executable: {error}")))?;
         Ok(Self {
-            client: HttpClient::new(endpoints, clock).map_err(refuse)?,
+            client: HttpClient::new(endpoints, clock).map_err(setup_error)?,
             settings: settings.clone(),
             table: experiment.system.settings.clone(),
             filters: FilterPool::new(labctl),
@@ -91,43 +88,45 @@ impl HttpSession {
         RequestValues { quorum: self.quorum, ..RequestValues::default() }
     }
 
-    /// Sends a request, runs filters on the answer, and judges it. `judge` makes a result of the answer and of what the
-    /// filters gave; `tell` says in words what it is.
+    /// Sends a request and runs the filters on the response. `judge` interprets their outputs, and `describe` formats
+    /// the result for `labctl probe`.
     async fn exchange<T>(
         &self,
         node: NodeId,
         request: FilledRequest,
         limits: Limits,
         (filters, take): (Vec<(&'static str, &Filter)>, Take),
-        judge: impl FnOnce(&HttpAnswer, Vec<Outputs>) -> Judged<Result<T, String>>,
-        tell: impl FnOnce(&T) -> String,
+        judge: impl FnOnce(&HttpResponse, Vec<Outputs>) -> Judged<Result<T, String>>,
+        describe: impl FnOnce(&T) -> String,
     ) -> Done<T> {
         let sent = match self.broken.get() {
             Some(broken) => {
                 let now = self.client.now();
-                ExchangeResult { status: None, answer: Err(broken.reason.clone()), sent_us: now, ended_us: now }
+                ExchangeResult { status: None, response: Err(broken.reason.clone()), sent_us: now, ended_us: now }
             }
             None => self.client.send(node, &request, limits).await,
         };
-        let (rules, result) = match &sent.answer {
+        let (rules, result) = match &sent.response {
             Err(reason) => (Vec::new(), Err(reason.clone())),
-            Ok(answer) => match self.filters.run(filters.iter().map(|(_, filter)| *filter), take, &answer.body).await {
-                Ok(outputs) => {
-                    let Judged { mut rules, result } = judge(answer, outputs);
-                    for rule in &mut rules {
-                        rule.place = self.table.place(rule.key).map(str::to_owned);
+            Ok(response) => {
+                match self.filters.run(filters.iter().map(|(_, filter)| *filter), take, &response.body).await {
+                    Ok(outputs) => {
+                        let Judged { mut rules, result } = judge(response, outputs);
+                        for rule in &mut rules {
+                            rule.place = self.table.place(rule.key).map(str::to_owned);
+                        }
+                        let result = result.map_err(|reason| self.with_location(failed(&rules), reason));
+                        (rules, result)
                     }
-                    let result = result.map_err(|reason| self.at_place(failed(&rules), reason));
-                    (rules, result)
+                    Err(failure) => (Vec::new(), Err(self.broken_by(node, &request, &filters, &failure, response))),
                 }
-                Err(failure) => (Vec::new(), Err(self.broken_by(node, &request, &filters, &failure, answer))),
-            },
+            }
         };
-        let told = result.as_ref().map(tell).map_err(Clone::clone);
-        Done { explained: explained(node, request, &sent, rules, told), sent, result }
+        let description = result.as_ref().map(describe).map_err(Clone::clone);
+        Done { explained: explained(node, request, &sent, rules, description), sent, result }
     }
 
-    /// Sends a request of which the status says everything; `key` is that of its statuses of success.
+    /// Sends a request and checks only its status. `key` is the configuration key of the successful statuses.
     async fn exchange_status(
         &self,
         node: NodeId,
@@ -136,32 +135,32 @@ impl HttpSession {
         key: &'static str,
         success: &str,
     ) -> Done<()> {
-        let judge = |answer: &HttpAnswer, _| judge::plain(key, exchange, answer);
+        let judge = |response: &HttpResponse, _| judge::plain(key, exchange, response);
         let no_filters = (Vec::new(), Take::First);
         self.exchange(node, exchange.fill(&self.values()), limits, no_filters, judge, |()| success.to_owned()).await
     }
 
-    /// A problem with a rule, after the place where the rule stands, if it is the file's own.
-    fn at_place(&self, rule: Option<&str>, problem: String) -> String {
+    /// Prefixes a problem with the rule's file location, unless the rule comes from a preset.
+    fn with_location(&self, rule: Option<&str>, problem: String) -> String {
         match rule.and_then(|rule| self.table.place(rule)) {
             Some(place) => format!("{place}: {problem}"),
             None => problem,
         }
     }
 
-    /// Remembers that the filters cannot be run: nothing can be measured with this mapping.
+    /// Records a fatal filter failure and returns its message.
     fn broken_by(
         &self,
         node: NodeId,
         request: &FilledRequest,
         filters: &[(&'static str, &Filter)],
         failure: &str,
-        answer: &HttpAnswer,
+        response: &HttpResponse,
     ) -> String {
         let all = filters.iter().map(|(_, filter)| format!("`{filter}`")).collect::<Vec<_>>().join(" and ");
-        let body = shortened(&String::from_utf8_lossy(&answer.body));
-        let own = filters.iter().map(|(key, _)| *key).find(|key| self.table.place(key).is_some());
-        let reason = self.at_place(own, format!("{failure}: {all}; the answer was: {body}"));
+        let body = shortened(&String::from_utf8_lossy(&response.body));
+        let configured_rule = filters.iter().map(|(key, _)| *key).find(|key| self.table.place(key).is_some());
+        let reason = self.with_location(configured_rule, format!("{failure}: {all}; the response was: {body}"));
         self.broken.get_or_init(|| SessionError::new(node, request.to_string(), reason)).reason.clone()
     }
 
@@ -169,51 +168,51 @@ impl HttpSession {
         let rules = &self.settings.write;
         ignore_poison(self.keys.lock()).insert(write.key.to_string());
         let values = RequestValues { key: &write.key, value: &write.value, write: write.id.get(), ..self.values() };
-        let limits = Limits { time: self.write_limit + ANSWER_MARGIN, bytes: MAX_ANSWER_BYTES };
-        let judge = |answer: &HttpAnswer, outputs: Vec<Outputs>| {
-            let Judged { rules, mut result } = rules.judge(answer, outputs);
+        let limits = Limits { time: self.write_limit + RESPONSE_MARGIN, bytes: MAX_RESPONSE_BYTES };
+        let judge = |response: &HttpResponse, outputs: Vec<Outputs>| {
+            let Judged { rules, mut result } = rules.judge(response, outputs);
             if result.outcome == WriteOutcome::Unknown {
-                result.error = result.error.map(|error| self.at_place(failed(&rules), error));
+                result.error = result.error.map(|error| self.with_location(failed(&rules), error));
             }
             Judged { rules, result: Ok(result) }
         };
-        let tell = |answer: &WriteAnswer| {
-            let outcome = format!("{:?}", answer.outcome).to_lowercase();
-            let version = answer.version.map(|version| format!(", version {version}")).unwrap_or_default();
-            let error = answer.error.as_ref().map(|error| format!(": {error}")).unwrap_or_default();
+        let describe = |response: &WriteAnswer| {
+            let outcome = format!("{:?}", response.outcome).to_lowercase();
+            let version = response.version.map(|version| format!(", version {version}")).unwrap_or_default();
+            let error = response.error.as_ref().map(|error| format!(": {error}")).unwrap_or_default();
             format!("{outcome}{version}{error}")
         };
         let filters = (rules.filters(), Take::First);
-        let done = self.exchange(node, rules.exchange.fill(&values), limits, filters, judge, tell).await;
-        let answer = done.result.unwrap_or_else(WriteAnswer::none);
-        let answer = WriteAnswer { http_status: done.sent.status, answered_us: Some(done.sent.ended_us), ..answer };
-        (answer, done.explained)
+        let done = self.exchange(node, rules.exchange.fill(&values), limits, filters, judge, describe).await;
+        let response = done.result.unwrap_or_else(WriteAnswer::none);
+        let response = WriteAnswer { http_status: done.sent.status, answered_us: Some(done.sent.ended_us), ..response };
+        (response, done.explained)
     }
 
     pub(super) async fn send_read(&self, rules: &ReadRules, node: NodeId, key: &str) -> Done<Option<Found>> {
         let request = rules.exchange.fill(&RequestValues { key, ..self.values() });
         let filters = (rules.filters(), Take::First);
-        let tell = |found: &Option<Found>| match found {
+        let describe = |found: &Option<Found>| match found {
             Some(Found { value, version: Some(version) }) => format!("{}, version {version}", shortened(value)),
             Some(Found { value, version: None }) => shortened(value),
             None => "the node does not have the key".to_owned(),
         };
-        self.exchange(node, request, SMALL, filters, |answer, outputs| rules.judge(answer, outputs), tell).await
+        self.exchange(node, request, SMALL, filters, |response, outputs| rules.judge(response, outputs), describe).await
     }
 
     pub(super) async fn send_dump(&self, rules: &DumpRules, exchange: &Exchange, node: NodeId) -> Done<Entries> {
         let is_log = self.settings.state == State::Log;
-        let judge = |answer: &HttpAnswer, outputs: Vec<Outputs>| {
-            let mut judged = judge::dump(exchange, &rules.entries, is_log, answer, outputs);
+        let judge = |response: &HttpResponse, outputs: Vec<Outputs>| {
+            let mut judged = judge::dump(exchange, &rules.entries, is_log, response, outputs);
             judged.result = judged.result.and_then(|entries| self.with_versions(entries));
             judged
         };
         let filters = (vec![("dump.entries", &rules.entries)], Take::All);
-        let tell = |entries: &Entries| format!("{} entries", entries.store.len());
-        self.exchange(node, exchange.fill(&self.values()), DUMP, filters, judge, tell).await
+        let describe = |entries: &Entries| format!("{} entries", entries.store.len());
+        self.exchange(node, exchange.fill(&self.values()), DUMP, filters, judge, describe).await
     }
 
-    /// Entries of a system whose versions are known all have one; of any other, none.
+    /// Requires a version on every entry if writes have versions, and otherwise discards all versions.
     pub(super) fn with_versions(&self, entries: Entries) -> Result<Entries, String> {
         if self.settings.write.version.is_none() {
             return Ok(Entries { versions: Default::default(), ..entries });
@@ -229,10 +228,10 @@ impl HttpSession {
     pub(super) async fn send_ready(&self, node: NodeId) -> Done<()> {
         let any = Exchange { status: Vec::new(), ..Exchange::constant("GET /", None) };
         let exchange = self.settings.ready.as_ref().unwrap_or(&any);
-        self.exchange_status(node, exchange, READY, "ready.status", "it takes requests").await
+        self.exchange_status(node, exchange, READY, "ready.status", "the node is ready").await
     }
 
-    /// Sends a request before the load to those of these nodes that get it.
+    /// Sends a preparation request to each of `nodes` that is configured to receive it.
     pub(super) async fn send_preparation(
         &self,
         preparation: &Preparation,
@@ -251,7 +250,6 @@ fn failed(rules: &[Rule]) -> Option<&'static str> {
     rules.iter().find(|rule| rule.gave.is_err()).map(|rule| rule.key)
 }
 
-/// An exchange with the rules that read it.
 fn explained(
     node: NodeId,
     request: FilledRequest,
@@ -259,8 +257,8 @@ fn explained(
     rules: Vec<Rule>,
     result: Result<String, String>,
 ) -> Explained {
-    let body = sent.answer.as_ref().map(|answer| answer.body.as_slice()).unwrap_or_default();
-    // A character has at most four bytes: enough for what is shown.
+    let body = sent.response.as_ref().map(|response| response.body.as_slice()).unwrap_or_default();
+    // This prefix is longer than anything that `shortened` keeps.
     let start = String::from_utf8_lossy(body.get(..4_096).unwrap_or(body));
     Explained {
         node,

@@ -1,4 +1,4 @@
-//! Sessions with the nodes of a system of kind `http`.
+//! The [`Session`] implementation for `http` systems.
 
 use std::time::Duration;
 
@@ -18,11 +18,10 @@ use crate::systems::session::{
 };
 use labctl_core::model::{Endpoints, NodeId, StoreDump, TimeSpan, WriteOutcome, ignore_poison};
 
-/// How many keys of a node are read at once.
-const READS_AT_ONCE: usize = 8;
+const CONCURRENT_READS: usize = 8;
 
 impl HttpSession {
-    /// The dump of a node by reading each key that was written.
+    /// Dumps a node by reading every key that was written.
     async fn read_all(&self, rules: &ReadRules, node: NodeId) -> Result<Entries, SessionError> {
         let keys: Vec<String> = ignore_poison(self.keys.lock()).iter().cloned().collect();
         let read = |key: String| async move {
@@ -30,7 +29,7 @@ impl HttpSession {
             Ok::<_, SessionError>((key, found))
         };
         let found: Vec<(String, Option<Found>)> =
-            stream::iter(keys).map(read).buffer_unordered(READS_AT_ONCE).try_collect().await?;
+            stream::iter(keys).map(read).buffer_unordered(CONCURRENT_READS).try_collect().await?;
         let mut entries = Entries::default();
         for (key, found) in found {
             let Some(found) = found else { continue };
@@ -43,7 +42,7 @@ impl HttpSession {
         self.with_versions(entries).map_err(refuse)
     }
 
-    /// The rules of a dump, and its request if the node answers one.
+    /// The dump rules, and the dump request if this node supports it.
     fn dump_rules(&self, node: NodeId) -> Option<(&DumpRules, Option<&Exchange>)> {
         let rules = self.settings.dump.as_ref()?;
         let answers = rules.of == DumpOf::All || !node.is_leader();
@@ -54,11 +53,11 @@ impl HttpSession {
         match (self.dump_rules(node), &self.settings.read) {
             (Some((rules, Some(exchange))), _) => self.send_dump(rules, exchange, node).await.into_result(),
             (Some((_, None)), Some(read)) => self.read_all(read, node).await,
-            _ => Err(SessionError::new(node, "dump", "its mapping has no dump of this node")),
+            _ => Err(SessionError::new(node, "dump", "the mapping defines no dump for this node")),
         }
     }
 
-    /// Tells these nodes W, if it is told by a request.
+    /// Sends W to the nodes, if the system sets it by request.
     async fn send_quorum(&self, nodes: impl Iterator<Item = NodeId>) -> Result<(), SessionError> {
         match &self.settings.set_quorum {
             Some(set) => self.send_preparation(set, "set_quorum.status", nodes).await,
@@ -66,9 +65,10 @@ impl HttpSession {
         }
     }
 
-    /// Opens connections to the leader, and tries one more while they are idle. A server that serves one connection at a time
-    /// lets all others wait while labctl keeps one open, and with them a leader that sends a copy: then each request
-    /// opens a connection, which ends with the answer.
+    /// Opens connections to the leader, then tries another one while they are idle.
+    ///
+    /// This detects servers that handle one connection at a time. An idle keep-alive connection would block their other
+    /// clients, including replication, so keep-alive is disabled for them.
     async fn open_connections(&self, connections: usize) -> Result<(), SessionError> {
         let all = || join_all((0..connections).map(|_| self.send_ready(NodeId::Leader)));
         let had_to_wait = |done: &Done<()>| {
@@ -89,9 +89,10 @@ impl HttpSession {
         match step {
             ProbeStep::Ready(node) => Some(self.send_ready(node).await.explained),
             ProbeStep::Write(write) => {
-                let (answer, explained) = self.send_write(NodeId::Leader, write).await;
-                let is_ok = answer.outcome == WriteOutcome::Ok;
-                let result = explained.result.and_then(|told| if is_ok { Ok(told) } else { Err(told) });
+                let (response, explained) = self.send_write(NodeId::Leader, write).await;
+                let is_ok = response.outcome == WriteOutcome::Ok;
+                let result =
+                    explained.result.and_then(|description| if is_ok { Ok(description) } else { Err(description) });
                 Some(Explained { result, ..explained })
             }
             ProbeStep::Read(node, key) => Some(self.send_read(self.settings.read.as_ref()?, node, key).await.explained),
@@ -116,7 +117,7 @@ impl Session for HttpSession {
         let read = async move {
             match &self.settings.read {
                 Some(rules) => self.send_read(rules, node, key).await.into_result(),
-                None => Err(SessionError::new(node, "read", "its mapping has no table read")),
+                None => Err(SessionError::new(node, "read", "the mapping has no read table")),
             }
         };
         read.boxed()
@@ -162,7 +163,7 @@ impl Session for HttpSession {
     }
 
     fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
-        // Nothing tells; see `quiet`.
+        // The system does not report replication progress; see `quiet`.
         async { Ok(PendingCopies::default()) }.boxed()
     }
 

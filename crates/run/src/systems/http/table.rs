@@ -1,11 +1,11 @@
-//! Reads `[system.NAME]` of kind `http`: what it says, what a preset fills in, and what is missing.
+//! Parses and validates `[system.NAME]` of kind `http`, applying the preset's defaults.
 
 use std::collections::BTreeMap;
 
 use serde_json::json;
 
 use super::filter::Filter;
-use super::request::{Body, Exchange, OF_ANY, REQUEST, Status};
+use super::request::{Body, COMMON_PLACEHOLDERS, Exchange, REQUEST, Status};
 use super::settings::{
     DumpBy, DumpOf, DumpRules, HttpSettings, Preparation, Preset, ReadRules, Receivers, State, WriteRules,
 };
@@ -16,7 +16,7 @@ use labctl_core::model::{QuorumControl, RestartState, one_of};
 
 /// The variable that names a leader's followers.
 pub(super) const FOLLOWERS: &str = "FOLLOWERS";
-/// The variables of the lab's node. `LISTEN_ADDR`, `NODE_NAME` and `DELAY_SEED` are those of our own.
+/// The variables of the lab assignment, plus labnode's `LISTEN_ADDR`, `NODE_NAME` and `DELAY_SEED`.
 const LAB_ENVIRONMENT: [(&str, &str); 11] = [
     ("ROLE", "{role}"),
     (FOLLOWERS, "{followers}"),
@@ -31,8 +31,8 @@ const LAB_ENVIRONMENT: [(&str, &str); 11] = [
     ("DELAY_SEED", "{seed}"),
 ];
 
-/// What a preset fills in where the table says nothing else.
-struct Filled {
+/// The defaults that a preset supplies.
+struct PresetDefaults {
     delays: DelaysBy,
     environment: Environment,
     write: Option<WriteRules>,
@@ -40,19 +40,19 @@ struct Filled {
     dump: Option<DumpRules>,
 }
 
-impl Filled {
-    fn by(preset: Option<Preset>) -> Self {
+impl PresetDefaults {
+    fn new(preset: Option<Preset>) -> Self {
         match preset {
             None => {
                 Self { delays: DelaysBy::Proxies, environment: Environment::new(), write: None, read: None, dump: None }
             }
-            Some(Preset::Lab) => Self::by_lab(),
+            Some(Preset::Lab) => Self::lab(),
         }
     }
 
-    fn by_lab() -> Self {
+    fn lab() -> Self {
         let mut write = Exchange::constant("PUT /kv/{key}", Some(Body::Json(json!({ "value": "{value}" }))));
-        // The number of the write: a node that draws its delays by it draws the same as the lab's own.
+        // A node can seed its delays with this ID to draw the same delays as labnode.
         write.headers = BTreeMap::from([("x-write-id".to_owned(), Template::constant("{write}"))]);
         Self {
             delays: DelaysBy::Own,
@@ -74,24 +74,24 @@ impl Filled {
     }
 }
 
-/// Reads a table. `None` if something that it needs is missing, which is reported.
+/// Parses the table. Returns `None` after reporting a missing required setting.
 pub(super) fn read_table(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<HttpSettings> {
     let preset = fields.optional("preset", problems).value;
-    let filled = Filled::by(preset);
+    let defaults = PresetDefaults::new(preset);
     let quorum = read_quorum(fields, problems);
     let counts_leader = bool::read(fields, "counts_leader", false, problems);
-    let delays = DelaysBy::read(fields, "delays", filled.delays, problems);
+    let delays = DelaysBy::read(fields, "delays", defaults.delays, problems);
     let state = State::read(fields, "state", State::Keys, problems);
     let restart = RestartState::read(fields, "restart", RestartState::Empty, problems);
     let settle_quiet_s = fields.optional("settle_quiet_s", problems).value;
     let start = StartSettings::required(fields, "start", StartSettings::default(), problems);
-    let environment = crate::systems::start::read_environment(fields, "environment", filled.environment, problems);
-    let has_write = filled.write.is_some() || fields.table.contains_key("write");
-    let write = read_rules(fields, "write", filled.write, problems, WriteRules::read);
-    let read = read_rules(fields, "read", filled.read, problems, ReadRules::read);
-    let dump = read_rules(fields, "dump", filled.dump, problems, DumpRules::read);
+    let environment = crate::systems::start::read_environment(fields, "environment", defaults.environment, problems);
+    let has_write = defaults.write.is_some() || fields.table.contains_key("write");
+    let write = read_rules(fields, "write", defaults.write, problems, WriteRules::read);
+    let read = read_rules(fields, "read", defaults.read, problems, ReadRules::read);
+    let dump = read_rules(fields, "dump", defaults.dump, problems, DumpRules::read);
     let ready = read_rules(fields, "ready", None, problems, |fields, default, problems| {
-        Exchange::read_from(fields, default, &OF_ANY, &[Status::constant(200)], problems)
+        Exchange::read_from(fields, default, &COMMON_PLACEHOLDERS, &[Status::constant(200)], problems)
     });
     let set_quorum = read_rules(fields, "set_quorum", None, problems, |fields, _, problems| {
         Preparation::read(fields, Receivers::Leader, problems)
@@ -124,7 +124,7 @@ pub(super) fn read_table(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -
     Some(settings)
 }
 
-/// Reads a table that may be absent; `default` is the preset's. A table without what it needs is reported.
+/// Reads an optional request table, falling back to the preset's `default`.
 fn read_rules<T>(
     fields: &mut Fields<'_>,
     key: &'static str,
@@ -133,7 +133,7 @@ fn read_rules<T>(
     read: impl FnOnce(&mut Fields<'_>, Option<T>, &mut Problems<'_>) -> Option<T>,
 ) -> Option<T> {
     if !fields.table.contains_key(key) {
-        // The key is known all the same.
+        // Register the key, so that it can be suggested for a misspelling.
         drop(fields.take(key));
         return default;
     }
@@ -147,7 +147,7 @@ fn read_rules<T>(
     value
 }
 
-/// How W is set. No system of this kind is known to wait for a majority by itself.
+/// Reads how W is set. `majority` is not supported for `http` systems.
 fn read_quorum(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> QuorumControl {
     let read = fields.located("quorum", QuorumControl::PerStart, problems);
     if read.value == QuorumControl::Majority {
@@ -158,25 +158,25 @@ fn read_quorum(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> QuorumCo
     read.value
 }
 
-/// Reports what is missing in a mapping whose keys are each as they should be. `path` leads to its table.
+/// Checks that the settings are consistent with each other. `path` is the key prefix of the table.
 fn check(settings: &HttpSettings, path: &str, problems: &mut Problems<'_>) {
     let write = &settings.write.exchange;
     let mut add =
         |key: &str, message: &str| problems.add_at(&format!("{path}{key}"), format!("{path}{key}: {message}"));
-    let nowhere = |placeholder: &str| format!("{{{placeholder}}} must be in its request, headers or body");
+    let missing = |placeholder: &str| format!("{{{placeholder}}} must be in its request, headers or body");
     if !write.has("value") {
-        add("write", &nowhere("value"));
+        add("write", &missing("value"));
     }
     let has_keys = settings.state == State::Keys;
     if has_keys && !write.has("key") {
-        add("write", &format!("{}, or state must be \"log\"", nowhere("key")));
+        add("write", &format!("{}, or state must be \"log\"", missing("key")));
     }
     if has_keys && settings.read.as_ref().is_some_and(|read| !read.exchange.has("key")) {
-        add("read", &nowhere("key"));
+        add("read", &missing("key"));
     }
     match (settings.quorum, &settings.set_quorum) {
         (QuorumControl::PerWrite, _) if !write.has("quorum") => {
-            add("write", &format!("{}, since quorum is \"per_write\"", nowhere("quorum")));
+            add("write", &format!("{}, since quorum is \"per_write\"", missing("quorum")));
         }
         (QuorumControl::PerStart, _) if !settings.start.mentions(&settings.environment, "quorum") => {
             add("start", "{quorum} must be in its command or in environment, since quorum is \"per_start\"");
@@ -184,7 +184,7 @@ fn check(settings: &HttpSettings, path: &str, problems: &mut Problems<'_>) {
         (QuorumControl::ByRequest, None) => {
             add("set_quorum", "it must be a table with the request that sets W, since quorum is \"by_request\"");
         }
-        (QuorumControl::ByRequest, Some(set)) if !set.exchange.has("quorum") => add("set_quorum", &nowhere("quorum")),
+        (QuorumControl::ByRequest, Some(set)) if !set.exchange.has("quorum") => add("set_quorum", &missing("quorum")),
         (QuorumControl::PerStart | QuorumControl::PerWrite, Some(_)) => {
             add("set_quorum", "it is sent only if quorum is \"by_request\"");
         }
@@ -192,7 +192,7 @@ fn check(settings: &HttpSettings, path: &str, problems: &mut Problems<'_>) {
     }
     let Some(dump) = &settings.dump else { return };
     if dump.by == DumpBy::Reads && settings.read.is_none() {
-        add("dump.by", "a node is dumped by reads, and there is no table read");
+        add("dump.by", "dumping by reads requires a read table");
     }
     if dump.by == DumpBy::Reads && !has_keys {
         add("dump.by", "a log has no keys to read; dump it by a request");
@@ -200,6 +200,6 @@ fn check(settings: &HttpSettings, path: &str, problems: &mut Problems<'_>) {
     let reads_some = dump.by == DumpBy::Reads || dump.of == DumpOf::Followers;
     let has_read_version = settings.read.as_ref().is_none_or(|read| read.version.is_some());
     if settings.write.version.is_some() && reads_some && !has_read_version {
-        add("read.version", "it must be there: write has a version, and nodes are dumped by reads");
+        add("read.version", "this setting is required because write has a version and nodes are dumped by reads");
     }
 }

@@ -1,7 +1,7 @@
-//! Mappings: what is sent, what answers mean, and what is wrong with them.
+//! Tests of request templates, response rules and configuration errors.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
-use super::client::HttpAnswer;
+use super::client::HttpResponse;
 use super::filter::{Filter, Outputs, Take, evaluate};
 use super::request::RequestValues;
 use super::settings::{HttpSettings, State};
@@ -35,12 +35,12 @@ fn problems(table: &str) -> String {
 const WRITE: &str = "[system.mine.write]\nrequest = \"POST /set/{key}?v={value}\"\n";
 const VALUES: RequestValues<'_> = RequestValues { key: "k 1/ä", value: "v&7", write: 7, quorum: 3 };
 
-fn answer(status: u16, body: &str) -> HttpAnswer {
-    HttpAnswer { status, location: None, body: body.as_bytes().to_vec() }
+fn response(status: u16, body: &str) -> HttpResponse {
+    HttpResponse { status, location: None, body: body.as_bytes().to_vec() }
 }
 
-fn run(filters: &[&Filter], take: Take, answer: &HttpAnswer) -> Vec<Outputs> {
-    evaluate(filters, take, &answer.body)
+fn run(filters: &[&Filter], take: Take, response: &HttpResponse) -> Vec<Outputs> {
+    evaluate(filters, take, &response.body)
 }
 
 fn only<'a>(filters: Vec<(&'static str, &'a Filter)>) -> Vec<&'a Filter> {
@@ -48,7 +48,7 @@ fn only<'a>(filters: Vec<(&'static str, &'a Filter)>) -> Vec<&'a Filter> {
 }
 
 #[test]
-fn placeholders_are_filled_in_and_encoded_where_they_stand() {
+fn placeholders_are_encoded_for_their_context() {
     let forms = [
         "[system.mine.write]\nrequest = \"PUT /{key}/{value}?w={quorum}\"\nheaders = { x-write-id = \"{write}\" }\n",
         "[system.mine.write]\nrequest = \"POST /write\"\njson = { key = \"{key}\", \"{key}\" = [\"{value}\", 1, 2.5, true], w = \"{quorum_number}\", \"n\" = \"{write_number}\", t = \"w{quorum}\" }\n",
@@ -75,7 +75,7 @@ fn placeholders_are_filled_in_and_encoded_where_they_stand() {
 }
 
 #[test]
-fn what_a_mapping_says_is_kept_in_the_manifest() {
+fn mappings_round_trip_through_json() {
     for table in [
         "preset = \"lab\"\n",
         "quorum = \"per_write\"\nstate = \"log\"\n[system.mine.write]\nrequest = \"POST /\"\njson = { message = \"{value}\", w = \"{quorum_number}\" }\n",
@@ -85,14 +85,14 @@ fn what_a_mapping_says_is_kept_in_the_manifest() {
         let json = serde_json::to_string(&settings).unwrap();
         assert_eq!(serde_json::from_str::<HttpSettings>(&json).unwrap(), settings, "{json}");
     }
-    // What the file says wins over the preset: the body is one.
+    // A body in the table replaces the preset's body, even if its type differs.
     let own =
         settings("preset = \"lab\"\n[system.mine.write]\ntext = \"{key}={value}\"\n").write.exchange.fill(&VALUES);
     assert_eq!((own.path.as_str(), own.body.as_deref()), ("/kv/k%201%2F%C3%A4", Some("k 1/ä=v&7")));
 }
 
 #[test]
-fn what_is_wrong_is_told_where_it_stands_with_what_is_accepted() {
+fn errors_give_the_location_and_accepted_values() {
     let wrong = [
         "",
         "preset = \"labs\"\n[system.mine.write]\nrequets = \"\"\n",
@@ -121,19 +121,19 @@ fn what_is_wrong_is_told_where_it_stands_with_what_is_accepted() {
     8:11: system.mine.write.request: it must be a method and a path in quotes, such as "PUT /kv/{key}", not "put kv"
     ---
     8:11: system.mine.write.request: unknown placeholder {kye}; did you mean {key}?
-    9:30: system.mine.write.json.at: JSON has no dates; write it as a text in quotes
+    9:30: system.mine.write.json.at: JSON has no dates; write it as a string
     10:11: system.mine.write.status: each value must be a whole number from 200 to 599, not 99
     ---
     7:1: system.mine.write.request is missing; it must be a method and a path in quotes, such as "PUT /kv/{key}"
     ---
-    10:8: system.mine.write.text: a request has one body, and it has json already
+    10:8: system.mine.write.text: a request can have only one body, and json is already set
     ---
     9:6: system.mine.write.ok: expected a closing quote, found the end
     10:23: system.mine.write.version: there is no filter frist
     ---
     9:13: system.mine.write.ok: expected a closing parenthesis, found the end
     10:11: system.mine.write.version must be a jq filter in quotes, not 3
-    11:11: system.mine.write.headers: "a b" is no name of a header
+    11:11: system.mine.write.headers: "a b" is not a valid header name
     ---
     8:1: system.mine.write: {value} must be in its request, headers or body
     8:1: system.mine.write: {quorum} must be in its request, headers or body, since quorum is "per_write"
@@ -142,26 +142,26 @@ fn what_is_wrong_is_told_where_it_stands_with_what_is_accepted() {
     ---
     8:1: system.mine.set_quorum: it is sent only if quorum is "by_request"
     ---
-    10:6: system.mine.dump.by: a node is dumped by reads, and there is no table read
+    10:6: system.mine.dump.by: dumping by reads requires a read table
     ---
     9:1: system.mine.dump.request is missing; it must be a method and a path in quotes, such as "PUT /kv/{key}"
     "#);
 }
 
-/// What became of a write with this answer.
+/// Formats the outcome of a write that receives this response.
 fn written(rules: &str, status: u16, body: &str) -> String {
     let rules = settings(&format!("{WRITE}{rules}")).write;
-    let answer = answer(status, body);
-    let outputs = run(&only(rules.filters()), Take::First, &answer);
-    let told = rules.judge(&answer, outputs).result;
-    let version = told.version.map(|version| version.get());
-    format!("{:?} {version:?} {}", told.outcome, told.error.unwrap_or_default()).trim_end().to_owned()
+    let response = response(status, body);
+    let outputs = run(&only(rules.filters()), Take::First, &response);
+    let actual = rules.judge(&response, outputs).result;
+    let version = actual.version.map(|version| version.get());
+    format!("{:?} {version:?} {}", actual.outcome, actual.error.unwrap_or_default()).trim_end().to_owned()
 }
 
 #[test]
-fn a_status_and_a_filter_decide_what_became_of_a_write() {
+fn status_and_filter_determine_the_write_outcome() {
     let ok = "ok = '.status == \"ok\"'\nversion = '.version'\n";
-    let told = [
+    let actual = [
         written("", 200, ""),
         written("", 503, "{\"error\":\"no quorum\"}"),
         written("", 404, "Not Found"),
@@ -179,32 +179,32 @@ fn a_status_and_a_filter_decide_what_became_of_a_write() {
         written("ok = 'empty'\n", 200, "{}"),
         written("ok = '. == \"OK\"'\n", 200, "OK\n"),
     ];
-    insta::assert_snapshot!(told.join("\n"), @r#"
+    insta::assert_snapshot!(actual.join("\n"), @r#"
     Ok None
     Failed None status 503: {"error":"no quorum"}
     Failed None status 404: Not Found
-    Unknown None status 202: not among the statuses of success (200)
-    Unknown None status 307: not among the statuses of success (200)
+    Unknown None status 202: not among the successful statuses (200)
+    Unknown None status 307: not among the successful statuses (200)
     Ok None
     Ok Some(7)
-    Failed Some(8) status 200: ok gave false: {"status":"partial","version":"8"}
+    Failed Some(8) status 200: ok returned false: {"status":"partial","version":"8"}
     Failed Some(9) status 503: {"status":"ok","version":9}
-    Unknown None status 200: version = `.version`: it gave 1.5, not a version, which is a whole number; the answer was: {"status":"ok","version":1.5}
+    Unknown None status 200: version = `.version`: it returned 1.5, not an integer version; the response was: {"status":"ok","version":1.5}
     Ok None
-    Unknown None status 200: ok = `.status == "ok"`: cannot index "<html>\n<h1>It works!</h1>" with "status"; the answer was: <html> <h1>It works!</h1>
-    Unknown None status 200: ok = `.success`: it gave null, neither true nor false; the answer was: {}
-    Unknown None status 200: ok = `.success`: it gave "no", neither true nor false; the answer was: {"success":"no"}
-    Unknown None status 200: ok = `empty`: it gave nothing; the answer was: {}
+    Unknown None status 200: ok = `.status == "ok"`: cannot index "<html>\n<h1>It works!</h1>" with "status"; the response was: <html> <h1>It works!</h1>
+    Unknown None status 200: ok = `.success`: it returned null, neither true nor false; the response was: {}
+    Unknown None status 200: ok = `.success`: it returned "no", neither true nor false; the response was: {"success":"no"}
+    Unknown None status 200: ok = `empty`: it returned nothing; the response was: {}
     Ok None
     "#);
 }
 
-/// What a read gives with this answer.
+/// Formats the result of a read that receives this response.
 fn found(rules: &str, status: u16, body: &str) -> String {
     let rules = settings(&format!("{WRITE}[system.mine.read]\nrequest = \"GET /{{key}}\"\n{rules}")).read.unwrap();
-    let answer = answer(status, body);
-    let outputs = run(&only(rules.filters()), Take::First, &answer);
-    match rules.judge(&answer, outputs).result {
+    let response = response(status, body);
+    let outputs = run(&only(rules.filters()), Take::First, &response);
+    match rules.judge(&response, outputs).result {
         Ok(Some(found)) => format!("{} {:?}", found.value, found.version.map(|version| version.get())),
         Ok(None) => "absent".to_owned(),
         Err(message) => message,
@@ -213,7 +213,7 @@ fn found(rules: &str, status: u16, body: &str) -> String {
 
 #[test]
 fn a_value_is_found_in_json_in_a_bare_string_and_in_plain_text() {
-    let told = [
+    let actual = [
         found("value = '.value'\nversion = '.version'\n", 200, "{\"value\":\"v7\",\"version\":3}"),
         found("value = '.value'\n", 200, "{\"value\":null}"),
         found("value = '.value'\n", 404, "nothing"),
@@ -227,7 +227,7 @@ fn a_value_is_found_in_json_in_a_bare_string_and_in_plain_text() {
         found("", 200, "{\"a\":1}"),
         found("value = '.value'\n", 200, "<html>"),
     ];
-    insta::assert_snapshot!(told.join("\n"), @r#"
+    insta::assert_snapshot!(actual.join("\n"), @r#"
     v7 Some(3)
     absent
     absent
@@ -238,17 +238,17 @@ fn a_value_is_found_in_json_in_a_bare_string_and_in_plain_text() {
     absent
     v7 None
     absent
-    status 200: value = `.`: it gave {"a":1}, not a text; the answer was: {"a":1}
-    status 200: value = `.value`: cannot index "<html>" with "value"; the answer was: <html>
+    status 200: value = `.`: it returned {"a":1}, not a string; the response was: {"a":1}
+    status 200: value = `.value`: cannot index "<html>" with "value"; the response was: <html>
     "#);
 }
 
-/// What a dump gives with this answer.
+/// Formats the result of a dump that receives this response.
 fn dumped(entries: &str, state: State, body: &str) -> String {
-    let (entries, answer) = (Filter::parse(entries).unwrap(), answer(200, body));
-    let outputs = run(&[&entries], Take::All, &answer);
+    let (entries, response) = (Filter::parse(entries).unwrap(), response(200, body));
+    let outputs = run(&[&entries], Take::All, &response);
     let exchange = &settings(WRITE).write.exchange;
-    match judge::dump(exchange, &entries, state == State::Log, &answer, outputs).result {
+    match judge::dump(exchange, &entries, state == State::Log, &response, outputs).result {
         Ok(entries) => format!("{:?} {:?}", entries.store, entries.versions),
         Err(message) => message,
     }
@@ -256,7 +256,7 @@ fn dumped(entries: &str, state: State, body: &str) -> String {
 
 #[test]
 fn a_dump_is_a_map_a_list_of_entries_or_a_log() {
-    let told = [
+    let actual = [
         dumped("to_entries[]", State::Keys, r#"{"k1":"v1","k0":"v0","k2":null}"#),
         dumped(
             ".data | to_entries[] | {key, value: .value.value, version: .value.version}",
@@ -275,21 +275,21 @@ fn a_dump_is_a_map_a_list_of_entries_or_a_log() {
         dumped(".[] | {value: .}", State::Keys, r#"["v1"]"#),
         dumped("to_entries[]", State::Keys, "{}"),
     ];
-    insta::assert_snapshot!(told.join("\n"), @r##"
+    insta::assert_snapshot!(actual.join("\n"), @r##"
     {"k0": "v0", "k1": "v1"} {}
     {"k1": "v1"} {"k1": 4}
     {"k1": "v1"} {"k1": 2}
     {"#0001": "v1", "#0002": "v0", "#0003": "v1"} {}
-    status 200: entries = `.[].message`: it gave null, not a message; the answer was: [{"message":"v1"},{"message":null}]
-    status 200: entries = `.[]`: it gave "v1", not an object with key and value; the answer was: ["v1"]
-    status 200: entries = `to_entries[]`: cannot use "<html>" as iterable (array or object); the answer was: <html>
-    status 200: entries = `.[] | {value: .}`: it gave {"value":"v1"}, which has no key; the answer was: ["v1"]
+    status 200: entries = `.[].message`: it returned null, not a message; the response was: [{"message":"v1"},{"message":null}]
+    status 200: entries = `.[]`: it returned "v1", not an object with key and value; the response was: ["v1"]
+    status 200: entries = `to_entries[]`: cannot use "<html>" as iterable (array or object); the response was: <html>
+    status 200: entries = `.[] | {value: .}`: it returned {"value":"v1"}, which has no key; the response was: ["v1"]
     {} {}
     "##);
 }
 
 #[test]
-fn deep_nesting_of_a_filter_or_of_an_answer_is_no_danger() {
+fn deep_nesting_does_not_overflow_the_stack() {
     let deep = format!("{}.{}", "(".repeat(2_000), ")".repeat(2_000));
     assert!(Filter::parse(&deep).is_ok());
     assert!(Filter::parse(&"(".repeat(4_000)).is_err());

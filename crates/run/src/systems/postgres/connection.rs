@@ -1,4 +1,4 @@
-//! One connection to a server, and what the server says on it.
+//! PostgreSQL connections and error classification.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -12,23 +12,21 @@ use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{AsyncMessage, Client, Config, Error, NoTls, Statement};
 
 use super::server::{DATABASE, DATABASE_USER};
-use crate::systems::connections::{CONNECT_LIMIT, ConnectionPurpose, ServerConnection};
+use crate::systems::connections::{CONNECT_TIMEOUT, ConnectionPurpose, ServerConnection};
 use labctl_core::model::ignore_poison;
 
-/// The name by which the leader tells connections of writes from all others.
+/// The `application_name` that identifies write connections in `pg_stat_activity`.
 pub(super) const WRITER: &str = "labctl-writer";
-/// The name of other connections.
+/// The `application_name` of all other connections.
 const READER: &str = "labctl-reader";
-/// A write: a row that is new, or takes the place of the one of the same key.
 pub(super) const UPSERT: &str =
     "INSERT INTO store (key, value) VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET value = excluded.value";
 
-/// A connection, which is closed when this is dropped, also while it waits for an answer.
+/// A connection that closes when dropped, even if a request is in progress.
 #[derive(Debug)]
 pub(super) struct PostgresConnection {
-    /// What sends requests.
     pub(super) client: Client,
-    /// The write, which the server has prepared if the connection is for writes.
+    /// The prepared upsert, on write connections only.
     upsert: Option<Statement>,
     /// The first warning that the server has sent.
     warning: Arc<Mutex<Option<String>>>,
@@ -37,35 +35,34 @@ pub(super) struct PostgresConnection {
 
 impl Drop for PostgresConnection {
     fn drop(&mut self) {
-        // The task has the socket.
+        // The task owns the socket.
         self.task.abort();
     }
 }
 
-/// Why there is no connection, or no answer.
+/// A failed connection attempt or request.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum PostgresError {
-    /// The server has refused something, or the connection is gone.
+    /// The server returned an error, or the connection was lost.
     #[error("{}", text(.0))]
-    Answered(#[from] Error),
-    /// Nothing has come in this time.
-    #[error("no answer within {} s", .0.as_secs_f64())]
-    Silent(Duration),
+    Client(#[from] Error),
+    #[error("no response within {} s", .0.as_secs_f64())]
+    TimedOut(Duration),
 }
 
 impl PostgresError {
-    /// Whether waiting cannot mend it: the server does not let labctl in.
+    /// Whether the server denied access, which retrying cannot fix.
     pub(super) fn is_lasting(&self) -> bool {
-        let Self::Answered(error) = self else { return false };
+        let Self::Client(error) = self else { return false };
         let lasting = [SqlState::INVALID_PASSWORD, SqlState::INVALID_AUTHORIZATION_SPECIFICATION];
         wants_password(error) || error.code().is_some_and(|code| lasting.contains(code))
     }
 
-    /// Whether the server has refused a request and goes on with the connection: what was asked for was not done.
+    /// Whether the server rejected the statement. It then had no effect, and the connection remains usable.
     pub(super) fn is_refusal(&self) -> bool {
         match self {
-            Self::Answered(error) => error.as_db_error().is_some_and(|said| said.severity() == "ERROR"),
-            Self::Silent(_) => false,
+            Self::Client(error) => error.as_db_error().is_some_and(|db_error| db_error.severity() == "ERROR"),
+            Self::TimedOut(_) => false,
         }
     }
 }
@@ -81,52 +78,51 @@ impl ServerConnection for Arc<PostgresConnection> {
         let limit = match purpose {
             ConnectionPurpose::Writes(wait) => {
                 config.application_name(WRITER);
-                CONNECT_LIMIT.min(wait)
+                CONNECT_TIMEOUT.min(wait)
             }
-            ConnectionPurpose::Questions => {
-                // They wait for no standby.
+            ConnectionPurpose::Queries => {
+                // labctl's own statements must not wait for standbys.
                 config.application_name(READER).options("-c synchronous_commit=local");
-                CONNECT_LIMIT
+                CONNECT_TIMEOUT
             }
         };
         let (client, mut connection) = within(limit, config.connect(NoTls)).await?;
         let warning = Arc::new(Mutex::new(None));
-        let noted = Arc::clone(&warning);
+        let first_warning = Arc::clone(&warning);
         let task = tokio::spawn(async move {
             let mut messages = stream::poll_fn(move |context| connection.poll_message(context));
             while let Some(Ok(message)) = messages.next().await {
                 if let AsyncMessage::Notice(notice) = message
                     && notice.severity() == "WARNING"
                 {
-                    ignore_poison(noted.lock()).get_or_insert(notice.message().to_owned());
+                    ignore_poison(first_warning.lock()).get_or_insert(notice.message().to_owned());
                 }
             }
         });
         let mut opened = PostgresConnection { client, upsert: None, warning, task };
-        if purpose != ConnectionPurpose::Questions {
+        if purpose != ConnectionPurpose::Queries {
             opened.upsert = Some(within(limit, opened.client.prepare(UPSERT)).await?);
         }
         Ok(Self::new(opened))
     }
 
     fn is_closed(&self) -> bool {
-        // The server closes its connections when it ends.
         self.client.is_closed()
     }
 
-    fn may_pass(error: &PostgresError) -> bool {
+    fn is_transient(error: &PostgresError) -> bool {
         match error {
-            PostgresError::Answered(error) => match error.code() {
+            PostgresError::Client(error) => match error.code() {
                 Some(code) => [SqlState::CANNOT_CONNECT_NOW, SqlState::ADMIN_SHUTDOWN].contains(code),
                 None => !wants_password(error),
             },
-            PostgresError::Silent(_) => false,
+            PostgresError::TimedOut(_) => false,
         }
     }
 }
 
 impl PostgresConnection {
-    /// Writes a value, and waits for the answer up to `limit`.
+    /// Writes a value and waits up to `limit` for the commit.
     pub(super) async fn upsert(&self, key: &str, value: &str, limit: Duration) -> Result<(), PostgresError> {
         match &self.upsert {
             Some(prepared) => within(limit, self.client.execute(prepared, &[&key, &value])).await.map(drop),
@@ -137,36 +133,33 @@ impl PostgresConnection {
         }
     }
 
-    /// The first warning that the server has sent over this connection. One that comes with an answer is there before it.
+    /// The first warning on this connection. A statement's warning is recorded before its result is returned.
     pub(super) fn warning(&self) -> Option<String> {
         ignore_poison(self.warning.lock()).clone()
     }
 }
 
-/// What the server answers within a time.
-///
-/// # Errors
-/// When it answers with an error, or not in time.
+/// Applies a timeout to a request.
 pub(super) async fn within<T>(
     limit: Duration,
-    asked: impl Future<Output = Result<T, Error>>,
+    request: impl Future<Output = Result<T, Error>>,
 ) -> Result<T, PostgresError> {
-    Ok(timeout(limit, asked).await.map_err(|_| PostgresError::Silent(limit))??)
+    Ok(timeout(limit, request).await.map_err(|_| PostgresError::TimedOut(limit))??)
 }
 
 fn wants_password(error: &Error) -> bool {
-    // The client finds out itself that it has none, and its error has no code.
+    // The client library raises this error itself, so it has no SQLSTATE.
     error.to_string().contains("password missing")
 }
 
-/// An error in words, and what to do where labctl knows it.
+/// Formats an error, adding advice for known causes.
 fn text(error: &Error) -> String {
     if wants_password(error) || error.code() == Some(&SqlState::INVALID_PASSWORD) {
-        return "the server wants a password; labctl starts its servers without one: use an image or programs that set none"
+        return "the server requires a password, but labctl connects without one; use an image or program that sets none"
             .to_owned();
     }
     match (error.as_db_error(), std::error::Error::source(error)) {
-        (Some(said), _) => format!("{}: {}", said.severity(), said.message()),
+        (Some(db_error), _) => format!("{}: {}", db_error.severity(), db_error.message()),
         (None, Some(source)) => format!("{error}: {source}"),
         (None, None) => error.to_string(),
     }

@@ -1,4 +1,4 @@
-//! PostgreSQL: a primary and its standbys, which stream its log; writes by upserts that wait for a quorum of standbys.
+//! PostgreSQL streaming replication. Each write is an upsert whose commit waits for a quorum of standbys.
 
 mod connection;
 mod pending;
@@ -22,14 +22,13 @@ use labctl_core::model::{
     QuorumControl, RestartState, Settling, SystemName,
 };
 
-/// The name of the kind.
 const NAME: &str = "postgres";
-/// The port of a server in a container.
+/// The server's port inside a container.
 const PORT: u16 = 5432;
-/// Where images of PostgreSQL keep their databases, in a folder that belongs to their user.
+/// The directory that the `postgres` user owns in PostgreSQL images.
 const STORAGE: &str = "/var/lib/postgresql";
 
-/// PostgreSQL in the list of systems.
+/// The `postgres` system kind.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PostgresKind;
 
@@ -49,8 +48,8 @@ impl SystemKind for PostgresKind {
     }
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
-        let advice = "install PostgreSQL, on Debian the package postgresql, or say in [system.postgres] programs in which folder \
-                      postgres, initdb, pg_basebackup and pg_isready are";
+        let advice = "install PostgreSQL (the postgresql package on Debian), or set programs in [system.postgres] to \
+         the directory that contains postgres, initdb, pg_basebackup and pg_isready";
         Presence::new(programs::find(&settings.parse().unwrap_or_default()), advice)
     }
 }
@@ -112,7 +111,7 @@ impl System for Postgres {
     }
 
     fn connections_to_a_follower(&self, _: u64) -> u64 {
-        // The link itself, and a second one while a standby connects anew.
+        // The WAL stream, plus one connection while a standby reconnects.
         2
     }
 
@@ -131,9 +130,9 @@ impl System for Postgres {
     fn failover(&self) -> Option<FailoverFacts> {
         let waits = self.settings.synchronous_commit.waits_for_standbys();
         let documented = if waits {
-            "PostgreSQL documents that a commit is not acknowledged before W standbys have received its record of the log \
-             (Synchronous Replication). A standby that has more of the log has all that comes before, so none is lost if the \
-             most advanced one is promoted, as here."
+            "PostgreSQL documents that a commit is not acknowledged before W standbys have received its WAL record \
+             (Synchronous Replication). labctl promotes the standby with the most WAL, which has every commit that \
+             any standby received."
         } else {
             "With this `synchronous_commit` a commit waits for no standby, whatever W is."
         };
@@ -142,8 +141,7 @@ impl System for Postgres {
     }
 
     fn remarks(&self) -> Vec<String> {
-        let fsync = "With `fsync = false` nothing is written to a disk before it is acknowledged: a machine that fails \
-                     loses it, a process that is killed does not.";
+        let fsync = "With `fsync = false` commits are not flushed to disk. They survive a process crash but not a machine failure.";
         let commit = self.settings.synchronous_commit.sentence();
         let storage = match (self.settings.storage, self.settings.fsync) {
             (StorageMedium::Tmpfs, _) => Some(StorageMedium::IN_MEMORY),
@@ -165,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_of_the_machine_is_found_in_the_log() {
+    fn resource_exhaustion_is_found_in_the_log() {
         let postgres = postgres(PostgresSettings::default());
         assert_eq!(postgres.limit_met(b"LOG:  database system is ready to accept connections\n"), None);
         let line = "PANIC:  could not write to file \"pg_wal/xlogtemp.9\": No space left on device";
@@ -173,19 +171,16 @@ mod tests {
     }
 
     #[test]
-    fn what_weakens_an_acknowledgement_is_remarked() {
+    fn remarks_describe_weakened_durability() {
         let strong = postgres(PostgresSettings::default()).remarks();
-        assert!(
-            strong.len() == 1 && strong[0].contains("on its disk") || strong[0].contains("to its disk"),
-            "{strong:?}"
-        );
+        assert!(strong.len() == 1 && strong[0].contains("flushed it to disk"), "{strong:?}");
         let weak = PostgresSettings {
             synchronous_commit: SynchronousCommit::Off,
             fsync: false,
             ..PostgresSettings::default()
         };
         let weak = postgres(weak).remarks();
-        assert!(weak[0].ends_with("W does not hold.") && weak[1].starts_with("With `fsync = false`"), "{weak:?}");
+        assert!(weak[0].ends_with("W has no effect.") && weak[1].starts_with("With `fsync = false`"), "{weak:?}");
     }
 
     #[test]

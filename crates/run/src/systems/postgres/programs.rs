@@ -1,44 +1,38 @@
-//! The programs of PostgreSQL that this machine has.
+//! Locates the installed PostgreSQL programs.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::settings::PostgresSettings;
-use crate::systems::server_program::said_version;
+use crate::systems::server_program::version_output;
 use labctl_core::programs::find_program;
 
-/// The server.
 pub(super) const SERVER: &str = "postgres";
-/// Makes the folder of a primary.
-pub(super) const MAKE_DATABASE: &str = "initdb";
-/// Copies the folder of a primary for a standby.
-pub(super) const COPY_DATABASE: &str = "pg_basebackup";
-/// Tells whether a server takes connections.
-pub(super) const ASK_WHETHER_READY: &str = "pg_isready";
-/// The oldest major version: `wal_keep_size` is new in it.
-const OLDEST: u64 = 13;
-/// How long a program may take to say its version.
-const VERSION_LIMIT: Duration = Duration::from_secs(10);
-/// Where packages put the programs of each major version: a folder, and what the name of a version's folder in it begins
-/// with. Debian, Red Hat, Homebrew on either kind of Mac.
-const PLACES: [(&str, &str); 4] = [
+pub(super) const INITDB: &str = "initdb";
+pub(super) const PG_BASEBACKUP: &str = "pg_basebackup";
+pub(super) const PG_ISREADY: &str = "pg_isready";
+/// The first major version with `wal_keep_size`.
+const MIN_VERSION: u64 = 13;
+const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
+/// The parent directory and name prefix of versioned installations on Debian, Red Hat, and Homebrew for Apple silicon
+/// and Intel.
+const INSTALL_ROOTS: [(&str, &str); 4] = [
     ("/usr/lib/postgresql", ""),
     ("/usr", "pgsql-"),
     ("/opt/homebrew/opt", "postgresql@"),
     ("/usr/local/opt", "postgresql@"),
 ];
 
-/// The folder of the programs: the one that is asked for, or that of the newest version that is installed. `None` if no
-/// version is found.
+/// The configured program directory, or else that of the newest installed version.
 pub(super) fn folder(settings: &PostgresSettings) -> Option<PathBuf> {
     match &settings.programs {
         Some(folder) => Some(folder.as_str().into()),
-        None => newest(&PLACES).or_else(on_the_path),
+        None => newest(&INSTALL_ROOTS).or_else(on_the_path),
     }
 }
 
-/// The programs of the newest version in these places.
+/// The `bin` directory of the newest version under `places`.
 fn newest(places: &[(&str, &str)]) -> Option<PathBuf> {
     let versions = places.iter().flat_map(|(place, prefix)| {
         let entries = fs::read_dir(place).into_iter().flatten().flatten();
@@ -51,34 +45,36 @@ fn newest(places: &[(&str, &str)]) -> Option<PathBuf> {
     versions.max().map(|(_, programs)| programs)
 }
 
-/// The folder of the `initdb` that is on the path, and not that of a link to it.
+/// The directory of the `initdb` on `PATH`, after resolving symbolic links.
 fn on_the_path() -> Option<PathBuf> {
-    let found = find_program(Path::new(MAKE_DATABASE), None).ok()?;
+    let found = find_program(Path::new(INITDB), None).ok()?;
     Some(found.canonicalize().ok()?.parent()?.to_owned())
 }
 
-/// The programs of this machine with their version, or why they are of no use.
+/// Checks that all programs exist in a supported version, and describes the installation.
 pub(super) fn find(settings: &PostgresSettings) -> Result<String, String> {
-    let folder = folder(settings).ok_or("no programs of PostgreSQL are found")?;
-    let needed = [SERVER, MAKE_DATABASE, COPY_DATABASE, ASK_WHETHER_READY];
+    let folder = folder(settings).ok_or("no PostgreSQL installation was found")?;
+    let needed = [SERVER, INITDB, PG_BASEBACKUP, PG_ISREADY];
     if let Some(absent) = needed.into_iter().find(|program| !folder.join(program).is_file()) {
         return Err(format!("there is no {}", folder.join(absent).display()));
     }
     let server = folder.join(SERVER);
-    let said = said_version(&server.to_string_lossy(), "--version", VERSION_LIMIT)?;
-    match version_of(&said) {
-        Some((major, version)) if major >= OLDEST => Ok(format!("{version} in {}", folder.display())),
-        Some((_, version)) => Err(format!("{} is {version}, and {OLDEST} is the oldest that works", server.display())),
+    let output = version_output(&server.to_string_lossy(), "--version", VERSION_TIMEOUT)?;
+    match parse_version(&output) {
+        Some((major, version)) if major >= MIN_VERSION => Ok(format!("{version} in {}", folder.display())),
+        Some((_, version)) => {
+            Err(format!("{} is {version}, but labctl requires {MIN_VERSION} or later", server.display()))
+        }
         None => {
-            let first = said.lines().next().unwrap_or_default();
-            Err(format!("{} is no PostgreSQL server: --version says {first:?}", server.display()))
+            let first = output.lines().next().unwrap_or_default();
+            Err(format!("{} is not a PostgreSQL server: --version printed {first:?}", server.display()))
         }
     }
 }
 
-/// The version in `postgres (PostgreSQL) 15.18 (Debian 15.18-0+deb12u1)`: 15, and `PostgreSQL 15.18`.
-fn version_of(said: &str) -> Option<(u64, String)> {
-    let (product, rest) = said.strip_prefix("postgres (")?.split_once(") ")?;
+/// Parses `postgres (PostgreSQL) 15.18 (Debian 15.18-0+deb12u1)` into 15 and `PostgreSQL 15.18`.
+fn parse_version(output: &str) -> Option<(u64, String)> {
+    let (product, rest) = output.strip_prefix("postgres (")?.split_once(") ")?;
     let version = rest.split_whitespace().next()?;
     let major = version.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()?;
     Some((major, format!("{product} {version}")))
@@ -90,12 +86,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_version_is_found_in_what_the_program_prints() {
+    fn version_output_is_parsed() {
         let debian = "postgres (PostgreSQL) 15.18 (Debian 15.18-0+deb12u1)\n";
-        assert_eq!(version_of(debian), Some((15, "PostgreSQL 15.18".to_owned())));
-        assert_eq!(version_of("postgres (PostgreSQL) 18beta1\n"), Some((18, "PostgreSQL 18beta1".to_owned())));
-        assert_eq!(version_of("postgres (PostgreSQL)"), None);
-        assert_eq!(version_of("bash: 1.0"), None);
+        assert_eq!(parse_version(debian), Some((15, "PostgreSQL 15.18".to_owned())));
+        assert_eq!(parse_version("postgres (PostgreSQL) 18beta1\n"), Some((18, "PostgreSQL 18beta1".to_owned())));
+        assert_eq!(parse_version("postgres (PostgreSQL)"), None);
+        assert_eq!(parse_version("bash: 1.0"), None);
     }
 
     #[test]

@@ -1,10 +1,10 @@
-//! One server as a node: its settings, and how its database comes about.
+//! Builds each server's command line and the steps that create its data directory.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::programs::{self, ASK_WHETHER_READY, COPY_DATABASE, MAKE_DATABASE, SERVER};
+use super::programs::{self, INITDB, PG_BASEBACKUP, PG_ISREADY, SERVER};
 use super::settings::PostgresSettings;
 use crate::systems::delays::{link_timeout_s, longest_delay};
 use crate::systems::server_program::server_node;
@@ -13,29 +13,26 @@ use labctl_core::model::{
     Lifecycle, NodeId, NodeSpec, NodeUser, Place, Quorum, SetupStep, StopRequest, StopSignal, Text,
 };
 
-/// The database user of labctl and of standbys: it may replicate and look at statistics, and is no superuser, who could
-/// run programs on this machine. Superusers cannot connect.
+/// The role used by labctl and the standbys. It can replicate and read statistics. Superusers cannot connect, because
+/// they could run programs on this machine.
 pub(super) const DATABASE_USER: &str = "labctl";
-/// The database in which the table is.
 pub(super) const DATABASE: &str = "postgres";
 
-/// The user who runs servers in containers, and where labctl is root.
+/// The OS user that runs the servers in containers, or locally when labctl runs as root.
 const USER: &str = "postgres";
-/// How long a server may take until it listens: on a slow disk its database has to be made first.
-const START_LIMIT: Duration = Duration::from_mins(2);
-/// How long a fast shutdown may take, beside what a standby may still be sent.
-const STOP_LIMIT: Duration = Duration::from_secs(10);
-/// Connections beside those of writes: questions, statistics, and those that PostgreSQL keeps for superusers.
+/// Includes creating the data directory, which can be slow.
+const START_TIMEOUT: Duration = Duration::from_mins(2);
+/// The time allowed for a fast shutdown, excluding the time to send the remaining WAL to standbys.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+/// Connections reserved for reads, monitoring and PostgreSQL's superuser slots.
 const SPARE_CONNECTIONS: u32 = 50;
-/// Connections of given up writes that stay open in the server, at most. Each waits there for its quorum.
-const MAX_GIVEN_UP: u32 = 1_000;
+/// Extra connection slots for timed-out writes, whose backends keep waiting for their quorum.
+const MAX_TIMED_OUT_WRITES: u32 = 1_000;
 
-/// Who may connect.
 const HBA_FILE: &str = "hba.conf";
-/// What a new database is told, in the server's single-user mode: a command in each line.
+/// The SQL that initializes a new database. Single-user mode requires one statement per line.
 const SQL_FILE: &str = "first.sql";
 
-/// The server of a node.
 pub(super) fn spec(node: NodeId, settings: &PostgresSettings, experiment: &Experiment, quorum: Quorum) -> NodeSpec {
     let longest_s = longest_delay(experiment).as_secs();
     let mut arguments = vec![Text::from("-D"), data()];
@@ -47,28 +44,28 @@ pub(super) fn spec(node: NodeId, settings: &PostgresSettings, experiment: &Exper
         setup: if node.is_leader() { make_database(settings) } else { copy_database(settings) },
         storage: Some(settings.storage.storage()),
         user: Some(NodeUser { name: user, is_required: settings.run_as.is_some() }),
-        // SIGINT is a fast shutdown: it ends connections, and does not wait for clients to close them.
+        // SIGINT requests a fast shutdown, which does not wait for clients to disconnect.
         stop: StopRequest {
             signal: StopSignal::Interrupt,
-            limit: STOP_LIMIT + Duration::from_secs(longest_s.saturating_mul(4)),
+            limit: STOP_TIMEOUT + Duration::from_secs(longest_s.saturating_mul(4)),
         },
         ..Lifecycle::default()
     };
-    NodeSpec { arguments, files: files(), lifecycle, ..server_node(node, program(settings, SERVER), START_LIMIT) }
+    NodeSpec { arguments, files: files(), lifecycle, ..server_node(node, program(settings, SERVER), START_TIMEOUT) }
 }
 
-/// A program of PostgreSQL by its path; by its name where none is installed, which only containers do with.
+/// The path of a PostgreSQL program. Falls back to the bare name, which is sufficient in containers.
 fn program(settings: &PostgresSettings, name: &str) -> PathBuf {
     programs::folder(settings).map_or_else(|| name.into(), |folder| folder.join(name))
 }
 
-/// The folder of a server's database. Images up to version 17 have a folder `data` there, open to everybody, which
-/// `pg_basebackup` leaves open, and a server does not start in such a folder.
+/// The data directory. It is not named `data`, because images up to version 17 contain a world-writable directory of
+/// that name. `pg_basebackup` would keep its mode, and the server would refuse to start.
 fn data() -> Text {
     Text::new().place(Place::Storage).text("/database")
 }
 
-/// Files of each server. Whoever reaches its port is let in, without a password, as no superuser.
+/// Each server's files. They let anyone who can reach the port connect as the unprivileged role without a password.
 fn files() -> BTreeMap<String, Text> {
     let hba = format!("host all {DATABASE_USER} all trust\nhost replication {DATABASE_USER} all trust\n");
     let sql = [
@@ -81,7 +78,7 @@ fn files() -> BTreeMap<String, Text> {
     [(HBA_FILE, hba), (SQL_FILE, sql.join("\n"))].map(|(name, text)| (name.to_owned(), Text::from(text))).into()
 }
 
-/// The settings of a server. All others have the defaults of its version.
+/// The settings that differ from PostgreSQL's defaults.
 fn server_settings(
     node: NodeId,
     settings: &PostgresSettings,
@@ -89,7 +86,7 @@ fn server_settings(
     quorum: Quorum,
 ) -> Vec<(&'static str, Text)> {
     let workload = &experiment.workload;
-    let connections = workload.concurrency.get() + workload.writes.get().min(MAX_GIVEN_UP) + SPARE_CONNECTIONS;
+    let connections = workload.concurrency.get() + workload.writes.get().min(MAX_TIMED_OUT_WRITES) + SPARE_CONNECTIONS;
     let senders = experiment.followers.get() * 2 + 4;
     let timeout_s = link_timeout_s(experiment);
     let on_or_off = |is_on: bool| if is_on { "on" } else { "off" };
@@ -101,16 +98,17 @@ fn server_settings(
         ("cluster_name", Text::from(node.to_string())),
         ("max_connections", Text::from(connections.to_string())),
         ("max_wal_senders", Text::from(senders.to_string())),
-        // A standby that was away finds all that it lacks.
+        // Retain enough WAL for a disconnected standby to catch up.
         ("wal_keep_size", Text::from("1GB")),
         ("wal_sender_timeout", Text::from(format!("{timeout_s}s"))),
         ("wal_receiver_timeout", Text::from(format!("{timeout_s}s"))),
-        // Its leader tells by that whether a standby can be reached.
+        // labctl uses these status messages to detect unreachable standbys.
         ("wal_receiver_status_interval", Text::from("1s")),
         ("wal_retrieve_retry_interval", Text::from("100ms")),
         ("synchronous_commit", Text::from(settings.synchronous_commit.to_string())),
         ("fsync", Text::from(on_or_off(settings.fsync))),
-        // Files in the folder of the database, which goes with the run: what lies in /dev/shm would outlive SIGKILL.
+        // Keep shared memory in the data directory, which is removed after the run. Files in /dev/shm would leak after
+        // SIGKILL.
         ("dynamic_shared_memory_type", Text::from("mmap")),
         ("lc_messages", Text::from("C")),
     ];
@@ -119,31 +117,31 @@ fn server_settings(
     } else {
         let leader = Text::from("host=").place(Place::HostOf(NodeId::Leader));
         let leader = leader.text(" port=").place(Place::PortOf(NodeId::Leader));
-        let own = format!(" user={DATABASE_USER} application_name={node} sslmode=disable gssencmode=disable");
-        all.push(("primary_conninfo", leader.text(own)));
+        let options = format!(" user={DATABASE_USER} application_name={node} sslmode=disable gssencmode=disable");
+        all.push(("primary_conninfo", leader.text(options)));
     }
     all
 }
 
-/// Any W of the standbys, by the names that they give themselves; at W = 0 none.
+/// The value of `synchronous_standby_names`: any W standbys, or empty at W=0.
 fn synchronous_standbys(experiment: &Experiment, quorum: Quorum) -> String {
     let names: Vec<String> = NodeId::followers(experiment.followers).map(|node| node.to_string()).collect();
     if quorum.get() == 0 { String::new() } else { format!("ANY {quorum} ({})", names.join(", ")) }
 }
 
-/// Makes a primary's database, and in it the table and the user who may connect.
+/// Creates the primary's data directory, role and table.
 fn make_database(settings: &PostgresSettings) -> Vec<SetupStep> {
     let words = |words: &[&str]| words.iter().map(|word| Text::from(*word)).collect::<Vec<Text>>();
-    let mut make = words(&["--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync"]);
-    // Small pieces of the log: a base backup fetches the whole of the last one.
-    make.extend([Text::from("--wal-segsize=1"), Text::from("-D"), data()]);
-    let mut tell = words(&["--single", "-D"]);
-    tell.extend([data(), Text::from(DATABASE)]);
+    let mut initdb = words(&["--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync"]);
+    // Use small WAL segments, because a base backup fetches the whole last segment.
+    initdb.extend([Text::from("--wal-segsize=1"), Text::from("-D"), data()]);
+    let mut single_user = words(&["--single", "-D"]);
+    single_user.extend([data(), Text::from(DATABASE)]);
     let input = Some(SQL_FILE.to_owned());
-    vec![step(settings, MAKE_DATABASE, make), SetupStep { input, ..step(settings, SERVER, tell) }]
+    vec![step(settings, INITDB, initdb), SetupStep { input, ..step(settings, SERVER, single_user) }]
 }
 
-/// Copies the primary's database past the proxies, once the primary takes connections. What then fails would fail again.
+/// Waits for the primary, then takes a base backup that bypasses the proxies. Only the wait is retried.
 fn copy_database(settings: &PostgresSettings) -> Vec<SetupStep> {
     let primary = [
         Text::from("--host=").place(Place::DirectHostOf(NodeId::Leader)),
@@ -153,8 +151,8 @@ fn copy_database(settings: &PostgresSettings) -> Vec<SetupStep> {
     let words =
         ["--no-password", "--write-recovery-conf", "--checkpoint=fast", "--wal-method=fetch", "--no-sync", "-D"];
     let copy = primary.iter().cloned().chain(words.map(Text::from)).chain([data()]).collect();
-    let ask = SetupStep { is_retried: true, ..step(settings, ASK_WHETHER_READY, primary.into()) };
-    vec![ask, step(settings, COPY_DATABASE, copy)]
+    let wait = SetupStep { is_retried: true, ..step(settings, PG_ISREADY, primary.into()) };
+    vec![wait, step(settings, PG_BASEBACKUP, copy)]
 }
 
 fn step(settings: &PostgresSettings, name: &str, arguments: Vec<Text>) -> SetupStep {
@@ -174,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_standby_fetches_the_log_through_its_proxy_and_the_copy_past_it() {
+    fn wal_uses_the_proxy_and_the_base_backup_bypasses_it() {
         let spec = spec(NodeId::Follower(0), &PostgresSettings::default(), &Experiment::default(), Quorum::constant(1));
         let fill = |text: &Text| {
             text.fill(|place| match place {

@@ -1,4 +1,4 @@
-//! Sessions with PostgreSQL servers.
+//! The PostgreSQL session.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,7 +11,7 @@ use tokio_postgres::types::{PgLsn, ToSql, Type};
 use tokio_postgres::{Row, SimpleQueryMessage};
 
 use super::connection::{PostgresConnection, PostgresError, UPSERT, within};
-use super::pending::{LogEnd, STANDBYS, Writers, pending, standbys, writers_question};
+use super::pending::{LogEnd, STANDBYS, Writers, pending, standbys, writers_query};
 use crate::systems::connections::ConnectionPool;
 use crate::systems::delays::longest_delay;
 use crate::systems::session::{
@@ -21,31 +21,29 @@ use crate::systems::session::{
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, StoreDump, ignore_poison};
 
-/// How long a server may take to answer a question.
-const ANSWER_LIMIT: Duration = Duration::from_secs(10);
-/// How long the nodes may take until they answer, once they listen. In containers their databases are made meanwhile.
-const READY_LIMIT: Duration = Duration::from_mins(2);
-/// A standby says every second how far it has come. One that has been silent for longer than this, and than its link takes,
-/// is out of reach.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
+/// In containers, this includes creating the data directories.
+const READY_TIMEOUT: Duration = Duration::from_mins(2);
+/// Standbys report their position once per second. A standby counts as unreachable after this much silence, plus the
+/// link delay.
 const SILENT: Duration = Duration::from_secs(3);
 
-/// Something for the log that is no write, and makes the leader write the log down up to there: of asynchronous commits it
-/// may not have done so yet.
+/// Commits a WAL record that changes no data, which forces earlier asynchronous commits to be flushed.
 const MARK: &str = "SELECT pg_logical_emit_message(true, 'labctl', '')";
-/// How much of its leader's log a standby has received, or had before it was copied.
+/// The end of a standby's WAL, whether streamed or restored from the base backup.
 const POSITION: &str = "SELECT greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())";
-/// Makes a standby the leader, and waits up to 9 s for that.
+/// Promotes a standby and waits up to 9 s for the promotion.
 const PROMOTE: &str = "SELECT pg_promote(true, 9)";
-/// What the leader and its standbys said at the end.
+/// Diagnostic queries whose results are saved with the run.
 const NOTES: [&str; 3] = [
     "SELECT version(), current_setting('synchronous_standby_names') AS synchronous_standby_names, \
-     current_setting('synchronous_commit') AS synchronous_commit_of_questions, current_setting('fsync') AS fsync",
+     current_setting('synchronous_commit') AS synchronous_commit_of_this_session, current_setting('fsync') AS fsync",
     "SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn FROM pg_stat_replication",
     "SELECT application_name, state, wait_event_type, wait_event, count(*) FROM pg_stat_activity \
      WHERE backend_type = 'client backend' GROUP BY 1, 2, 3, 4",
 ];
 
-/// A value of a question, and its type.
+/// A query parameter and its type.
 type Value<'a> = (&'a (dyn ToSql + Sync), Type);
 
 /// A session with a primary and its standbys.
@@ -56,11 +54,11 @@ pub(super) struct PostgresSession {
     quorum: Quorum,
     /// How long a commit may wait for its quorum.
     wait: Duration,
-    /// The longest that a message of a link takes, nearly always.
+    /// The longest link delay.
     link: Duration,
-    /// Writes that were sent.
+    /// The number of writes sent.
     sent: AtomicU64,
-    /// What every standby has to replay.
+    /// The WAL position that every standby must replay.
     target: Mutex<Option<LogEnd>>,
 }
 
@@ -78,17 +76,18 @@ impl PostgresSession {
         }
     }
 
-    /// A write of its own transaction: the server answers once it is committed and its quorum has acknowledged it.
+    /// Runs one upsert as its own transaction. The server responds once the quorum has acknowledged the commit.
     async fn upsert(&self, write: &PlannedWrite) -> WriteAnswer {
         self.sent.fetch_add(1, Ordering::Relaxed);
-        let connection = match self.connections.for_a_write().await {
+        let connection = match self.connections.writer_with_retry().await {
             Ok(connection) => connection,
             Err(error) if error.is_refusal() => return refused(&error),
             Err(error) => return WriteAnswer::none(error.to_string()),
         };
         let written = connection.upsert(&write.key, &write.value, self.wait).await;
         match (written, connection.warning()) {
-            // A server that is told to wait no longer answers with success, and warns that only it has the write.
+            // If the wait for standbys is cancelled, the server reports success and warns that the commit is only
+            // local.
             (_, Some(warning)) => WriteAnswer::none(format!("the server warned: {warning}")),
             (Ok(()), None) => {
                 self.connections.keep(connection);
@@ -98,73 +97,72 @@ impl PostgresSession {
                 self.connections.keep(connection);
                 refused(&error)
             }
-            // The connection is closed: its answer may still come.
-            (Err(error @ PostgresError::Silent(_)), None) => WriteAnswer::none(error.to_string()),
+            // Drop the connection, because the response may still arrive.
+            (Err(error @ PostgresError::TimedOut(_)), None) => WriteAnswer::none(error.to_string()),
             (Err(error), None) => WriteAnswer::none(format!("the connection broke: {error}")),
         }
     }
 
-    /// Asks one node something, in one request.
-    async fn ask(&self, node: NodeId, sql: &str, values: &[Value<'_>]) -> Result<Vec<Row>, SessionError> {
-        let asked = async {
+    /// Runs a query on one node in a single round trip.
+    async fn query(&self, node: NodeId, sql: &str, values: &[Value<'_>]) -> Result<Vec<Row>, SessionError> {
+        let request = async {
             let connection = self.connections.to(node).await?;
-            within(ANSWER_LIMIT, connection.client.query_typed(sql, values)).await
+            within(QUERY_TIMEOUT, connection.client.query_typed(sql, values)).await
         };
-        asked.await.map_err(|error| self.unanswered(node, sql, &error))
+        request.await.map_err(|error| self.query_error(node, sql, &error))
     }
 
-    /// Asks one node something that has one row for an answer.
-    async fn ask_one(&self, node: NodeId, sql: &str) -> Result<Row, SessionError> {
-        let rows = self.ask(node, sql, &[]).await?;
-        rows.into_iter().next().ok_or_else(|| SessionError::new(node, sql, "it answers with no row"))
+    /// Runs a query that must return a row.
+    async fn query_one(&self, node: NodeId, sql: &str) -> Result<Row, SessionError> {
+        let rows = self.query(node, sql, &[]).await?;
+        rows.into_iter().next().ok_or_else(|| SessionError::new(node, sql, "the query returned no rows"))
     }
 
-    /// Why a question has no answer; the next one takes another connection, unless the server has refused this one.
-    fn unanswered(&self, node: NodeId, question: &str, error: &PostgresError) -> SessionError {
+    /// Converts a query error, and discards the connection unless it is still usable.
+    fn query_error(&self, node: NodeId, sql: &str, error: &PostgresError) -> SessionError {
         if !error.is_refusal() {
             self.connections.close(node);
         }
-        let unanswered = SessionError::new(node, question, error.to_string());
-        if error.is_lasting() { unanswered.lasting() } else { unanswered }
+        let query_error = SessionError::new(node, sql, error.to_string());
+        if error.is_lasting() { query_error.lasting() } else { query_error }
     }
 
-    async fn held_by(&self, node: NodeId) -> Result<StoreDump, SessionError> {
-        let rows = self.ask(node, "SELECT key, value FROM store", &[]).await?;
+    async fn dump_node(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        let rows = self.query(node, "SELECT key, value FROM store", &[]).await?;
         Ok(store_dump(node, rows.iter().map(|row| (row.get(0), row.get(1))).collect(), BTreeMap::new()))
     }
 
-    /// What one node holds for these keys, in their order.
+    /// Reads several keys from one node, preserving their order.
     async fn values_of(&self, node: NodeId, keys: &[&str]) -> Result<Vec<Option<Found>>, SessionError> {
         let sql = "SELECT key, value FROM store WHERE key = ANY($1)";
-        let rows = self.ask(node, sql, &[(&keys, Type::TEXT_ARRAY)]).await?;
+        let rows = self.query(node, sql, &[(&keys, Type::TEXT_ARRAY)]).await?;
         let mut values: HashMap<&str, &str> = rows.iter().map(|row| (row.get(0), row.get(1))).collect();
         let found = |value: &str| Found { value: value.to_owned(), version: None };
         Ok(keys.iter().map(|key| values.remove(key).map(found)).collect())
     }
 
-    /// Whether a node answers. Of a leader a connection for writes is asked, which then is there for one: asked for as many
-    /// times as there are writes at a time, it has as many connections.
+    /// Checks that a node responds. On the primary this uses a write connection, which then stays in the pool.
     async fn is_ready(&self, node: NodeId) -> Result<(), SessionError> {
-        const QUESTION: &str = "SELECT 1";
+        const PING: &str = "SELECT 1";
         if !node.is_leader() {
-            return self.ask(node, QUESTION, &[]).await.map(drop);
+            return self.query(node, PING, &[]).await.map(drop);
         }
-        let asked = async {
+        let request = async {
             let writer = self.connections.writer().await?;
-            within(ANSWER_LIMIT, writer.client.simple_query(QUESTION)).await?;
+            within(QUERY_TIMEOUT, writer.client.simple_query(PING)).await?;
             Ok(writer)
         };
-        let writer = asked.await.map_err(|error| self.unanswered(node, QUESTION, &error))?;
+        let writer = request.await.map_err(|error| self.query_error(node, PING, &error))?;
         self.connections.keep(writer);
         Ok(())
     }
 
-    /// Whether the leader streams its log to a follower.
+    /// Succeeds once the primary streams WAL to the node.
     async fn is_joined(&self, node: NodeId) -> Result<(), SessionError> {
         if node.is_leader() {
             return Ok(());
         }
-        let rows = self.ask(NodeId::Leader, STANDBYS, &[(&PgLsn::from(0), Type::PG_LSN)]).await?;
+        let rows = self.query(NodeId::Leader, STANDBYS, &[(&PgLsn::from(0), Type::PG_LSN)]).await?;
         if standbys(&rows).contains_key(&node.to_string()) {
             return Ok(());
         }
@@ -172,32 +170,32 @@ impl PostgresSession {
         Err(SessionError::new(node, "pg_stat_replication", reason))
     }
 
-    /// What standbys still lack of the log as it was after the last write.
+    /// Counts the standbys and writes that have not finished replicating.
     async fn in_flight_now(&self) -> Result<PendingCopies, SessionError> {
         let leader = NodeId::Leader;
-        let writers = Writers::from_row(&self.ask_one(leader, &writers_question()).await?);
+        let writers = Writers::from_row(&self.query_one(leader, &writers_query()).await?);
         let sent = self.sent.load(Ordering::Relaxed);
         let known = ignore_poison(self.target.lock()).filter(|end| end.is_after_all(sent, writers));
         let target = match known {
             Some(end) => end.lsn,
             None => {
-                self.ask(leader, MARK, &[]).await?;
-                let lsn = self.ask_one(leader, "SELECT pg_current_wal_flush_lsn()").await?.get(0);
+                self.query(leader, MARK, &[]).await?;
+                let lsn = self.query_one(leader, "SELECT pg_current_wal_flush_lsn()").await?.get(0);
                 *ignore_poison(self.target.lock()) = Some(LogEnd { sent, writers, lsn });
                 lsn
             }
         };
-        let standbys = standbys(&self.ask(leader, STANDBYS, &[(&target, Type::PG_LSN)]).await?);
+        let standbys = standbys(&self.query(leader, STANDBYS, &[(&target, Type::PG_LSN)]).await?);
         Ok(pending(self.followers, self.quorum, &standbys, writers, SILENT + 2 * self.link))
     }
 
-    /// A question and its answer as text.
-    async fn noted(&self, sql: &str) -> String {
-        let asked = async {
+    /// Formats a query and its result for the log.
+    async fn describe(&self, sql: &str) -> String {
+        let request = async {
             let connection = self.connections.to(NodeId::Leader).await?;
-            within(ANSWER_LIMIT, connection.client.simple_query(sql)).await
+            within(QUERY_TIMEOUT, connection.client.simple_query(sql)).await
         };
-        let answer = match asked.await {
+        let answer = match request.await {
             Ok(messages) => messages.iter().filter_map(line).collect::<Vec<_>>().join("\n"),
             Err(error) => error.to_string(),
         };
@@ -213,9 +211,8 @@ fn line(message: &SimpleQueryMessage) -> Option<String> {
     Some(columns.collect::<Vec<_>>().join(" "))
 }
 
-/// A write that the leader refused.
 fn refused(error: &PostgresError) -> WriteAnswer {
-    WriteAnswer::failed(format!("the leader refused it: {error}"))
+    WriteAnswer::failed(format!("the leader refused the write: {error}"))
 }
 
 impl Session for PostgresSession {
@@ -236,7 +233,7 @@ impl Session for PostgresSession {
     }
 
     fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
-        self.held_by(node).boxed()
+        self.dump_node(node).boxed()
     }
 
     fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
@@ -252,12 +249,12 @@ impl Session for PostgresSession {
     }
 
     fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
-        let refuse = |error: PostgresError| SessionError::new(NodeId::Leader, "connect", error.to_string());
-        self.connections.open(connections).map_err(refuse).boxed()
+        let fail = |error: PostgresError| SessionError::new(NodeId::Leader, "connect", error.to_string());
+        self.connections.open(connections).map_err(fail).boxed()
     }
 
     fn ready_limit(&self) -> Duration {
-        READY_LIMIT
+        READY_TIMEOUT
     }
 
     fn settle_limits(&self) -> SettleLimits {
@@ -265,21 +262,21 @@ impl Session for PostgresSession {
     }
 
     fn position(&self, node: NodeId) -> SessionFuture<'_, LogPosition> {
-        let position = async move { Ok(u64::from(self.ask_one(node, POSITION).await?.get::<_, PgLsn>(0)).into()) };
+        let position = async move { Ok(u64::from(self.query_one(node, POSITION).await?.get::<_, PgLsn>(0)).into()) };
         position.boxed()
     }
 
     fn promote(&self, node: NodeId) -> SessionFuture<'_, ()> {
         let promote = async move {
-            let is_done: bool = self.ask_one(node, PROMOTE).await?.get(0);
+            let is_done: bool = self.query_one(node, PROMOTE).await?.get(0);
             is_done.then_some(()).ok_or_else(|| SessionError::new(node, PROMOTE, "it is still a standby"))
         };
         promote.boxed()
     }
 
     fn write_to<'a>(&'a self, node: NodeId, key: &'a str, value: &'a str) -> SessionFuture<'a, ()> {
-        let write = async move { self.connections.to(node).await?.upsert(key, value, ANSWER_LIMIT).await };
-        write.map_err(move |error| self.unanswered(node, UPSERT, &error)).boxed()
+        let write = async move { self.connections.to(node).await?.upsert(key, value, QUERY_TIMEOUT).await };
+        write.map_err(move |error| self.query_error(node, UPSERT, &error)).boxed()
     }
 
     fn redirect(&self, endpoints: &Endpoints) {
@@ -288,9 +285,9 @@ impl Session for PostgresSession {
 
     fn version(&self) -> SessionFuture<'_, String> {
         let version = async move {
-            let said: String = self.ask_one(NodeId::Leader, "SHOW server_version").await?.get(0);
-            // `15.18 (Debian 15.18-0+deb12u1)`.
-            Ok(format!("PostgreSQL {}", said.split_whitespace().next().unwrap_or_default()))
+            let version: String = self.query_one(NodeId::Leader, "SHOW server_version").await?.get(0);
+            // For example, `15.18 (Debian 15.18-0+deb12u1)`.
+            Ok(format!("PostgreSQL {}", version.split_whitespace().next().unwrap_or_default()))
         };
         version.boxed()
     }
@@ -299,7 +296,7 @@ impl Session for PostgresSession {
         let notes = async move {
             let mut text = String::new();
             for sql in NOTES {
-                text.push_str(&self.noted(sql).await);
+                text.push_str(&self.describe(sql).await);
             }
             BTreeMap::from([("leader-info".to_owned(), text)])
         };

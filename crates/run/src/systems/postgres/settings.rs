@@ -7,39 +7,39 @@ use crate::systems::settings::{Named, StorageMedium, read_optional};
 use labctl_core::config::{choice, settings};
 
 settings! {
-    /// Where the servers come from, and what they do before they acknowledge a commit.
+    /// The server programs and their durability settings.
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub(super) struct PostgresSettings {
-        /// The folder of the programs for local processes. `None`: that of the newest version that is installed.
+        /// The directory of the programs for local processes. Defaults to the newest installed version.
         programs: Option<Named> = None, read_by read_optional;
         /// The servers' image for containers.
         image: Named = Named::new("postgres:17");
         /// What a commit waits for.
         synchronous_commit: SynchronousCommit = SynchronousCommit::On;
-        /// Where the databases lie.
+        /// Where servers store their data.
         storage: StorageMedium = StorageMedium::Disk;
-        /// Whether servers have the machine write to its disk what they promise to keep.
+        /// Whether servers flush the WAL to disk.
         fsync: bool = true;
-        /// Who runs the servers, which refuse to run as root. `None`: `postgres` in containers and where labctl is root,
-        /// otherwise the user who runs labctl.
+        /// The OS user that runs the servers, which refuse to run as root. Defaults to `postgres` in containers or when
+        /// labctl runs as root, and to the current user otherwise.
         run_as: Option<Named> = None, read_by read_optional;
     }
 }
 
-/// What a commit waits for: PostgreSQL's own setting of this name.
+/// PostgreSQL's `synchronous_commit` setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 #[value(rename_all = "snake_case")]
 pub(super) enum SynchronousCommit {
-    /// Nothing: not even that the primary has written it to its disk.
+    /// Do not wait, even for the primary's WAL flush.
     Off,
-    /// That the primary has written it to its disk.
+    /// Wait for the primary's WAL flush.
     Local,
-    /// That W standbys have received it too.
+    /// Also wait until W standbys have received the commit.
     RemoteWrite,
-    /// That W standbys have written it to their disks too.
+    /// Also wait until W standbys have flushed the commit to disk.
     On,
-    /// That W standbys show it to those who read there.
+    /// Also wait until W standbys have applied the commit, making it visible to queries.
     RemoteApply,
 }
 choice!(SynchronousCommit);
@@ -50,27 +50,27 @@ impl SynchronousCommit {
         !matches!(self, Self::Off | Self::Local)
     }
 
-    /// What an acknowledged write has, as a sentence for readers of the report.
+    /// The report's note on what an acknowledgement guarantees.
     pub(super) const fn sentence(self) -> &'static str {
         match self {
             Self::Off => {
-                "With `synchronous_commit = off` a write is acknowledged before the leader has written it to its disk, and \
-                 waits for no follower: W does not hold."
+                "With `synchronous_commit = off` a write is acknowledged before the leader has flushed it to disk. \
+                 It does not wait for any follower, so W has no effect."
             }
             Self::Local => {
-                "With `synchronous_commit = local` a write is acknowledged once the leader has written it to its disk, and \
-                 waits for no follower: W does not hold."
+                "With `synchronous_commit = local` a write is acknowledged once the leader has flushed it to disk. \
+                 It does not wait for any follower, so W has no effect."
             }
             Self::RemoteWrite => {
-                "With `synchronous_commit = remote_write` a follower acknowledges a write that it has received, and may not \
-                 have written to its disk yet."
+                "With `synchronous_commit = remote_write` a follower acknowledges a write once it has received it, \
+                 possibly before flushing it to disk."
             }
             Self::On => {
-                "With `synchronous_commit = on` a follower acknowledges a write that it has written to its disk, and may \
-                 not show to readers yet."
+                "With `synchronous_commit = on` a follower acknowledges a write once it has flushed it to disk, \
+                 possibly before queries can see it."
             }
             Self::RemoteApply => {
-                "With `synchronous_commit = remote_apply` a follower acknowledges a write that it shows to readers."
+                "With `synchronous_commit = remote_apply` a follower acknowledges a write once queries can see it."
             }
         }
     }

@@ -1,58 +1,58 @@
-//! Connections to servers, and what their errors mean.
+//! Redis connections and error classification.
 
 use std::time::Duration;
 
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Client, RedisError, RedisResult};
 
-use crate::systems::connections::{CONNECT_LIMIT, ConnectionPurpose, ServerConnection};
+use crate::systems::connections::{CONNECT_TIMEOUT, ConnectionPurpose, ServerConnection};
 
-/// How much longer than `WAIT` itself the client waits for the answer to a write.
-pub(super) const ANSWER_MARGIN: Duration = Duration::from_secs(2);
-/// How long a server may take to answer anything but a write.
-const ANSWER_LIMIT: Duration = Duration::from_secs(10);
+/// How long the client keeps waiting after the timeout of `WAIT` has expired.
+pub(super) const RESPONSE_MARGIN: Duration = Duration::from_secs(2);
+/// The timeout for commands other than writes.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl ServerConnection for MultiplexedConnection {
     type Error = RedisError;
 
     async fn open(address: &str, purpose: ConnectionPurpose) -> RedisResult<Self> {
-        let answer_limit = match purpose {
-            ConnectionPurpose::Writes(wait) => wait + ANSWER_MARGIN,
-            ConnectionPurpose::Questions => ANSWER_LIMIT,
+        let response_timeout = match purpose {
+            ConnectionPurpose::Writes(wait) => wait + RESPONSE_MARGIN,
+            ConnectionPurpose::Queries => QUERY_TIMEOUT,
         };
         let config = AsyncConnectionConfig::new()
-            .set_connection_timeout(Some(CONNECT_LIMIT.min(answer_limit)))
-            .set_response_timeout(Some(answer_limit));
+            .set_connection_timeout(Some(CONNECT_TIMEOUT.min(response_timeout)))
+            .set_response_timeout(Some(response_timeout));
         Client::open(format!("redis://{address}"))?.get_multiplexed_async_connection_with_config(&config).await
     }
 
     fn is_closed(&self) -> bool {
-        // It does not tell: the next request fails.
+        // The client library reports a closed connection only by failing the next request.
         false
     }
 
-    fn may_pass(error: &RedisError) -> bool {
-        // As a process a server that is gone refuses connections; in its place as a container Docker accepts and resets them.
+    fn is_transient(error: &RedisError) -> bool {
+        // A stopped process refuses connections. For a stopped container, Docker accepts and then resets them.
         error.is_connection_dropped()
     }
 }
 
-/// Whether the server itself has answered with this error, so that the connection is still of use.
-pub(super) fn is_an_answer(error: &RedisError) -> bool {
-    // Not `code`: of commands that were sent together it tells only those codes that the client knows.
+/// Whether the error is a reply from the server, in which case the connection remains usable.
+pub(super) fn is_server_error(error: &RedisError) -> bool {
+    // For a pipeline, `code` returns only the codes that the client library knows.
     error.clone().into_server_errors().is_some()
 }
 
-/// Whether the server does not let labctl in. It will not change its mind.
+/// Whether the server denied access, which retrying cannot fix.
 pub(super) fn is_lasting(error: &RedisError) -> bool {
     matches!(error.code(), Some("NOAUTH" | "NOPERM" | "DENIED"))
 }
 
-/// The error, and what to do where labctl knows it.
+/// Formats an error, adding advice for known causes.
 pub(super) fn text(error: &RedisError) -> String {
     match error.code() {
         Some("NOAUTH") => {
-            "the server wants a password; labctl starts its servers without one: use an image or a program that sets none"
+            "the server requires a password, but labctl connects without one; use an image or program that sets none"
                 .to_owned()
         }
         _ => error.to_string(),

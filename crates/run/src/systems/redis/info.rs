@@ -1,4 +1,4 @@
-//! What `INFO` tells of a server, of its replicas and of its log.
+//! Parses the output of `INFO` and compares replication offsets.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -6,39 +6,38 @@ use std::sync::Mutex;
 use crate::systems::session::LogPosition;
 use labctl_core::model::ignore_poison;
 
-/// The answer to `INFO server` and `INFO replication`.
+/// The fields of `INFO server` and `INFO replication`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Info {
     fields: BTreeMap<String, String>,
 }
 
-/// A replica as its leader sees it.
+/// A replica as reported by the leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Replica {
-    /// Whether its first synchronisation is over.
+    /// Whether the initial synchronization has finished.
     pub(super) is_online: bool,
-    /// How much of the log it has acknowledged, in bytes.
+    /// The acknowledged replication offset, in bytes.
     pub(super) offset: u64,
-    /// Seconds since its last acknowledgement; it sends one a second. `None` if the leader does not say.
+    /// Seconds since the last acknowledgement, if reported. Replicas send one per second.
     pub(super) lag_s: Option<u64>,
 }
 
 impl Replica {
-    /// Whether it holds the log up to `end`. Its leader calls it online once a snapshot of all that it holds was sent; by its
-    /// first acknowledgement it has taken the snapshot in.
+    /// Whether the replica has the log up to `end`. The leader marks a replica online once the snapshot has been sent,
+    /// but only the first acknowledgement proves that it has been loaded.
     pub(super) const fn has(&self, end: u64) -> bool {
         self.is_online && self.offset > 0 && self.offset >= end
     }
 }
 
 impl Info {
-    /// Reads the text of an answer: `name:value` lines under `# Section` headings.
+    /// Parses `name:value` lines, ignoring `# Section` headings.
     pub(super) fn parse(text: &str) -> Self {
         let fields = text.lines().filter_map(|line| line.trim_end().split_once(':'));
         Self { fields: fields.map(|(name, value)| (name.to_owned(), value.to_owned())).collect() }
     }
 
-    /// One field's text.
     pub(super) fn get(&self, name: &str) -> Option<&str> {
         self.fields.get(name).map(String::as_str)
     }
@@ -51,40 +50,40 @@ impl Info {
         }
     }
 
-    /// The end of the leader's log, in bytes.
+    /// The leader's replication offset, in bytes.
     pub(super) fn log_end(&self) -> Option<u64> {
         self.get("master_repl_offset")?.parse().ok()
     }
 
-    /// How much of its leader's log this follower has, in bytes.
+    /// This replica's replication offset, in bytes.
     pub(super) fn replica_position(&self) -> Option<u64> {
         self.get("slave_repl_offset")?.parse().ok()
     }
 
-    /// The ID of the log that a leader writes, or that a follower has copied from its leader.
+    /// The replication ID, which a replica inherits from its leader.
     pub(super) fn log_id(&self) -> Option<&str> {
         self.get("master_replid")
     }
 
-    /// Whether this follower has copied anything since its start: until then it says that it has one byte.
-    pub(super) fn has_copied(&self) -> bool {
+    /// Whether this replica has synchronized since it started. Until then it reports offset 1.
+    pub(super) fn has_synchronized(&self) -> bool {
         self.replica_position() != Some(1)
     }
 
-    /// Whether this follower's connection to its leader is up, its first synchronisation included.
+    /// Whether this replica is connected to its leader and has finished the initial synchronization.
     pub(super) fn is_linked(&self) -> bool {
         self.get("master_link_status") == Some("up")
     }
 
     /// The leader's replicas, by the names that they announce.
     pub(super) fn replicas(&self) -> BTreeMap<String, Replica> {
-        // `slave0`, `slave1`, ... Others, as `slave_read_only`, are no lists.
+        // Only `slave0`, `slave1` and so on parse as replicas; fields such as `slave_read_only` are skipped.
         let lines = self.fields.iter().filter(|(name, _)| name.starts_with("slave"));
         lines.filter_map(|(_, line)| replica(line)).collect()
     }
 }
 
-/// `ip=f1,port=6379,state=online,offset=42,lag=0`.
+/// Parses `ip=f1,port=6379,state=online,offset=42,lag=0`.
 fn replica(line: &str) -> Option<(String, Replica)> {
     let parts: BTreeMap<&str, &str> = line.split(',').filter_map(|part| part.split_once('=')).collect();
     let number = |name| parts.get(name).and_then(|text| text.parse::<u64>().ok());
@@ -93,36 +92,35 @@ fn replica(line: &str) -> Option<(String, Replica)> {
     Some(((*parts.get("ip")?).to_owned(), replica))
 }
 
-/// The IDs of a leader's logs, the oldest first. A leader that is started again takes another ID and counts its log from
-/// the beginning, so offsets compare only within one log.
+/// The leader's replication IDs, oldest first. A restarted leader gets a new ID and restarts its offsets, so offsets
+/// are comparable only within one ID.
 #[derive(Debug, Default)]
 pub(super) struct LeaderLogs(Mutex<Vec<String>>);
 
 impl LeaderLogs {
-    /// Takes note of a log.
+    /// Records a replication ID.
     pub(super) fn note(&self, id: &str) {
         let mut known = ignore_poison(self.0.lock());
-        if !known.iter().any(|one| one == id) {
+        if !known.iter().any(|known_id| known_id == id) {
             known.push(id.to_owned());
         }
     }
 
-    /// Takes note of the logs that replicas still have from earlier starts, once the leader was started again.
+    /// After a leader restart, records the earlier IDs that replicas still use.
     pub(super) fn note_earlier<'a>(&self, leader: &Info, replicas: impl Iterator<Item = &'a Info>) {
-        let earlier = replicas.filter(|replica| replica.has_copied() && replica.log_id() != leader.log_id());
+        let earlier = replicas.filter(|replica| replica.has_synchronized() && replica.log_id() != leader.log_id());
         earlier.filter_map(Info::log_id).for_each(|id| self.note(id));
     }
 
-    /// How far a replica has come. One that has copied nothing since its start has come nowhere. `None` if it does not say.
+    /// A replica's position, which is zero if it has never synchronized. `None` if the fields are missing.
     pub(super) fn position(&self, replica: &Info) -> Option<LogPosition> {
         let (id, position) = (replica.log_id()?, replica.replica_position()?);
-        if !replica.has_copied() {
+        if !replica.has_synchronized() {
             return Some(LogPosition::default());
         }
         let known = ignore_poison(self.0.lock());
-        // An unknown log is that of the leader's last start: a leader takes its final ID once its first
-        // replica connects.
-        let log = known.iter().position(|one| one == id).unwrap_or(known.len());
+        // An unknown ID belongs to the latest restart, because a leader changes its ID when the first replica connects.
+        let log = known.iter().position(|known_id| known_id == id).unwrap_or(known.len());
         Some(LogPosition { log: u32::try_from(log).unwrap_or(u32::MAX), position })
     }
 }
@@ -136,7 +134,7 @@ mod tests {
         slave_read_only:1\r\nmaster_repl_offset:126\r\n";
 
     #[test]
-    fn a_leader_tells_its_log_and_its_replicas() {
+    fn leader_offset_and_replicas_are_parsed() {
         let info = Info::parse(LEADER);
         assert_eq!(info.version().as_deref(), Some("Redis 7.0.15"));
         assert_eq!(info.log_end(), Some(126));
@@ -151,18 +149,18 @@ mod tests {
         let replica = |is_online, offset| Replica { is_online, offset, lag_s: Some(0) };
         assert!(replica(true, 7).has(7) && replica(true, 7).has(0));
         assert!(!replica(true, 6).has(7) && !replica(false, 7).has(7));
-        // Of a leader that was started again, whose log is empty.
+        // A restarted leader has an empty log.
         assert!(!replica(true, 0).has(0));
     }
 
     #[test]
-    fn a_follower_tells_whether_it_is_linked() {
+    fn link_status_is_parsed() {
         assert!(Info::parse("role:slave\r\nmaster_link_status:up\r\n").is_linked());
         assert!(!Info::parse("role:slave\r\nmaster_link_status:down\r\n").is_linked());
     }
 
     #[test]
-    fn valkey_goes_by_its_own_version() {
+    fn the_valkey_version_takes_precedence() {
         assert_eq!(
             Info::parse("redis_version:7.2.4\r\nvalkey_version:8.0.1\r\n").version().as_deref(),
             Some("Valkey 8.0.1")
@@ -171,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_of_the_last_start_is_ahead_of_one_that_was_cut_off_before() {
+    fn a_newer_replication_id_outranks_a_higher_offset() {
         let replica = |id: &str, offset: u64| {
             Info::parse(&format!("role:slave\r\nmaster_replid:{id}\r\nslave_repl_offset:{offset}\r\n"))
         };
@@ -183,10 +181,10 @@ mod tests {
         assert_eq!(logs.position(&synchronised), Some(LogPosition { log: 1, position: 17_420 }));
         assert!(logs.position(&synchronised) > logs.position(&cut_off));
         assert!(logs.position(&cut_off) > logs.position(&behind));
-        // After another start, to which one replica has connected.
+        // The leader restarts again, and one replica reconnects.
         logs.note_earlier(&replica("c", 0), [replica("b", 17_420), replica("c", 0), replica("d", 1)].iter());
         assert!(logs.position(&replica("c", 0)) > logs.position(&synchronised));
-        // A replica has an ID of its own until it has copied something.
+        // A replica has its own ID until it first synchronizes.
         assert_eq!(logs.position(&replica("d", 1)), Some(LogPosition::default()));
         assert_eq!(logs.position(&Info::parse("role:slave\r\nslave_repl_offset:5\r\n")), None);
     }

@@ -1,4 +1,4 @@
-//! Redis and Valkey: a leader and its replicas, which fetch its log; writes by `SET` and `WAIT`.
+//! Redis and Valkey. Replicas stream the leader's log, and each write is a `SET` followed by `WAIT`.
 
 mod connections;
 mod info;
@@ -20,20 +20,17 @@ use labctl_core::model::{
     Place, Quorum, QuorumControl, RestartState, Settling, Storage, SystemName, Text,
 };
 
-/// The oldest major version: replicas announce names since 5.
-const OLDEST: u64 = 5;
-/// How long a program may take to say its version.
-const VERSION_LIMIT: Duration = Duration::from_secs(10);
-/// How long a server may take until it listens.
-const START_LIMIT: Duration = Duration::from_secs(20);
-/// The port of a server in a container.
+/// The first major version in which replicas can announce a name.
+const MIN_VERSION: u64 = 5;
+const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
+/// The server's port inside a container.
 const PORT: u16 = 6379;
-/// Where images of Redis keep what outlives a server.
+/// The data directory in Redis images.
 const STORAGE: &str = "/data";
-/// The program of Valkey.
 const VALKEY: &str = "valkey-server";
 
-/// Redis and Valkey in the list of systems.
+/// The `redis` system kind, which also covers Valkey.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RedisKind;
 
@@ -46,7 +43,7 @@ impl SystemKind for RedisKind {
         let path = format!("{}appendfsync", fields.path);
         let settings = RedisSettings::read_from(fields, RedisSettings::default(), problems);
         if !settings.appendonly && settings.appendfsync != AppendFsync::default() {
-            let needs = "is only for servers that keep a log of all writes; set appendonly = true or leave it out";
+            let needs = "applies only to the append-only file; set appendonly = true or remove it";
             problems.add_at(&path, format!("{path} {needs}"));
         }
         SystemSettings::of(&settings)
@@ -54,46 +51,48 @@ impl SystemKind for RedisKind {
 
     fn configure(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Arc<dyn System>> {
         let settings = unsupported.settings_of(&experiment.system)?;
-        let comes_back = |fault: &Fault| fault.node.is_leader() && fault.kind.ends_the_node() && fault.until.is_some();
-        let leader_comes_back = experiment.faults.iter().any(comes_back);
-        Some(Arc::new(Redis { name: experiment.system.name.clone(), settings, leader_comes_back }))
+        let restarts = |fault: &Fault| fault.node.is_leader() && fault.kind.ends_the_node() && fault.until.is_some();
+        let leader_restarts = experiment.faults.iter().any(restarts);
+        Some(Arc::new(Redis { name: experiment.system.name.clone(), settings, leader_restarts }))
     }
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
         let settings: RedisSettings = settings.parse().unwrap_or_default();
-        let advice = "install redis-server or valkey-server, or say in [system.redis] program where it is";
+        let advice = "install redis-server or valkey-server, or set program in [system.redis] to its path";
         Presence::new(find_server(settings.program.as_str()), advice)
     }
 }
 
-/// The program with its version, or why it is of no use.
+/// Checks the server's version and returns a description of the program.
 fn find_server(program: &str) -> Result<String, String> {
-    let (is_success, said) = version_and_status(program, "--version", VERSION_LIMIT)?;
-    match version_of(&said) {
-        Some((major, version)) if major >= OLDEST => Ok(format!("{program} {version}")),
-        Some((_, version)) => Err(format!("{program} is version {version}, and {OLDEST} is the oldest that works")),
-        // A script that adds arguments: Redis then takes `--version` for a setting, and refuses it.
-        None if !is_success => Ok(format!("{program}, which does not say its version")),
+    let (is_success, output) = version_and_status(program, "--version", VERSION_TIMEOUT)?;
+    match parse_version(&output) {
+        Some((major, version)) if major >= MIN_VERSION => Ok(format!("{program} {version}")),
+        Some((_, version)) => {
+            Err(format!("{program} is version {version}, but labctl requires {MIN_VERSION} or later"))
+        }
+        // If a wrapper script adds arguments, Redis treats `--version` as an unknown setting and fails.
+        None if !is_success => Ok(format!("{program}, which does not report its version")),
         None => {
-            let first = said.lines().next().unwrap_or_default();
-            Err(format!("{program} is no Redis server: --version says {first:?}"))
+            let first = output.lines().next().unwrap_or_default();
+            Err(format!("{program} is not a Redis server: --version printed {first:?}"))
         }
     }
 }
 
-/// The version in `Redis server v=7.0.15 sha=...`, and its first number.
-fn version_of(said: &str) -> Option<(u64, String)> {
-    let version = said.split_whitespace().find_map(|word| word.strip_prefix("v="))?;
+/// Parses `Redis server v=7.0.15 sha=...` into the major number and the full version.
+fn parse_version(output: &str) -> Option<(u64, String)> {
+    let version = output.split_whitespace().find_map(|word| word.strip_prefix("v="))?;
     Some((version.split('.').next()?.parse().ok()?, version.to_owned()))
 }
 
-/// A leader and its replicas. Nothing outlives a server, unless `appendonly` is set.
+/// A leader and its replicas. Data survives a restart only with `appendonly`.
 #[derive(Debug)]
 struct Redis {
     name: SystemName,
     settings: RedisSettings,
-    /// Whether the leader is killed or stopped, and started again.
-    leader_comes_back: bool,
+    /// Whether a fault kills or stops the leader and later restarts it.
+    leader_restarts: bool,
 }
 
 impl Redis {
@@ -109,16 +108,16 @@ impl Redis {
         if *appendonly {
             set("appendfsync", Text::from(appendfsync.to_string()));
         }
-        // Not of a replica: promoted, it has none itself, and would refuse every write.
+        // Set only on the leader: a promoted replica has no replicas and would reject every write.
         if let Some(number) = min_replicas_to_write.filter(|_| node.is_leader()) {
             set("min-replicas-to-write", Text::from(number.to_string()));
         }
         set("dir", Text::new().place(if *appendonly { Place::Storage } else { Place::Folder }));
-        // The log of a run is read by people: without the banner.
+        // Keep the banner out of the saved log.
         set("always-show-logo", Text::from("no"));
         set("repl-diskless-sync", Text::from("yes"));
         set("repl-diskless-sync-delay", Text::from("0"));
-        // A replica that waits this long for a byte gives its leader up and starts over.
+        // After this much silence, a replica disconnects and resynchronizes.
         set("repl-timeout", Text::from(link_timeout_s(experiment).to_string()));
         if !node.is_leader() {
             arguments.extend([
@@ -126,11 +125,11 @@ impl Redis {
                 Text::new().place(Place::HostOf(NodeId::Leader)),
                 Text::new().place(Place::PortOf(NodeId::Leader)),
             ]);
-            // By this name the leader lists it.
+            // The leader lists the replica under this name.
             arguments.extend([Text::from("--replica-announce-ip"), Text::from(node.to_string())]);
         }
         let lifecycle = Lifecycle { storage: appendonly.then_some(Storage::Disk), ..Lifecycle::default() };
-        NodeSpec { arguments, lifecycle, ..server_node(node, self.settings.program.as_str(), START_LIMIT) }
+        NodeSpec { arguments, lifecycle, ..server_node(node, self.settings.program.as_str(), START_TIMEOUT) }
     }
 }
 
@@ -175,25 +174,24 @@ impl System for Redis {
     }
 
     fn connections_to_a_follower(&self, _: u64) -> u64 {
-        // The link itself, and a second one while a replica is synchronised.
+        // The replication stream, plus one connection during synchronization.
         2
     }
 
     fn failover(&self) -> Option<FailoverFacts> {
-        let keeps_all = !self.leader_comes_back || self.settings.survives_a_kill();
-        let follows = if keeps_all {
-            "A replica that has more of the log has all that comes before, so none is lost if the most advanced one is \
-             promoted, as here."
+        let keeps_all = !self.leader_restarts || self.settings.survives_a_kill();
+        let consequence = if keeps_all {
+            "labctl promotes the replica with the highest offset, which has every write that any replica received."
         } else {
-            "Here the leader was also started again, and replicas copy what it has then: what it had lost is lost, \
-             whichever is promoted."
+            "In this experiment the leader also restarts. Replicas then resynchronize from it, so writes lost in the \
+             restart are lost on every node."
         };
         Some(FailoverFacts {
             kind: FailoverKind::Promotion,
             none_lost_from: keeps_all.then_some(1),
             documented: format!(
-                "Redis documents a best effort (WAIT, Consistency): W replicas have a write that was acknowledged, and it is \
-                 lost if another one is promoted. {follows}"
+                "Redis documents WAIT as best effort: an acknowledged write is on W replicas, and can be lost if a \
+                 different replica is promoted. {consequence}"
             ),
         })
     }
@@ -208,7 +206,7 @@ impl System for Redis {
             "Out Of Memory",
             "Can't save in background: fork",
             "No space left on device",
-            // Where only a part of an entry still fits on the disk, the system gives no reason.
+            // Redis logs this without an OS error when only part of an entry fits on the disk.
             "Short write while writing to the AOF file",
         ];
         line_with(log, &limits)
@@ -219,8 +217,8 @@ impl System for Redis {
 mod tests {
     use super::*;
 
-    fn redis(settings: RedisSettings, leader_comes_back: bool) -> Redis {
-        Redis { name: SystemName::default(), settings, leader_comes_back }
+    fn redis(settings: RedisSettings, leader_restarts: bool) -> Redis {
+        Redis { name: SystemName::default(), settings, leader_restarts }
     }
 
     #[test]
@@ -228,15 +226,15 @@ mod tests {
         let settings = RedisSettings { min_replicas_to_write: Some(Quorum::constant(1)), ..RedisSettings::default() };
         let nodes = redis(settings, false).nodes(&Experiment::default(), Quorum::constant(1));
         let name = Text::from("--min-replicas-to-write");
-        let told = nodes.iter().filter(|spec| spec.arguments.contains(&name)).map(|spec| spec.node);
-        assert_eq!(told.collect::<Vec<_>>(), [NodeId::Leader]);
+        let configured = nodes.iter().filter(|spec| spec.arguments.contains(&name)).map(|spec| spec.node);
+        assert_eq!(configured.collect::<Vec<_>>(), [NodeId::Leader]);
     }
 
     #[test]
-    fn what_a_leader_forgot_at_its_restart_is_not_promised_of_its_replicas() {
-        let kept = |appendonly, appendfsync, comes_back| {
+    fn a_lossy_leader_restart_voids_the_failover_guarantee() {
+        let kept = |appendonly, appendfsync, restarts| {
             let settings = RedisSettings { appendonly, appendfsync, ..RedisSettings::default() };
-            redis(settings, comes_back).failover().and_then(|facts| facts.none_lost_from)
+            redis(settings, restarts).failover().and_then(|facts| facts.none_lost_from)
         };
         assert_eq!(kept(false, AppendFsync::Everysec, false), Some(1));
         assert_eq!(kept(false, AppendFsync::Everysec, true), None);
@@ -245,15 +243,15 @@ mod tests {
     }
 
     #[test]
-    fn the_version_is_found_in_what_the_program_prints() {
-        let said = "Redis server v=7.0.15 sha=00000000:0 malloc=jemalloc-5.3.0 bits=64 build=ae4d7c971a948f0\n";
-        assert_eq!(version_of(said), Some((7, "7.0.15".to_owned())));
-        assert_eq!(version_of("Valkey server v=8.0.1 sha=0"), Some((8, "8.0.1".to_owned())));
-        assert_eq!(version_of("bash: 1.0"), None);
+    fn version_output_is_parsed() {
+        let output = "Redis server v=7.0.15 sha=00000000:0 malloc=jemalloc-5.3.0 bits=64 build=ae4d7c971a948f0\n";
+        assert_eq!(parse_version(output), Some((7, "7.0.15".to_owned())));
+        assert_eq!(parse_version("Valkey server v=8.0.1 sha=0"), Some((8, "8.0.1".to_owned())));
+        assert_eq!(parse_version("bash: 1.0"), None);
     }
 
     #[test]
-    fn a_limit_of_the_machine_is_found_in_the_log() {
+    fn resource_exhaustion_is_found_in_the_log() {
         let redis = redis(RedisSettings::default(), false);
         assert_eq!(redis.limit_met(b"1:M * Ready to accept connections\n"), None);
         let log = b"1:M * Ready\n1:M # Accepting client connection: accept: Too many open files\n";

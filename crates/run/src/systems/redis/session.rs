@@ -1,4 +1,4 @@
-//! Sessions with Redis servers.
+//! The Redis session.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -11,7 +11,7 @@ use redis::aio::MultiplexedConnection;
 use redis::{FromRedisValue, RedisError, cmd, pipe};
 use tokio::time::timeout;
 
-use super::connections::{ANSWER_MARGIN, is_an_answer, is_lasting, text};
+use super::connections::{RESPONSE_MARGIN, is_lasting, is_server_error, text};
 use super::info::{Info, LeaderLogs};
 use crate::systems::connections::ConnectionPool;
 use crate::systems::delays::longest_delay;
@@ -22,12 +22,12 @@ use crate::systems::session::{
 use labctl_core::config::{AfterLeaderDeath, Experiment};
 use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, StoreDump, ignore_poison};
 
-/// A replica acknowledges the log every second. One that has been silent for longer than this, and than its
-/// link takes, is out of reach.
+/// Replicas acknowledge once per second. A replica counts as unreachable after this many seconds of silence, plus the
+/// link delay.
 const SILENT_S: u64 = 3;
-/// How long a replica may take to say which log it has. One that is frozen would hold up the faults to come.
-const LOG_LIMIT: Duration = Duration::from_millis(200);
-/// How long one question for acknowledgements lasts.
+/// The timeout for fetching a replication ID. It is short so that a paused replica does not delay later faults.
+const REPLICATION_ID_TIMEOUT: Duration = Duration::from_millis(200);
+/// The timeout of the `WAIT` that prompts replicas to acknowledge.
 const ACKNOWLEDGEMENT_PROBE_MS: u64 = 20;
 
 /// Every key and value in one step, so that the dump is the state of one moment. `MGET` takes its keys in
@@ -52,15 +52,14 @@ pub(super) struct RedisSession {
     quorum: Quorum,
     /// How long `WAIT` waits for the quorum.
     wait: Duration,
-    /// The longest that a message of a link takes, nearly always.
+    /// The longest link delay.
     link: Duration,
-    /// Writes that were sent.
+    /// The number of writes sent.
     sent: AtomicU64,
-    /// The end of the log after the last write: what every replica has to reach.
+    /// The number of writes sent and the leader's offset at that point, which every replica must reach.
     target: Mutex<Option<(u64, u64)>>,
-    /// Whether a replica is to take the place of a leader that has died.
+    /// Whether the experiment promotes a replica after the leader fails.
     promotes: bool,
-    /// The logs that the leader has written.
     logs: LeaderLogs,
 }
 
@@ -80,141 +79,140 @@ impl RedisSession {
         }
     }
 
-    /// `SET` and `WAIT`, sent together over one connection: `WAIT` counts the replicas that have the writes of
-    /// its own connection.
+    /// Pipelines `SET` and `WAIT` on one connection, because `WAIT` covers only that connection's writes.
     async fn set(&self, write: &PlannedWrite) -> WriteAnswer {
         self.sent.fetch_add(1, Ordering::Relaxed);
-        let mut connection = match self.connections.for_a_write().await {
+        let mut connection = match self.connections.writer_with_retry().await {
             Ok(connection) => connection,
             Err(error) => return WriteAnswer::none(text(&error)),
         };
         let wait_ms = self.wait.as_millis().max(1).to_string();
-        let mut both = pipe();
-        both.cmd("SET").arg(write.key.as_str()).arg(&write.value).ignore();
-        both.cmd("WAIT").arg(self.quorum.get()).arg(wait_ms);
-        match both.query_async::<(u32,)>(&mut connection).await {
+        let mut pipeline = pipe();
+        pipeline.cmd("SET").arg(write.key.as_str()).arg(&write.value).ignore();
+        pipeline.cmd("WAIT").arg(self.quorum.get()).arg(wait_ms);
+        match pipeline.query_async::<(u32,)>(&mut connection).await {
             Ok((acks,)) => {
                 self.connections.keep(connection);
-                self.counted(acks)
+                self.write_result(acks)
             }
-            Err(error) if is_an_answer(&error) => {
-                // As a server does that has become a replica.
+            Err(error) if is_server_error(&error) => {
+                // For example, the server has become a replica.
                 self.connections.keep(connection);
-                WriteAnswer::failed(format!("the leader refused it: {}", text(&error)))
+                WriteAnswer::failed(format!("the leader refused the write: {}", text(&error)))
             }
-            // The connection goes: its answer may still come.
+            // Drop the connection, because the response may still arrive.
             Err(error) if error.is_timeout() => {
-                WriteAnswer::none(format!("no answer within {} s", (self.wait + ANSWER_MARGIN).as_secs_f64()))
+                WriteAnswer::none(format!("no response within {} s", (self.wait + RESPONSE_MARGIN).as_secs_f64()))
             }
             Err(error) => WriteAnswer::none(format!("the connection broke: {}", text(&error))),
         }
     }
 
-    /// The answer to a write that this many replicas have acknowledged.
-    fn counted(&self, acks: u32) -> WriteAnswer {
+    /// The result of a write that `acks` replicas acknowledged.
+    fn write_result(&self, acks: u32) -> WriteAnswer {
         let missed = || format!("{acks} of {} acknowledgements within {} s", self.quorum, self.wait.as_secs_f64());
         let answer = if acks >= self.quorum.get() { WriteAnswer::ok() } else { WriteAnswer::failed(missed()) };
         WriteAnswer { acks: Some(acks), ..answer }
     }
 
-    /// Asks one node something.
-    async fn ask<T: FromRedisValue>(&self, node: NodeId, command: &redis::Cmd) -> Result<T, SessionError> {
-        let refuse = |error: &RedisError| {
+    /// Sends one command to a node.
+    async fn query<T: FromRedisValue>(&self, node: NodeId, command: &redis::Cmd) -> Result<T, SessionError> {
+        let fail = |error: &RedisError| {
             let refusal = SessionError::new(node, name(command), text(error));
             if is_lasting(error) { refusal.lasting() } else { refusal }
         };
-        let mut connection = self.connections.to(node).await.map_err(|error| refuse(&error))?;
+        let mut connection = self.connections.to(node).await.map_err(|error| fail(&error))?;
         let answer = command.query_async(&mut connection).await;
         answer.map_err(|error: RedisError| {
-            if !is_an_answer(&error) {
+            if !is_server_error(&error) {
                 self.connections.close(node);
             }
-            refuse(&error)
+            fail(&error)
         })
     }
 
     async fn info(&self, node: NodeId) -> Result<Info, SessionError> {
-        Ok(Info::parse(&self.ask::<String>(node, &cmd("INFO")).await?))
+        Ok(Info::parse(&self.query::<String>(node, &cmd("INFO")).await?))
     }
 
-    async fn held_by(&self, node: NodeId) -> Result<StoreDump, SessionError> {
-        let flat: Vec<String> = self.ask(node, cmd("EVAL").arg(DUMP).arg(0)).await?;
+    async fn dump_node(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        let flat: Vec<String> = self.query(node, cmd("EVAL").arg(DUMP).arg(0)).await?;
         let pairs = flat.as_chunks().0.iter().map(|[key, value]| (key.clone(), value.clone()));
         Ok(store_dump(node, pairs.collect(), BTreeMap::new()))
     }
 
-    /// Whether a node answers, and a follower has its leader's data.
+    /// Checks that a node responds, and disables its shutdown delay.
     async fn is_ready(&self, node: NodeId) -> Result<(), SessionError> {
-        self.ask::<String>(node, &cmd("PING")).await?;
-        // Otherwise a leader that is told to end waits for replicas that lag. Servers before 7.0 do not
-        // wait, and do not know the setting.
-        let _: Result<String, _> = self.ask(node, cmd("CONFIG").arg("SET").arg("shutdown-timeout").arg(0)).await;
+        self.query::<String>(node, &cmd("PING")).await?;
+        // By default, a leader waits for lagging replicas when it shuts down. Versions before 7.0 do not wait and
+        // reject this setting.
+        let _: Result<String, _> = self.query(node, cmd("CONFIG").arg("SET").arg("shutdown-timeout").arg(0)).await;
         Ok(())
     }
 
-    /// Whether the leader counts a follower among its replicas.
+    /// Succeeds once the follower has synchronized and the leader lists it as a replica.
     async fn is_joined(&self, node: NodeId) -> Result<(), SessionError> {
         if node.is_leader() {
             return Ok(());
         }
-        let refuse = |reason: &str| SessionError::new(node, "INFO replication", reason);
-        let own = self.info(node).await?;
-        if !own.is_linked() {
-            return Err(refuse("it does not come online: it has not copied what the leader holds; see its log"));
+        let fail = |reason: &str| SessionError::new(node, "INFO replication", reason);
+        let replica_info = self.info(node).await?;
+        if !replica_info.is_linked() {
+            return Err(fail("the replica has not finished its initial synchronization; see its log"));
         }
         let leader = self.leader().await?;
         leader.log_id().into_iter().for_each(|id| self.logs.note(id));
         match leader.replicas().get(&node.to_string()) {
             Some(replica) if replica.has(1) => Ok(()),
-            Some(_) => Err(refuse("the leader is still synchronising it")),
-            None => Err(refuse("the leader does not list it among its replicas")),
+            Some(_) => Err(fail("the leader is still synchronising it")),
+            None => Err(fail("the leader does not list it among its replicas")),
         }
     }
 
-    /// What the leader says of itself and its replicas. Where its log is empty, as after a start, it gets something to
-    /// acknowledge that is no write: of a replica that has acknowledged nothing it is not known what it holds.
+    /// Fetches the leader's `INFO`. If its log is empty, also publishes a message for the replicas to acknowledge,
+    /// because a replica's state is unknown until its first acknowledgement.
     async fn leader(&self) -> Result<Info, SessionError> {
         let info = self.info(NodeId::Leader).await?;
         if log_end(&info)? == 0 {
-            let _: i64 = self.ask(NodeId::Leader, cmd("PUBLISH").arg("labctl").arg("ready")).await?;
+            let _: i64 = self.query(NodeId::Leader, cmd("PUBLISH").arg("labctl").arg("ready")).await?;
         }
         Ok(info)
     }
 
-    /// How much of its leader's log a replica has, also once the leader is gone.
+    /// A replica's log position, which remains available after the leader has failed.
     async fn replica_position(&self, node: NodeId) -> Result<LogPosition, SessionError> {
         let position = self.logs.position(&self.info(node).await?);
-        let refuse = || SessionError::new(node, "INFO replication", "it does not say what it has copied");
-        position.ok_or_else(refuse)
+        let fail = || SessionError::new(node, "INFO replication", "the response has no replication offset");
+        position.ok_or_else(fail)
     }
 
-    /// Takes note of the logs that replicas have of earlier starts of the leader, which has just been started again.
+    /// After a leader restart, records the earlier replication IDs that replicas still use.
     async fn note_earlier_logs(&self) {
-        let ask = |node| async move { timeout(LOG_LIMIT, self.info(node)).await.ok()?.ok() };
-        let answers = join_all(NodeId::all(self.followers).map(ask)).await;
+        let query = |node| async move { timeout(REPLICATION_ID_TIMEOUT, self.info(node)).await.ok()?.ok() };
+        let answers = join_all(NodeId::all(self.followers).map(query)).await;
         if let Some((Some(leader), replicas)) = answers.split_first() {
             self.logs.note_earlier(leader, replicas.iter().flatten());
         }
     }
 
-    /// What replicas still lack of the log as it was after the last write.
+    /// Counts the replicas that have not reached the offset of the last write.
     async fn pending(&self) -> Result<PendingCopies, SessionError> {
         let target = match self.target() {
             Some(target) => target,
-            // Before asking for acknowledgements, which is written to the log too.
+            // Read the offset first, because a request for acknowledgements also advances it.
             None => self.set_target(log_end(&self.leader().await?)?),
         };
-        // A replica acknowledges once a second, or when the leader asks, which it does for `WAIT`.
+        // `WAIT` makes replicas acknowledge immediately instead of once per second.
         if let Some(mut writer) = self.connections.idle_writer() {
             let mut wait = cmd("WAIT");
             wait.arg(self.followers.get()).arg(ACKNOWLEDGEMENT_PROBE_MS);
-            // Without an answer `INFO` says what is wrong.
+            // If this fails, the `INFO` below reports the cause.
             let _: Result<u32, _> = wait.query_async(&mut writer).await;
         }
         let info = self.leader().await?;
         let end = log_end(&info)?;
         if end < target {
-            // A leader that was started again begins a new log.
+            // A restarted leader begins a new log.
             self.set_target(end);
         }
         let silent_s = SILENT_S + self.link.as_secs().saturating_mul(2);
@@ -233,7 +231,7 @@ impl RedisSession {
         Ok(pending)
     }
 
-    /// The end of the log after the last write, if it is known.
+    /// The offset of the last write, unless more writes were sent since it was recorded.
     fn target(&self) -> Option<u64> {
         let (after, target) = (*ignore_poison(self.target.lock()))?;
         (after == self.sent.load(Ordering::Relaxed)).then_some(target)
@@ -245,10 +243,9 @@ impl RedisSession {
     }
 }
 
-/// The end of a leader's log.
 fn log_end(info: &Info) -> Result<u64, SessionError> {
-    let refuse = || SessionError::new(NodeId::Leader, "INFO replication", "it does not say master_repl_offset");
-    info.log_end().ok_or_else(refuse)
+    let fail = || SessionError::new(NodeId::Leader, "INFO replication", "the response has no master_repl_offset");
+    info.log_end().ok_or_else(fail)
 }
 
 impl Session for RedisSession {
@@ -258,7 +255,7 @@ impl Session for RedisSession {
 
     fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
         let found = async move {
-            let value: Option<String> = self.ask(node, cmd("GET").arg(key)).await?;
+            let value: Option<String> = self.query(node, cmd("GET").arg(key)).await?;
             Ok(value.map(|value| Found { value, version: None }))
         };
         found.boxed()
@@ -270,14 +267,14 @@ impl Session for RedisSession {
 
     fn read_many<'a>(&'a self, node: NodeId, keys: &'a [&'a str]) -> SessionFuture<'a, Vec<Option<Found>>> {
         let found = async move {
-            let values: Vec<Option<String>> = self.ask(node, cmd("MGET").arg(keys)).await?;
+            let values: Vec<Option<String>> = self.query(node, cmd("MGET").arg(keys)).await?;
             Ok(values.into_iter().map(|value| value.map(|value| Found { value, version: None })).collect())
         };
         found.boxed()
     }
 
     fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
-        self.held_by(node).boxed()
+        self.dump_node(node).boxed()
     }
 
     fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
@@ -285,8 +282,8 @@ impl Session for RedisSession {
     }
 
     fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
-        let refuse = |error| SessionError::new(NodeId::Leader, "connect", text(&error));
-        self.connections.open(connections).map_err(refuse).boxed()
+        let fail = |error| SessionError::new(NodeId::Leader, "connect", text(&error));
+        self.connections.open(connections).map_err(fail).boxed()
     }
 
     fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
@@ -302,12 +299,12 @@ impl Session for RedisSession {
     }
 
     fn promote(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        let promote = async move { self.ask::<()>(node, cmd("REPLICAOF").arg("NO").arg("ONE")).await };
+        let promote = async move { self.query::<()>(node, cmd("REPLICAOF").arg("NO").arg("ONE")).await };
         promote.boxed()
     }
 
     fn write_to<'a>(&'a self, node: NodeId, key: &'a str, value: &'a str) -> SessionFuture<'a, ()> {
-        let write = async move { self.ask::<()>(node, cmd("SET").arg(key).arg(value)).await };
+        let write = async move { self.query::<()>(node, cmd("SET").arg(key).arg(value)).await };
         write.boxed()
     }
 
@@ -332,7 +329,7 @@ impl Session for RedisSession {
     fn version(&self) -> SessionFuture<'_, String> {
         let version = async move {
             let version = self.info(NodeId::Leader).await?.version();
-            version.ok_or_else(|| SessionError::new(NodeId::Leader, "INFO server", "it does not say its version"))
+            version.ok_or_else(|| SessionError::new(NodeId::Leader, "INFO server", "the response has no version"))
         };
         version.boxed()
     }
@@ -341,7 +338,7 @@ impl Session for RedisSession {
         let notes = async move {
             let mut text = String::new();
             for section in ["server", "replication"] {
-                match self.ask::<String>(NodeId::Leader, cmd("INFO").arg(section)).await {
+                match self.query::<String>(NodeId::Leader, cmd("INFO").arg(section)).await {
                     Ok(answer) => text.push_str(&answer.replace("\r\n", "\n")),
                     Err(error) => text.push_str(&format!("{error}\n")),
                 }
@@ -352,7 +349,7 @@ impl Session for RedisSession {
     }
 }
 
-/// The command's own name.
+/// The command's name, without its arguments.
 fn name(command: &redis::Cmd) -> String {
     match command.args_iter().next() {
         Some(redis::Arg::Simple(bytes)) => String::from_utf8_lossy(bytes).into_owned(),

@@ -1,4 +1,4 @@
-//! Which settings of an experiment do not fit the way its nodes start.
+//! Validates an experiment against its system's start settings.
 
 use super::compose::{ContainerPort, FollowerServices, NodePorts};
 use super::nodes::delay_bounds_ms;
@@ -7,17 +7,17 @@ use super::{Environment, StartSettings, Template};
 use labctl_core::config::{Experiment, UnsupportedSettings};
 use labctl_core::model::{Accepted as _, Dialer, Followers, NodeId, RunsAs};
 
-/// How the nodes replicate, as far as the way they start has to fit it.
+/// The replication properties that the start settings must support.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::systems) struct Replication {
     /// Who opens the connections.
     pub(in crate::systems) dialer: Dialer,
-    /// Whether proxies stand between the nodes that labctl starts.
+    /// Whether replication passes through labctl's proxies.
     pub(in crate::systems) proxied: bool,
 }
 
 impl StartSettings {
-    /// Reports the settings of an experiment that do not fit the way its nodes start.
+    /// Reports experiment settings that conflict with the start settings.
     pub(in crate::systems) fn check(
         &self,
         environment: &Environment,
@@ -36,7 +36,7 @@ impl StartSettings {
         }
     }
 
-    /// Reports a backend on which nothing says how the nodes run.
+    /// Rejects a backend for which no start method is configured.
     fn check_backend(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
         let name = &experiment.system.name;
         let Some(place) = experiment.backend.runs_as() else { return };
@@ -49,17 +49,16 @@ impl StartSettings {
         unsupported.add(
             "backend",
             format!(
-                "nothing says how the nodes of {name} run {place}; add {missing} to [system.{name}.start]; or leave \
-                 backend out"
+                "{name} has no settings for running {place}; add {missing} to [system.{name}.start], or remove backend"
             ),
         );
     }
 
-    /// Reports fewer nodes than the experiment has.
+    /// Rejects lists that have fewer entries than the experiment has followers.
     fn check_number(&self, followers: Followers, unsupported: &mut UnsupportedSettings) {
-        let mut report = |key: &str, there: usize| {
-            let what = format!("the experiment has {followers} followers, and these are {there}");
-            unsupported.add(key, format!("{what}; add the others, or set followers = {there} in the experiment"));
+        let mut report = |key: &str, listed: usize| {
+            let problem = format!("the experiment has {followers} followers, but this list has {listed}");
+            unsupported.add(key, format!("{problem}; add the others, or set followers = {listed} in the experiment"));
         };
         let wanted = followers.get() as usize;
         if let Some(running) = self.urls.as_ref().filter(|running| running.followers.len() < wanted) {
@@ -84,7 +83,7 @@ impl StartSettings {
         }
     }
 
-    /// Reports placeholders for the bounds of a delay that has none.
+    /// Rejects minimum and maximum delay placeholders if they cannot describe the network.
     fn check_delays(&self, environment: &Environment, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
         if delay_bounds_ms(&experiment.network, experiment.followers.get()).is_some() {
             return;
@@ -99,9 +98,9 @@ impl StartSettings {
         }
     }
 
-    /// Reports nodes that are not told where the others are, so that no proxy could stand between them.
+    /// Requires a placeholder for peer addresses. Without one, the nodes would bypass the proxies.
     fn check_addresses(&self, environment: &Environment, dialer: Dialer, unsupported: &mut UnsupportedSettings) {
-        let (names, told): (&[&str], _) = match dialer {
+        let (names, hint): (&[&str], _) = match dialer {
             Dialer::Leader => (&["followers"], "{followers} is where the leader reaches its followers"),
             Dialer::Follower | Dialer::Both | Dialer::All => {
                 (&["leader", "leader_url"], "{leader} is where followers reach the leader")
@@ -109,13 +108,12 @@ impl StartSettings {
         };
         let mut templates = self.templates(environment);
         if !templates.any(|(_, template)| names.iter().any(|name| template.has(name))) {
-            let why = "labctl's proxies stand between the nodes, and nothing tells the nodes to connect to them";
-            unsupported.add("system.start", format!("{why}; {told}: use it in environment or in the command"));
+            let why = "the nodes must connect through labctl's proxies, but are not given their addresses";
+            unsupported.add("system.start", format!("{why}; {hint}: use it in environment or in the command"));
         }
     }
 
-    /// Whether the command or the environment of a node that labctl starts has this placeholder; always of nodes that
-    /// run already.
+    /// Whether the command or environment uses the placeholder. Always true for external nodes.
     pub(in crate::systems) fn mentions(&self, environment: &Environment, placeholder: &str) -> bool {
         self.urls.is_some() || self.templates(environment).any(|(_, template)| template.has(placeholder))
     }

@@ -1,4 +1,4 @@
-//! A Compose file of the user's, of which the nodes are services.
+//! Settings for running nodes as the services of a user's Compose file.
 
 use std::path::{Path, PathBuf};
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use toml::Spanned;
 use toml::de::DeValue;
 
-use super::placeholders::of_the_node;
+use super::placeholders::identity_value;
 use super::template::Template;
 use labctl_core::config::{Fields, Problems, Setting};
 use labctl_core::model::{Accepted, Followers, NodeId, ProjectSpec, ranged_integer};
@@ -20,7 +20,7 @@ ranged_integer!(
 /// Which services of a Compose file are the nodes.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct ComposeStart {
-    /// The Compose file, from the folder of experiments.toml.
+    /// The Compose file, relative to experiments.toml.
     pub(super) file: PathBuf,
     /// The leader's service.
     pub(super) leader: String,
@@ -28,13 +28,13 @@ pub(crate) struct ComposeStart {
     pub(super) followers: FollowerServices,
     /// The port on which every node listens in its container.
     pub(super) port: NodePorts,
-    /// The port on which the leader listens, if that is another one.
+    /// The leader's port, if it differs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) leader_port: Option<ContainerPort>,
-    /// Volumes of the file that runs share with the user.
+    /// Volumes to use as they are, instead of creating fresh ones per run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) keep_volumes: Vec<String>,
-    /// Networks of the file that runs share with the user.
+    /// Networks to use as they are, instead of creating fresh ones per run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) keep_networks: Vec<String>,
 }
@@ -42,8 +42,8 @@ pub(crate) struct ComposeStart {
 impl ComposeStart {
     /// The Compose project of an experiment. `base` is the folder of experiments.toml.
     pub(super) fn project(&self, base: &Path, followers: Followers, system: &str) -> ProjectSpec {
-        // Too few services are reported when settings are checked.
-        let names = self.followers.of(followers).unwrap_or_default();
+        // Validation has already reported a list that is too short.
+        let names = self.followers.resolve(followers).unwrap_or_default();
         let services = NodeId::followers(followers).zip(names).chain([(NodeId::Leader, self.leader.clone())]);
         ProjectSpec {
             file: Path::new(".").join(base).join(&self.file),
@@ -57,29 +57,29 @@ impl ComposeStart {
 
     /// The port on which a node listens in its container. `None` if the setting has none for it.
     pub(super) fn port_of(&self, node: NodeId) -> Option<u16> {
-        let own = self.leader_port.filter(|_| node.is_leader()).map(ContainerPort::get);
-        own.or_else(|| self.port.of(node))
+        let leader_port = self.leader_port.filter(|_| node.is_leader()).map(ContainerPort::get);
+        leader_port.or_else(|| self.port.resolve(node))
     }
 }
 
-/// The ports of nodes.
+/// The container ports of the nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub(crate) enum NodePorts {
-    /// One for all.
+    /// The same port for every node.
     Same(ContainerPort),
-    /// A number with the follower's in it, e.g. `800{index}`; the leader's is 0.
+    /// A template such as `800{index}`, in which the leader's index is 0.
     Pattern(Template),
-    /// Those of the followers.
+    /// One port per follower.
     Listed(Vec<ContainerPort>),
 }
 
 impl NodePorts {
-    fn of(&self, node: NodeId) -> Option<u16> {
+    fn resolve(&self, node: NodeId) -> Option<u16> {
         match self {
             Self::Same(port) => Some(port.get()),
             Self::Pattern(port) => {
-                let port: Result<ContainerPort, _> = port.fill(|name| of_the_node(node, name)).parse();
+                let port: Result<ContainerPort, _> = port.fill(|name| identity_value(node, name)).parse();
                 port.ok().map(ContainerPort::get)
             }
             Self::Listed(ports) => ports.get(node.follower_index()?).map(|port| port.get()),
@@ -87,23 +87,23 @@ impl NodePorts {
     }
 }
 
-/// The services of followers.
+/// The service names of the followers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub(crate) enum FollowerServices {
-    /// A name with the follower's number in it, e.g. `follower{index}`.
+    /// A template such as `follower{index}`.
     Pattern(Template),
-    /// The name of each.
+    /// One name per follower.
     Names(Vec<String>),
 }
 
 impl FollowerServices {
     /// The service of each follower. `None` if there are not enough.
-    pub(super) fn of(&self, followers: Followers) -> Option<Vec<String>> {
+    pub(super) fn resolve(&self, followers: Followers) -> Option<Vec<String>> {
         let nodes = NodeId::followers(followers);
         match self {
             Self::Pattern(name) => {
-                Some(nodes.map(|node| name.fill(|placeholder| of_the_node(node, placeholder))).collect())
+                Some(nodes.map(|node| name.fill(|placeholder| identity_value(node, placeholder))).collect())
             }
             Self::Names(names) => names.get(..nodes.len()).map(<[String]>::to_vec),
         }
@@ -137,7 +137,7 @@ fn read_ports(table: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<Nod
             let value = table.take("port")?;
             let pattern = Template::read(&value, &path, &["index"], problems)?;
             if pattern.names().next().is_none() {
-                let accepted = format!("{}, or a text with {{index}} in it", ContainerPort::accepted());
+                let accepted = format!("{}, or a string that contains {{index}}", ContainerPort::accepted());
                 problems.add(value.span(), format!("{path} must be {accepted}, not \"{pattern}\""));
             }
             Some(NodePorts::Pattern(pattern))
@@ -147,7 +147,7 @@ fn read_ports(table: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<Nod
             let value = table.take("port")?;
             problems.record(path.clone(), value.span());
             if !has_leader {
-                let message = format!("{path} lists the followers' ports; leader_port must say the leader's");
+                let message = format!("{path} lists the followers' ports; set leader_port too");
                 problems.add(value.span(), message);
             }
             let DeValue::Array(ports) = value.into_inner() else { return None };
@@ -176,8 +176,7 @@ fn read_followers(table: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option
     let DeValue::Array(names) = value.get_ref() else {
         let pattern = Template::read(&value, &path, &["index", "name"], problems)?;
         if pattern.names().next().is_none() {
-            let message =
-                format!("{path}: all followers would be one service; write {{index}} where their number stands");
+            let message = format!("{path}: all followers would be one service; add {{index}} to the name");
             problems.add(value.span(), message);
         }
         return Some(FollowerServices::Pattern(pattern));

@@ -1,4 +1,4 @@
-//! How a Dockerfile runs its program, for machines that cannot start containers: WORKDIR, ENV, CMD and what is copied where.
+//! Derives a local command from a Dockerfile, for machines that cannot run containers.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
@@ -10,45 +10,44 @@ use super::template::Template;
 pub(super) struct ImageProgram {
     pub(super) command: Vec<Template>,
     pub(super) environment: BTreeMap<String, Template>,
-    /// Where it runs, from the folder of the Dockerfile.
+    /// The working directory, relative to the Dockerfile.
     pub(super) folder: PathBuf,
 }
 
-/// What the last stage says, as far as it is read.
+/// The state of the build stage being parsed.
 #[derive(Debug, Default)]
 struct Stage {
     workdir: PathBuf,
     variables: BTreeMap<String, String>,
-    /// Names that only the build knows.
+    /// Build arguments, declared with `ARG`.
     arguments: BTreeMap<String, String>,
     entrypoint: Vec<String>,
     command: Vec<String>,
     ports: Vec<String>,
-    /// Folders of the context, and where they are in the image.
+    /// The source and destination of each `COPY` or `ADD`.
     copied: Vec<(PathBuf, PathBuf)>,
 }
 
 impl ImageProgram {
-    /// Reads a Dockerfile.
-    ///
-    /// # Errors
-    /// When it does not say what runs.
+    /// Parses a Dockerfile. Fails if its last stage has neither `CMD` nor `ENTRYPOINT`.
     pub(super) fn read(text: &str) -> Result<Self, String> {
         let mut stage = Stage { workdir: PathBuf::from("/"), ..Stage::default() };
         for line in instructions(text) {
             let (instruction, rest) = line.split_once(char::is_whitespace).unwrap_or((&line, ""));
-            stage.follow(&instruction.to_ascii_uppercase(), rest.trim());
+            stage.apply(&instruction.to_ascii_uppercase(), rest.trim());
         }
         let words: Vec<String> = stage.entrypoint.iter().chain(&stage.command).cloned().collect();
         if words.is_empty() {
-            return Err("it has neither CMD nor ENTRYPOINT, so what runs is said in its base image alone".to_owned());
+            return Err(
+                "it has neither CMD nor ENTRYPOINT, and labctl cannot read the command from the base image".to_owned()
+            );
         }
         let ports: Vec<&str> = stage.ports.iter().map(String::as_str).collect();
-        let own = format!("{}/", stage.workdir.display());
-        // In the folder where the program runs, whatever that is called here.
-        let here = |word: &str| if own == "//" { word.to_owned() } else { word.replace(&own, "./") };
+        let workdir = format!("{}/", stage.workdir.display());
+        // Make paths under `WORKDIR` relative, since the local directory is different.
+        let localize = |word: &str| if workdir == "//" { word.to_owned() } else { word.replace(&workdir, "./") };
         Ok(Self {
-            command: words.iter().map(|word| with_port(&here(word), &ports)).collect(),
+            command: words.iter().map(|word| with_port(&localize(word), &ports)).collect(),
             environment: stage.variables.iter().map(|(name, value)| (name.clone(), with_port(value, &ports))).collect(),
             folder: stage.folder(),
         })
@@ -56,20 +55,20 @@ impl ImageProgram {
 }
 
 impl Stage {
-    fn follow(&mut self, instruction: &str, rest: &str) {
+    fn apply(&mut self, instruction: &str, rest: &str) {
         match instruction {
             "FROM" => {
                 *self = Self { workdir: PathBuf::from("/"), arguments: self.arguments.clone(), ..Self::default() }
             }
-            "WORKDIR" => self.workdir = self.workdir.join(self.filled(rest)),
+            "WORKDIR" => self.workdir = self.workdir.join(self.expanded(rest)),
             "ARG" => {
                 let (name, value) = rest.split_once('=').unwrap_or((rest, ""));
-                let value = self.filled(unquoted(value));
+                let value = self.expanded(unquoted(value));
                 self.arguments.insert(name.to_owned(), value);
             }
             "ENV" => {
                 for (name, value) in pairs(rest) {
-                    let value = self.filled(&value);
+                    let value = self.expanded(&value);
                     if name.contains("PORT") && value.parse::<u16>().is_ok() {
                         self.ports.push(value.clone());
                     }
@@ -77,7 +76,7 @@ impl Stage {
                 }
             }
             "EXPOSE" => {
-                let ports = self.filled(rest);
+                let ports = self.expanded(rest);
                 let ports = ports.split_whitespace().map(|port| port.split('/').next().unwrap_or(port).to_owned());
                 self.ports.extend(ports);
             }
@@ -86,7 +85,7 @@ impl Stage {
                 if let [from, to] = words.as_slice()
                     && !rest.contains("--from")
                 {
-                    self.copied.push((PathBuf::from(from), self.workdir.join(self.filled(to))));
+                    self.copied.push((PathBuf::from(from), self.workdir.join(self.expanded(to))));
                 }
             }
             "CMD" => self.command = program(rest),
@@ -95,40 +94,40 @@ impl Stage {
         }
     }
 
-    /// A text with variables and arguments filled in: `$PORT`, `${PORT}`, `${PORT:-8000}`.
-    fn filled(&self, text: &str) -> String {
-        let mut filled = String::new();
+    /// Expands `$PORT`, `${PORT}` and `${PORT:-8000}` from variables and build arguments.
+    fn expanded(&self, text: &str) -> String {
+        let mut expanded = String::new();
         let mut rest = text;
         while let Some((before, after)) = rest.split_once('$') {
-            filled += before;
+            expanded += before;
             let (name, left) = match after.strip_prefix('{') {
                 Some(inner) => inner.split_once('}').unwrap_or((inner, "")),
                 None => after.split_at(after.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(after.len())),
             };
             let (name, default) = name.split_once(":-").unwrap_or((name, ""));
             let value = self.variables.get(name).or_else(|| self.arguments.get(name));
-            filled += value.map_or(default, String::as_str);
+            expanded += value.map_or(default, String::as_str);
             rest = left;
         }
-        filled + rest
+        expanded + rest
     }
 
-    /// Where the files of the working folder are in the context.
+    /// The directory in the build context that is copied to `WORKDIR`.
     fn folder(&self) -> PathBuf {
         let normal = |path: &Path| -> PathBuf {
             path.components().filter(|part| matches!(part, Component::Normal(_))).collect()
         };
         let workdir = normal(&self.workdir);
-        let of = |(from, to): &(PathBuf, PathBuf)| {
+        let source_directory = |(from, to): &(PathBuf, PathBuf)| {
             let below = workdir.strip_prefix(normal(to)).ok()?;
-            // A single file says nothing of where the others are.
+            // Copying a single file does not identify the source directory.
             from.extension().is_none().then(|| normal(&from.join(below)))
         };
-        self.copied.iter().filter_map(of).next_back().unwrap_or_default()
+        self.copied.iter().filter_map(source_directory).next_back().unwrap_or_default()
     }
 }
 
-/// The instructions, each in one line, without comments.
+/// Splits a Dockerfile into instructions, joining continuation lines and removing comments.
 fn instructions(text: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut open = String::new();
@@ -150,7 +149,7 @@ fn unquoted(text: &str) -> &str {
     inner('"').or_else(|| inner('\'')).unwrap_or(text)
 }
 
-/// `A=b C="d e"`, or in the old form `A b`.
+/// Parses the arguments of `ENV`: `A=b C="d e"`, or the legacy form `A b`.
 fn pairs(rest: &str) -> Vec<(String, String)> {
     let first = rest.split_whitespace().next().unwrap_or_default();
     if !first.contains('=') {
@@ -171,12 +170,12 @@ fn pairs(rest: &str) -> Vec<(String, String)> {
     pairs
 }
 
-/// The words of `["python", "node.py"]`, or the shell that runs `python node.py`.
+/// Parses a command in exec form (`["python", "node.py"]`) or shell form (`python node.py`).
 fn program(rest: &str) -> Vec<String> {
     serde_json::from_str(rest).unwrap_or_else(|_| ["sh", "-c", rest].map(str::to_owned).to_vec())
 }
 
-/// A text as a template, with the port of each node in place of the image's.
+/// Converts text to a template, replacing the image's port numbers with `{port}`.
 fn with_port(text: &str, ports: &[&str]) -> Template {
     let mut written = String::new();
     let mut rest = text;
@@ -211,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn what_runs_is_read_as_people_write_it() {
+    fn common_dockerfile_styles_are_parsed() {
         let fast_api = "FROM python:3.12\r\nWORKDIR /app\r\nCOPY requirements.txt .\r\nRUN pip install \\\r\n  # all\r\n  -r requirements.txt\r\n\
                         COPY app/ .\r\nEXPOSE 8000\r\nCMD [\"uvicorn\", \"main:app\", \"--host\", \"0.0.0.0\", \"--port\", \"8000\"]\r\n";
         let command = words(&["uvicorn", "main:app", "--host", "0.0.0.0", "--port", "{port}"]);
@@ -226,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_does_not_say_what_runs_is_refused() {
+    fn a_dockerfile_without_a_command_is_rejected() {
         assert!(ImageProgram::read("FROM python\nCOPY . .").unwrap_err().contains("neither CMD nor ENTRYPOINT"));
     }
 }

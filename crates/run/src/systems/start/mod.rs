@@ -1,4 +1,4 @@
-//! How the nodes of somebody else's system start: `[system.NAME.start]`.
+//! `[system.NAME.start]`: how to start the nodes of a user-supplied system.
 
 mod checks;
 mod compose;
@@ -21,61 +21,61 @@ use toml::de::{DeTable, DeValue};
 pub(in crate::systems) use self::checks::Replication;
 use self::compose::ComposeStart;
 use self::dockerfile::ImageProgram;
-use self::placeholders::{ALL, FollowerList, OF_THE_NODE, Roles};
+use self::placeholders::{ALL, FollowerList, IDENTITY_PLACEHOLDERS, Roles};
 pub(in crate::systems) use self::template::{Template, read_text};
 use labctl_core::config::{Fields, Problems, Setting, Timeout, is_default, settings};
 use labctl_core::model::{Accepted, Endpoints};
 
 settings! {
-    /// How nodes start, and how they are told of each other.
+    /// How nodes are started and given each other's addresses.
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub(crate) struct StartSettings {
         /// The command that runs one node as a local process.
         #[serde(default, skip_serializing_if = "is_default")]
         command: Vec<Template> = Vec::new(), read_by read_command;
-        /// The Dockerfile that says which command runs one node as a local process, from the folder of experiments.toml.
+        /// A Dockerfile from which to derive the command, relative to experiments.toml.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         dockerfile: Option<PathBuf> = None;
-        /// The folder in which the command runs, from the folder of experiments.toml.
+        /// The command's working directory, relative to experiments.toml.
         #[serde(default, skip_serializing_if = "is_default")]
         folder: PathBuf = PathBuf::new();
-        /// The Compose file of which the nodes are services.
+        /// A Compose file whose services are the nodes.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         compose: Option<ComposeStart> = None, read_by compose::read_compose;
-        /// Where nodes run already.
+        /// The addresses of nodes that are already running.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         urls: Option<RunningNodes> = None, read_by read_running_nodes;
-        /// The form of `{followers}`.
+        /// The format of `{followers}`.
         #[serde(default, skip_serializing_if = "is_default")]
         follower_list: FollowerList = FollowerList::default();
-        /// What `{role}` stands for.
+        /// The values of `{role}`.
         #[serde(default, skip_serializing_if = "is_default")]
         roles: Roles = Roles::default();
-        /// How long a node may take until it listens and answers.
+        /// How long a node may take to become ready.
         start_limit_s: Timeout = Timeout::constant(30.0);
     }
 }
 
-/// What a table must have.
-const WAYS: &str = "command (starts one node), dockerfile (says that command), compose (a Compose file of which the nodes \
-                    are services), or urls (of nodes that run already)";
+/// The start methods, for error messages.
+const START_METHODS: &str = "command (starts one node), dockerfile (defines that command), compose (a Compose file \
+ whose services are the nodes), or urls (for nodes that are already running)";
 
-/// The keys by which labctl starts nodes.
-const STARTS: [&str; 3] = ["command", "dockerfile", "compose"];
+/// The keys that make labctl start the nodes.
+const START_KEYS: [&str; 3] = ["command", "dockerfile", "compose"];
 
 impl StartSettings {
-    /// Whether anything says how nodes start.
+    /// Whether any start method is configured.
     pub(in crate::systems) fn is_given(&self) -> bool {
         self.runs_processes() || self.compose.is_some() || self.urls.is_some()
     }
 
-    /// Whether anything says how a node runs as a local process.
+    /// Whether nodes can run as local processes.
     fn runs_processes(&self) -> bool {
         !self.command.is_empty() || self.dockerfile.is_some()
     }
 
-    /// The same with the command, the variables and the folder of its Dockerfile, if it has one and no command. `base` is the
-    /// folder of experiments.toml. Variables of the table come before those of the file.
+    /// Fills in the command, environment and working directory from the Dockerfile, unless a command is set. Variables
+    /// in `environment` override the Dockerfile's. `base` is the directory of experiments.toml.
     fn with_dockerfile(&self, environment: &Environment, base: &Path) -> Result<(Self, Environment), String> {
         let Some(file) = self.dockerfile.as_ref().filter(|_| self.command.is_empty()) else {
             return Ok((self.clone(), environment.clone()));
@@ -88,7 +88,7 @@ impl StartSettings {
         Ok((Self { command, folder, ..self.clone() }, variables))
     }
 
-    /// Reads the table, which must be there.
+    /// Reads the table, reporting an error if it is absent.
     pub(in crate::systems) fn required(
         fields: &mut Fields<'_>,
         key: &'static str,
@@ -96,13 +96,13 @@ impl StartSettings {
         problems: &mut Problems<'_>,
     ) -> Self {
         if !fields.table.contains_key(key) {
-            let message = format!("{}{key} is missing; it must be a table that has {WAYS}", fields.path);
+            let message = format!("{}{key} is missing; it must be a table that has {START_METHODS}", fields.path);
             problems.add(fields.span.clone(), message);
         }
         Self::optional(fields, key, Self::default(), problems)
     }
 
-    /// Reads the table, which may be left out.
+    /// Reads the table if it is present.
     pub(in crate::systems) fn optional(
         fields: &mut Fields<'_>,
         key: &'static str,
@@ -119,15 +119,15 @@ impl StartSettings {
     }
 }
 
-/// Reports keys of which one is missing, or that do not go together.
+/// Reports missing and conflicting keys.
 fn check_keys(table: &DeTable<'_>, path: &str, span: &Range<usize>, problems: &mut Problems<'_>) {
     let has = |key: &str| table.contains_key(key);
-    if !STARTS.iter().chain(&["urls"]).any(|way| has(way)) {
-        problems.add(span.clone(), format!("{path} must have {WAYS}"));
+    if !START_KEYS.iter().chain(&["urls"]).any(|key| has(key)) {
+        problems.add(span.clone(), format!("{path} must have {START_METHODS}"));
     }
-    let aside = STARTS.into_iter().find(|way| has(way));
-    if let (Some((urls, _)), Some(other)) = (table.get_key_value("urls"), aside) {
-        let message = format!("{path}.urls are of nodes that run already: leave out either urls or {other}");
+    let start_key = START_KEYS.into_iter().find(|key| has(key));
+    if let (Some((urls, _)), Some(other)) = (table.get_key_value("urls"), start_key) {
+        let message = format!("{path}.urls is for nodes that are already running; remove either urls or {other}");
         problems.add(urls.span(), message);
     }
     if let Some((folder, _)) = table.get_key_value("folder").filter(|_| !has("command")) {
@@ -135,7 +135,7 @@ fn check_keys(table: &DeTable<'_>, path: &str, span: &Range<usize>, problems: &m
     }
 }
 
-/// The variables that a node is given, `[system.NAME.environment]`, as templates by name.
+/// `[system.NAME.environment]`: templates for the nodes' environment variables.
 pub(in crate::systems) type Environment = BTreeMap<String, Template>;
 
 pub(in crate::systems) fn read_environment(
@@ -150,7 +150,7 @@ pub(in crate::systems) fn read_environment(
         let (path, name_span) = (format!("{}{}", table.path, name.get_ref()), name.span());
         let name = name.into_inner().into_owned();
         if name.is_empty() || name.contains(['=', '\0']) {
-            problems.add(name_span, format!("{name:?} is no name of a variable: it is empty or has a = in it"));
+            problems.add(name_span, format!("{name:?} is not a valid variable name: it is empty or contains ="));
         } else if let Some(template) = Template::read(&value, &path, &ALL, problems) {
             variables.insert(name, template);
         }
@@ -172,14 +172,14 @@ fn read_command(
         DeValue::Array(words) if !words.is_empty() => words,
         _ => {
             let shown = problems.shown(&span);
-            let message = format!("{path} must be a list of texts in brackets, the program first, not {shown}");
+            let message = format!("{path} must be a list of strings that starts with the program, not {shown}");
             problems.add(span, message);
             return default;
         }
     };
     let read = words.iter().enumerate().map(|(index, word)| {
-        // The program is looked for before any port is known.
-        let known = if index == 0 { &OF_THE_NODE[..] } else { &ALL };
+        // The program is located before ports are assigned.
+        let known = if index == 0 { &IDENTITY_PLACEHOLDERS[..] } else { &ALL };
         Template::read(word, &format!("{path}[{index}]"), known, problems)
     });
     let read: Vec<Option<Template>> = read.collect();
@@ -189,7 +189,7 @@ fn read_command(
     read.into_iter().collect::<Option<Vec<_>>>().unwrap_or(default)
 }
 
-/// Where nodes run that labctl does not start.
+/// The addresses of external nodes, which labctl does not start.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RunningNodes {
     leader: NodeUrl,

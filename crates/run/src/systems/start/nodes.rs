@@ -1,4 +1,4 @@
-//! The nodes of one run: what each is told, where they can run, and whether this machine has what they need there.
+//! Builds node specifications from the start settings, and checks that the required files and programs exist.
 
 use std::path::Path;
 
@@ -10,13 +10,12 @@ use labctl_core::config::{Experiment, Network};
 use labctl_core::model::{ContainerSpec, Endpoints, Hosting, NodeId, NodeSpec, Place, Text};
 use labctl_core::programs::{NoProgram, find_program};
 
-/// Python keeps back what it prints to anything but a terminal until it is some thousand bytes. Of a node that hangs, or is
-/// killed, nothing would be seen.
+/// Python buffers output that is not a terminal, so the log of a hung or killed node would otherwise be empty.
 const UNBUFFERED: &str = "PYTHONUNBUFFERED";
 
 impl StartSettings {
-    /// The nodes of one run, the followers first: some leaders look for their followers when they start. `quorum` is
-    /// the number that the system is told for W.
+    /// The nodes of one run. Followers come first, because some leaders connect to them at startup. `quorum` is W as
+    /// the system counts it.
     pub(in crate::systems) fn nodes(
         &self,
         environment: &Environment,
@@ -24,16 +23,16 @@ impl StartSettings {
         quorum: u32,
     ) -> Vec<NodeSpec> {
         let base = Path::new(".").join(experiment.system.settings.folder());
-        // What is wrong with a Dockerfile is told before the nodes start: see `presence`.
+        // `presence` reports Dockerfile errors before any node starts.
         let (start, environment) =
             self.with_dockerfile(environment, &base).unwrap_or_else(|_| (self.clone(), environment.clone()));
         let folder = base.join(&start.folder);
         let spec = |node: NodeId| {
             let text = |placeholder: &str| start.text(placeholder, node, experiment, quorum);
-            let own = environment.iter().map(|(name, value)| (name.clone(), value.text(text)));
+            let other = environment.iter().map(|(name, value)| (name.clone(), value.text(text)));
             NodeSpec {
                 arguments: start.command.iter().skip(1).map(|argument| argument.text(text)).collect(),
-                environment: std::iter::once((UNBUFFERED.to_owned(), Text::from("1"))).chain(own).collect(),
+                environment: std::iter::once((UNBUFFERED.to_owned(), Text::from("1"))).chain(other).collect(),
                 start_in: Some(folder.clone()),
                 ..server_node(node, start.program(node).unwrap_or_default(), self.start_limit_s.duration())
             }
@@ -43,10 +42,10 @@ impl StartSettings {
 
     /// The program that runs a node. `None` if there is no command.
     fn program(&self, node: NodeId) -> Option<String> {
-        Some(self.command.first()?.fill(|placeholder| self.roles.of_the_node(node, placeholder)))
+        Some(self.command.first()?.fill(|placeholder| self.roles.identity_value(node, placeholder)))
     }
 
-    /// What a placeholder stands for at a node. Empty for one that is unknown.
+    /// The value of a placeholder for one node, or empty text if the placeholder is unknown.
     fn text(&self, placeholder: &str, node: NodeId, experiment: &Experiment, quorum: u32) -> Text {
         let (network, followers) = (&experiment.network, experiment.followers);
         let (min_ms, max_ms) = delay_bounds_ms(network, followers.get()).unwrap_or_default();
@@ -66,7 +65,7 @@ impl StartSettings {
             "replication_timeout_s" => network.replication_timeout_s.to_string(),
             "request_timeout_s" => network.global_request_timeout_s.to_string(),
             "seed" => experiment.seed.to_string(),
-            own => self.roles.of_the_node(node, own),
+            other => self.roles.identity_value(node, other),
         };
         Text::from(text)
     }
@@ -75,7 +74,7 @@ impl StartSettings {
     pub(in crate::systems) fn hosting(&self, experiment: &Experiment) -> Hosting {
         let followers = experiment.followers;
         if let Some(running) = &self.urls {
-            // Too few URLs are reported when settings are checked.
+            // Validation has already reported a list that is too short.
             let none = || Endpoints { leader: String::new(), followers: Vec::new() };
             return Hosting::Running(running.endpoints(followers.get() as usize).unwrap_or_else(none));
         }
@@ -85,37 +84,37 @@ impl StartSettings {
         Hosting::Started { processes: self.runs_processes(), containers: containers.map(ContainerSpec::Project) }
     }
 
-    /// Whether this machine has what nodes need that labctl starts. `base` is the folder of experiments.toml.
+    /// Checks that the configured files and programs exist. `base` is the directory of experiments.toml.
     pub(in crate::systems) fn presence(&self, base: &Path) -> Presence {
         let base = Path::new(".").join(base);
         let mut found = Vec::new();
         if let Some(running) = &self.urls {
-            found.push(format!("nodes that run already, the leader at {}", running.leader));
+            found.push(format!("external nodes, with the leader at {}", running.leader));
         }
         let start = match self.with_dockerfile(&Environment::new(), &base) {
             Ok((start, _)) => start,
             Err(what) => {
-                let advice = "say in start.command how a node runs as a local process".to_owned();
+                let advice = "set start.command to the command that runs one node".to_owned();
                 return Presence::Missing { what, advice };
             }
         };
         if let Some(program) = start.program(NodeId::Leader) {
             let start_in = base.join(&start.folder);
             if !start_in.is_dir() {
-                let what = format!("there is no folder {}, in which the command runs", start.folder.display());
-                let advice = "make it, or say in start.folder where the command runs".to_owned();
+                let what = format!("the command's working directory {} does not exist", start.folder.display());
+                let advice = "create it, or change start.folder".to_owned();
                 return Presence::Missing { what, advice };
             }
-            // One that may not be executed is told when the nodes start.
+            // A missing execute permission is reported when the node starts.
             if let Err(NoProgram::Missing(_)) = find_program(Path::new(&program), Some(&start_in)) {
-                let advice = "install it, or name its file in start.command".to_owned();
+                let advice = "install it, or give its path in start.command".to_owned();
                 return Presence::Missing { what: format!("there is no program {program}"), advice };
             }
             found.push(format!("by {program}"));
         }
         if let Some(ComposeStart { file, .. }) = &self.compose {
             if !base.join(file).is_file() {
-                let advice = "say in start.compose which file it is".to_owned();
+                let advice = "set start.compose.file to its path".to_owned();
                 return Presence::Missing { what: format!("there is no Compose file {}", file.display()), advice };
             }
             found.push(format!("by {}", file.display()));
@@ -124,8 +123,8 @@ impl StartSettings {
     }
 }
 
-/// The shortest and the longest delay of every copy, in milliseconds. `None` if followers have different delays, if
-/// acknowledgements are delayed too, or if the delay is neither uniform nor constant.
+/// The minimum and maximum replication delay in milliseconds. `None` unless all followers share one uniform or constant
+/// delay and acknowledgements have none.
 pub(super) fn delay_bounds_ms(network: &Network, followers: u32) -> Option<(f64, f64)> {
     let delay = network.common_delay(followers)?;
     delay.as_uniform_ms().or_else(|| delay.as_constant_ms().map(|ms| (ms, ms)))

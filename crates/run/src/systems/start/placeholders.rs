@@ -1,4 +1,4 @@
-//! The placeholders of commands and environments, and the forms in which nodes are told of their role and of each other.
+//! The placeholders available in commands and environment variables.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,10 +6,9 @@ use super::template::Template;
 use labctl_core::config::{Fields, Problems, settings};
 use labctl_core::model::{NodeId, Place, Text};
 
-/// The placeholders that are known once it is known which node is meant.
-pub(super) const OF_THE_NODE: [&str; 3] = ["role", "name", "index"];
+/// The placeholders that depend only on the node's identity.
+pub(super) const IDENTITY_PLACEHOLDERS: [&str; 3] = ["role", "name", "index"];
 
-/// All placeholders of commands and environments.
 pub(super) const ALL: [&str; 18] = [
     "role",
     "name",
@@ -31,11 +30,11 @@ pub(super) const ALL: [&str; 18] = [
     "seed",
 ];
 
-/// Those that need a delay with bounds.
+/// The placeholders that require a uniform or constant delay.
 pub(super) const DELAYS: [&str; 4] = ["min_delay_ms", "max_delay_ms", "min_delay_s", "max_delay_s"];
 
-/// What a placeholder of [`OF_THE_NODE`] stands for, but for the role.
-pub(super) fn of_the_node(node: NodeId, placeholder: &str) -> String {
+/// The value of `{name}` or `{index}` for a node.
+pub(super) fn identity_value(node: NodeId, placeholder: &str) -> String {
     match placeholder {
         "name" => node.to_string(),
         "index" => node.follower_index().map_or(0, |index| index + 1).to_string(),
@@ -44,33 +43,33 @@ pub(super) fn of_the_node(node: NodeId, placeholder: &str) -> String {
 }
 
 settings! {
-    /// The word by which a node is told its role: `master`, or `true` for a variable such as `IS_LEADER`.
+    /// The values of `{role}`, for example `master`, or `true` for a variable such as `IS_LEADER`.
     #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
     pub(crate) struct Roles {
-        /// The leader's.
+        /// The value for the leader.
         leader: String = "leader".to_owned();
-        /// That of each follower.
+        /// The value for followers.
         follower: String = "follower".to_owned();
     }
 }
 
 impl Roles {
-    /// What a placeholder of [`OF_THE_NODE`] stands for.
-    pub(super) fn of_the_node(&self, node: NodeId, placeholder: &str) -> String {
+    /// The value of one of the [`IDENTITY_PLACEHOLDERS`] for a node.
+    pub(super) fn identity_value(&self, node: NodeId, placeholder: &str) -> String {
         match placeholder {
             "role" => if node.is_leader() { &self.leader } else { &self.follower }.clone(),
-            other => of_the_node(node, other),
+            other => identity_value(node, other),
         }
     }
 }
 
 settings! {
-    /// What `{followers}` stands for.
+    /// The format of `{followers}`.
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub(crate) struct FollowerList {
-        /// One follower.
+        /// The template for one follower.
         each: Template = Template::constant("http://{host}:{port}"), read_by read_each;
-        /// What stands between two followers.
+        /// The separator between followers.
         separator: String = ",".to_owned();
     }
 }
@@ -82,13 +81,13 @@ fn read_each(fields: &mut Fields<'_>, key: &'static str, default: Template, prob
 }
 
 impl FollowerList {
-    /// The list of these followers.
+    /// Formats the list of followers.
     pub(super) fn text(&self, followers: impl Iterator<Item = NodeId>) -> Text {
         let each = |follower| {
             self.each.text(|placeholder| match placeholder {
                 "host" => Text::new().place(Place::HostOf(follower)),
                 "port" => Text::new().place(Place::PortOf(follower)),
-                own => Text::from(of_the_node(follower, own)),
+                other => Text::from(identity_value(follower, other)),
             })
         };
         Text::joined(followers.map(each), &self.separator)

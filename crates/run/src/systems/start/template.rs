@@ -9,12 +9,11 @@ use toml::de::DeValue;
 use labctl_core::config::Problems;
 use labctl_core::model::{Accepted as _, Text};
 
-/// Text with `{placeholders}`; `{{` and `}}` stand for braces.
+/// Text with `{placeholders}`. Literal braces are written `{{` and `}}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub(in crate::systems) struct Template {
-    /// As the user wrote it.
-    written: String,
+    source: String,
     pieces: Vec<Piece>,
 }
 
@@ -25,10 +24,7 @@ enum Piece {
 }
 
 impl Template {
-    /// Reads a text whose placeholders are among `known`.
-    ///
-    /// # Errors
-    /// When a brace has no partner, or a placeholder is unknown; the message says what is accepted.
+    /// Parses a template. Fails on an unmatched brace or a placeholder that is not in `known`.
     pub(in crate::systems) fn parse(text: &str, known: &[&str]) -> Result<Self, String> {
         let template = Self::try_from(text.to_owned())?;
         if let Some(unknown) = template.names().find(|name| !known.contains(name)) {
@@ -37,16 +33,16 @@ impl Template {
         Ok(template)
     }
 
-    /// A template of labctl's own.
+    /// Creates a built-in template.
     ///
     /// # Panics
-    /// When it is wrong: it is a constant.
-    #[expect(clippy::expect_used, reason = "whether a constant is a template is decided where it is written")]
+    /// Panics if the template is invalid.
+    #[expect(clippy::expect_used, reason = "an invalid built-in template is a programming error")]
     pub(in crate::systems) fn constant(text: &str) -> Self {
         Self::try_from(text.to_owned()).expect("a template")
     }
 
-    /// Reads the value at `path` as a template whose placeholders are among `known`. `None` if it is wrong, which is reported.
+    /// Parses the value at `path` as a template. Reports any error and returns `None`.
     pub(in crate::systems) fn read(
         value: &Spanned<DeValue<'_>>,
         path: &str,
@@ -57,7 +53,7 @@ impl Template {
         Self::parse(text, known).map_err(|message| problems.add(value.span(), format!("{path}: {message}"))).ok()
     }
 
-    /// The names of its placeholders, in their order.
+    /// The placeholder names, in order of appearance.
     pub(in crate::systems) fn names(&self) -> impl Iterator<Item = &str> {
         self.pieces.iter().filter_map(|piece| match piece {
             Piece::Literal(_) => None,
@@ -65,12 +61,11 @@ impl Template {
         })
     }
 
-    /// Whether it has this placeholder.
     pub(in crate::systems) fn has(&self, placeholder: &str) -> bool {
         self.names().any(|name| name == placeholder)
     }
 
-    /// The text with a value in place of each placeholder.
+    /// Substitutes a value for each placeholder.
     pub(in crate::systems) fn fill(&self, value: impl Fn(&str) -> String) -> String {
         let pieces = self.pieces.iter().map(|piece| match piece {
             Piece::Literal(text) => text.clone(),
@@ -79,7 +74,7 @@ impl Template {
         pieces.collect()
     }
 
-    /// The same where values are known once a cluster starts.
+    /// Like [`Self::fill`], for values that are not known until the cluster starts.
     pub(in crate::systems) fn text(&self, value: impl Fn(&str) -> Text) -> Text {
         let pieces = self.pieces.iter().map(|piece| match piece {
             Piece::Literal(text) => Text::from(text),
@@ -89,7 +84,7 @@ impl Template {
     }
 }
 
-/// Reads the value at `path` as a text. `None` if it is none, which is reported with what is `accepted`.
+/// Returns the string at `path`. For any other type, reports that the value must be `accepted`.
 pub(in crate::systems) fn read_text<'v>(
     value: &'v Spanned<DeValue<'_>>,
     path: &str,
@@ -105,10 +100,9 @@ pub(in crate::systems) fn read_text<'v>(
     text
 }
 
-/// How braces are written.
 const BRACES: &str = "write {{ and }} for braces";
 
-/// Says that a placeholder is unknown, and which one may have been meant.
+/// The error for an unknown placeholder, with a suggestion if a known name is similar.
 fn unknown_placeholder(unknown: &str, known: &[&str]) -> String {
     let near = known
         .iter()
@@ -125,13 +119,13 @@ fn unknown_placeholder(unknown: &str, known: &[&str]) -> String {
 impl TryFrom<String> for Template {
     type Error = String;
 
-    /// Reads a text whatever its placeholders are called.
-    fn try_from(written: String) -> Result<Self, String> {
-        if written.contains('\0') {
-            return Err("it must not have a NUL character in it".to_owned());
+    /// Parses a template without checking its placeholder names.
+    fn try_from(source: String) -> Result<Self, String> {
+        if source.contains('\0') {
+            return Err("it must not contain a NUL character".to_owned());
         }
         let (mut pieces, mut literal) = (Vec::new(), String::new());
-        let mut rest = written.as_str();
+        let mut rest = source.as_str();
         while let Some(at) = rest.find(['{', '}']) {
             literal.push_str(&rest[..at]);
             let (brace, after) = rest[at..].split_at(1);
@@ -157,19 +151,19 @@ impl TryFrom<String> for Template {
         if !literal.is_empty() {
             pieces.push(Piece::Literal(literal));
         }
-        Ok(Self { written, pieces })
+        Ok(Self { source, pieces })
     }
 }
 
 impl From<Template> for String {
     fn from(template: Template) -> Self {
-        template.written
+        template.source
     }
 }
 
 impl fmt::Display for Template {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.written)
+        f.write_str(&self.source)
     }
 }
 
@@ -186,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn placeholders_are_filled_in_and_the_rest_stands_as_it_is() {
+    fn only_placeholders_are_substituted() {
         let template = Template::parse("--port={port} {{port}} {quorum}{port}}}", &KNOWN).unwrap();
         assert_eq!(template.names().collect::<Vec<_>>(), ["port", "quorum", "port"]);
         assert_eq!(template.fill(|name| format!("<{name}>")), "--port=<port> {port} <quorum><port>}");
@@ -194,19 +188,19 @@ mod tests {
         for plain in ["", "plain", "kv/\u{e4} %41 $HOME"] {
             assert_eq!(Template::parse(plain, &[]).unwrap().fill(|_| unreachable!()), plain);
         }
-        // A value is not read as a template again.
+        // Substituted values are not expanded again.
         assert_eq!(Template::parse("{port}", &KNOWN).unwrap().fill(|_| "{quorum}".to_owned()), "{quorum}");
     }
 
     #[test]
-    fn what_the_cluster_knows_is_filled_in_later() {
+    fn addresses_are_substituted_later() {
         let template = Template::parse("0.0.0.0:{port}!", &KNOWN).unwrap();
         let text = template.text(|_| Text::new().place(Place::Port));
         assert_eq!(text, Text::joined([Text::from("0.0.0.0:"), Text::new().place(Place::Port), Text::from("!")], ""));
     }
 
     #[test]
-    fn a_manifest_holds_it_as_it_was_written() {
+    fn templates_serialize_as_their_source() {
         let template = Template::parse("{{{port}}}", &KNOWN).unwrap();
         let json = serde_json::to_string(&template).unwrap();
         assert_eq!(json, r#""{{{port}}}""#);
@@ -214,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told_with_what_is_accepted() {
+    fn errors_describe_the_accepted_syntax() {
         insta::assert_snapshot!([
             "{prot}", "{nonsense}", "{port", "port}", "{}", "{ \"a\": 1 }", "{port }", "a}b{port}",
         ].map(|text| format!("{text}: {}", refusal(text))).join("\n"), @r#"

@@ -1,4 +1,4 @@
-//! What experiments.toml may say of the start of nodes, and which nodes come of it.
+//! Tests of the start settings and the node specifications built from them.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]
 
 use std::path::Path;
@@ -16,12 +16,12 @@ use labctl_core::model::{
 };
 
 settings! {
-    /// `[system.NAME]` of a kind that is only started.
+    /// The settings of a test kind that has no session.
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub(crate) struct Settings {
         /// How its nodes start.
         start: StartSettings = StartSettings::default(), read_by StartSettings::required;
-        /// Their variables.
+        /// The nodes' environment variables.
         environment: Environment = Environment::default(), read_by crate::systems::start::read_environment;
         /// Whether it delays messages itself.
         own_delays: bool = true;
@@ -91,7 +91,7 @@ impl System for Started {
 
 static KINDS: &[&dyn SystemKind] = &[&Kind];
 
-/// The experiment of a file with a table `[system.mine]` (and what follows it), or every problem of the file.
+/// Parses a file with the given system and experiment settings. On failure, returns all problems.
 fn read(system: &str, experiment: &str) -> Result<Experiment, String> {
     let quorums = if experiment.starts_with("quorums") { "" } else { "quorums = [2]" };
     let text = format!(
@@ -99,14 +99,14 @@ fn read(system: &str, experiment: &str) -> Result<Experiment, String> {
          = \"started\"\n{system}\n"
     );
     let config = parse(&text, &|_| Err(std::io::ErrorKind::NotFound.into()), &KINDS);
-    let told = config.map_err(|problems| {
+    let actual = config.map_err(|problems| {
         problems
             .iter()
-            .map(|one| format!("{}:{}: {}", one.line, one.column, one.message))
+            .map(|problem| format!("{}:{}: {}", problem.line, problem.column, problem.message))
             .collect::<Vec<_>>()
             .join("\n")
     });
-    told.map(|config| config.experiments.into_values().next().unwrap())
+    actual.map(|config| config.experiments.into_values().next().unwrap())
 }
 
 fn problems(system: &str, experiment: &str) -> String {
@@ -117,7 +117,7 @@ fn system(experiment: &Experiment) -> Started {
     Started(experiment.system.settings.parse().unwrap())
 }
 
-/// A node's arguments and variables, with the places by name.
+/// Formats a node's command and environment with symbolic addresses.
 fn shown(spec: &NodeSpec) -> String {
     let fill = |place| match place {
         Place::Host => "HOST".to_owned(),
@@ -181,7 +181,7 @@ fn every_placeholder_is_filled_in_for_the_leader_and_for_a_follower() {
 }
 
 #[test]
-fn nodes_are_told_their_roles_in_other_words_and_print_at_once() {
+fn role_names_and_output_buffering_are_configurable() {
     let environment = "environment = { IS_LEADER = \"{role}\" }";
     let roles = "start.roles = { leader = \"true\", follower = \"false\" }";
     let experiment = read(&format!("start.command = [\"a\", \"{{role}}\"]\n{roles}\n{environment}"), "").unwrap();
@@ -195,7 +195,7 @@ fn nodes_are_told_their_roles_in_other_words_and_print_at_once() {
 }
 
 #[test]
-fn the_follower_list_is_one_of_urls_unless_another_form_is_given() {
+fn the_follower_list_defaults_to_urls() {
     let experiment = read("start.command = [\"a\", \"{followers}\"]", "").unwrap();
     let nodes = system(&experiment).nodes(&experiment, Quorum::constant(2));
     assert_eq!(shown(&nodes[2]), "leader: a http://HOST-OF-f1:PORT-OF-f1,http://HOST-OF-f2:PORT-OF-f2");
@@ -204,7 +204,7 @@ fn the_follower_list_is_one_of_urls_unless_another_form_is_given() {
 }
 
 #[test]
-fn a_table_says_where_nodes_run() {
+fn start_settings_determine_the_hosting() {
     let hosting = |start: &str| {
         let experiment = read(start, "").unwrap();
         system(&experiment).hosting(&experiment)
@@ -243,7 +243,7 @@ fn a_table_says_where_nodes_run() {
 }
 
 #[test]
-fn what_is_wrong_with_a_table_is_told_with_its_place_and_what_is_accepted() {
+fn errors_give_the_location_and_accepted_values() {
     let wrong = [
         "",
         "start.folder = \"x\"",
@@ -268,20 +268,20 @@ fn what_is_wrong_with_a_table_is_told_with_its_place_and_what_is_accepted() {
         "start.urls = { leader = \"https://a\", followers = [\"a:0\", \"\"] }",
         "start.command = [\"a\"]\nstart.urls = { leader = \"a:1\", followers = [\"b:1\", \"c:1\"] }",
     ];
-    let told: Vec<String> =
+    let actual: Vec<String> =
         wrong.iter().map(|system| format!("{system}\n    {}", problems(system, "").replace('\n', "\n    "))).collect();
-    insta::assert_snapshot!(told.join("\n"), @r##"
+    insta::assert_snapshot!(actual.join("\n"), @r##"
 
-        7:1: system.mine.start is missing; it must be a table that has command (starts one node), dockerfile (says that command), compose (a Compose file of which the nodes are services), or urls (of nodes that run already)
+        7:1: system.mine.start is missing; it must be a table that has command (starts one node), dockerfile (defines that command), compose (a Compose file whose services are the nodes), or urls (for nodes that are already running)
     start.folder = "x"
-        9:1: system.mine.start must have command (starts one node), dockerfile (says that command), compose (a Compose file of which the nodes are services), or urls (of nodes that run already)
+        9:1: system.mine.start must have command (starts one node), dockerfile (defines that command), compose (a Compose file whose services are the nodes), or urls (for nodes that are already running)
         9:7: system.mine.start.folder is where the command runs, and there is no command
     start = 3
         9:9: system.mine.start must be a table, [system.mine.start], not 3
     start.command = "python3 app.py"
-        9:17: system.mine.start.command must be a list of texts in brackets, the program first, not "python3 app.py"
+        9:17: system.mine.start.command must be a list of strings that starts with the program, not "python3 app.py"
     start.command = []
-        9:17: system.mine.start.command must be a list of texts in brackets, the program first, not []
+        9:17: system.mine.start.command must be a list of strings that starts with the program, not []
     start.command = [""]
         9:18: system.mine.start.command: the program must not be empty
     start.command = ["a", 5]
@@ -294,7 +294,7 @@ fn what_is_wrong_with_a_table_is_told_with_its_place_and_what_is_accepted() {
     environment."" = ""
     environment.Y = 3
         10:17: system.mine.environment.X: unknown placeholder {followrs}; did you mean {followers}?
-        11:13: "" is no name of a variable: it is empty or has a = in it
+        11:13: "" is not a valid variable name: it is empty or contains =
         12:17: system.mine.environment.Y must be a text in quotes, not 3
     start.command = ["a"]
     start.follower_list.each = "{ip}"
@@ -308,16 +308,16 @@ fn what_is_wrong_with_a_table_is_told_with_its_place_and_what_is_accepted() {
         9:26: system.mine.start.compose.port must be a whole number from 1 to 65535, not 0
         9:29: unknown key `system.mine.start.compose.folowers`; did you mean `followers`?
     start.compose = { port = "8000" }
-        9:26: system.mine.start.compose.port must be a whole number from 1 to 65535, or a text with {index} in it, not "8000"
+        9:26: system.mine.start.compose.port must be a whole number from 1 to 65535, or a string that contains {index}, not "8000"
     start.compose = { port = "800{name}" }
         9:26: system.mine.start.compose.port: unknown placeholder {name}; the placeholders here are {index}; write {{ and }} for braces
     start.compose = { port = [80, 0] }
-        9:26: system.mine.start.compose.port lists the followers' ports; leader_port must say the leader's
+        9:26: system.mine.start.compose.port lists the followers' ports; set leader_port too
         9:31: system.mine.start.compose.port: each value must be a whole number from 1 to 65535, not 0
     start.compose = { port = 80, keep_volumes = "data" }
         9:45: system.mine.start.compose.keep_volumes must be a list in brackets, each value a text in quotes, not "data"
     start.compose = { port = 80, followers = "follower" }
-        9:42: system.mine.start.compose.followers: all followers would be one service; write {index} where their number stands
+        9:42: system.mine.start.compose.followers: all followers would be one service; add {index} to the name
     start.compose = { port = 80, followers = ["a", "a", 3] }
         9:48: system.mine.start.compose.followers lists a twice
         9:53: system.mine.start.compose.followers: each value must be a text in quotes, not 3
@@ -330,7 +330,7 @@ fn what_is_wrong_with_a_table_is_told_with_its_place_and_what_is_accepted() {
         9:58: system.mine.start.urls.followers: each value must be the address of a node without a path, such as "http://127.0.0.1:8000", not ""
     start.command = ["a"]
     start.urls = { leader = "a:1", followers = ["b:1", "c:1"] }
-        10:7: system.mine.start.urls are of nodes that run already: leave out either urls or command
+        10:7: system.mine.start.urls is for nodes that are already running; remove either urls or command
     "##);
 }
 
@@ -359,37 +359,37 @@ fn what_an_experiment_cannot_have_is_told_with_what_to_do() {
         (format!("{urls}\nown_delays = false"), String::new()),
         (urls.to_owned(), "[[experiment.a.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 3".to_owned()),
     ];
-    let told = cases.iter().map(|(system, experiment)| {
+    let actual = cases.iter().map(|(system, experiment)| {
         let problems = problems(system, experiment).replace('\n', "\n    ");
         format!("{}\n    {problems}", [system.as_str(), experiment].join(" | ").replace('\n', " "))
     });
-    insta::assert_snapshot!(told.collect::<Vec<_>>().join("\n"), @r##"
+    insta::assert_snapshot!(actual.collect::<Vec<_>>().join("\n"), @r##"
     start.command = ["a"] | backend = "compose"
-        6:11: experiment.a.backend: nothing says how the nodes of mine run in containers; add compose = { file = ..., port = ... } to [system.mine.start]; or leave backend out
+        6:11: experiment.a.backend: mine has no settings for running in containers; add compose = { file = ..., port = ... } to [system.mine.start], or remove backend
     start.compose.port = 80 | backend = "process"
-        6:11: experiment.a.backend: nothing says how the nodes of mine run as local processes; add command = [...], which runs one node, to [system.mine.start]; or leave backend out
+        6:11: experiment.a.backend: mine has no settings for running as local processes; add command = [...], which runs one node, to [system.mine.start], or remove backend
     start.command = ["a"] own_delays = false | 
-        9:1: system.mine.start: labctl's proxies stand between the nodes, and nothing tells the nodes to connect to them; {followers} is where the leader reaches its followers: use it in environment or in the command
+        9:1: system.mine.start: the nodes must connect through labctl's proxies, but are not given their addresses; {followers} is where the leader reaches its followers: use it in environment or in the command
     start.command = ["a"] environment.MAX = "{max_delay_ms}" | network.delay = { kind = "exponential", mean_ms = 5 }
         6:1: experiment.a.network: {max_delay_ms} in [system.mine] environment.MAX needs one uniform or constant delay for all followers, and none for acknowledgements
     start.command = ["a"] environment.MAX = "{max_delay_s}" | network.ack_delay = { kind = "constant", ms = 5 }
         6:1: experiment.a.network: {max_delay_s} in [system.mine] environment.MAX needs one uniform or constant delay for all followers, and none for acknowledgements
     start.compose = { followers = ["x"], port = 80 } | 
-        9:31: system.mine.start.compose.followers: the experiment has 2 followers, and these are 1; add the others, or set followers = 1 in the experiment
+        9:31: system.mine.start.compose.followers: the experiment has 2 followers, but this list has 1; add the others, or set followers = 1 in the experiment
     start.compose = { port = [80], leader_port = 81 } | 
-        9:26: system.mine.start.compose.port: the experiment has 2 followers, and these are 1; add the others, or set followers = 1 in the experiment
+        9:26: system.mine.start.compose.port: the experiment has 2 followers, but this list has 1; add the others, or set followers = 1 in the experiment
     start.compose = { port = "{index}" } | 
         9:26: system.mine.start.compose.port: "{index}" is not a whole number from 1 to 65535 for leader
     start.urls = { leader = "a:1", followers = ["b:1"] } | 
-        9:44: system.mine.start.urls.followers: the experiment has 2 followers, and these are 1; add the others, or set followers = 1 in the experiment
+        9:44: system.mine.start.urls.followers: the experiment has 2 followers, but this list has 1; add the others, or set followers = 1 in the experiment
     start.urls = { leader = "a:1", followers = ["b:1", "c:1"] } | backend = "process"
-        6:11: experiment.a.backend: labctl does not start the nodes of mine; backend must be "auto" or left out, not "process"
+        6:11: experiment.a.backend: labctl does not start the nodes of mine; backend must be "auto" or omitted, not "process"
     start.urls = { leader = "a:1", followers = ["b:1", "c:1"] } | quorums = [1, 2]
-        6:11: experiment.a.quorums: the nodes of mine run already, with the quorum with which they were started; quorums must have one value, not 2
+        6:11: experiment.a.quorums: the nodes of mine are already running with a fixed quorum; quorums must have one value, not 2
     start.urls = { leader = "a:1", followers = ["b:1", "c:1"] } own_delays = false | 
         2:1: experiment.a.network: labctl has no proxies between the nodes of mine, which it does not start; set min_delay_ms = 0 and max_delay_ms = 0, or have the nodes delay messages themselves
     start.urls = { leader = "a:1", followers = ["b:1", "c:1"] } | [[experiment.a.fault]] kind = "kill" node = "f1" at = 3
-        6:1: experiment.a.fault: labctl does not start the nodes of mine, so it can break none; leave out the fault of f1
+        6:1: experiment.a.fault: labctl does not start the nodes of mine, so it cannot inject faults; remove the fault on f1
     "##);
     assert!(read(urls, "").is_ok());
     assert!(read(&format!("{urls}\nown_delays = false"), "network.max_delay_ms = 0").is_ok());
