@@ -164,7 +164,8 @@ pub fn run_worker() -> ExitCode {
     let memory = MEMORY_MIB << 20;
     let mut limit = getrlimit(Resource::As);
     limit.current = Some(limit.maximum.map_or(memory, |maximum| maximum.min(memory)));
-    if setrlimit(Resource::As, limit).is_err() {
+    // macOS rejects this limit because every process already maps more. The timeout still applies there.
+    if setrlimit(Resource::As, limit).is_err() && !cfg!(target_os = "macos") {
         return ExitCode::FAILURE;
     }
     let (sender, jobs) = mpsc::channel();
