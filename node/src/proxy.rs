@@ -28,7 +28,6 @@ pub use control::Order;
 use futures_util::FutureExt;
 use link::LinkState;
 pub use link::{ProxyConfig, WriteSource};
-pub use mesh::MeshOrder;
 use rand::Rng;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, watch};

@@ -28,20 +28,20 @@ const LEADER: usize = 0;
 
 /// An order for one link of a mesh, written as `2 cut`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct MeshOrder {
+struct MeshOrder {
     /// The follower's position in the member list, in which the leader is 0.
-    pub member: usize,
+    member: usize,
     /// The change to that follower's link.
-    pub order: Order,
+    order: Order,
 }
 
-impl MeshOrder {
-    /// Sends the order to a proxy's control port and waits until it has taken effect.
+impl Order {
+    /// Like [`Self::send`], for a mesh proxy. The order applies to the link of follower `member`, counted from 1.
     ///
     /// # Errors
     /// Fails if the connection breaks or the proxy rejects the order.
-    pub fn send(self, connection: impl Read + Write) -> io::Result<()> {
-        control::send_line(&self.to_string(), connection)
+    pub fn send_to_mesh(self, member: usize, connection: impl Read + Write) -> io::Result<()> {
+        control::send_line(&MeshOrder { member, order: self }.to_string(), connection)
     }
 }
 

@@ -231,7 +231,7 @@ impl Cluster for ComposeCluster {
             let inside = control_port(self.deployment.containers.port_of(link.to()));
             let control = running.get(&name).and_then(|proxy| proxy.addresses.get(&inside).copied());
             let control = control.ok_or_else(|| ClusterError::of_node(&name, "it has no port for orders", b""))?;
-            self.proxies.insert(link.node(), control);
+            self.proxies.register(link, control);
         }
         self.locate(&running)
     }

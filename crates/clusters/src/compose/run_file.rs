@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::inside::Inside;
 use super::project::control_port;
-use crate::network::{PROXY_COMMAND, ProxiedLink};
+use crate::network::{PROXY_COMMAND, ProxiedLink, mesh_environment};
 use crate::setup::{StepWriter, shell_arguments};
 use crate::{ClusterError, ClusterSpec, port_after};
 use labctl_core::model::{ImageSpec, Lifecycle, NodeId, NodeSpec, Place, Text};
@@ -50,7 +50,8 @@ impl ComposeSettings<'_> {
         let mut service = common(&self.proxy_id, &self.labels, &ports);
         service["command"] = json!([PROXY_COMMAND]);
         let (to, listen) = (format!("{to}:{port}"), format!("0.0.0.0:{port}"));
-        let environment = link.environment(&to, &listen, &format!("0.0.0.0:{control}"));
+        let mut environment = link.environment(&to, &listen, &format!("0.0.0.0:{control}"));
+        environment.extend(mesh_environment(&self.cluster.links, |node| format!("{node}:{port}")));
         let escaped: BTreeMap<String, String> =
             environment.into_iter().map(|(name, value)| (name, escaped(&value))).collect();
         service["environment"] = json!(escaped);
@@ -162,6 +163,10 @@ impl ImageNodes<'_> {
         service["volumes"] = json!(volumes);
         service["stop_signal"] = json!(stop.signal.name());
         service["stop_grace_period"] = json!(format!("{}s", stop.limit.as_secs()));
+        if self.run.cluster.links.iter().any(ProxiedLink::is_mesh) {
+            // Mesh proxies identify a node by the host name in its handshake.
+            service["hostname"] = json!(node.to_string());
+        }
         if let Some(user) = user {
             service["user"] = json!(user.name);
         }

@@ -31,13 +31,18 @@ impl ProxiedLink {
 
     /// Whether clients connect to the proxy.
     pub fn is_for_clients(&self) -> bool {
-        self.node.is_leader() && self.dialer != Dialer::Both
+        self.node.is_leader() && !matches!(self.dialer, Dialer::Both | Dialer::Mesh)
+    }
+
+    /// Whether the proxy belongs to a [mesh](Dialer::Mesh), in which it also carries traffic of other links.
+    pub fn is_mesh(&self) -> bool {
+        self.dialer == Dialer::Mesh
     }
 
     /// The node that connects to the proxy. `None` if clients do, or several nodes.
     pub fn from(&self) -> Option<NodeId> {
         match (self.node, self.dialer) {
-            (NodeId::Leader, _) | (_, Dialer::All) => None,
+            (NodeId::Leader, _) | (_, Dialer::All | Dialer::Mesh) => None,
             (NodeId::Follower(_), Dialer::Leader) => Some(NodeId::Leader),
             (follower @ NodeId::Follower(_), Dialer::Follower | Dialer::Both) => Some(follower),
         }
@@ -46,14 +51,14 @@ impl ProxiedLink {
     /// The node to which the proxy connects.
     pub fn to(&self) -> NodeId {
         match self.dialer {
-            Dialer::Leader | Dialer::All => self.node,
+            Dialer::Leader | Dialer::All | Dialer::Mesh => self.node,
             Dialer::Follower | Dialer::Both => NodeId::Leader,
         }
     }
 
     /// Whether every node reaches the one at its end through its proxy, which so stands at the address that this one announces.
     fn is_for_all_nodes(&self) -> bool {
-        matches!(self.dialer, Dialer::Both | Dialer::All)
+        matches!(self.dialer, Dialer::Both | Dialer::All | Dialer::Mesh)
     }
 
     /// Whether its proxy has to listen on the port of the node behind it, on another address: where nodes announce an address
@@ -116,7 +121,7 @@ pub fn proxied_links(experiment: &Experiment, dialer: Dialer, own_delays: bool) 
     let mut delays: BTreeMap<NodeId, LinkDelays> = NodeId::followers(followers).zip(links).collect();
     let is_disturbed = |node: NodeId| experiment.faults.iter().any(|fault| works_on(fault, node, experiment.backend));
     let link = |node| match delays.remove(&node) {
-        None if !is_disturbed(node) => None,
+        None if dialer != Dialer::Mesh && !is_disturbed(node) => None,
         delays => Some(ProxiedLink { node, dialer, delays, seed, coherence_ms: coherence_ms.clone() }),
     };
     NodeId::all(followers).filter_map(link).collect()
@@ -131,6 +136,22 @@ pub fn link_between(links: &[ProxiedLink], from: Option<NodeId>, to: NodeId) -> 
 fn works_on(fault: &Fault, node: NodeId, backend: BackendChoice) -> bool {
     let is_slow_kill = backend.spans_machines() && fault.kind.acts().contains(&Act::Kill);
     (fault.kind.works_on_links() || is_slow_kill) && (fault.node.is_leader() || fault.node == node)
+}
+
+/// The additional environment of every proxy in a [mesh](Dialer::Mesh): all node addresses and link delays. Empty for
+/// other topologies.
+pub(crate) fn mesh_environment(links: &[ProxiedLink], address: impl Fn(NodeId) -> String) -> BTreeMap<String, String> {
+    if !links.iter().any(ProxiedLink::is_mesh) {
+        return BTreeMap::new();
+    }
+    let members: Vec<String> = links.iter().map(|link| address(link.node)).collect();
+    let mut variables = BTreeMap::from([("MESH_MEMBERS".to_owned(), members.join(","))]);
+    for (member, link) in links.iter().enumerate() {
+        let Some(LinkDelays { write, ack }) = &link.delays else { continue };
+        variables.insert(format!("DELAY_{member}"), write.to_string());
+        variables.extend(ack.iter().map(|ack| (format!("ACK_DELAY_{member}"), ack.to_string())));
+    }
+    variables
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use std::io;
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
+pub(crate) use link::mesh_environment;
 pub use link::{ProxiedLink, link_between, proxied_links};
 
 use labctl_core::model::{NodeId, ProxyOrder};
@@ -34,6 +35,8 @@ pub struct Proxies {
     controls: BTreeMap<NodeId, SocketAddr>,
     /// How a fault has each link pass messages; of others they pass.
     states: BTreeMap<NodeId, ProxyOrder>,
+    /// Whether every proxy needs the orders for every link.
+    is_mesh: bool,
 }
 
 /// A proxy did not do what it was told.
@@ -54,6 +57,24 @@ impl Proxies {
         self.controls.insert(node, control);
     }
 
+    /// Like [`Self::insert`], but also supports mesh proxies.
+    pub(crate) fn register(&mut self, link: &ProxiedLink, control: SocketAddr) {
+        self.is_mesh = link.is_mesh();
+        self.insert(link.node(), control);
+    }
+
+    /// Sends an order to every proxy that carries traffic of `link`.
+    fn dispatch(&self, link: NodeId, control: SocketAddr, order: ProxyOrder) -> Result<(), ProxyError> {
+        if !self.is_mesh {
+            return send(link, control, |stream| order.send(stream));
+        }
+        // A mesh has no link between clients and the leader.
+        let Some(index) = link.follower_index() else { return Ok(()) };
+        self.controls
+            .iter()
+            .try_for_each(|(node, control)| send(*node, *control, |stream| order.send_to_mesh(index + 1, stream)))
+    }
+
     /// Gives an order to the proxies of all links that lead to a node or away from it: for the leader these are all.
     /// The order is in force when this returns; it blocks until then.
     ///
@@ -61,7 +82,7 @@ impl Proxies {
     /// When a proxy cannot be reached, or does not confirm in time.
     pub fn order(&mut self, node: NodeId, order: ProxyOrder) -> Result<(), ProxyError> {
         for (link, control) in self.links_of(node) {
-            send(link, control, order)?;
+            self.dispatch(link, control, order)?;
             if matches!(order, ProxyOrder::Pass | ProxyOrder::Cut | ProxyOrder::Mute | ProxyOrder::Slow { .. }) {
                 self.states.insert(link, order);
             }
@@ -72,14 +93,14 @@ impl Proxies {
     /// Has all links of a node hold what is on its way, until [`Self::drop_held`]: a node takes a while to end, and what it
     /// had sent would arrive meanwhile.
     pub fn hold(&self, node: NodeId) -> Result<(), ProxyError> {
-        self.links_of(node).into_iter().try_for_each(|(link, control)| send(link, control, ProxyOrder::Cut))
+        self.links_of(node).into_iter().try_for_each(|(link, control)| self.dispatch(link, control, ProxyOrder::Cut))
     }
 
     /// Drops what the links of a node hold, resets their connections, and has them pass messages as before.
     pub fn drop_held(&self, node: NodeId) -> Result<(), ProxyError> {
         self.links_of(node).into_iter().try_for_each(|(link, control)| {
-            send(link, control, ProxyOrder::Drop)?;
-            send(link, control, self.states.get(&link).copied().unwrap_or(ProxyOrder::Pass))
+            self.dispatch(link, control, ProxyOrder::Drop)?;
+            self.dispatch(link, control, self.states.get(&link).copied().unwrap_or(ProxyOrder::Pass))
         })
     }
 
@@ -91,18 +112,22 @@ impl Proxies {
 
     /// Gives an order to all proxies, as [`Self::order`].
     pub fn order_all(&self, order: ProxyOrder) -> Result<(), ProxyError> {
-        self.controls.iter().try_for_each(|(link, control)| send(*link, *control, order))
+        self.controls.iter().try_for_each(|(link, control)| self.dispatch(*link, *control, order))
     }
 }
 
-fn send(link: NodeId, control: SocketAddr, order: ProxyOrder) -> Result<(), ProxyError> {
+fn send(
+    link: NodeId,
+    control: SocketAddr,
+    exchange: impl FnOnce(TcpStream) -> io::Result<()>,
+) -> Result<(), ProxyError> {
     let sent = || {
         let stream = TcpStream::connect_timeout(&control, ORDER_LIMIT)?;
         // The order is one small packet, which must not wait for more.
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(ORDER_LIMIT))?;
         stream.set_write_timeout(Some(ORDER_LIMIT))?;
-        order.send(stream)
+        exchange(stream)
     };
     sent().map_err(|source| ProxyError { proxy: link::name(link), control, source })
 }

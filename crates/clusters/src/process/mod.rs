@@ -183,7 +183,9 @@ impl ProcessCluster {
         } else {
             anywhere.to_owned()
         };
-        let variables = link.environment(&target.to_string(), &listen, anywhere);
+        let mut variables = link.environment(&target.to_string(), &listen, anywhere);
+        let address = |node| self.peer_address(node).map(|address| address.to_string()).unwrap_or_default();
+        variables.extend(network::mesh_environment(&self.spec.links, address));
         Ok(Program {
             path: self.labctl.clone(),
             arguments: vec![network::PROXY_COMMAND.to_owned()],
@@ -213,7 +215,7 @@ impl ProcessCluster {
             let proxy = self.find(&name)?;
             proxy.start(&program, cancel)?;
             let control = proxy.control()?;
-            self.proxies.insert(link.node(), control);
+            self.proxies.register(&link, control);
         }
         Ok(())
     }

@@ -111,6 +111,10 @@ pub enum Dialer {
     /// that it opened.
     #[serde(skip)]
     All,
+    /// Every node connects to every other through one shared address list, and identifies itself in its first message.
+    /// The proxy in front of each node uses that identity to select the link.
+    #[serde(skip)]
+    Mesh,
 }
 
 accepts!(Dialer: one_of(&["leader", "follower"]));

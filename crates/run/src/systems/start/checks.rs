@@ -102,7 +102,7 @@ impl StartSettings {
     fn check_addresses(&self, environment: &Environment, dialer: Dialer, unsupported: &mut UnsupportedSettings) {
         let (names, hint): (&[&str], _) = match dialer {
             Dialer::Leader => (&["followers"], "{followers} is where the leader reaches its followers"),
-            Dialer::Follower | Dialer::Both | Dialer::All => {
+            Dialer::Follower | Dialer::Both | Dialer::All | Dialer::Mesh => {
                 (&["leader", "leader_url"], "{leader} is where followers reach the leader")
             }
         };
