@@ -1,5 +1,5 @@
-//! Adapters in Python, sound ones and broken ones: an error is one line that quotes what the adapter said, and nothing
-//! is left running.
+//! Correct and faulty adapters in Python. Each error must be one line that quotes the adapter's output, and no process
+//! may be left running.
 
 use std::fs;
 use std::thread;
@@ -8,7 +8,7 @@ use labctl_test_support::lab::{Ended, Lab};
 use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json};
 
-/// Two followers, no delays, and each key written once, so that no copy can overtake another of its key.
+/// Two followers without delay. Each key is written once, so reordering cannot cause divergence.
 const CONFIG: &str = r#"
 schema = 1
 default = "mine"
@@ -31,8 +31,8 @@ session = ["python3", "adapter.py"]
 settle_quiet_s = 0.1
 "#;
 
-/// An adapter to a store of files, one a key, that copies at once; `WRITE` stands for what it does at a write, `START` for
-/// what it does first, and `END` for what it does once its input is closed.
+/// An adapter that stores one file per key and replicates synchronously. Tests substitute code for `START` (startup),
+/// `WRITE` (each write) and `END` (after standard input closes).
 const ADAPTER: &str = r#"
 import json, os, pathlib, signal, subprocess, sys, threading, time
 def say(**fields):
@@ -67,16 +67,15 @@ for line in sys.stdin:
 END
 "#;
 
-/// A folder with an adapter.
-fn with(start: &str, write: &str, end: &str) -> Lab {
+fn lab_with_adapter(start: &str, write: &str, end: &str) -> Lab {
     let lab = Lab::new(CONFIG);
     let adapter = ADAPTER.replace("START", start).replace("WRITE", write).replace("END", end);
     fs::write(lab.path("adapter.py"), adapter).unwrap();
     lab
 }
 
-/// The one line that a run ends with, after who says it.
-fn told(lab: &Lab) -> String {
+/// Runs the experiment, expects a one-line error, and returns that line without its prefix.
+fn run_error(lab: &Lab) -> String {
     let ended = lab.run_cleanly(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     let lines: Vec<&str> = ended.stderr.lines().filter(|line| !line.contains(", backend ")).collect();
@@ -86,19 +85,19 @@ fn told(lab: &Lab) -> String {
     line.strip_prefix("labctl: experiment mine: W = 1: leader: ").unwrap_or(line).to_owned()
 }
 
-const SOUND: &str = "write(request)";
+const CORRECT_WRITE: &str = "write(request)";
 
 #[test]
 #[ignore = "needs python"]
-fn a_sound_adapter_is_measured_and_reported_and_leaves_nothing() {
+fn correct_adapter_is_measured_and_reported() {
     require::python();
-    let lab = with("print('hello from', os.getpid(), file=sys.stderr)", SOUND, "");
-    let done = lab.run_cleanly(&["run", "all"]);
-    assert_eq!(done.code, Some(0), "{}", done.stderr);
+    let lab = lab_with_adapter("print('hello from', os.getpid(), file=sys.stderr)", CORRECT_WRITE, "");
+    let result = lab.run_cleanly(&["run", "all"]);
+    assert_eq!(result.code, Some(0), "{}", result.stderr);
     assert_eq!(column(&lab.read("data/W1/writes.csv"), "outcome"), vec!["ok"; 40]);
     assert_eq!(final_values(&lab, 1, "f1"), final_values(&lab, 1, "leader"));
     assert_eq!(json(&lab, "data/W1/manifest.json")["system"]["version"], "files 1");
-    // One process for each write at a time, and one for each node.
+    // There is one process per concurrent write and one per node.
     let log = lab.read("data/W1/logs/adapter.log");
     assert_eq!(log.matches("hello from").count(), 4 + 3, "{log}");
     for command in ["check-consistency", "report", "validate", "doctor"] {
@@ -109,39 +108,39 @@ fn a_sound_adapter_is_measured_and_reported_and_leaves_nothing() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_session_begins_in_the_folder_of_experiments_toml() {
+fn adapter_starts_in_the_config_directory() {
     require::python();
-    let lab = with("", SOUND, "");
+    let lab = lab_with_adapter("", CORRECT_WRITE, "");
     fs::create_dir(lab.path("elsewhere")).unwrap();
     let mut command = lab.command(&["--config", "../experiments.toml", "run", "all"]);
-    let done: Ended = command.current_dir(lab.path("elsewhere")).output().unwrap().into();
-    assert_eq!(done.code, Some(0), "{}", done.stderr);
+    let result: Ended = command.current_dir(lab.path("elsewhere")).output().unwrap().into();
+    assert_eq!(result.code, Some(0), "{}", result.stderr);
     assert!(lab.path("elsewhere/data/W1/writes.csv").exists() && lab.path("store/f1").exists());
 }
 
 #[test]
 #[ignore = "needs python"]
-fn what_a_broken_adapter_says_is_quoted() {
+fn errors_quote_the_adapter_output() {
     require::python();
     let adapter = "the adapter `python3 adapter.py`: ";
     let garbage = "it wrote a line that is not JSON (standard output is for responses; log to standard error): ";
     let cases: &[(&str, &str, &str)] = &[
-        // It dies.
+        // The adapter exits.
         (
             "raise SystemExit('no server at db:5432')",
-            SOUND,
+            CORRECT_WRITE,
             "it exited (exit status 1); its last message was \"no server at db:5432\"",
         ),
         (
             "import no_such_client",
-            SOUND,
+            CORRECT_WRITE,
             "it exited (exit status 1); its last message was \"ModuleNotFoundError: No module named 'no_such_client'\"",
         ),
         ("", "os.kill(os.getpid(), 9)", "it exited (killed by signal 9)"),
         ("", "request['no such']", "it exited (exit status 1); its last message was \"KeyError: 'no such'\""),
         ("", "sys.exit(0)", "it exited (exit status 0)"),
-        // It talks of other things.
-        ("print('Connected to db')", SOUND, &format!("{garbage}\"Connected to db\"")),
+        // The output is not a protocol message.
+        ("print('Connected to db')", CORRECT_WRITE, &format!("{garbage}\"Connected to db\"")),
         (
             "",
             "print('<!DOCTYPE html>\\n<h1>502 Bad Gateway</h1>', flush=True)",
@@ -154,7 +153,7 @@ fn what_a_broken_adapter_says_is_quoted() {
             "it wrote a line without the `id` of a request, an integer: \"{\\\"ok\\\": true}\"",
         ),
         ("", "sys.stdout.buffer.write(bytes(range(128, 200)) + b'\\n'); sys.stdout.flush()", garbage),
-        // It loses count.
+        // The response has an invalid ID or outcome.
         ("", "say(id=4711, outcome='ok')", "it responded to request 4711, which was never made"),
         ("", "write(request); say(id=request['id'], outcome='ok')", "twice"),
         (
@@ -162,86 +161,87 @@ fn what_a_broken_adapter_says_is_quoted() {
             "say(id=request['id'], outcome='fine')",
             "outcome must be \"ok\", \"failed\" or \"unknown\"; the response was {\"id\":",
         ),
-        // It never stops.
+        // The line never ends.
         ("", "[sys.stdout.write('x' * 65536) for _ in iter(int, 1)]", "it wrote a line longer than 1 MiB: \"xxxxx"),
-        // It stops too early.
+        // The output ends early.
         ("", "os.close(1); time.sleep(60)", "it closed its standard output"),
         (
             "",
             "sys.stdout.write('{\"id\": 1'); sys.stdout.flush(); os._exit(7)",
             "it exited (exit status 7); its last message was \"{\\\"id\\\": 1\"",
         ),
-        // It does not want to.
-        ("for line in sys.stdin: say(id=0, error='only SQLite 4')", SOUND, "it reported \"only SQLite 4\""),
+        // The handshake fails.
+        ("for line in sys.stdin: say(id=0, error='only SQLite 4')", CORRECT_WRITE, "it reported \"only SQLite 4\""),
         (
             "for line in sys.stdin: say(id=0, protocol=2)",
-            SOUND,
+            CORRECT_WRITE,
             "protocol must be 1, the protocol of this labctl; the response was {\"id\":0,\"protocol\":2}",
         ),
     ];
     let check = |(start, write, expected): &(&str, &str, &str)| {
-        let line = told(&with(start, write, ""));
-        let said = line.split_once(adapter).map(|(_, said)| said);
-        assert!(said.is_some_and(|said| said.contains(expected)), "{start} {write}:\n{line}\n{expected}");
+        let line = run_error(&lab_with_adapter(start, write, ""));
+        let detail = line.split_once(adapter).map(|(_, detail)| detail);
+        assert!(detail.is_some_and(|detail| detail.contains(expected)), "{start} {write}:\n{line}\n{expected}");
     };
-    // Most of the time of each goes by in waiting.
-    for some in cases.chunks(3) {
-        thread::scope(|scope| some.iter().for_each(|case| drop(scope.spawn(|| check(case)))));
+    // Each case spends most of its time waiting.
+    for subset in cases.chunks(3) {
+        thread::scope(|scope| subset.iter().for_each(|case| drop(scope.spawn(|| check(case)))));
     }
 }
 
 #[test]
 #[ignore = "needs python"]
-fn an_adapter_that_does_not_end_is_ended_with_all_that_it_has_started() {
+fn hung_adapter_is_killed_with_its_descendants() {
     require::python();
-    let deaf = "signal.signal(signal.SIGTERM, signal.SIG_IGN); signal.signal(signal.SIGHUP, signal.SIG_IGN)\n\
+    let ignore_signals = "signal.signal(signal.SIGTERM, signal.SIG_IGN); signal.signal(signal.SIGHUP, signal.SIG_IGN)\n\
                 for detach in (False, True): subprocess.Popen(['sleep', '600'], start_new_session=detach)\n\
                 if os.fork() == 0:\n    os.setsid()\n    if os.fork() == 0: time.sleep(600)\n    os._exit(0)";
-    let done = with(deaf, SOUND, "time.sleep(1200)").run_cleanly(&["run", "all", "--no-report"]);
-    assert_eq!(done.code, Some(0), "{}", done.stderr);
+    let result =
+        lab_with_adapter(ignore_signals, CORRECT_WRITE, "time.sleep(1200)").run_cleanly(&["run", "all", "--no-report"]);
+    assert_eq!(result.code, Some(0), "{}", result.stderr);
 }
 
 #[test]
 #[ignore = "needs python"]
-fn megabytes_on_standard_error_are_read_and_their_end_is_kept() {
+fn large_stderr_is_truncated_to_its_tail() {
     require::python();
-    let lab = with("", "sys.stderr.write('noise ' * 100_000 + '\\n'); write(request)", "");
-    let done = lab.run_cleanly(&["run", "all", "--no-report"]);
-    assert_eq!(done.code, Some(0), "{}", done.stderr);
+    let lab = lab_with_adapter("", "sys.stderr.write('noise ' * 100_000 + '\\n'); write(request)", "");
+    let result = lab.run_cleanly(&["run", "all", "--no-report"]);
+    assert_eq!(result.code, Some(0), "{}", result.stderr);
     let log = lab.read("data/W1/logs/adapter.log");
     assert!(log.contains("bytes omitted]") && log.len() < 200_000, "{}", log.len());
 }
 
 #[test]
 #[ignore = "needs python"]
-fn a_write_that_is_never_answered_is_unknown_and_many_end_the_run() {
+fn unanswered_writes_are_unknown_and_eventually_abort_the_run() {
     require::python();
-    let some = "write(request) if request['key'] not in ('k5', 'k11') else time.sleep(600)";
+    let subset = "write(request) if request['key'] not in ('k5', 'k11') else time.sleep(600)";
     let with_short_timeout = |write: &str| {
-        let lab = with("", write, "");
+        let lab = lab_with_adapter("", write, "");
         lab.edit("experiments.toml", |text| text.replace("timeout_s = 60", "timeout_s = 0.5"));
         lab
     };
-    let lab = with_short_timeout(some);
-    let done = lab.run_cleanly(&["run", "all", "--no-report"]);
-    assert_eq!(done.code, Some(0), "{}", done.stderr);
+    let lab = with_short_timeout(subset);
+    let result = lab.run_cleanly(&["run", "all", "--no-report"]);
+    assert_eq!(result.code, Some(0), "{}", result.stderr);
     let outcomes = column(&lab.read("data/W1/writes.csv"), "outcome");
     let unknown: Vec<usize> = (0..40).filter(|index| outcomes[*index] == "unknown").collect();
     assert_eq!(unknown, [5, 11]);
     assert!(lab.read("data/W1/writes.csv").contains("it did not respond within 2.5 s"));
-    let line = told(&with_short_timeout("time.sleep(600)"));
+    let line = run_error(&with_short_timeout("time.sleep(600)"));
     assert!(line.starts_with("it runs, but none of the last 20 writes was answered; of the last: "), "{line}");
 }
 
 #[test]
 #[ignore = "needs python"]
-fn what_an_adapter_says_of_a_write_is_what_became_of_it() {
+fn adapter_decides_the_write_outcome() {
     require::python();
     let answers = "number = int(request['key'][1:])\n        \
                    if number == 3: say(id=request['id'], outcome='failed', error='no quorum', acks=0)\n        \
                    elif number == 4: say(id=request['id'], error='connection lost')\n        \
                    else: write(request)";
-    let lab = with("", answers, "");
+    let lab = lab_with_adapter("", answers, "");
     assert_eq!(lab.run_cleanly(&["run", "all", "--no-report"]).code, Some(0));
     let writes = lab.read("data/W1/writes.csv");
     let outcomes = column(&writes, "outcome");
@@ -251,35 +251,35 @@ fn what_an_adapter_says_of_a_write_is_what_became_of_it() {
 
 #[test]
 #[ignore = "needs python"]
-fn one_process_that_overlaps_gets_all_requests_and_answers_in_any_order() {
+fn overlapping_adapter_may_respond_out_of_order() {
     require::python();
     let start = "print('hello from', os.getpid(), file=sys.stderr)\nlock, many = threading.Lock(), threading.Barrier(4)\n\
                  def say(**fields):\n    with lock: print(json.dumps(fields), flush=True)\n\
                  def together(request):\n    many.wait(60)\n    time.sleep(int(request['key'][1:]) % 4 / 100)\n    write(request)";
-    // Each waits until four are under way.
-    let lab = with(start, "threading.Thread(target=together, args=[request]).start()", "");
+    // Each write blocks until four are in flight.
+    let lab = lab_with_adapter(start, "threading.Thread(target=together, args=[request]).start()", "");
     lab.edit("experiments.toml", |text| {
         format!("{}overlap = true\n", text.replace("concurrency = 4", "concurrency = 4\npacing = \"batch\""))
     });
-    let done = lab.run_cleanly(&["run", "all", "--no-report"]);
-    assert_eq!(done.code, Some(0), "{}", done.stderr);
+    let result = lab.run_cleanly(&["run", "all", "--no-report"]);
+    assert_eq!(result.code, Some(0), "{}", result.stderr);
     assert_eq!(column(&lab.read("data/W1/writes.csv"), "outcome"), vec!["ok"; 40]);
     assert_eq!(lab.read("data/W1/logs/adapter.log").matches("hello from").count(), 1);
 }
 
 #[test]
 #[ignore = "needs python"]
-fn a_run_settles_once_an_adapter_reports_that_nothing_is_in_flight() {
+fn run_settles_when_the_adapter_reports_nothing_in_flight() {
     require::python();
-    // A write is at the leader alone, until somebody asks what is in flight: each question lets one copy arrive.
+    // Writes reach only the leader at first. Each `in_flight` request then replicates one of them.
     let write = "under_way.append(request); (store('leader') / request['key']).write_text(request['value'])\n        \
                  say(id=request['id'], outcome='ok')\n    elif op == 'in_flight':\n        \
                  put(under_way.pop(0)) if under_way else None\n        \
                  say(id=request['id'], copies=len(under_way))";
-    let lab = with("under_way = []", write, "");
+    let lab = lab_with_adapter("under_way = []", write, "");
     lab.edit("experiments.toml", |text| format!("{text}overlap = true\nsettles = \"reported\"\n"));
-    let done = lab.run_cleanly(&["run", "all", "--no-report"]);
-    assert_eq!(done.code, Some(0), "{}", done.stderr);
+    let result = lab.run_cleanly(&["run", "all", "--no-report"]);
+    assert_eq!(result.code, Some(0), "{}", result.stderr);
     let manifest = json(&lab, "data/W1/manifest.json");
     assert_eq!((&manifest["settled"], &manifest["quiet_us"]), (&true.into(), &serde_json::Value::Null));
     assert_eq!(json(&lab, "data/W1/at-last-ack/f1.json")["store"], serde_json::json!({}));
@@ -288,17 +288,17 @@ fn a_run_settles_once_an_adapter_reports_that_nothing_is_in_flight() {
 
 #[test]
 #[ignore = "needs python"]
-fn an_adapter_that_answers_no_read_is_measured_without_readers_if_its_table_says_so() {
+fn reads_false_disables_polling() {
     require::python();
-    let lab = with("", SOUND, "");
+    let lab = lab_with_adapter("", CORRECT_WRITE, "");
     lab.edit("experiments.toml", |text| text.replace("[experiment.mine.reads]\nprobe = \"off\"\n", ""));
-    let line = told(&lab);
+    let line = run_error(&lab);
     let expected = "value must be a string, or null if the node does not have the key (a system whose adapter cannot read \
                     has reads = false); the response was {\"id\":";
     assert!(line.contains(expected), "{line}");
     lab.edit("experiments.toml", |text| format!("{text}reads = false\n"));
-    let done = lab.run_cleanly(&["run", "all"]);
-    assert_eq!(done.code, Some(0), "{}", done.stderr);
+    let result = lab.run_cleanly(&["run", "all"]);
+    assert_eq!(result.code, Some(0), "{}", result.stderr);
     assert_eq!(json(&lab, "data/W1/manifest.json")["system"]["capabilities"]["reads"], false);
     assert!(!lab.path("data/W1/reads.csv").exists());
     assert!(lab.read("report/report.md").contains("It cannot be read while writes are under way, so no reader asked"));
@@ -310,27 +310,27 @@ fn an_adapter_that_answers_no_read_is_measured_without_readers_if_its_table_says
             "[experiment.mine.reads]\nprobe = \"on\"\n[experiment.mine.workload]",
         )
     });
-    let asked = lab.run(&["validate"]);
-    assert_eq!(asked.code, Some(2));
+    let validated = lab.run(&["validate"]);
+    assert_eq!(validated.code, Some(2));
     assert!(
-        asked.stderr.contains("nodes of mine cannot be read while the load runs; probe must be \"off\""),
+        validated.stderr.contains("nodes of mine cannot be read while the load runs; probe must be \"off\""),
         "{}",
-        asked.stderr
+        validated.stderr
     );
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "needs python"]
-fn adapters_die_with_a_labctl_that_is_killed() {
+fn adapters_exit_when_labctl_is_killed() {
     use std::process::Stdio;
 
     use labctl_test_support::lab::leftovers;
     use labctl_test_support::wait::wait_until;
 
     require::python();
-    let deaf = "signal.signal(signal.SIGTERM, signal.SIG_IGN)";
-    let lab = with(deaf, "open('writing', 'w').close(); time.sleep(600)", "time.sleep(600)");
+    let ignore_signals = "signal.signal(signal.SIGTERM, signal.SIG_IGN)";
+    let lab = lab_with_adapter(ignore_signals, "open('writing', 'w').close(); time.sleep(600)", "time.sleep(600)");
     let temporary = lab.temp_dir();
     let mut labctl =
         lab.command(&["run", "all", "--no-report"]).env("TMPDIR", &temporary).stderr(Stdio::null()).spawn().unwrap();
@@ -342,23 +342,27 @@ fn adapters_die_with_a_labctl_that_is_killed() {
 }
 
 #[test]
-fn what_a_system_without_nodes_cannot_take_is_told_with_its_place() {
+fn settings_that_need_managed_nodes_are_rejected() {
     let more =
         "[[experiment.mine.fault]]\nat = 1\nnode = \"f1\"\nkind = \"kill\"\n[system.mine.environment]\nA = \"b\"\n";
     let config = CONFIG.replace("ms = 0 }", "ms = 5 }").replace("concurrency = 4", "concurrency = 65");
     let lab =
         Lab::new(&format!("{}{more}", config.replace("followers = 2\n", "followers = 2\nbackend = \"compose\"\n")));
-    let told = lab.run(&["validate"]);
-    assert_eq!(told.code, Some(2));
+    let result = lab.run(&["validate"]);
+    assert_eq!(result.code, Some(2));
     for expected in ["network.delay: ", "fault: `", "backend: ", "concurrency: ", "system.mine.environment: "] {
-        assert!(told.stderr.contains(expected), "{expected}: {}", told.stderr);
+        assert!(result.stderr.contains(expected), "{expected}: {}", result.stderr);
     }
-    let nothing = Lab::new(&CONFIG.replace("session = [\"python3\", \"adapter.py\"]\n", ""));
-    let told = nothing.run(&["validate"]);
-    assert!(told.stderr.contains("system.mine.session is missing; it must be a list of strings"), "{}", told.stderr);
+    let without_session = Lab::new(&CONFIG.replace("session = [\"python3\", \"adapter.py\"]\n", ""));
+    let result = without_session.run(&["validate"]);
+    assert!(
+        result.stderr.contains("system.mine.session is missing; it must be a list of strings"),
+        "{}",
+        result.stderr
+    );
     for wrong in ["[]", "[\"\"]", "\"python3 adapter.py\"", "[1]"] {
         let lab = Lab::new(&CONFIG.replace("[\"python3\", \"adapter.py\"]", wrong));
-        let told = lab.run(&["validate"]);
-        assert!(told.stderr.contains("system.mine.session must be a list of strings"), "{wrong}: {}", told.stderr);
+        let result = lab.run(&["validate"]);
+        assert!(result.stderr.contains("system.mine.session must be a list of strings"), "{wrong}: {}", result.stderr);
     }
 }

@@ -1,4 +1,4 @@
-//! An adapter to nodes that labctl starts: it is told where they listen, proxies delay them, and faults strike them.
+//! Adapters for nodes that labctl starts: addresses, proxy delays and faults.
 
 use std::fs;
 
@@ -6,8 +6,7 @@ use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json};
 
-/// Both followers have to have a write, and a copy takes 30 ms. Each key is written once, so that no copy can overtake another
-/// of its key.
+/// W=2 with two followers and a delay of 30 ms. Each key is written once, so reordering cannot cause divergence.
 pub(crate) const CONFIG: &str = r#"
 schema = 1
 default = "mine"
@@ -29,11 +28,10 @@ kind = "adapter"
 session = ["python3", "adapter.py"]
 "#;
 
-/// How the nodes start.
 pub(crate) const START: &str =
     "[system.mine.start]\ncommand = [\"python3\", \"node.py\", \"{host}\", \"{port}\"]\n[system.mine.environment]\n";
 
-/// The end of an adapter: it answers each line by `answer`.
+/// The main loop of an adapter, which passes each request to `answer`.
 const MAIN: &str = r#"
 hello, by_request = {}, len(sys.argv) > 1
 for line in sys.stdin:
@@ -46,15 +44,15 @@ for line in sys.stdin:
     print(json.dumps({"id": number, **reply}), flush=True)
 "#;
 
-/// A folder with a configuration, a node and the beginning of its adapter.
-pub(crate) fn lab_of(config: &str, node: &str, adapter: &str) -> Lab {
+/// `adapter` must define `answer`; [`MAIN`] is appended to it.
+pub(crate) fn lab_with_nodes(config: &str, node: &str, adapter: &str) -> Lab {
     let lab = Lab::new(config);
     fs::write(lab.path("node.py"), node).unwrap();
     fs::write(lab.path("adapter.py"), format!("{adapter}{MAIN}")).unwrap();
     lab
 }
 
-/// A node that keeps what it is sent, and as leader sends it on.
+/// A minimal key-value store whose leader forwards each write to the followers.
 const NODE: &str = r#"
 import http.server, json, os, sys, threading, urllib.request
 held = {}
@@ -111,15 +109,15 @@ def answer(op, node=None, key=None, value=None, quorum=None, **rest):
     return {}
 "#;
 
-fn with(more: &str) -> Lab {
-    lab_of(&format!("{CONFIG}{START}FOLLOWERS = \"{{followers}}\"\n{more}"), NODE, ADAPTER)
+fn lab_with(more: &str) -> Lab {
+    lab_with_nodes(&format!("{CONFIG}{START}FOLLOWERS = \"{{followers}}\"\n{more}"), NODE, ADAPTER)
 }
 
 #[test]
 #[ignore = "needs python"]
-fn an_adapter_reaches_the_nodes_that_labctl_starts_and_proxies_delay_them() {
+fn adapter_reaches_nodes_behind_delaying_proxies() {
     require::python();
-    let lab = with("");
+    let lab = lab_with("");
     let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     let writes = lab.read("data/W2/writes.csv");
@@ -131,9 +129,9 @@ fn an_adapter_reaches_the_nodes_that_labctl_starts_and_proxies_delay_them() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_node_that_was_killed_is_missed_and_comes_back() {
+fn writes_fail_while_a_killed_node_is_down() {
     require::python();
-    let lab = with("[[experiment.mine.fault]]\nat = 8\nnode = \"f1\"\nkind = \"kill\"\nuntil = 16\n");
+    let lab = lab_with("[[experiment.mine.fault]]\nat = 8\nnode = \"f1\"\nkind = \"kill\"\nuntil = 16\n");
     let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     let writes = lab.read("data/W2/writes.csv");

@@ -1,4 +1,4 @@
-//! docs/adapter.md shows the example's settings, and what it and labctl really say.
+//! Checks the settings and output in docs/adapter.md against the example adapter.
 
 use std::fs;
 use std::io::Write as _;
@@ -16,20 +16,20 @@ fn page() -> String {
     fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/adapter.md")).unwrap()
 }
 
-/// The blocks of a page in this language.
+/// The fenced code blocks with this language tag.
 fn blocks(page: &str, language: &str) -> Vec<String> {
     let begin = format!("\n```{language}\n");
     page.split(&begin).skip(1).map(|rest| rest.split("```").next().unwrap().to_owned()).collect()
 }
 
-/// The example in a folder of its own.
+/// A temporary copy of the example.
 fn example() -> Lab {
     let lab = Lab::new(&fs::read_to_string(folder().join("experiments.toml")).unwrap());
     fs::copy(folder().join("adapter.py"), lab.path("adapter.py")).unwrap();
     lab
 }
 
-/// A text with every number in place of which another may stand.
+/// Replaces every number with `N`.
 fn without_numbers(text: &str) -> String {
     let mut masked = String::new();
     let mut was_digit = false;
@@ -46,16 +46,16 @@ fn without_numbers(text: &str) -> String {
 }
 
 #[test]
-fn the_settings_on_the_page_are_those_of_the_example() {
+fn documented_settings_match_the_example() {
     let config = fs::read_to_string(folder().join("experiments.toml")).unwrap();
     for line in blocks(&page(), "toml")[0].lines() {
-        assert!(config.lines().any(|one| one == line), "{line}");
+        assert!(config.lines().any(|candidate| candidate == line), "{line}");
     }
 }
 
 #[test]
 #[ignore = "needs python"]
-fn the_example_answers_as_the_page_says() {
+fn documented_responses_match_the_example() {
     require::python();
     let lab = example();
     let shown = page();
@@ -72,25 +72,25 @@ fn the_example_answers_as_the_page_says() {
     sent.for_each(|line| writeln!(input, "{line}").unwrap());
     drop(input);
     let answered: Ended = adapter.wait_with_output().unwrap().into();
-    let said: Vec<&str> = answered.stdout.lines().collect();
-    assert_eq!(said[1..], expected[1..]);
-    // The version is that of this machine.
-    assert_eq!(without_numbers(said[0]), without_numbers(expected[0]));
+    let output: Vec<&str> = answered.stdout.lines().collect();
+    assert_eq!(output[1..], expected[1..]);
+    // The version depends on the installation.
+    assert_eq!(without_numbers(output[0]), without_numbers(expected[0]));
 }
 
 #[test]
 #[ignore = "needs python"]
-fn a_run_of_the_example_says_what_the_page_says() {
+fn documented_run_matches_the_example() {
     require::python();
     let lab = example();
     let expected = blocks(&page(), "console")[0].clone();
     let (command, expected) = expected.split_once('\n').unwrap();
     let arguments: Vec<&str> = command.strip_prefix("$ labctl ").unwrap().split(' ').collect();
-    let said = lab.ok(&arguments);
-    let said: String = said.lines().filter(|line| line.starts_with("W=")).map(|line| format!("{line}\n")).collect();
-    assert_eq!(without_numbers(&said), without_numbers(expected), "{said}");
-    assert_eq!(said.matches(" 60 ok ").count(), 3, "{said}");
-    // At W = 3 of 3 an acknowledged write is everywhere, though an older one may still arrive after it.
+    let output = lab.ok(&arguments);
+    let output: String = output.lines().filter(|line| line.starts_with("W=")).map(|line| format!("{line}\n")).collect();
+    assert_eq!(without_numbers(&output), without_numbers(expected), "{output}");
+    assert_eq!(output.matches(" 60 ok ").count(), 3, "{output}");
+    // Even at W=3 of 3, an older write can arrive after a newer one, so the verdict is not checked.
     for command in ["validate", "check-consistency", "report"] {
         assert_eq!(lab.run(&[command]).code, Some(0), "{command}");
     }
@@ -98,7 +98,7 @@ fn a_run_of_the_example_says_what_the_page_says() {
 
 #[test]
 #[ignore = "needs python"]
-fn the_error_on_the_page_is_what_a_broken_adapter_ends_with() {
+fn documented_error_matches_a_broken_adapter() {
     require::python();
     let lab = example();
     lab.edit("adapter.py", |code| {

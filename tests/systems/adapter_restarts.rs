@@ -1,18 +1,17 @@
-//! An adapter to nodes whose followers fetch a log from their leader, what they lack after a kill too, and whose leader has
-//! what it acknowledged on disk.
+//! Node restarts behind an adapter. Followers pull a log from the leader, which can persist it on disk.
 
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json};
 
-use crate::adapter_nodes::{CONFIG, START, lab_of};
+use crate::adapter_nodes::{CONFIG, START, lab_with_nodes};
 
-/// A leader is gone for the writes 6 to 8: for as long as the adapter tries again.
+/// The leader is down from write 6 to write 8. The adapter retries during that time.
 const LEADER_IS_KILLED: &str = "[[experiment.mine.fault]]\nat = 6\nnode = \"leader\"\nkind = \"kill\"\nuntil = 8\n";
 
-/// A leader that keeps a log, which its followers fetch from where they are. The next request of a follower acknowledges what
-/// it has got. With KEPT the log is also in a file. A write waits for as many followers as it says, or else as a request said
-/// before, and is refused if nothing was said; the answer tells how many have it.
+/// A node whose followers poll the leader's log. Each poll acknowledges the entries received so far. If `KEPT` is set,
+/// the log is also written to that file. The quorum comes from the write's header or from an earlier request; without
+/// either, the write is rejected. The response contains the acknowledgement count.
 const NODE: &str = r#"
 import http.server, json, os, sys, threading, urllib.request
 log, places, news, told = [], {}, threading.Condition(), {}
@@ -102,32 +101,30 @@ def answer(op, node=None, key=None, value=None, quorum=None, **rest):
     return {}
 "#;
 
-/// A variable that has a node keep its log on disk.
+/// Makes a node persist its log.
 const KEPT: &str = "KEPT = \"kept-{name}\"\n";
 
-/// How nodes start that keep what they have as `restart` says; and a fault.
-fn with(restart: &str, environment: &str, fault: &str) -> Lab {
+fn lab_with(restart: &str, environment: &str, fault: &str) -> Lab {
     let system = format!("dialer = \"follower\"\nordered_log = true\nrestart = \"{restart}\"\n");
     let variables = "ROLE = \"{role}\"\nNAME = \"{name}\"\nLEADER = \"{leader}\"\n";
-    lab_of(&format!("{CONFIG}{system}{START}{variables}{environment}{fault}"), NODE, ADAPTER)
+    lab_with_nodes(&format!("{CONFIG}{system}{START}{variables}{environment}{fault}"), NODE, ADAPTER)
 }
 
-/// Every write that succeeded had been acknowledged by both followers.
 fn assert_acknowledged_by_both(writes: &str) {
     let acks = column(writes, "acks").into_iter().zip(column(writes, "outcome"));
     let acks: Vec<String> = acks.filter(|(_, outcome)| outcome == "ok").map(|(acks, _)| acks).collect();
     assert!(acks.len() > 6 && acks.iter().all(|acks| acks == "2"), "{writes}");
 }
 
-fn done(lab: &Lab) -> Vec<String> {
+fn fault_kinds(lab: &Lab) -> Vec<String> {
     column(&lab.read("data/W2/faults.csv"), "kind")
 }
 
 #[test]
 #[ignore = "needs python"]
-fn proxies_stand_in_front_of_the_leader_where_followers_connect_to_it() {
+fn proxies_delay_followers_that_dial_the_leader() {
     require::python();
-    let lab = with("resync", "", "");
+    let lab = lab_with("resync", "", "");
     let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     let writes = lab.read("data/W2/writes.csv");
@@ -141,30 +138,30 @@ fn proxies_stand_in_front_of_the_leader_where_followers_connect_to_it() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_follower_that_was_killed_fetches_what_it_lacks() {
+fn restarted_follower_fetches_missing_entries() {
     require::python();
-    let lab = with("resync", "", &LEADER_IS_KILLED.replace("leader", "f1"));
+    let lab = lab_with("resync", "", &LEADER_IS_KILLED.replace("leader", "f1"));
     let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert_eq!(done(&lab), ["kill", "restart"]);
+    assert_eq!(fault_kinds(&lab), ["kill", "restart"]);
     assert_eq!(final_values(&lab, 2, "f1"), final_values(&lab, 2, "leader"));
     assert_eq!(final_values(&lab, 2, "f1").len(), 24);
 }
 
 #[test]
 #[ignore = "needs python"]
-fn a_leader_that_was_killed_and_keeps_its_log_on_disk_loses_no_acknowledged_write() {
+fn durable_leader_keeps_acknowledged_writes_across_a_restart() {
     require::python();
-    let lab = with("durable", KEPT, LEADER_IS_KILLED);
+    let lab = lab_with("durable", KEPT, LEADER_IS_KILLED);
     let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert_eq!(done(&lab), ["kill", "restart"]);
+    assert_eq!(fault_kinds(&lab), ["kill", "restart"]);
     let writes = lab.read("data/W2/writes.csv");
     let (leader, outcomes) = (final_values(&lab, 2, "leader"), column(&writes, "outcome"));
     let acknowledged = column(&writes, "key").into_iter().zip(&outcomes).filter(|(_, outcome)| *outcome == "ok");
     let acknowledged: Vec<String> = acknowledged.map(|(key, _)| key).collect();
     assert!(!acknowledged.is_empty() && acknowledged.iter().all(|key| leader.contains_key(key)), "{writes}");
-    // The first are from before the kill.
+    // These writes finished before the kill.
     assert_eq!(outcomes[..2], ["ok", "ok"], "{writes}");
     assert_acknowledged_by_both(&writes);
     assert_eq!(json(&lab, "data/W2/manifest.json")["system"]["capabilities"]["restart"], "durable");
@@ -172,14 +169,14 @@ fn a_leader_that_was_killed_and_keeps_its_log_on_disk_loses_no_acknowledged_writ
 
 #[test]
 #[ignore = "needs python"]
-fn a_leader_that_was_started_again_is_told_its_quorum_again() {
+fn quorum_is_set_again_after_a_leader_restart() {
     require::python();
-    let lab = with("durable", KEPT, LEADER_IS_KILLED);
+    let lab = lab_with("durable", KEPT, LEADER_IS_KILLED);
     lab.edit("experiments.toml", |text| {
         text.replace("\"adapter.py\"]", "\"adapter.py\", \"by_request\"]\nquorum = \"by_request\"")
     });
     let ended = lab.run(&["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert_eq!(done(&lab), ["kill", "restart"]);
+    assert_eq!(fault_kinds(&lab), ["kill", "restart"]);
     assert_acknowledged_by_both(&lab.read("data/W2/writes.csv"));
 }

@@ -1,4 +1,4 @@
-//! Cassandra as local processes: minutes of processor time for each cluster, so there is one.
+//! Cassandra. Starting a cluster costs minutes of CPU time, so there is only one test per backend.
 
 use std::process::Command;
 
@@ -9,7 +9,7 @@ use labctl_test_support::results::{column, json};
 
 use crate::redis::assert_all_delayed;
 
-/// Three replicas beside the coordinator, behind links of 20, 40 and 500 ms.
+/// A coordinator and three more replicas, with delays of 20, 40 and 500 ms.
 const CONFIG: &str = r#"
 schema = 1
 default = "cassandra"
@@ -30,17 +30,17 @@ keys = 4
 
 #[test]
 #[ignore = "needs cassandra"]
-fn a_write_waits_for_the_replicas_of_its_level_and_the_latest_time_stays() {
+fn writes_wait_for_the_consistency_level_and_the_latest_timestamp_wins() {
     require::cassandra();
     let lab = Lab::new(CONFIG);
-    // The second round uses the same nodes, and finds nothing of the first.
+    // The second round reuses the nodes and must find them empty.
     let ended = lab.run(&["run", "all", "--rounds", "2"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert!(!ended.stderr.contains("were not empty"), "{}", ended.stderr);
     for (quorum, delay_ms) in [(1, 20), (3, 500)] {
         let manifest = assert_all_delayed(&lab, quorum, delay_ms, 30, 4);
         assert!(manifest["system"]["version"].as_str().is_some_and(|version| version.contains('.')), "{manifest}");
-        // Each copy has the time of its write, which the coordinator did not change.
+        // Each value keeps the timestamp that the client assigned.
         let dump = json(&lab, &format!("data/W{quorum}/f2.json"));
         let rows = lab.read(&format!("data/W{quorum}/writes.csv"));
         let times = column(&rows, "version");
@@ -48,15 +48,16 @@ fn a_write_waits_for_the_replicas_of_its_level_and_the_latest_time_stays() {
             assert!(times.contains(&time.to_string()), "{key} {time}: {times:?}");
         }
     }
-    // Right after the last acknowledgement at W = 1 the farthest replica lacks what the others have: it alone was asked.
-    let held = |node: &str| json(&lab, &format!("data/W1/at-last-ack/{node}.json"))["store"].clone();
-    assert_eq!(held("f1"), held("leader"));
-    assert_ne!(held("f3"), held("leader"));
+    // At W=1 the farthest replica is still behind at the last acknowledgement, which shows that a dump reads only one
+    // node.
+    let values_on = |node: &str| json(&lab, &format!("data/W1/at-last-ack/{node}.json"))["store"].clone();
+    assert_eq!(values_on("f1"), values_on("leader"));
+    assert_ne!(values_on("f3"), values_on("leader"));
 }
 
 #[test]
 #[ignore = "needs cassandra and docker"]
-fn containers_have_the_configuration_that_processes_have() {
+fn writes_are_delayed_in_containers() {
     require::cassandra();
     require::docker();
     let name = format!("labctl-test-cassandra-{}", std::process::id());
@@ -73,7 +74,7 @@ fn containers_have_the_configuration_that_processes_have() {
 }
 
 #[test]
-fn a_number_of_replicas_that_no_level_means_is_refused() {
+fn quorum_without_a_consistency_level_is_rejected() {
     let config = CONFIG.replace("quorums = [1, 3]", "quorums = [3]").replace("followers = 3", "followers = 7");
     let ended = Lab::new(&config).run(&["validate"]);
     assert_eq!(ended.code, Some(2));

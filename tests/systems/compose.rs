@@ -1,4 +1,4 @@
-//! Redis in containers, from an image that is made of this machine's program.
+//! Redis in containers, using an image built from the installed server.
 
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -9,10 +9,13 @@ use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json};
 
-use crate::faults::{assert_caught_up, assert_counted, checked, done, fault, only_all, over_a_slow_link, wiped};
+use crate::faults::{
+    assert_ack_counts, assert_caught_up, assert_replicas_wiped, fault, fault_events, run_and_check, use_only_w3,
+    use_slow_link,
+};
 use crate::redis::CONFIG;
 
-/// An image of a program of this machine, which goes with the test.
+/// An image of an installed program, removed on drop.
 pub(crate) struct Image(pub(crate) String);
 
 impl Image {
@@ -21,11 +24,11 @@ impl Image {
         Self::build("redis-server")
     }
 
-    /// The image of a program that is installed.
+    /// Builds an image that contains `program`.
     pub(crate) fn build(program: &str) -> Self {
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let name = format!("labctl-test-{program}-{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-        let _one = one_at_a_time();
+        let _guard = lock_images();
         build_image("image-from-binary", &[&name, program]);
         Self(name)
     }
@@ -33,14 +36,14 @@ impl Image {
 
 impl Drop for Image {
     fn drop(&mut self) {
-        let _one = one_at_a_time();
-        // The engine keeps an image that something else uses, and says so.
+        let _guard = lock_images();
+        // Removal fails harmlessly if the image is still in use.
         let _ = Command::new("docker").args(["image", "rm", &self.0]).output();
     }
 }
 
-/// All images of these tests have the same layers: none is removed while another is built from them.
-fn one_at_a_time() -> MutexGuard<'static, ()> {
+/// The images share layers, so none may be removed while another is being built.
+fn lock_images() -> MutexGuard<'static, ()> {
     static LOCK: Mutex<()> = Mutex::new(());
     LOCK.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -50,16 +53,16 @@ fn lab(image: &str, more: &str) -> Lab {
     Lab::new(&format!("{config}{more}[system.redis]\nimage = \"{image}\"\n"))
 }
 
-/// W = 3 alone, with a fault.
-fn broken(image: &Image, what: &str) -> Lab {
-    let lab = lab(&image.0, &fault(what));
-    only_all(&lab);
+/// An experiment at W=3 with one fault.
+fn with_fault(image: &Image, fault_keys: &str) -> Lab {
+    let lab = lab(&image.0, &fault(fault_keys));
+    use_only_w3(&lab);
     lab
 }
 
 #[test]
 #[ignore = "needs docker and redis"]
-fn containers_are_delayed_as_processes_are() {
+fn writes_are_delayed_in_containers() {
     let image = Image::redis();
     let lab = lab(&image.0, "");
     lab.ok(&["run", "all", "--no-report"]);
@@ -74,53 +77,53 @@ fn containers_are_delayed_as_processes_are() {
 
 #[test]
 #[ignore = "needs docker and redis"]
-fn a_replica_in_a_container_that_was_gone_or_cut_off_holds_in_the_end_what_its_leader_holds() {
+fn replica_catches_up_after_each_fault() {
     let image = Image::redis();
-    for (what, expected) in [
+    for (fault_keys, expected) in [
         ("kind = \"kill\"", ["f3 kill SIGKILL", "f3 restart empty"]),
         ("kind = \"stop\"", ["f3 stop SIGTERM", "f3 restart empty"]),
         ("kind = \"pause\"", ["f3 pause ", "f3 resume "]),
         ("kind = \"partition\"\nfrom = \"leader\"", ["f3 partition from leader", "f3 heal from leader"]),
         ("kind = \"partition\"\nfrom = \"all\"", ["f3 partition from all", "f3 heal from all"]),
     ] {
-        // Writes wait for the replica that is gone, so that its return is due during the load. They take long enough for
-        // the engine, which needs a second or so, to break something amid them.
-        let lab = broken(&image, &format!("{what}\nnode = \"f3\"\nat = 8\nuntil = 20"));
-        over_a_slow_link(&lab);
-        let said = checked(&lab);
-        assert_eq!(done(&lab, 3), expected);
-        assert_counted(&lab);
-        assert_caught_up(&lab, &said);
+        // Writes wait for the failed replica, so it recovers during the workload. The slow link gives the engine the
+        // second or so that it needs to inject the fault.
+        let lab = with_fault(&image, &format!("{fault_keys}\nnode = \"f3\"\nat = 8\nuntil = 20"));
+        use_slow_link(&lab);
+        let verdicts = run_and_check(&lab);
+        assert_eq!(fault_events(&lab, 3), expected);
+        assert_ack_counts(&lab);
+        assert_caught_up(&lab, &verdicts);
     }
-    let lab = broken(&image, "kind = \"slow\"\ndelay_ms = 200\nnode = \"f3\"\nat = 0");
-    checked(&lab);
+    let lab = with_fault(&image, "kind = \"slow\"\ndelay_ms = 200\nnode = \"f3\"\nat = 0");
+    run_and_check(&lab);
     let latencies = column(&lab.read("data/W3/writes.csv"), "latency_us");
     assert!(latencies.iter().skip(5).all(|us| us.parse::<u64>().unwrap() >= 230_000), "{latencies:?}");
 }
 
 #[test]
 #[ignore = "needs docker and redis"]
-fn a_leader_in_a_container_that_comes_back_empty_wipes_its_replicas() {
+fn leader_that_restarts_empty_wipes_its_replicas() {
     let image = Image::redis();
     for kind in ["kill", "stop"] {
-        let lab = broken(&image, &format!("kind = \"{kind}\"\nnode = \"leader\"\nat = 12\nuntil = 24"));
-        over_a_slow_link(&lab);
-        wiped(&lab, &format!("leader {kind}"));
+        let lab = with_fault(&image, &format!("kind = \"{kind}\"\nnode = \"leader\"\nat = 12\nuntil = 24"));
+        use_slow_link(&lab);
+        assert_replicas_wiped(&lab, &format!("leader {kind}"));
     }
 }
 
 #[test]
 #[ignore = "needs docker and redis"]
-fn a_leader_in_a_container_that_was_frozen_or_cut_off_goes_on_where_it_was() {
+fn paused_or_isolated_leader_recovers() {
     let image = Image::redis();
-    for (what, expected) in [
+    for (fault_keys, expected) in [
         ("kind = \"pause\"", ["leader pause ", "leader resume "]),
         ("kind = \"partition\"\nfrom = \"all\"", ["leader partition from all", "leader heal from all"]),
     ] {
-        let lab = broken(&image, &format!("{what}\nnode = \"leader\"\nat = 12\nuntil = 24"));
-        over_a_slow_link(&lab);
-        let said = checked(&lab);
-        assert_eq!(done(&lab, 3), expected);
+        let lab = with_fault(&image, &format!("{fault_keys}\nnode = \"leader\"\nat = 12\nuntil = 24"));
+        use_slow_link(&lab);
+        let verdicts = run_and_check(&lab);
+        assert_eq!(fault_events(&lab, 3), expected);
         let writes = lab.read("data/W3/writes.csv");
         let outcomes = column(&writes, "outcome");
         assert!(outcomes.iter().all(|outcome| outcome == "ok" || outcome == "unknown"), "{outcomes:?}");
@@ -129,22 +132,22 @@ fn a_leader_in_a_container_that_was_frozen_or_cut_off_goes_on_where_it_was() {
         for follower in ["f1", "f2", "f3"] {
             assert_eq!(final_values(&lab, 3, follower), final_values(&lab, 3, "leader"), "{follower}");
         }
-        assert!(said.contains("W=3  consistent: all 12 copies match"), "{said}");
+        assert!(verdicts.contains("W=3  consistent: all 12 copies match"), "{verdicts}");
     }
 }
 
 #[test]
 #[ignore = "needs docker and redis"]
-fn an_image_that_is_missing_is_told_in_a_line_and_auto_takes_the_program() {
+fn missing_image_is_reported_and_auto_uses_processes() {
     let _image = Image::redis();
-    let none = "127.0.0.1:1/labctl/none:1";
-    let missing = format!("the image {none} is not on this machine and cannot be pulled");
-    let ended = lab(none, "").run(&["run", "1", "--no-report"]);
+    let unknown_image = "127.0.0.1:1/labctl/none:1";
+    let missing = format!("the image {unknown_image} is not on this machine and cannot be pulled");
+    let ended = lab(unknown_image, "").run(&["run", "1", "--no-report"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     let line = ended.stderr.lines().last().unwrap();
     assert!(line.contains(&missing) && line.contains("[system.redis] image"), "{line}");
 
-    let auto = lab(none, "");
+    let auto = lab(unknown_image, "");
     let ended = auto.run(&["run", "1", "--backend", "auto", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert!(ended.stderr.contains(&format!("experiment redis, backend process: {missing}: ")), "{}", ended.stderr);

@@ -1,14 +1,14 @@
-//! etcd: `etcd` as local processes, and in containers from an image that is made of this machine's program.
+//! etcd as local processes and in containers.
 
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json, render_report};
 
 use crate::compose::Image;
-use crate::faults::{checked, done};
-use crate::refusals::{of_script, run_of, told};
+use crate::faults::{fault_events, run_and_check};
+use crate::refusals::{error_and_log, lab_with_script, run_with_script};
 
-/// Two and four followers behind links of 30 ms.
+/// Clusters of two and four followers with a delay of 30 ms.
 const CONFIG: &str = r#"
 schema = 1
 default = "etcd"
@@ -25,16 +25,16 @@ concurrency = 5
 keys = 4
 "#;
 
-/// Three members whose links are so slow that the load lasts until the fault has ended; each write has a key of its own.
-fn with_fault(what: &str) -> Lab {
-    let lab = Lab::new(&format!("{CONFIG}[[experiment.etcd.fault]]\n{what}\n"));
+/// Three members with enough delay for the workload to outlast the fault. Each key is written once.
+fn with_fault(fault_keys: &str) -> Lab {
+    let lab = Lab::new(&format!("{CONFIG}[[experiment.etcd.fault]]\n{fault_keys}\n"));
     lab.edit("experiments.toml", |text| {
         text.replace("[1, 2]", "[1]").replace("ms = 30 ", "ms = 200 ").replace("keys = 4", "keys = 20")
     });
     lab
 }
 
-/// Asserts what every run behind links of 30 ms shows.
+/// Checks the latency, final values and report of a run of [`CONFIG`].
 fn assert_delayed(lab: &Lab) {
     for (quorum, followers) in [(1, vec!["f1", "f2"]), (2, vec!["f1", "f2", "f3", "f4"])] {
         let writes = lab.read(&format!("data/W{quorum}/writes.csv"));
@@ -51,7 +51,7 @@ fn assert_delayed(lab: &Lab) {
         for follower in followers {
             assert_eq!(final_values(lab, quorum, follower), leader, "W = {quorum}, {follower}");
         }
-        // The number of a key's last write in the dump is that of its acknowledgement.
+        // The highest revision in the dump is the highest acknowledged revision.
         let versions = json(lab, &format!("data/W{quorum}/f1.json"))["versions"].clone();
         let last = versions.as_object().unwrap().values().filter_map(serde_json::Value::as_u64).max();
         let acknowledged = column(&writes, "version").iter().map(|version| version.parse::<u64>().unwrap()).max();
@@ -66,7 +66,7 @@ fn assert_delayed(lab: &Lab) {
 
 #[test]
 #[ignore = "needs etcd"]
-fn a_write_waits_for_the_majority_behind_links_of_one_delay() {
+fn writes_wait_for_a_majority() {
     require::etcd();
     let lab = Lab::new(CONFIG);
     lab.ok(&["run", "all"]);
@@ -77,7 +77,7 @@ fn a_write_waits_for_the_majority_behind_links_of_one_delay() {
 
 #[test]
 #[ignore = "needs docker and etcd"]
-fn members_in_containers_are_delayed_as_processes_are_and_keep_their_data() {
+fn containers_are_delayed_and_keep_their_data() {
     require::etcd();
     let image = Image::build("etcd");
     let in_containers = |lab: &Lab| {
@@ -90,14 +90,14 @@ fn members_in_containers_are_delayed_as_processes_are_and_keep_their_data() {
     assert_delayed(&lab);
     let lab = with_fault("kind = \"kill\"\nnode = \"f2\"\nat = 4\nuntil = 10");
     in_containers(&lab);
-    let said = checked(&lab);
-    assert_eq!(done(&lab, 1), ["f2 kill SIGKILL", "f2 restart with its data"]);
-    assert!(said.contains("W=1  consistent: all 40 copies match"), "{said}");
+    let verdicts = run_and_check(&lab);
+    assert_eq!(fault_events(&lab, 1), ["f2 kill SIGKILL", "f2 restart with its data"]);
+    assert!(verdicts.contains("W=1  consistent: all 40 copies match"), "{verdicts}");
 }
 
 #[test]
 #[ignore = "needs etcd"]
-fn a_follower_that_was_killed_stopped_or_frozen_catches_up() {
+fn follower_catches_up_after_each_fault() {
     require::etcd();
     for (kind, expected) in [
         ("kill", ["f2 kill SIGKILL", "f2 restart with its data"]),
@@ -105,36 +105,36 @@ fn a_follower_that_was_killed_stopped_or_frozen_catches_up() {
         ("pause", ["f2 pause ", "f2 resume "]),
     ] {
         let lab = with_fault(&format!("kind = \"{kind}\"\nnode = \"f2\"\nat = 4\nuntil = 10"));
-        let said = checked(&lab);
-        assert_eq!(done(&lab, 1), expected);
+        let verdicts = run_and_check(&lab);
+        assert_eq!(fault_events(&lab, 1), expected);
         assert_eq!(column(&lab.read("data/W1/writes.csv"), "outcome"), vec!["ok"; 20], "a majority is left");
         assert_eq!(json(&lab, "data/W1/manifest.json")["settled"], true);
-        assert!(said.contains("W=1  consistent: all 40 copies match"), "{said}");
+        assert!(verdicts.contains("W=1  consistent: all 40 copies match"), "{verdicts}");
     }
 }
 
 #[test]
 #[ignore = "needs etcd"]
-fn where_the_leader_dies_another_is_elected_and_the_report_says_so() {
+fn election_after_a_leader_crash_is_reported() {
     require::etcd();
     let lab = with_fault("kind = \"kill\"\nnode = \"leader\"\nat = 5\nuntil = 15");
-    let said = checked(&lab);
-    assert_eq!(done(&lab, 1), ["leader kill SIGKILL", "leader restart with its data"]);
+    let verdicts = run_and_check(&lab);
+    assert_eq!(fault_events(&lab, 1), ["leader kill SIGKILL", "leader restart with its data"]);
     let manifest = json(&lab, "data/W1/manifest.json");
     let elected = manifest["leader_changes"][0]["leader"].as_str().unwrap();
     assert!(elected == "f1" || elected == "f2", "{manifest}");
-    // Writes that were under way have no answer; those that follow go to the next leader.
+    // Writes in flight get no response. Later writes go to the new leader.
     let outcomes = column(&lab.read("data/W1/writes.csv"), "outcome");
     assert!(outcomes.iter().all(|outcome| outcome == "ok" || outcome == "unknown"), "{outcomes:?}");
     assert!(outcomes.iter().skip(10).all(|outcome| outcome == "ok"), "{outcomes:?}");
-    // A write without an answer may be on no member.
-    assert!(said.contains("W=1  consistent: all "), "{said}");
+    // A write with an unknown outcome may not exist, so the number of values varies.
+    assert!(verdicts.contains("W=1  consistent: all "), "{verdicts}");
     let report = render_report(&lab);
     assert!(report.contains(&format!("ms on {elected} was the leader")), "{report}");
 }
 
 #[test]
-fn what_etcd_cannot_do_is_told_with_line_and_column() {
+fn unsupported_settings_are_rejected_with_their_location() {
     let problems = |change: &dyn Fn(&str) -> String| {
         let lab = Lab::new(&change(CONFIG));
         let ended = lab.run(&["validate"]);
@@ -170,7 +170,7 @@ fn what_etcd_cannot_do_is_told_with_line_and_column() {
 }
 
 #[test]
-fn a_program_that_is_missing_or_no_etcd_is_told_before_anything_starts() {
+fn missing_or_wrong_program_is_reported_before_startup() {
     for (program, expected) in
         [("no-such-etcd", "no-such-etcd cannot be started"), ("true", "true is not etcd: --version printed")]
     {
@@ -183,21 +183,21 @@ fn a_program_that_is_missing_or_no_etcd_is_told_before_anything_starts() {
 
 #[test]
 #[ignore = "needs etcd"]
-fn a_member_that_is_too_old_or_refuses_to_start_is_told() {
+fn old_version_and_startup_failure_are_reported() {
     require::etcd();
-    let (line, log) = told(&run_of(CONFIG, "etcd", "echo 'etcd Version: 3.3.27'"));
+    let (line, log) = error_and_log(&run_with_script(CONFIG, "etcd", "echo 'etcd Version: 3.3.27'"));
     assert!(line.contains(" is version 3.3.27, but labctl requires 3.4 or later: install etcd-server"), "{line}");
     assert_eq!(log, "");
     let refuses = "case \"$*\" in --version) exec etcd --version;; esac\necho no room\nexit 4";
-    let (line, log) = told(&run_of(CONFIG, "etcd", refuses));
+    let (line, log) = error_and_log(&run_with_script(CONFIG, "etcd", refuses));
     assert!(line.ends_with("W = 1: leader: it ended before it listened (exit status 4)"), "{line}");
     assert_eq!(log, "    no room");
 }
 
 #[test]
-fn members_get_the_variable_without_which_etcd_refuses_some_architectures() {
-    let says = "case \"$*\" in --version) echo 'etcd Version: 3.4.23'; exit;; esac\necho \"on $ETCD_UNSUPPORTED_ARCH\"\nexit 4";
-    let lab = of_script(CONFIG, "etcd", says);
+fn members_inherit_etcd_unsupported_arch() {
+    let script = "case \"$*\" in --version) echo 'etcd Version: 3.4.23'; exit;; esac\necho \"on $ETCD_UNSUPPORTED_ARCH\"\nexit 4";
+    let lab = lab_with_script(CONFIG, "etcd", script);
     let ended = lab.command(&["run", "1"]).env("ETCD_UNSUPPORTED_ARCH", "arm64").output().unwrap().into();
-    assert_eq!(told(&ended).1, "    on arm64");
+    assert_eq!(error_and_log(&ended).1, "    on arm64");
 }

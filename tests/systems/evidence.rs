@@ -1,4 +1,4 @@
-//! What a run may say of nodes that are not labctl's own: only what their answers show.
+//! Results for third-party nodes must follow only from the responses that labctl observed.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -34,7 +34,7 @@ start_limit_s = 60
 [system.mine.environment]
 "#;
 
-/// A folder with the node in Python, which misbehaves in this way. `None` without Python.
+/// `bad` selects how `node.py` misbehaves.
 fn lab(bad: &str, more: &str) -> Lab {
     require::python();
     let lab = Lab::new(&format!("{CONFIG}BAD = \"{bad}\"\n{more}"));
@@ -50,18 +50,18 @@ fn run(lab: &Lab, code: i32) -> Ended {
 
 #[test]
 #[ignore = "needs python"]
-fn what_an_earlier_run_left_in_a_store_never_passes_for_this_runs() {
+fn values_from_an_earlier_run_are_ignored() {
     let lab = lab("", "FILE = \"{name}.json\"\n");
     let first = run(&lab, 0);
     assert!(first.stdout.contains("  0 of 40 copies wrong"), "{}", first.stdout);
     assert!(!first.stderr.contains("not empty"), "{}", first.stderr);
     let fault = "[[experiment.mine.fault]]\nat = 0\nnode = \"f2\"\nkind = \"partition\"\n";
     lab.edit("experiments.toml", |text| format!("{text}{fault}"));
-    // f2 gets nothing, and holds all keys all the same.
+    // f2 receives no writes, but still has all keys from the first run.
     let second = run(&lab, 0);
     assert!(second.stdout.contains("  20 of 40 copies wrong"), "{}", second.stdout);
-    let told = "W = 1: the nodes were not empty before the first write (entries: leader 20, f1 20, f2 20); what was there is left out";
-    assert!(second.stderr.contains(told), "{}", second.stderr);
+    let expected = "W = 1: the nodes were not empty before the first write (entries: leader 20, f1 20, f2 20); what was there is left out";
+    assert!(second.stderr.contains(expected), "{}", second.stderr);
     let manifest = json(&lab, "data/W1/manifest.json");
     let token = manifest["run_token"].as_str().unwrap();
     assert!(final_values(&lab, 1, "leader").values().all(|value| value.ends_with(token)));
@@ -71,7 +71,7 @@ fn what_an_earlier_run_left_in_a_store_never_passes_for_this_runs() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_follower_that_gets_its_copies_at_the_second_try_is_waited_for() {
+fn run_waits_for_retried_replication() {
     let lab = lab("retries", "");
     let ended = run(&lab, 0);
     assert!(ended.stdout.contains("  0 of 40 copies wrong"), "{}", ended.stdout);
@@ -79,7 +79,7 @@ fn a_follower_that_gets_its_copies_at_the_second_try_is_waited_for() {
 
 #[test]
 #[ignore = "needs python"]
-fn writes_that_all_failed_are_what_the_run_came_to() {
+fn run_without_a_successful_write_reports_the_first_error() {
     let lab = lab("refuses", "");
     let ended = run(&lab, 1);
     let reason = "status 501: <b>no 'PUT' here</b>";
@@ -94,7 +94,7 @@ fn writes_that_all_failed_are_what_the_run_came_to() {
 
 #[test]
 #[ignore = "needs python"]
-fn followers_without_a_path_for_reads_are_not_taken_to_be_empty() {
+fn unreadable_followers_are_not_treated_as_empty() {
     let lab = lab("unread", "[system.mine.dump]\nby = \"reads\"\n");
     let ended = run(&lab, 0);
     assert!(ended.stderr.contains("W = 1: the leader shows what was written, and no follower"), "{}", ended.stderr);
@@ -110,12 +110,12 @@ fn followers_without_a_path_for_reads_are_not_taken_to_be_empty() {
 
 #[test]
 #[ignore = "needs python"]
-fn readers_leave_a_node_that_answers_slowly_to_the_writes() {
+fn pollers_back_off_from_slow_nodes() {
     let lab = lab("", "");
     let slow = "    def do_GET(self):\n        time.sleep(0.01)\n";
     lab.edit("node.py", |text| text.replacen("    def do_GET(self):\n", slow, 1));
     run(&lab, 0);
-    // They would be some hundred a second if the readers took half of the time.
+    // Without backoff, the pollers would send hundreds of requests per second.
     let reading = &json(&lab, "data/W1/manifest.json")["reading"];
     let requests = reading["requests"].as_u64().unwrap();
     assert!(
@@ -126,7 +126,7 @@ fn readers_leave_a_node_that_answers_slowly_to_the_writes() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_node_that_hangs_is_told_with_what_it_printed_and_one_that_listens_elsewhere_with_its_address() {
+fn startup_timeout_shows_the_output_or_the_actual_address() {
     let silent = lab("silent", "");
     silent.edit("experiments.toml", |text| text.replace("start_limit_s = 60", "start_limit_s = 5"));
     let ended = run(&silent, 3);
@@ -139,7 +139,7 @@ fn a_node_that_hangs_is_told_with_what_it_printed_and_one_that_listens_elsewhere
 
 #[test]
 #[ignore = "needs python"]
-fn localhost_is_reached_on_either_address() {
+fn localhost_also_resolves_to_ipv6() {
     require::python();
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("node.py"), NODE).unwrap();
@@ -148,7 +148,7 @@ fn localhost_is_reached_on_either_address() {
         let mut node = std::process::Command::new("python3");
         node.args(["node.py", &port.to_string()]).current_dir(folder.path());
         let node = node.envs([("ROLE", role), ("FOLLOWERS", followers), ("WRITE_QUORUM", "1"), ("HOST", "::1")]);
-        let node = Stopped(node.spawn().unwrap());
+        let node = KillOnDrop(node.spawn().unwrap());
         let deadline = Instant::now() + Duration::from_secs(20);
         while std::net::TcpStream::connect(("::1", port)).is_err() {
             assert!(Instant::now() < deadline, "{role} does not listen");
@@ -156,10 +156,11 @@ fn localhost_is_reached_on_either_address() {
         }
         (node, port)
     };
-    let (_follower, of_follower) = start("follower", "");
-    let (_leader, of_leader) = start("leader", &format!("http://[::1]:{of_follower}"));
-    let urls =
-        format!("urls = {{ leader = \"http://localhost:{of_leader}\", followers = [\"localhost:{of_follower}\"] }}\n");
+    let (_follower, follower_port) = start("follower", "");
+    let (_leader, leader_port) = start("leader", &format!("http://[::1]:{follower_port}"));
+    let urls = format!(
+        "urls = {{ leader = \"http://localhost:{leader_port}\", followers = [\"localhost:{follower_port}\"] }}\n"
+    );
     let config =
         CONFIG.replace("followers = 2\nbackend = \"process\"", "followers = 1").replace("delays = \"proxies\"\n", "");
     let config = config.replace("command = [\"python3\", \"node.py\", \"{port}\"]\nstart_limit_s = 60\n", &urls);
@@ -167,10 +168,10 @@ fn localhost_is_reached_on_either_address() {
     assert!(run(&lab, 0).stdout.contains("W=1  20 ok"));
 }
 
-/// A process that ends with its test.
-struct Stopped(std::process::Child);
+/// A child process that is killed on drop.
+struct KillOnDrop(std::process::Child);
 
-impl Drop for Stopped {
+impl Drop for KillOnDrop {
     fn drop(&mut self) {
         self.0.kill().unwrap();
         self.0.wait().unwrap();

@@ -1,11 +1,11 @@
-//! The leader dies, and a follower takes its place.
+//! Failover after a permanent leader failure, on local processes.
 
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json};
 use serde_json::Value;
 
-/// Twenty writes, each to a key of its own, behind links of a second: what is sent is not there for long.
+/// Twenty writes to distinct keys. The delay of one second keeps replication in flight when the leader fails.
 const CONFIG: &str = r#"
 schema = 1
 default = "failover"
@@ -34,14 +34,14 @@ fn failover(lab: &Lab, quorum: u32) -> Value {
     json(lab, &format!("data/W{quorum}/failover.json"))
 }
 
-/// What the report says of the run at this place.
-fn figures(lab: &Lab, run: usize) -> Value {
+/// The failover metrics of the run with this index.
+fn metrics(lab: &Lab, run: usize) -> Value {
     json(lab, "report/summary.json")["runs"][run]["failover"].clone()
 }
 
-/// An experiment of etcd, whose links are nearer: its members elect after ten times their delay.
-pub(crate) fn of_etcd() -> Lab {
-    let lab = of_database("etcd");
+/// etcd gets a shorter delay, because its election timeout is ten times the delay.
+pub(crate) fn etcd_lab() -> Lab {
+    let lab = database_lab("etcd");
     lab.edit("experiments.toml", |text| {
         let text = text.replace("quorums = [0, 1]\nfollowers = 3", "quorums = [1, 2]").replace("ms = 1000", "ms = 200");
         text.replace("timeout_s = 4", "timeout_s = 30")
@@ -49,17 +49,17 @@ pub(crate) fn of_etcd() -> Lab {
     lab
 }
 
-/// Asserts that a member was elected at both W, that it lacks nothing, and that the load went on.
+/// Asserts for both quorums that a leader was elected, no write was lost, and the workload continued.
 pub(crate) fn assert_elected(lab: &Lab) {
     for quorum in [1, 2] {
         let failover = failover(lab, quorum);
         assert_eq!((&failover["kind"], &failover["error"]), (&"election".into(), &Value::Null), "{failover}");
         assert_eq!(failover["survivors"].as_array().unwrap().len(), 2 * quorum as usize);
-        let figures = figures(lab, quorum as usize - 1);
-        assert_eq!((&figures["lost"]["lower"], &figures["lost"]["upper"]), (&0.into(), &0.into()), "{figures}");
-        assert!(figures["acknowledged"].as_u64() > Some(0) && figures["waiting"].as_u64() > Some(0), "{figures}");
-        // Members wait for a leader that is silent for at least as long as their time limit, two seconds.
-        assert!(figures["promoted_after_ms"].as_f64() >= Some(1_000.0), "{figures}");
+        let metrics = metrics(lab, quorum as usize - 1);
+        assert_eq!((&metrics["lost"]["lower"], &metrics["lost"]["upper"]), (&0.into(), &0.into()), "{metrics}");
+        assert!(metrics["acknowledged"].as_u64() > Some(0) && metrics["waiting"].as_u64() > Some(0), "{metrics}");
+        // Members start an election only after the election timeout of two seconds.
+        assert!(metrics["promoted_after_ms"].as_f64() >= Some(1_000.0), "{metrics}");
         let outcomes = column(&lab.read(&format!("data/W{quorum}/writes.csv")), "outcome");
         assert!(outcomes.iter().skip(15).all(|outcome| outcome == "ok"), "{outcomes:?}");
         let manifest = json(lab, &format!("data/W{quorum}/manifest.json"));
@@ -81,32 +81,32 @@ pub(crate) fn assert_elected(lab: &Lab) {
 
 #[test]
 #[ignore = "needs etcd"]
-fn an_elected_member_has_all_that_was_acknowledged() {
+fn etcd_election_loses_no_acknowledged_write() {
     require::etcd();
-    let lab = of_etcd();
+    let lab = etcd_lab();
     lab.ok(&["run", "all"]);
     assert_elected(&lab);
 }
 
 #[test]
 #[ignore = "needs redis"]
-fn a_promoted_replica_lacks_what_was_acknowledged_at_w_0_and_nothing_at_w_1() {
+fn redis_promotion_loses_writes_only_at_w0() {
     require::redis();
-    let lab = of_database("redis");
-    // The promoted one has no replicas.
+    let lab = database_lab("redis");
+    // The promoted node has no replicas, and must accept a write despite this setting.
     lab.edit("experiments.toml", |text| format!("{text}[system.redis]\nmin_replicas_to_write = 1\n"));
     let ended = lab.run(&["run", "all"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert_lost_at_w_0_alone(&lab);
+    assert_loss_only_at_w0(&lab);
     assert_eq!(lab.run(&["check-consistency"]).code, Some(0));
-    // A record that contradicts the faults is no evidence.
+    // A failover record that contradicts `faults.csv` is rejected.
     lab.edit("data/W1/failover.json", |text| text.replacen("\"died_us\": ", "\"died_us\": 9", 1));
     let checked = lab.run(&["check-consistency"]);
     assert_eq!(checked.code, Some(2));
     assert!(checked.stderr.contains("failover.json: the leader died at 9"), "{}", checked.stderr);
 }
 
-/// A replica is cut off, and has more of the leader's first log than the others have of its second.
+/// f1 is partitioned before the leader restarts. Its offset in the old log exceeds the others' offsets in the new log.
 const STARTED_TWICE: &str = r#"
 schema = 1
 default = "twice"
@@ -144,7 +144,7 @@ appendfsync = "always"
 
 #[test]
 #[ignore = "needs redis"]
-fn a_replica_that_was_cut_off_before_the_leader_came_back_is_not_promoted() {
+fn redis_replica_with_an_obsolete_log_is_not_promoted() {
     require::redis();
     let lab = Lab::new(STARTED_TWICE);
     lab.ok(&["run", "all"]);
@@ -152,28 +152,28 @@ fn a_replica_that_was_cut_off_before_the_leader_came_back_is_not_promoted() {
     let position = |index: usize| failover["survivors"][index]["position"].as_u64();
     assert!(position(0) > position(1) && position(1) > Some(1), "{failover}");
     assert_ne!(failover["chosen"], "f1");
-    let figures = figures(&lab, 0);
-    assert_eq!((&figures["lost"]["upper"], &figures["none_lost_from"]), (&0.into(), &1.into()), "{figures}");
+    let metrics = metrics(&lab, 0);
+    assert_eq!((&metrics["lost"]["upper"], &metrics["none_lost_from"]), (&0.into(), &1.into()), "{metrics}");
 }
 
 #[test]
 #[ignore = "needs postgres"]
-fn a_promoted_standby_lacks_what_was_acknowledged_at_w_0_and_nothing_at_w_1() {
+fn postgres_promotion_loses_writes_only_at_w0() {
     require::postgres();
-    let lab = of_database("postgres");
+    let lab = database_lab("postgres");
     let ended = lab.run_cleanly(&["run", "all"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert_lost_at_w_0_alone(&lab);
+    assert_loss_only_at_w0(&lab);
 }
 
-/// The experiment with a database whose log waits for a slow follower.
-pub(crate) fn of_database(system: &str) -> Lab {
+/// Databases have no replication timeout.
+pub(crate) fn database_lab(system: &str) -> Lab {
     let config = CONFIG.replace("SYSTEM", &format!("system = \"{system}\""));
     Lab::new(&config.replace("replication_timeout_s = 2\n", ""))
 }
 
-/// Asserts that a follower was promoted at both W, and that the report counts what it lacks.
-pub(crate) fn assert_lost_at_w_0_alone(lab: &Lab) {
+/// Asserts that a follower was promoted at both quorums and that writes were lost only at W=0.
+pub(crate) fn assert_loss_only_at_w0(lab: &Lab) {
     for quorum in [0, 1] {
         let failover = failover(lab, quorum);
         assert_eq!((&failover["kind"], &failover["error"]), (&"promotion".into(), &Value::Null), "{failover}");
@@ -184,19 +184,19 @@ pub(crate) fn assert_lost_at_w_0_alone(lab: &Lab) {
         let kept = final_values(lab, quorum, chosen);
         assert!(!kept.contains_key("labctl-failover"), "{kept:?}");
         assert_eq!(serde_json::to_value(&kept).unwrap(), failover["held"]["store"]);
-        let figures = figures(lab, quorum as usize);
+        let metrics = metrics(lab, quorum as usize);
         let acknowledged = column(&lab.read(&format!("data/W{quorum}/writes.csv")), "outcome");
         let acknowledged = acknowledged.iter().filter(|outcome| *outcome == "ok").count();
-        assert_eq!(figures["acknowledged"], acknowledged);
-        let lost = figures["lost_writes"].as_array().unwrap().len();
-        assert_eq!((&figures["lost"]["lower"], &figures["lost"]["upper"]), (&lost.into(), &lost.into()));
+        assert_eq!(metrics["acknowledged"], acknowledged);
+        let lost = metrics["lost_writes"].as_array().unwrap().len();
+        assert_eq!((&metrics["lost"]["lower"], &metrics["lost"]["upper"]), (&lost.into(), &lost.into()));
         if quorum == 0 {
-            // Nothing of what was acknowledged at once had passed the links.
+            // No write had reached a follower when the leader failed.
             assert!(lost > 0 && kept.is_empty(), "{lost} lost, {kept:?}");
         } else {
-            assert!(lost == 0 && acknowledged > 0 && figures["waiting"].as_u64() > Some(0), "{figures}");
+            assert!(lost == 0 && acknowledged > 0 && metrics["waiting"].as_u64() > Some(0), "{metrics}");
         }
-        assert!(figures["leaderless_ms"].as_f64() >= figures["promoted_after_ms"].as_f64());
+        assert!(metrics["leaderless_ms"].as_f64() >= metrics["promoted_after_ms"].as_f64());
     }
     let report = lab.read("report/report.md");
     assert!(report.contains("the promoted follower does not hold: "), "{report}");
@@ -205,26 +205,26 @@ pub(crate) fn assert_lost_at_w_0_alone(lab: &Lab) {
 
 #[test]
 #[ignore = "slow: runs in real time"]
-fn of_the_labs_node_the_most_advanced_follower_is_read() {
-    let lab = of_the_lab();
+fn labnode_failover_reads_the_most_up_to_date_follower() {
+    let lab = labnode_lab();
     lab.ok(&["run", "all"]);
     assert_read_back(&lab);
 }
 
-pub(crate) fn of_the_lab() -> Lab {
+pub(crate) fn labnode_lab() -> Lab {
     Lab::new(&CONFIG.replace("SYSTEM\n", ""))
 }
 
-/// Asserts that the most advanced follower was read at both W, and lacks what was acknowledged at W = 0 alone.
+/// Asserts that the most up-to-date follower was read at both quorums and lacks acknowledged writes only at W=0.
 pub(crate) fn assert_read_back(lab: &Lab) {
     for quorum in [0, 1] {
         let failover = failover(lab, quorum);
         assert_eq!((&failover["kind"], &failover["error"]), (&"read_back".into(), &Value::Null), "{failover}");
         assert!(failover["promoted_us"].is_null() && failover["first_ack_us"].is_null());
-        let figures = figures(lab, quorum as usize);
-        // Over links that keep the order the follower with the newest write has all before.
-        let lost = figures["lost"]["lower"].as_u64().unwrap();
-        assert_eq!(lost > 0, quorum == 0, "{figures}");
+        let metrics = metrics(lab, quorum as usize);
+        // On ordered links, the follower with the newest write also has all earlier writes.
+        let lost = metrics["lost"]["lower"].as_u64().unwrap();
+        assert_eq!(lost > 0, quorum == 0, "{metrics}");
     }
     assert!(lab.read("report/report.md").contains("From W = 1 on none may be lost"));
 }

@@ -1,5 +1,5 @@
-//! Nodes that misbehave as services of a Compose file. What they answer is read as on local processes; how they end, what
-//! they print and what they leave is the engine's matter.
+//! Misbehaving HTTP nodes as Compose services. Unlike local processes, their exit status, logs and cleanup go through
+//! the Docker engine.
 
 use std::fs;
 
@@ -35,11 +35,11 @@ port = 8000
 HOST = "0.0.0.0"
 "#;
 
-/// How a run ends whose nodes misbehave like this. It has to leave no container.
-fn ended(how: &str) -> (Lab, Ended) {
-    let lab = Lab::new(&format!("{CONFIG}BAD = \"{how}\"\n"));
+/// Runs nodes that misbehave as `mode` selects, and asserts that no container remains.
+fn run_misbehaving(mode: &str) -> (Lab, Ended) {
+    let lab = Lab::new(&format!("{CONFIG}BAD = \"{mode}\"\n"));
     fs::write(lab.path("node.py"), include_str!("node.py")).unwrap();
-    if how == "hang" {
+    if mode == "hang" {
         lab.edit("experiments.toml", |text| text.replace("ms = 0 }", "ms = 0 }\nglobal_request_timeout_s = 0.5"));
     }
     let service =
@@ -52,26 +52,26 @@ fn ended(how: &str) -> (Lab, Ended) {
 
 #[test]
 #[ignore = "needs docker and python"]
-fn a_service_that_is_slow_loud_stubborn_or_forks_is_measured_and_leaves_nothing() {
+fn unruly_service_is_measured_and_cleaned_up() {
     build_base_image();
-    for how in ["slow", "noisy", "stubborn", "forks"] {
-        let (lab, ended) = ended(how);
-        assert_eq!(ended.code, Some(0), "{how}: {}", ended.stderr);
-        assert_eq!(column(&lab.read("data/W1/writes.csv"), "outcome"), vec!["ok"; 40], "{how}");
+    for mode in ["slow", "noisy", "stubborn", "forks"] {
+        let (lab, ended) = run_misbehaving(mode);
+        assert_eq!(ended.code, Some(0), "{mode}: {}", ended.stderr);
+        assert_eq!(column(&lab.read("data/W1/writes.csv"), "outcome"), vec!["ok"; 40], "{mode}");
     }
 }
 
 #[test]
 #[ignore = "needs docker and python"]
-fn a_service_that_crashes_hangs_or_answers_nonsense_is_told_in_one_line() {
+fn crashed_hung_or_garbled_service_is_reported() {
     build_base_image();
-    for (how, expected) in [
+    for (mode, expected) in [
         ("crash", "leader: its container is not running (exited)"),
         ("hang", "leader: it runs, but none of the last 20 writes was answered"),
         ("html", "GET /debug/store: status 200: entries = `.store | to_entries[]`: cannot index"),
     ] {
-        let (_, ended) = ended(how);
-        assert_eq!(ended.code, Some(3), "{how}: {}", ended.stderr);
-        assert!(ended.stderr.contains(expected), "{how}: {}", ended.stderr);
+        let (_, ended) = run_misbehaving(mode);
+        assert_eq!(ended.code, Some(3), "{mode}: {}", ended.stderr);
+        assert!(ended.stderr.contains(expected), "{mode}: {}", ended.stderr);
     }
 }

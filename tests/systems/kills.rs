@@ -1,4 +1,4 @@
-//! What a labctl leaves that is killed amid a run of Redis.
+//! Cleanup after labctl is killed during a Redis run.
 
 use std::fs;
 use std::path::Path;
@@ -13,7 +13,7 @@ use crate::redis::CONFIG;
 
 #[test]
 #[ignore = "needs redis"]
-fn nothing_is_left_of_a_labctl_that_was_killed_amid_a_run_once_the_next_has_run() {
+fn down_cleans_up_after_a_killed_run() {
     require::redis();
     let lab = Lab::new(CONFIG);
     let temporary = lab.path("tmp");
@@ -21,8 +21,7 @@ fn nothing_is_left_of_a_labctl_that_was_killed_amid_a_run_once_the_next_has_run(
     assert_nothing_left(&lab, &temporary, &[3, 60, 250, 800, 1_700]);
 }
 
-/// Kills a labctl amid a run at each of these moments, and asserts that the next one leaves nothing of it in its folder for
-/// temporary files.
+/// Kills labctl after each of these delays, and asserts that `labctl down` removes its processes and temporary files.
 pub(crate) fn assert_nothing_left(lab: &Lab, temporary: &Path, moments_ms: &[u64]) {
     for moment_ms in moments_ms {
         let mut command = lab.command(&["run", "all"]);

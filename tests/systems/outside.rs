@@ -1,4 +1,4 @@
-//! What readers see of followers in Python: of some that mislead them, and of a list of messages.
+//! Staleness measured by polling, with misleading followers and with an append log.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::http::NODE;
 use crate::shapes::measured;
 
-/// Three followers behind links of 60 ms, and each key written once.
+/// Three followers with a delay of 60 ms. Each key is written once.
 const CONFIG: &str = r#"
 schema = 1
 default = "mine"
@@ -38,7 +38,7 @@ start = { command = ["python3", "node.py", "{port}"] }
 NAME = "{name}"
 "#;
 
-/// What the followers do to a question for a key: f1 refuses it, f2 answers it from the leader, f3 takes 200 ms.
+/// On a read, f1 returns an error, f2 forwards the request to the leader, and f3 takes 200 ms.
 const MISLEADS: &str = r#"
         name = os.environ["NAME"]
         if name == "f1":
@@ -58,12 +58,12 @@ const MISLEADS: &str = r#"
 
 #[test]
 #[ignore = "needs python"]
-fn followers_that_mislead_readers_are_found_or_leave_bounds() {
+fn misleading_followers_are_detected_or_widen_the_bounds() {
     require::python();
     let lab = Lab::new(CONFIG);
-    let question = "        key = self.path.removeprefix(\"/kv/\")\n";
+    let read_handler = "        key = self.path.removeprefix(\"/kv/\")\n";
     let leader = "if role == \"leader\":\n    open(\"leader.port\", \"w\").write(str(port))\n";
-    let node = NODE.replacen(question, MISLEADS, 1).replacen(
+    let node = NODE.replacen(read_handler, MISLEADS, 1).replacen(
         "if bad == \"slow\":",
         &format!("{leader}if bad == \"slow\":"),
         1,
@@ -74,12 +74,12 @@ fn followers_that_mislead_readers_are_found_or_leave_bounds() {
     let summary: Value = json(&lab, "report/summary.json");
     let outside = &summary["runs"][0]["outside"];
     let early: Vec<&str> =
-        outside["early"].as_array().unwrap().iter().map(|of| of["follower"].as_str().unwrap()).collect();
+        outside["early"].as_array().unwrap().iter().map(|entry| entry["follower"].as_str().unwrap()).collect();
     assert_eq!(early, ["f2"], "{outside}");
-    // Behind a constant delay of 60 ms: some write was seen there sooner, which cannot be.
+    // A write that is visible in less than the constant delay cannot have been replicated.
     assert_eq!((&outside["early"][0]["link_ms"], &outside["early"][0]["chance"]), (&60.0.into(), &0.0.into()));
     assert!(outside["failed_reads"].as_u64().unwrap() > 0);
-    // Only f3 is believed, whose answers take 200 ms.
+    // Only f3's responses are used, and they take 200 ms.
     assert_eq!((&outside["copies"], &outside["resolved"], &outside["hidden"]), (&90.into(), &30.into(), &0.into()));
     assert!(outside["median_width_ms"].as_f64().unwrap() >= 200.0, "{outside}");
     let lag = &summary["runs"][0]["lag"];
@@ -91,14 +91,14 @@ fn followers_that_mislead_readers_are_found_or_leave_bounds() {
 
 #[test]
 #[ignore = "needs python"]
-fn every_message_of_a_list_is_seen_on_every_follower() {
+fn polling_sees_every_log_entry_on_every_follower() {
     let shape = measured("12-append-log");
     for quorum in 1..=3 {
         let reads = shape.read(&format!("data/W{quorum}/reads.csv"));
         let (nodes, writes) = (column(&reads, "node"), column(&reads, "write"));
         for follower in ["f1", "f2", "f3"] {
-            let of_node = nodes.iter().zip(&writes).filter(|(node, write)| *node == follower && !write.is_empty());
-            let seen: BTreeSet<&String> = of_node.map(|(_, write)| write).collect();
+            let node_reads = nodes.iter().zip(&writes).filter(|(node, write)| *node == follower && !write.is_empty());
+            let seen: BTreeSet<&String> = node_reads.map(|(_, write)| write).collect();
             assert_eq!(seen.len(), 20, "W = {quorum}, {follower}");
         }
     }

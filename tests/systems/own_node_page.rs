@@ -1,4 +1,4 @@
-//! docs/your-own-node.md: every command on it is run, and says what the page says.
+//! Runs every command in docs/your-own-node.md and compares its output with the page.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,7 @@ use labctl_test_support::lab::Ended;
 
 use crate::python_node::Student;
 
-/// Where the page turns from local processes to containers.
+/// The heading that separates local processes from containers.
 const IN_CONTAINERS: &str = "\n## In containers\n";
 
 fn page() -> String {
@@ -28,8 +28,8 @@ fn commands(page: &str) -> Vec<(String, Vec<String>)> {
     commands
 }
 
-/// A line with each number as N, and each run of blanks or dashes as one: figures differ from run to run, and the widths of
-/// columns with them.
+/// Replaces each number with `N` and collapses repeated spaces and rules, because measurements and column widths vary
+/// between runs.
 fn masked(line: &str) -> String {
     let mut masked = String::new();
     for c in line.trim().chars() {
@@ -48,19 +48,23 @@ fn numbers_and_widths_are_masked_and_words_are_not() {
     assert_eq!(masked("────"), "─");
 }
 
-/// Runs every command of a part of the page, and holds what it prints against the page.
+/// Runs the commands in one part of the page and checks their output.
 fn follow(part: &str, student: &Student) {
     let commands = commands(part);
     assert!(commands.len() >= 3, "{commands:?}");
     for (command, expected) in commands {
         let ended: Ended = student.command("sh", &["-c", &command]).output().unwrap().into();
-        // The only failure on the page is the rule that is made wrong on purpose.
+        // The page shows one deliberate failure, an incorrect rule.
         let code = if expected.iter().any(|line| line.starts_with("problem: ")) { 2 } else { 0 };
         assert_eq!(ended.code, Some(code), "{command}: {}", ended.stderr);
         let printed: Vec<String> = ended.stdout.lines().map(masked).collect();
         let mut rest = printed.iter();
         for line in expected.iter().filter(|line| *line != "...") {
-            assert!(rest.any(|one| one == line), "{command} does not print, in this order: {line}\n{}", ended.stdout);
+            assert!(
+                rest.any(|actual| actual == line),
+                "{command} does not print, in this order: {line}\n{}",
+                ended.stdout
+            );
         }
     }
     assert!(student.folder.path().join("report/report.html").exists());
@@ -68,14 +72,14 @@ fn follow(part: &str, student: &Student) {
 
 #[test]
 #[ignore = "needs python"]
-fn every_command_on_the_page_says_what_the_page_says() {
+fn guide_works_on_processes() {
     let student = Student::new();
     follow(page().split_once(IN_CONTAINERS).unwrap().0, &student);
 }
 
 #[test]
 #[ignore = "needs docker and python"]
-fn every_command_on_the_page_says_in_containers_what_the_page_says() {
+fn guide_works_in_containers() {
     let student = Student::in_containers();
     follow(page().split_once(IN_CONTAINERS).unwrap().1, &student);
     student.assert_nothing_left();

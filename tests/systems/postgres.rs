@@ -8,13 +8,13 @@ use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json};
 
-use crate::faults::{checked, done};
+use crate::faults::{fault_events, run_and_check};
 use crate::kills::assert_nothing_left;
 use crate::redis::assert_all_delayed;
-use crate::refusals::told;
+use crate::refusals::error_and_log;
 
-/// Three standbys behind links of 10, 20 and 30 ms. A fault at write 8 meets those from write 4 on at the earliest, and these
-/// are fewer than the 20 without an answer that end a run: however long a server takes to come back.
+/// Three standbys with delays of 10, 20 and 30 ms. A fault at write 8 affects at most writes 4 to 22. That is fewer
+/// than the 20 unanswered writes that abort a run, however long the recovery takes.
 pub(crate) const CONFIG: &str = r#"
 schema = 1
 default = "postgres"
@@ -35,10 +35,9 @@ concurrency = 5
 keys = 23
 "#;
 
-/// A folder with the configuration and a fault.
-pub(crate) fn slow_with_fault(what: &str) -> Lab {
-    let lab = Lab::new(&format!("{CONFIG}[[experiment.postgres.fault]]\n{what}\n"));
-    // W = 3 alone, over a link so slow that the load lasts until the fault is in force.
+pub(crate) fn slow_with_fault(fault_keys: &str) -> Lab {
+    let lab = Lab::new(&format!("{CONFIG}[[experiment.postgres.fault]]\n{fault_keys}\n"));
+    // Use W=3 and enough delay for the fault to take effect during the workload.
     lab.edit("experiments.toml", |text| text.replace("[1, 3]", "[3]").replace("ms = 30", "ms = 200"));
     lab
 }
@@ -47,16 +46,16 @@ fn outcomes(lab: &Lab, quorum: u32) -> Vec<String> {
     column(&lab.read(&format!("data/W{quorum}/writes.csv")), "outcome")
 }
 
-/// Asserts that every node holds the same in the end, and the leader every acknowledged write.
-pub(crate) fn assert_nothing_lost(lab: &Lab, said: &str) {
+/// Asserts that all nodes converged and have every acknowledged write.
+pub(crate) fn assert_nothing_lost(lab: &Lab, verdicts: &str) {
     assert_eq!(json(lab, "data/W3/manifest.json")["settled"], true);
     let leader = final_values(lab, 3, "leader");
     for follower in ["f1", "f2", "f3"] {
         assert_eq!(final_values(lab, 3, follower), leader, "{follower}");
     }
-    // Writes that never reached a leader that was gone are nowhere.
+    // Writes sent while the leader was down do not exist, so the number of keys varies.
     let consistent = format!("W=3  consistent: all {} copies match in this run", 3 * leader.len());
-    assert!(said.contains(&consistent), "{said}");
+    assert!(verdicts.contains(&consistent), "{verdicts}");
     let writes = lab.read("data/W3/writes.csv");
     let [keys, values] = ["key", "value"].map(|name| column(&writes, name));
     for ((key, value), outcome) in keys.iter().zip(&values).zip(outcomes(lab, 3)) {
@@ -66,7 +65,7 @@ pub(crate) fn assert_nothing_lost(lab: &Lab, said: &str) {
 
 #[test]
 #[ignore = "needs postgres"]
-fn a_write_takes_as_long_as_the_link_of_the_standby_it_waits_for() {
+fn latency_is_at_least_the_delay_of_the_awaited_standby() {
     require::postgres();
     let lab = Lab::new(CONFIG);
     let run = lab.run_cleanly(&["run", "all"]);
@@ -86,10 +85,10 @@ fn a_write_takes_as_long_as_the_link_of_the_standby_it_waits_for() {
 
 #[test]
 #[ignore = "needs postgres"]
-fn a_commit_that_waits_for_no_standby_is_said_to_be_one() {
+fn asynchronous_commit_is_reported() {
     require::postgres();
     let lab = Lab::new(&format!("{CONFIG}[system.postgres]\nsynchronous_commit = \"off\"\nstorage = \"tmpfs\"\n"));
-    // The nearest standby is so far away that no write can have waited for it.
+    // A write that takes less than this delay cannot have waited for a standby.
     lab.edit("experiments.toml", |text| text.replace("[1, 3]", "[3]").replace("= 10 }", "= 1500 }"));
     lab.edit("experiments.toml", |text| text.replace("ms = 20", "ms = 1500").replace("ms = 30", "ms = 1500"));
     let run = lab.run_cleanly(&["run", "all"]);
@@ -103,7 +102,7 @@ fn a_commit_that_waits_for_no_standby_is_said_to_be_one() {
 
 #[test]
 #[ignore = "needs postgres"]
-fn a_standby_that_was_away_for_a_time_has_everything_in_the_end() {
+fn standby_catches_up_after_each_fault() {
     require::postgres();
     for (fault, expected) in [
         ("kind = \"kill\"", ["f3 kill SIGKILL", "f3 restart with its data"]),
@@ -112,74 +111,77 @@ fn a_standby_that_was_away_for_a_time_has_everything_in_the_end() {
         ("kind = \"partition\"\nfrom = \"leader\"", ["f3 partition from leader", "f3 heal from leader"]),
     ] {
         let lab = slow_with_fault(&format!("{fault}\nnode = \"f3\"\nat = 8\nuntil = 18"));
-        let said = checked(&lab);
-        assert_eq!(done(&lab, 3), expected);
+        let verdicts = run_and_check(&lab);
+        assert_eq!(fault_events(&lab, 3), expected);
         let writes = lab.read("data/W3/writes.csv");
         let errors: Vec<String> = column(&writes, "error").into_iter().filter(|error| !error.is_empty()).collect();
-        // Those that needed it: a commit without its quorum has no answer.
+        // A commit that cannot reach its quorum gets no response.
         assert!(!errors.is_empty() && errors.iter().all(|error| error == "no response within 2 s"), "{errors:?}");
         assert!(outcomes(&lab, 3).iter().all(|outcome| outcome == "ok" || outcome == "unknown"));
-        assert_nothing_lost(&lab, &said);
+        assert_nothing_lost(&lab, &verdicts);
     }
 }
 
 #[test]
 #[ignore = "needs postgres"]
-fn a_leader_that_comes_back_has_every_acknowledged_write() {
+fn restarted_leader_keeps_acknowledged_writes() {
     require::postgres();
     for (kind, signal) in [("kill", "SIGKILL"), ("stop", "SIGINT")] {
         let lab = slow_with_fault(&format!("kind = \"{kind}\"\nnode = \"leader\"\nat = 12\nuntil = 20"));
-        let said = checked(&lab);
-        assert_eq!(done(&lab, 3), [format!("leader {kind} {signal}"), "leader restart with its data".to_owned()]);
+        let verdicts = run_and_check(&lab);
+        assert_eq!(
+            fault_events(&lab, 3),
+            [format!("leader {kind} {signal}"), "leader restart with its data".to_owned()]
+        );
         let outcomes = outcomes(&lab, 3);
         assert!(outcomes.iter().any(|outcome| outcome == "ok"), "{outcomes:?}");
         assert!(outcomes.iter().all(|outcome| outcome == "ok" || outcome == "unknown"), "{outcomes:?}");
-        assert_nothing_lost(&lab, &said);
+        assert_nothing_lost(&lab, &verdicts);
     }
 }
 
 #[test]
 #[ignore = "needs postgres"]
-fn a_leader_that_is_killed_for_good_leaves_every_acknowledged_write_on_a_standby() {
+fn standbys_keep_acknowledged_writes_after_a_leader_failure() {
     require::postgres();
     let lab = slow_with_fault("kind = \"kill\"\nnode = \"leader\"\nat = 12");
-    let said = checked(&lab);
+    let verdicts = run_and_check(&lab);
     assert_eq!(json(&lab, "data/W3/manifest.json")["absent_nodes"][0], "leader");
-    assert!(said.contains("W=3  unknown"), "{said}");
+    assert!(verdicts.contains("W=3  unknown"), "{verdicts}");
     let outcomes = outcomes(&lab, 3);
     assert!(["ok", "unknown"].iter().all(|kind| outcomes.iter().any(|outcome| outcome == kind)), "{outcomes:?}");
     let writes = lab.read("data/W3/writes.csv");
     let [keys, values] = ["key", "value"].map(|name| column(&writes, name));
     for follower in ["f1", "f2", "f3"] {
-        let held = final_values(&lab, 3, follower);
+        let stored = final_values(&lab, 3, follower);
         for ((key, value), outcome) in keys.iter().zip(&values).zip(&outcomes) {
-            assert!(outcome != "ok" || held.get(key) == Some(value), "{follower} lacks {key}");
+            assert!(outcome != "ok" || stored.get(key) == Some(value), "{follower} lacks {key}");
         }
     }
 }
 
 #[test]
 #[ignore = "needs postgres"]
-fn a_standby_that_is_cut_off_for_good_is_not_waited_for() {
+fn run_settles_without_a_permanently_partitioned_standby() {
     require::postgres();
     let lab = slow_with_fault("kind = \"partition\"\nfrom = \"leader\"\nnode = \"f3\"\nat = 15");
-    let said = checked(&lab);
+    let verdicts = run_and_check(&lab);
     assert_eq!(json(&lab, "data/W3/manifest.json")["settled"], true);
     assert_ne!(final_values(&lab, 3, "f3"), final_values(&lab, 3, "f1"));
-    assert!(said.contains("W=3  inconsistent"), "{said}");
+    assert!(verdicts.contains("W=3  inconsistent"), "{verdicts}");
 }
 
 #[test]
 #[ignore = "needs postgres"]
-fn nothing_is_left_of_a_labctl_that_was_killed_once_the_next_has_run() {
+fn down_cleans_up_after_a_killed_run() {
     require::postgres();
     let lab = Lab::new(CONFIG);
     let temporary = lab.temp_dir();
     assert_nothing_left(&lab, &temporary, &[300, 1_200, 2_500, 4_000]);
 }
 
-/// A folder of programs: links to the real ones, and scripts of these lines in the place of some.
-fn replaced(lab: &Lab, scripts: &[(&str, &str)]) -> PathBuf {
+/// Creates a directory of PostgreSQL programs in which `scripts` replace some of the real ones.
+fn replace_programs(lab: &Lab, scripts: &[(&str, &str)]) -> PathBuf {
     let folder = lab.path("programs");
     fs::create_dir_all(&folder).unwrap();
     let real = require::postgres();
@@ -197,60 +199,60 @@ fn replaced(lab: &Lab, scripts: &[(&str, &str)]) -> PathBuf {
     folder
 }
 
-/// The first line of the error of a run with these programs, and the log below it.
-fn refused(scripts: &[(&str, &str)]) -> (String, String) {
+/// Runs with replaced programs, and returns the error line and the log that follows it.
+fn startup_error(scripts: &[(&str, &str)]) -> (String, String) {
     let lab = Lab::new(CONFIG);
-    let folder = replaced(&lab, scripts);
+    let folder = replace_programs(&lab, scripts);
     lab.edit("experiments.toml", |text| format!("{text}[system.postgres]\nprograms = {folder:?}\n"));
-    told(&lab.run_cleanly(&["run", "1"]))
+    error_and_log(&lab.run_cleanly(&["run", "1"]))
 }
 
 #[test]
 #[ignore = "needs postgres"]
-fn programs_that_are_missing_or_too_old_are_told_before_anything_starts() {
+fn missing_or_old_programs_are_reported_before_startup() {
     let advice = "to the directory that contains postgres, initdb, pg_basebackup and pg_isready";
     let lab = Lab::new(&format!("{CONFIG}[system.postgres]\nprograms = \"/no/such\"\n"));
-    let (line, log) = told(&lab.run_cleanly(&["run", "1"]));
+    let (line, log) = error_and_log(&lab.run_cleanly(&["run", "1"]));
     assert!(line.contains("there is no /no/such/postgres: install PostgreSQL") && line.ends_with(advice), "{line}");
     assert_eq!(log, "");
     require::postgres();
-    let (line, _) = refused(&[("postgres", "echo 'postgres (PostgreSQL) 12.22'")]);
+    let (line, _) = startup_error(&[("postgres", "echo 'postgres (PostgreSQL) 12.22'")]);
     assert!(line.contains("postgres is PostgreSQL 12.22, but labctl requires 13 or later: install"), "{line}");
-    let (line, _) = refused(&[("postgres", "echo hello")]);
+    let (line, _) = startup_error(&[("postgres", "echo hello")]);
     assert!(line.contains("postgres is not a PostgreSQL server: --version printed \"hello\": install"), "{line}");
 }
 
 #[test]
 #[ignore = "needs postgres"]
-fn a_server_that_refuses_to_start_is_told_with_the_end_of_its_log() {
+fn startup_failure_shows_the_log() {
     require::postgres();
     let refuses = "case \"$1\" in --single|--version) exec REAL \"$@\";; esac\nexec REAL \"$@\" -c no_such_setting=1";
-    let (line, log) = refused(&[("postgres", refuses)]);
+    let (line, log) = startup_error(&[("postgres", refuses)]);
     assert!(line.ends_with("W = 1: leader: it ended before it listened (exit status 1)"), "{line}");
     assert!(log.contains("unrecognized configuration parameter \"no_such_setting\""), "{log}");
-    let (line, log) = refused(&[("initdb", "echo no room >&2; exit 1")]);
+    let (line, log) = startup_error(&[("initdb", "echo no room >&2; exit 1")]);
     assert!(line.ends_with("W = 1: leader: it ended before it listened (exit status 1)"), "{line}");
     assert_eq!(log, "    no room");
 }
 
 #[test]
 #[ignore = "needs postgres"]
-fn a_password_that_is_wanted_is_told() {
+fn password_requirement_is_reported() {
     require::postgres();
-    let wants = "case \"$1\" in --single|--version) exec REAL \"$@\";; esac\n\
+    let requires_password = "case \"$1\" in --single|--version) exec REAL \"$@\";; esac\n\
         echo 'host all all all password' >hba\necho 'host replication all all password' >>hba\n\
         exec REAL \"$@\" -c hba_file=\"$PWD/hba\"";
-    let (line, log) = refused(&[("postgres", wants)]);
+    let (line, log) = startup_error(&[("postgres", requires_password)]);
     assert!(line.ends_with("W = 1: f1: it ended before it listened (exit status 1)"), "{line}");
     assert!(log.contains("no password supplied"), "{log}");
 }
 
 #[test]
 #[ignore = "needs postgres"]
-fn a_user_whom_this_machine_does_not_have_is_told() {
+fn unknown_run_as_user_is_reported() {
     require::postgres();
     let lab = Lab::new(&format!("{CONFIG}[system.postgres]\nrun_as = \"no-such-user\"\n"));
-    let (line, log) = told(&lab.run_cleanly(&["run", "1"]));
+    let (line, log) = error_and_log(&lab.run_cleanly(&["run", "1"]));
     assert!(line.contains("the nodes do not run as root, and /etc/passwd lists no user no-such-user"), "{line}");
     assert_eq!(log, "");
 }

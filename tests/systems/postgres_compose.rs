@@ -1,4 +1,4 @@
-//! PostgreSQL in containers, from an image that is made of this machine's programs.
+//! PostgreSQL in containers, using an image built from the installed programs.
 
 use std::process::Command;
 
@@ -7,10 +7,10 @@ use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
 use labctl_test_support::results::column;
 
-use crate::faults::{checked, done};
+use crate::faults::{fault_events, run_and_check};
 use crate::postgres::{CONFIG, assert_nothing_lost, slow_with_fault};
 
-/// An image of this machine's programs, which goes with the test.
+/// An image that is removed on drop.
 pub(crate) struct PostgresImage(String);
 
 impl PostgresImage {
@@ -21,7 +21,7 @@ impl PostgresImage {
         Self(name)
     }
 
-    /// The same experiment in containers.
+    /// Switches the experiment to containers of this image.
     pub(crate) fn in_containers(&self, lab: Lab) -> Lab {
         let image = format!("[system.postgres]\nimage = \"{}\"\n", self.0);
         lab.edit("experiments.toml", |text| text.replace("\"process\"", "\"compose\"") + &image);
@@ -31,12 +31,12 @@ impl PostgresImage {
 
 impl Drop for PostgresImage {
     fn drop(&mut self) {
-        // The engine keeps an image that something else uses, and says so.
+        // Removal fails harmlessly if the image is still in use.
         let _ = Command::new("docker").args(["image", "rm", &self.0]).output();
     }
 }
 
-/// The volumes of labctl's projects on the engine that have this in their name.
+/// The volumes whose name contains `part`.
 fn volumes(part: &str) -> String {
     let listed = Command::new("docker").args(["volume", "ls", "--quiet", "--filter", &format!("name={part}")]).output();
     String::from_utf8(listed.unwrap().stdout).unwrap()
@@ -44,7 +44,7 @@ fn volumes(part: &str) -> String {
 
 #[test]
 #[ignore = "needs docker and postgres"]
-fn containers_are_delayed_as_processes_are_and_leave_no_volume() {
+fn containers_are_delayed_and_leave_no_volume() {
     let image = PostgresImage::build("delays");
     let lab = image.in_containers(Lab::new(&CONFIG.replace("experiment.postgres", "experiment.pg-volumes")));
     lab.edit("experiments.toml", |text| text.replace("default = \"postgres\"", "default = \"pg-volumes\""));
@@ -60,7 +60,7 @@ fn containers_are_delayed_as_processes_are_and_leave_no_volume() {
 
 #[test]
 #[ignore = "needs docker and postgres"]
-fn what_broke_in_containers_holds_in_the_end_what_its_leader_holds() {
+fn nodes_converge_after_each_fault() {
     let image = PostgresImage::build("faults");
     for (node, kind, expected) in [
         ("f3", "kill", ["f3 kill SIGKILL", "f3 restart with its data"]),
@@ -70,8 +70,8 @@ fn what_broke_in_containers_holds_in_the_end_what_its_leader_holds() {
     ] {
         let fault = format!("kind = \"{kind}\"\nnode = \"{node}\"\nat = 8\nuntil = 18");
         let lab = image.in_containers(slow_with_fault(&fault));
-        let said = checked(&lab);
-        assert_eq!(done(&lab, 3), expected);
-        assert_nothing_lost(&lab, &said);
+        let verdicts = run_and_check(&lab);
+        assert_eq!(fault_events(&lab, 3), expected);
+        assert_nothing_lost(&lab, &verdicts);
     }
 }

@@ -1,5 +1,5 @@
-//! `examples/python-node`, the node of a student: `labctl init` asks about it on a terminal, and the file that comes of
-//! the answers is run, as local processes and in containers.
+//! Configures `examples/python-node` with the interactive `labctl init`, then runs it as local processes and in
+//! containers.
 
 use std::ffi::OsString;
 use std::fs;
@@ -16,10 +16,10 @@ use tempfile::TempDir;
 use crate::terminal::Terminal;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
-/// An image of this machine's Python.
+/// An image built from the installed Python.
 pub(crate) const BASE: &str = "labctl-test-python";
 
-/// The example in a folder of its own, and the way to `labctl` and Python.
+/// A temporary copy of the example, with a `PATH` that contains labctl and a suitable Python.
 pub(crate) struct Student {
     pub(crate) folder: TempDir,
     path: OsString,
@@ -60,7 +60,7 @@ impl Student {
         fs::read_to_string(self.folder.path().join(name)).unwrap()
     }
 
-    /// Runs two quorums. Each has to settle, the report has to be there, and nothing may be left.
+    /// Runs two quorums and asserts that both settle and are reported.
     fn measure(&self, quorums: [u32; 2], backend: &str) {
         let [first, second] = quorums;
         let ended = self.labctl(&["run", &format!("{first},{second}"), "--backend", backend]);
@@ -69,25 +69,24 @@ impl Student {
             let manifest: Value = serde_json::from_str(&self.read(&format!("data/W{quorum}/manifest.json"))).unwrap();
             assert_eq!((&manifest["settled"], &manifest["backend"]["name"]), (&true.into(), &backend.into()));
             let writes = self.read(&format!("data/W{quorum}/writes.csv"));
-            // Six Pythons on a busy machine may miss the time limit of some writes.
+            // With six Python processes on a busy machine, some writes may time out.
             assert!(writes.lines().count() == 101 && writes.contains(",ok,200,"), "{writes}");
         }
         assert!(self.read("report/report.md").contains("## "));
     }
 
-    /// Asserts that nothing is left on the engine.
     pub(crate) fn assert_nothing_left(&self) {
         assert_nothing_left(&folder_label(self.folder.path()));
     }
 }
 
-/// The folder of a Python that has what the node imports. `None` if none is found.
+/// The directory of a Python installation that has the node's dependencies.
 fn python() -> PathBuf {
     let search = std::env::var_os("PATH").unwrap_or_default();
     let mut folders = std::env::split_paths(&search).chain(["/usr/bin".into()]);
     let imports = |folder: &PathBuf| {
-        let asked = Command::new(folder.join("python3")).args(["-c", "import fastapi, httpx, uvicorn"]).output();
-        asked.is_ok_and(|output| output.status.success())
+        let output = Command::new(folder.join("python3")).args(["-c", "import fastapi, httpx, uvicorn"]).output();
+        output.is_ok_and(|output| output.status.success())
     };
     folders
         .find(imports)
@@ -100,20 +99,20 @@ pub(crate) fn build_base_image() {
     BUILT.get_or_init(|| build_image("image-from-python", &[BASE, "fastapi", "httpx", "uvicorn", "pip"]));
 }
 
-/// What `labctl init` asks, and what is typed; `start` is how the nodes start.
+/// Answers the prompts of `labctl init`. `start` contains the prompts and answers about starting the nodes.
 fn dialogue(student: &Student, start: &[(&str, &str)]) {
     let mut terminal = Terminal::start(student.command(program::labctl(), &["init"]));
     terminal.answer("Name of your system [mine]: ", "");
     start.iter().for_each(|(question, line)| terminal.answer(question, line));
     let rest = [
         ("Number of followers [5]: ", "two"),
-        // It asks again.
+        // Invalid input repeats the prompt.
         ("Number of followers [5]: ", "2"),
-        // Which interface, how it is told W.
+        // The interface, and how W is configured.
         ("Number [1]: ", "1"),
         ("Number [1]: ", ""),
         ("Does its number count the leader too? [no]: ", "n"),
-        // Who delays copies.
+        // The source of the replication delay.
         ("Number [1]: ", ""),
         ("Shortest delay of a copy, in ms [0]: ", ""),
         ("Longest delay of a copy, in ms [1000]: ", "40"),
@@ -128,7 +127,7 @@ fn dialogue(student: &Student, start: &[(&str, &str)]) {
 
 #[test]
 #[ignore = "needs python"]
-fn init_asks_on_a_terminal_and_its_file_is_run_as_local_processes() {
+fn interactive_init_works_for_processes() {
     let student = Student::new();
     dialogue(
         &student,
@@ -142,7 +141,7 @@ fn init_asks_on_a_terminal_and_its_file_is_run_as_local_processes() {
 
 #[test]
 #[ignore = "needs docker and python"]
-fn init_asks_on_a_terminal_and_its_file_is_run_in_containers() {
+fn interactive_init_works_for_containers() {
     let student = Student::in_containers();
     dialogue(
         &student,
@@ -160,7 +159,7 @@ fn init_asks_on_a_terminal_and_its_file_is_run_in_containers() {
 
 #[test]
 #[ignore = "needs docker and python"]
-fn the_examples_own_file_is_run_in_containers() {
+fn example_configuration_runs_in_containers() {
     let student = Student::in_containers();
     let file = "experiments.toml";
     fs::copy(Path::new(ROOT).join("examples/python-node").join(file), student.folder.path().join(file)).unwrap();

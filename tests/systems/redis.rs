@@ -5,7 +5,7 @@ use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json};
 use serde_json::Value;
 
-/// Three replicas behind links of 10, 20 and 30 ms.
+/// Three replicas with delays of 10, 20 and 30 ms.
 pub(crate) const CONFIG: &str = r#"
 schema = 1
 default = "redis"
@@ -24,13 +24,13 @@ concurrency = 5
 keys = 4
 "#;
 
-/// A folder with the configuration and more of it.
-pub(crate) fn with(more: &str) -> Lab {
+/// A lab with `more` appended to [`CONFIG`].
+pub(crate) fn lab_with(more: &str) -> Lab {
     Lab::new(&format!("{CONFIG}{more}"))
 }
 
-/// Asserts that a run of three followers acknowledged all its writes after the delay, has settled, and left its keys alike on
-/// every node. Returns its manifest.
+/// Asserts that every write succeeded and took at least `delay_ms`, and that all three followers converged. Returns the
+/// manifest.
 pub(crate) fn assert_all_delayed(lab: &Lab, quorum: u32, delay_ms: u64, writes: usize, keys: usize) -> Value {
     let rows = lab.read(&format!("data/W{quorum}/writes.csv"));
     assert_eq!(column(&rows, "outcome"), vec!["ok"; writes]);
@@ -60,7 +60,7 @@ fn a_probe_writes_reads_and_dumps() {
 
 #[test]
 #[ignore = "needs redis"]
-fn a_write_takes_as_long_as_the_link_of_the_replica_it_waits_for() {
+fn latency_is_at_least_the_delay_of_the_awaited_replica() {
     require::redis();
     let lab = Lab::new(CONFIG);
     let ended = lab.run(&["run", "all", "--no-report"]);
@@ -77,7 +77,7 @@ fn a_write_takes_as_long_as_the_link_of_the_replica_it_waits_for() {
 }
 
 #[test]
-fn links_of_a_log_are_ordered_and_versions_decide_nothing() {
+fn independent_links_and_version_order_are_rejected() {
     let network = "[experiment.redis.network]\nlink = \"independent\"\norder = \"version\"\n";
     let lab = Lab::new(
         &CONFIG

@@ -1,16 +1,16 @@
-//! Settings of Redis that decide what an acknowledgement means.
+//! Redis settings that affect durability and availability.
 
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json, render_report};
 
-use crate::faults::{checked, done, fault, over_a_slow_link};
-use crate::redis::{CONFIG, with};
+use crate::faults::{fault, fault_events, run_and_check, use_slow_link};
+use crate::redis::{CONFIG, lab_with};
 
-/// W = 3 behind a slow link, each write to a key of its own, with a fault and settings of the servers.
-fn with_settings(what: &str, settings: &str) -> Lab {
-    let lab = with(&format!("{}[system.redis]\n{settings}\n", fault(what)));
-    over_a_slow_link(&lab);
+/// An experiment at W=3 with a slow link, a fault and server settings. Each key is written once.
+fn with_settings(fault_keys: &str, settings: &str) -> Lab {
+    let lab = lab_with(&format!("{}[system.redis]\n{settings}\n", fault(fault_keys)));
+    use_slow_link(&lab);
     lab.edit("experiments.toml", |text| {
         text.replace("keys = 4", "keys = 30").replace("global_request_timeout_s = 1", "global_request_timeout_s = 5")
     });
@@ -19,11 +19,11 @@ fn with_settings(what: &str, settings: &str) -> Lab {
 
 #[test]
 #[ignore = "needs redis"]
-fn a_leader_that_keeps_a_log_of_its_writes_comes_back_with_them() {
+fn appendonly_leader_keeps_its_writes_across_a_restart() {
     require::redis();
     let lab = with_settings("kind = \"kill\"\nnode = \"leader\"\nat = 12\nuntil = 24", "appendonly = true");
-    let said = checked(&lab);
-    assert_eq!(done(&lab, 3), ["leader kill SIGKILL", "leader restart with its data"]);
+    let verdicts = run_and_check(&lab);
+    assert_eq!(fault_events(&lab, 3), ["leader kill SIGKILL", "leader restart with its data"]);
     assert_eq!(json(&lab, "data/W3/manifest.json")["system"]["capabilities"]["restart"], "durable");
     let writes = lab.read("data/W3/writes.csv");
     let leader = final_values(&lab, 3, "leader");
@@ -34,7 +34,7 @@ fn a_leader_that_keeps_a_log_of_its_writes_comes_back_with_them() {
     for follower in ["f1", "f2", "f3"] {
         assert_eq!(final_values(&lab, 3, follower), leader, "{follower}");
     }
-    assert!(!said.contains("on no node any more"), "{said}");
+    assert!(!verdicts.contains("on no node any more"), "{verdicts}");
     let report = render_report(&lab);
     assert!(report.contains("With `appendonly yes` and `appendfsync everysec`"), "{report}");
 }
@@ -44,7 +44,7 @@ fn a_leader_that_keeps_a_log_of_its_writes_comes_back_with_them() {
 fn a_leader_with_too_few_replicas_refuses_writes() {
     require::redis();
     let lab = with_settings("kind = \"kill\"\nnode = \"f3\"\nat = 12", "min_replicas_to_write = 3");
-    checked(&lab);
+    run_and_check(&lab);
     let writes = lab.read("data/W3/writes.csv");
     let outcomes = column(&writes, "outcome");
     assert_eq!(outcomes[0], "ok");
@@ -53,7 +53,7 @@ fn a_leader_with_too_few_replicas_refuses_writes() {
 }
 
 #[test]
-fn wrong_settings_are_told_with_line_and_column() {
+fn invalid_settings_are_rejected() {
     let lab = Lab::new(&format!(
         "{CONFIG}[system.redis]\nappendonly = \"yes\"\nappendfsync = \"never\"\nmin_replicas_to_write = -1\n"
     ));

@@ -1,4 +1,4 @@
-//! Redis where its servers cannot be had or do not work together: one line, exit 3, nothing left.
+//! Redis startup failures. Each must give a one-line error and exit code 3, and leave nothing behind.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -9,18 +9,18 @@ use labctl_test_support::require;
 
 use crate::redis::CONFIG;
 
-/// How a run ends whose servers are a script with these lines.
+/// Runs with a shell script in place of `redis-server`.
 fn run_with(script: &str) -> Ended {
-    run_of(CONFIG, "redis", script)
+    run_with_script(CONFIG, "redis", script)
 }
 
-/// The same of a system with this configuration.
-pub(crate) fn run_of(config: &str, system: &str, script: &str) -> Ended {
-    of_script(config, system, script).run_cleanly(&["run", "1"])
+/// Runs with a shell script in place of the server of `system`.
+pub(crate) fn run_with_script(config: &str, system: &str, script: &str) -> Ended {
+    lab_with_script(config, system, script).run_cleanly(&["run", "1"])
 }
 
-/// A folder with this configuration, in which the servers of a system are a script with these lines.
-pub(crate) fn of_script(config: &str, system: &str, script: &str) -> Lab {
+/// Creates a lab whose server program is a shell script.
+pub(crate) fn lab_with_script(config: &str, system: &str, script: &str) -> Lab {
     let lab = Lab::new(config);
     let program = lab.path("server");
     lab.edit("experiments.toml", |text| format!("{text}[system.{system}]\nprogram = {program:?}\n"));
@@ -29,70 +29,70 @@ pub(crate) fn of_script(config: &str, system: &str, script: &str) -> Lab {
     lab
 }
 
-/// The line that tells an error, and the log below it.
-pub(crate) fn told(ended: &Ended) -> (String, String) {
+/// Asserts exit code 3, and returns the error line and the log that follows it.
+pub(crate) fn error_and_log(ended: &Ended) -> (String, String) {
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    // A test beside this one may have killed a labctl, whose leftovers every later one removes.
-    let is_meant = |line: &&str| !line.ends_with("backend process") && !line.ends_with("had left behind");
-    let lines: Vec<&str> = ended.stderr.lines().filter(is_meant).collect();
+    // labctl may also report that it cleaned up after a concurrent test that killed another labctl.
+    let is_relevant = |line: &&str| !line.ends_with("backend process") && !line.ends_with("had left behind");
+    let lines: Vec<&str> = ended.stderr.lines().filter(is_relevant).collect();
     let (first, log) = lines.split_first().unwrap();
     assert!(log.iter().all(|line| line.starts_with("    ")), "{}", ended.stderr);
     ((*first).to_owned(), log.join("\n"))
 }
 
 #[test]
-fn a_server_that_is_not_there_or_too_old_is_told_before_anything_starts() {
+fn missing_or_old_server_is_reported_before_startup() {
     let lab = Lab::new(&format!("{CONFIG}[system.redis]\nprogram = \"no-such-server\"\n"));
     let advice = ": install redis-server or valkey-server, or set program in [system.redis] to its path";
     for args in [["run", "1"], ["up", "1"]] {
-        let (line, log) = told(&lab.run_cleanly(&args));
+        let (line, log) = error_and_log(&lab.run_cleanly(&args));
         assert!(line.contains("no-such-server cannot be started: No such file") && line.ends_with(advice), "{line}");
         assert_eq!(log, "");
     }
-    let (line, log) = told(&run_with("echo 'Redis server v=4.0.9 sha=0'"));
+    let (line, log) = error_and_log(&run_with("echo 'Redis server v=4.0.9 sha=0'"));
     assert!(line.contains(" is version 4.0.9, but labctl requires 5 or later") && line.ends_with(advice), "{line}");
     assert_eq!(log, "");
-    let (line, log) = told(&run_with("echo hello"));
+    let (line, log) = error_and_log(&run_with("echo hello"));
     assert!(line.contains("is not a Redis server: --version printed \"hello\"") && line.ends_with(advice), "{line}");
     assert_eq!(log, "");
 }
 
 #[test]
 #[ignore = "needs redis"]
-fn a_server_that_dies_at_its_start_is_told_with_the_end_of_its_log() {
+fn startup_failure_shows_the_log() {
     require::redis();
-    let (line, log) = told(&run_with("exec redis-server \"$@\" --no-such-setting 1"));
+    let (line, log) = error_and_log(&run_with("exec redis-server \"$@\" --no-such-setting 1"));
     assert!(line.ends_with("W = 1: leader: it ended before it listened (exit status 1)"), "{line}");
     assert!(log.contains("no-such-setting"), "{log}");
 }
 
 #[test]
 #[ignore = "needs redis"]
-fn a_replica_that_refuses_to_start_is_told() {
+fn replica_startup_failure_is_reported() {
     require::redis();
     let replica = "case \"$*\" in *--replicaof*) echo I am no replica; exit 4;; esac\nexec redis-server \"$@\"";
-    let (line, log) = told(&run_with(replica));
+    let (line, log) = error_and_log(&run_with(replica));
     assert!(line.ends_with("W = 1: f1: it ended before it listened (exit status 4)"), "{line}");
     assert_eq!(log, "    I am no replica");
 }
 
 #[test]
 #[ignore = "needs redis"]
-fn a_replica_that_never_comes_online_is_told() {
+fn replica_that_never_connects_is_reported() {
     require::redis();
     let elsewhere = "case \"$*\" in *--replicaof*) exec redis-server \"$@\" --replicaof 127.0.0.1 1;; esac\nexec redis-server \"$@\"";
-    let (line, log) = told(&run_with(elsewhere));
+    let (line, log) = error_and_log(&run_with(elsewhere));
     assert!(line.contains("W = 1: f1: INFO replication: the replica has not finished"), "{line}");
     assert!(log.contains("Connection refused"), "{log}");
 }
 
 #[test]
 #[ignore = "needs redis"]
-fn a_password_that_is_wanted_is_told() {
+fn password_requirement_is_reported() {
     require::redis();
     let begun = Instant::now();
-    let (line, _) = told(&run_with("exec redis-server \"$@\" --requirepass x"));
-    // Not after the time that a server has to get ready.
+    let (line, _) = error_and_log(&run_with("exec redis-server \"$@\" --requirepass x"));
+    // The error must not wait for the readiness timeout of 30 s.
     assert!(begun.elapsed() < Duration::from_secs(25), "{:?}", begun.elapsed());
     assert!(line.contains("W = 1: leader: PING: the server requires a password"), "{line}");
     assert!(line.ends_with("use an image or program that sets none"), "{line}");
@@ -100,15 +100,15 @@ fn a_password_that_is_wanted_is_told() {
 
 #[test]
 #[ignore = "slow: waits for a timeout"]
-fn a_program_that_never_says_its_version_is_ended_and_told() {
-    let (line, _) = told(&run_with("sleep 600"));
+fn version_check_times_out() {
+    let (line, _) = error_and_log(&run_with("sleep 600"));
     assert!(line.contains(" --version did not exit within 10 s: install redis-server"), "{line}");
 }
 
 #[test]
 #[ignore = "needs redis"]
-fn a_port_that_is_taken_is_told() {
+fn port_in_use_is_reported() {
     require::redis();
-    let (line, _) = told(&Lab::new(CONFIG).up_on_taken_port().0);
+    let (line, _) = error_and_log(&Lab::new(CONFIG).up_on_taken_port().0);
     assert!(line.contains("a port is taken; `labctl down` stops an earlier cluster"), "{line}");
 }

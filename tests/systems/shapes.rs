@@ -1,4 +1,4 @@
-//! The labs in `examples/shapes`, each with nothing but its experiments.toml: three quorums, and a report.
+//! Runs each node design in `examples/shapes` with its own experiments.toml.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ const SHAPES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/shapes");
 const WRITES: usize = 20;
 const FOLLOWERS: [&str; 3] = ["f1", "f2", "f3"];
 
-/// A shape in a fresh folder outside the checkout.
+/// A temporary copy of one example.
 pub(crate) struct Shape {
     folder: TempDir,
     name: &'static str,
@@ -42,7 +42,7 @@ impl Shape {
         Command::new(program::labctl()).args(args).current_dir(self.path("")).output().unwrap().into()
     }
 
-    /// Runs its three quorums. All writes have to be acknowledged, and the report has to be there.
+    /// Runs three quorums and asserts that all writes succeed and are reported.
     fn measure(&self) {
         let ended = self.labctl(&["run", "all", "--backend", "process"]);
         assert_eq!(ended.code, Some(0), "{}", ended.stderr);
@@ -55,7 +55,7 @@ impl Shape {
         assert!(self.read("report/report.md").contains("## "));
     }
 
-    /// Each key was written four times, and its writes have the versions 1 to 4.
+    /// Asserts that the four writes of each key have versions 1 to 4.
     fn assert_counts_each_key(&self) {
         for quorum in 1..=3 {
             let writes = self.read(&format!("data/W{quorum}/writes.csv"));
@@ -73,14 +73,13 @@ impl Shape {
         column(&writes, "latency_us").iter().map(|latency| latency.parse().unwrap()).collect()
     }
 
-    /// How many entries a node held once the run had settled.
+    /// The number of entries on a node after replication finished.
     fn entries(&self, quorum: u32, node: &str) -> usize {
         let dump: Value = serde_json::from_str(&self.read(&format!("data/W{quorum}/{node}.json"))).unwrap();
         dump["store"].as_object().unwrap().len()
     }
 }
 
-/// Runs a shape where there is Python.
 pub(crate) fn measured(name: &'static str) -> Shape {
     require::python();
     let shape = Shape::new(name);
@@ -100,21 +99,21 @@ fn every_shape_has_a_test() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_quorum_that_is_capped() {
+fn capped_quorum() {
     let shape = measured("01-capped-quorum");
     FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
-    // One more than there are followers, which experiments.toml cannot say: the node takes it for three.
+    // The node silently caps W=4 at its three followers. Only the command line accepts such a quorum.
     let capped = shape.labctl(&["run", "4", "--backend", "process"]);
     assert_eq!(capped.code, Some(0), "{}", capped.stderr);
     assert_eq!(column(&shape.read("data/W4/writes.csv"), "outcome"), ["ok"; WRITES]);
-    let told = "20 writes were acknowledged, though 3 followers can never acknowledge one 4 times";
-    assert!(capped.stderr.contains(told), "{}", capped.stderr);
+    let reported = "20 writes were acknowledged, though 3 followers can never acknowledge one 4 times";
+    assert!(capped.stderr.contains(reported), "{}", capped.stderr);
     assert!(shape.read("report/report.md").contains("though 20 writes were acknowledged"));
 }
 
 #[test]
 #[ignore = "needs python"]
-fn a_quorum_that_is_set_by_a_request_and_copies_that_are_cancelled() {
+fn quorum_by_request_with_cancelled_replication() {
     let shape = measured("02-quorum-by-request");
     // At W = 3 nothing is left to cancel.
     FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
@@ -122,28 +121,28 @@ fn a_quorum_that_is_set_by_a_request_and_copies_that_are_cancelled() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_quorum_that_counts_the_leader() {
+fn quorum_that_counts_the_leader() {
     let shape = measured("03-counts-the-leader");
-    // It is told 4 at W = 3, and waits for all three followers.
+    // At W=3 the node is configured with 4 and waits for all three followers.
     FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
 }
 
 #[test]
 #[ignore = "needs python"]
-fn versions_of_each_key_and_a_reset() {
+fn per_key_versions_and_reset() {
     let shape = measured("04-versions-and-reset");
     shape.assert_counts_each_key();
 }
 
 #[test]
 #[ignore = "needs python"]
-fn writes_that_are_all_answered_with_200() {
+fn status_200_for_every_write() {
     measured("05-always-200");
 }
 
 #[test]
 #[ignore = "needs python"]
-fn answers_in_prose_and_followers_alone_that_tell_what_they_hold() {
+fn plain_text_responses() {
     let shape = measured("06-prose");
     assert_eq!(shape.entries(1, "leader"), 5);
 }
@@ -152,7 +151,7 @@ fn answers_in_prose_and_followers_alone_that_tell_what_they_hold() {
 #[ignore = "needs python"]
 fn delays_in_seconds_and_partial_success() {
     let shape = measured("07-partial-success");
-    // 40 ms, and not 40 s.
+    // The delay must be interpreted as 40 ms, not 40 s.
     assert!(shape.latencies_us(3).iter().all(|latency| *latency < 5_000_000));
 }
 
@@ -165,77 +164,77 @@ fn delays_in_seconds_and_partial_failure() {
 
 #[test]
 #[ignore = "needs python"]
-fn a_quorum_in_each_write() {
+fn quorum_per_write() {
     measured("09-quorum-per-write");
 }
 
 #[test]
 #[ignore = "needs python"]
-fn one_delay_a_follower_that_never_changes() {
+fn fixed_delay_per_follower() {
     let shape = measured("10-fixed-delay");
-    for (quorum, least_us) in [(1, 10_000), (2, 20_000), (3, 30_000)] {
-        assert!(shape.latencies_us(quorum).iter().all(|latency| *latency >= least_us), "W = {quorum}");
+    for (quorum, min_us) in [(1, 10_000), (2, 20_000), (3, 30_000)] {
+        assert!(shape.latencies_us(quorum).iter().all(|latency| *latency >= min_us), "W = {quorum}");
     }
 }
 
 #[test]
 #[ignore = "needs python"]
-fn one_follower_after_the_other_and_no_dump() {
+fn sequential_replication_without_a_dump() {
     let shape = measured("11-one-after-the-other");
     for quorum in 1..=3 {
-        let least_us = 200_000 * u64::from(quorum);
-        assert!(shape.latencies_us(quorum).iter().all(|latency| *latency >= least_us), "W = {quorum}");
-        let held = FOLLOWERS.map(|follower| shape.entries(quorum, follower));
+        let min_us = 200_000 * u64::from(quorum);
+        assert!(shape.latencies_us(quorum).iter().all(|latency| *latency >= min_us), "W = {quorum}");
+        let counts = FOLLOWERS.map(|follower| shape.entries(quorum, follower));
         let expected = [1, 2, 3].map(|follower| if follower <= quorum { 5 } else { 0 });
-        assert_eq!(held, expected, "W = {quorum}: the others never get it");
+        assert_eq!(counts, expected, "W = {quorum}: the others never get it");
     }
 }
 
 #[test]
 #[ignore = "needs python"]
-fn an_append_log_whose_order_is_the_state() {
+fn append_log() {
     let shape = measured("12-append-log");
     ["leader", "f1", "f2", "f3"].iter().for_each(|node| assert_eq!(shape.entries(3, node), WRITES, "{node}"));
 }
 
 #[test]
 #[ignore = "needs python"]
-fn a_probe_of_a_sound_mapping_ends_with_0_and_of_a_wrong_one_names_the_rule_and_its_place() {
+fn probe_accepts_a_correct_mapping_and_locates_a_wrong_rule() {
     require::python();
     let shape = Shape::new("05-always-200");
-    let sound = shape.labctl(&["probe", "always-200", "--backend", "process"]);
-    assert_eq!(sound.code, Some(0), "{}{}", sound.stdout, sound.stderr);
+    let correct = shape.labctl(&["probe", "always-200", "--backend", "process"]);
+    assert_eq!(correct.code, Some(0), "{}{}", correct.stdout, correct.stderr);
     assert!(
-        sound.stdout.contains("  matched  write.ok      .success -> true  (experiments.toml:39:6)"),
+        correct.stdout.contains("  matched  write.ok      .success -> true  (experiments.toml:39:6)"),
         "{}",
-        sound.stdout
+        correct.stdout
     );
-    assert!(sound.stdout.ends_with("every answer is as the mapping says: labctl can measure this system\n"));
+    assert!(correct.stdout.ends_with("every answer is as the mapping says: labctl can measure this system\n"));
     let file = shape.path("experiments.toml");
     fs::write(&file, shape.read("experiments.toml").replace("\".success\"", "\".sucess\"")).unwrap();
     let wrong = shape.labctl(&["probe", "always-200", "--backend", "process", "--format", "json"]);
     assert_eq!(wrong.code, Some(2), "{}{}", wrong.stdout, wrong.stderr);
-    let told: Value = serde_json::from_str(&wrong.stdout).unwrap();
-    let rule = &told["steps"][0]["rules"][1];
+    let reported: Value = serde_json::from_str(&wrong.stdout).unwrap();
+    let rule = &reported["steps"][0]["rules"][1];
     assert_eq!((&rule["key"], &rule["matched"]), (&"write.ok".into(), &false.into()), "{rule}");
     assert_eq!(rule["place"], "experiments.toml:39:6");
     assert!(rule["gave"].as_str().unwrap().contains("null"), "{rule}");
-    assert_eq!(told["problems"].as_array().unwrap().len(), 1, "{told}");
+    assert_eq!(reported["problems"].as_array().unwrap().len(), 1, "{reported}");
 }
 
 #[test]
 #[ignore = "needs python"]
-fn a_probe_accepts_versions_that_count_each_key_and_finds_one_that_never_grows() {
+fn probe_accepts_per_key_versions_and_rejects_constant_ones() {
     require::python();
     let shape = Shape::new("04-versions-and-reset");
     let probe = || shape.labctl(&["probe", "versions-and-reset", "--backend", "process"]);
-    let sound = probe();
-    assert_eq!(sound.code, Some(0), "{}{}", sound.stdout, sound.stderr);
+    let correct = probe();
+    assert_eq!(correct.code, Some(0), "{}{}", correct.stdout, correct.stderr);
     let file = shape.path("experiments.toml");
     let text = shape.read("experiments.toml").replacen("version = \".version\"", "version = \"7\"", 1);
     fs::write(&file, text).unwrap();
     let wrong = probe();
     assert_eq!(wrong.code, Some(2), "{}", wrong.stderr);
-    let told = "problem: write.version: at probe-b version 7 came after version 7, and a version has to grow";
-    assert!(wrong.stdout.contains(told), "{}", wrong.stdout);
+    let reported = "problem: write.version: at probe-b version 7 came after version 7, and a version has to grow";
+    assert!(wrong.stdout.contains(reported), "{}", wrong.stdout);
 }

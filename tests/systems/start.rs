@@ -1,5 +1,5 @@
-//! How the nodes of somebody else's system start: as services of their own Compose file, and where they run already.
-//! The nodes are the lab's own, of which labctl knows nothing here.
+//! Third-party nodes that run as services of the user's Compose file, or that are already running. labnode serves as
+//! the black-box node.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -14,7 +14,7 @@ use labctl_test_support::results::{column, json};
 
 const IMAGE: &str = "labctl-test-start";
 
-/// Two followers, and delays that a proxy or the node itself may bring about.
+/// Two followers with a delay of 20 ms, injected by a proxy or by the node.
 const CONFIG: &str = r#"
 schema = 1
 default = "mine"
@@ -33,7 +33,7 @@ preset = "lab"
 settle_quiet_s = 0.2
 "#;
 
-/// The nodes as services, beside one that is none; all with what a second cluster could not share.
+/// Three nodes and an unrelated service. Their fixed names and ports would collide between clusters.
 const COMPOSE: &str = r#"
 services:
   main:
@@ -55,7 +55,6 @@ services:
     ports: ["8090:80"]
 "#;
 
-/// The services.
 const SERVICES: &str =
     "compose = { file = \"lab.yml\", leader = \"main\", followers = \"copy-{index}\", port = 8000 }\n";
 
@@ -65,7 +64,7 @@ fn build_base_image() {
     BUILT.get_or_init(|| build_image("image-from-binary", &[IMAGE, program::labctl()]));
 }
 
-/// A lab whose files are in a folder of their own, and not in the one in which labctl runs.
+/// Puts the user's files in a subdirectory of labctl's working directory.
 fn lab(system: &str, compose: &str) -> Lab {
     let lab = Lab::new("");
     fs::create_dir(lab.path("theirs")).unwrap();
@@ -78,21 +77,21 @@ fn run(lab: &Lab, arguments: &[&str]) -> Ended {
     lab.run_cleanly(&[&["--config", "theirs/experiments.toml"], arguments].concat())
 }
 
-/// The line that says why a run did not come about.
-fn refusal(lab: &Lab, arguments: &[&str]) -> String {
+/// Asserts exit code 3 and returns the one-line error.
+fn run_error(lab: &Lab, arguments: &[&str]) -> String {
     let ended = run(lab, arguments);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    // Without what is told while an image is built, and of a network that Docker 20.10 takes to be in use.
-    let is_told_meanwhile = |line: &str| {
+    // Ignore build progress and the warning about networks that Docker 20.10 fails to remove.
+    let is_progress = |line: &str| {
         line.contains(", backend ") || line.ends_with(" s so far)") || line.starts_with(" WARN an empty network ")
     };
-    let said = ended.stderr.lines().filter(|line| !is_told_meanwhile(line) && !line.starts_with("    "));
-    let lines: Vec<&str> = said.collect();
+    let relevant = ended.stderr.lines().filter(|line| !is_progress(line) && !line.starts_with("    "));
+    let lines: Vec<&str> = relevant.collect();
     assert_eq!(lines.len(), 1, "{}", ended.stderr);
     lines[0].to_owned()
 }
 
-/// The latencies of a run's writes, all of which succeeded, in milliseconds.
+/// Asserts that all writes succeeded and returns their latencies.
 fn latencies_ms(lab: &Lab) -> Vec<f64> {
     let writes = lab.read("data/W2/writes.csv");
     assert_eq!(column(&writes, "outcome"), vec!["ok"; 10]);
@@ -101,9 +100,9 @@ fn latencies_ms(lab: &Lab) -> Vec<f64> {
 
 #[test]
 #[ignore = "needs docker"]
-fn services_of_a_users_compose_file_are_measured_with_proxies_between_them() {
+fn compose_services_are_measured_through_proxies() {
     build_base_image();
-    // The nodes have no delay of their own: the preset's variables are taken back.
+    // Override the preset's variables so that the nodes add no delay themselves.
     let system = format!(
         "delays = \"proxies\"\n[system.mine.start]\n{SERVICES}[system.mine.environment]\nMIN_DELAY_MS = \"0\"\nMAX_DELAY_MS = \"0\"\n"
     );
@@ -123,53 +122,54 @@ fn services_of_a_users_compose_file_are_measured_with_proxies_between_them() {
 
 #[test]
 #[ignore = "needs docker"]
-fn a_service_that_was_killed_is_found_again_where_it_listens_then() {
+fn restarted_service_is_found_on_its_new_port() {
     build_base_image();
-    // Writes need both followers, and take long enough for the engine, which needs a second or so, to break something amid them.
+    // Writes need both followers. The long delay gives the engine time to inject the fault during the workload.
     let fault = "[[experiment.mine.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 2\nuntil = 4\n";
     let lab = lab(&format!("[system.mine.start]\n{SERVICES}{fault}"), COMPOSE);
     lab.edit("theirs/experiments.toml", |text| text.replace("ms = 20 }", "ms = 1500 }"));
     let ended = run(&lab, &["run", "all", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert_eq!(column(&lab.read("data/W2/faults.csv"), "kind"), ["kill", "restart"]);
-    // The engine has published its port anew, and what it got since is in its dump.
-    let held = json(&lab, "data/W2/f1.json");
+    // The restarted container has a new published port. Its dump contains the writes since the restart.
+    let dump = json(&lab, "data/W2/f1.json");
     let last = column(&lab.read("data/W2/writes.csv"), "outcome").pop();
-    let value = held["store"]["k9"].as_str().unwrap_or_default();
-    assert!(last.as_deref() == Some("ok") && value.starts_with("v9"), "{held}");
+    let value = dump["store"]["k9"].as_str().unwrap_or_default();
+    assert!(last.as_deref() == Some("ok") && value.starts_with("v9"), "{dump}");
 }
 
 #[test]
 #[ignore = "needs docker"]
-fn what_keeps_services_from_starting_is_one_line() {
+fn services_that_fail_to_start_give_a_one_line_error() {
     build_base_image();
     let start = format!("[system.mine.start]\nstart_limit_s = 120\n{SERVICES}");
-    let names = refusal(&lab(&start.replace("main", "leader"), COMPOSE), &["run", "all"]);
+    let names = run_error(&lab(&start.replace("main", "leader"), COMPOSE), &["run", "all"]);
     let expected =
         "has no service leader, which [system.mine.start] compose names; its services are copy-1, copy-2, main, ui";
     assert!(names.contains("theirs/lab.yml ") && names.ends_with(expected), "{names}");
-    // Long before the limit.
+    // The error must not wait for the startup timeout.
     let started = Instant::now();
-    let ends = refusal(&lab(&start, &COMPOSE.replacen("labctl, node", "labctl, no-such-command", 1)), &["run", "all"]);
+    let ends =
+        run_error(&lab(&start, &COMPOSE.replacen("labctl, node", "labctl, no-such-command", 1)), &["run", "all"]);
     assert!(ends.contains("leader: its container is not running (exited)"), "{ends}");
     assert!(started.elapsed() < Duration::from_secs(100), "{:?}", started.elapsed());
     let elsewhere = "[system.mine.environment]\nLISTEN_ADDR = \"0.0.0.0:7000\"\n";
     let elsewhere = lab(&format!("{}{elsewhere}", start.replace("120", "2")), COMPOSE);
-    let silent = refusal(&elsewhere, &["run", "all"]);
+    let silent = run_error(&elsewhere, &["run", "all"]);
     assert!(silent.contains("leader: "), "{silent}");
-    let command = refusal_of_validate(&lab(&start, COMPOSE), "backend = \"process\"");
+    let command = validation_error(&lab(&start, COMPOSE), "backend = \"process\"");
     assert!(command.contains("add command = [...], which runs one node, to [system.mine.start]"), "{command}");
 }
 
-/// What `validate` says of an experiment with one more line.
-fn refusal_of_validate(lab: &Lab, line: &str) -> String {
+/// Adds `line` to the experiment and returns the error from `validate`.
+fn validation_error(lab: &Lab, line: &str) -> String {
     lab.edit("theirs/experiments.toml", |text| text.replace("followers = 2\n", &format!("followers = 2\n{line}\n")));
     let ended = run(lab, &["validate"]);
     assert_eq!(ended.code, Some(2), "{}", ended.stderr);
     ended.stderr
 }
 
-/// A node that somebody else has started, and where it listens.
+/// A node that labctl did not start, and its address.
 struct Running(Child, String);
 
 impl Running {
@@ -191,7 +191,7 @@ impl Drop for Running {
 }
 
 #[test]
-fn nodes_that_run_already_are_measured_and_left_alone() {
+fn running_nodes_are_measured_and_left_running() {
     let mut followers = [0, 1].map(|_| Running::start(&[("ROLE", "follower")]));
     let list = format!("http://{},http://{}", followers[0].1, followers[1].1);
     let delay = [("MIN_DELAY_MS", "20"), ("MAX_DELAY_MS", "20")];
@@ -217,7 +217,7 @@ fn nodes_that_run_already_are_measured_and_left_alone() {
     let several = run(&lab, &["run", "1,2", "--no-report"]);
     assert_eq!(several.code, Some(2), "{}", several.stderr);
     assert!(several.stderr.contains("quorums must have one value, not 2"), "{}", several.stderr);
-    let fault = refusal_of_validate(&lab, "[[experiment.mine.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 3");
+    let fault = validation_error(&lab, "[[experiment.mine.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 3");
     assert!(fault.contains("labctl does not start the nodes of mine, so it cannot inject faults"), "{fault}");
     for node in followers.iter_mut().chain([&mut leader]) {
         assert!(node.0.try_wait().unwrap().is_none(), "it still runs");

@@ -1,4 +1,4 @@
-//! A program on a terminal of its own, whose questions are answered one by one.
+//! Drives an interactive program through a pseudoterminal.
 
 use std::fs::{File, OpenOptions};
 use std::io::{Read as _, Write as _};
@@ -11,8 +11,7 @@ use std::time::{Duration, Instant};
 
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
-/// Longer than any program takes to ask or to end.
-const LIMIT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) struct Terminal {
     child: Child,
@@ -24,21 +23,21 @@ pub(crate) struct Terminal {
 impl Terminal {
     /// Starts a command whose standard streams are a new terminal.
     pub(crate) fn start(mut command: Command) -> Self {
-        let ours = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC).unwrap();
-        grantpt(&ours).unwrap();
-        unlockpt(&ours).unwrap();
-        let name = ptsname(&ours, Vec::new()).unwrap();
+        let controller = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC).unwrap();
+        grantpt(&controller).unwrap();
+        unlockpt(&controller).unwrap();
+        let name = ptsname(&controller, Vec::new()).unwrap();
         let name = Path::new(std::ffi::OsStr::from_bytes(name.to_bytes()));
-        let theirs = || OpenOptions::new().read(true).write(true).open(name).unwrap();
-        let child = command.stdin(theirs()).stdout(theirs()).stderr(theirs()).spawn().unwrap();
-        // Its own copies would keep the terminal open.
+        let open_device = || OpenOptions::new().read(true).write(true).open(name).unwrap();
+        let child = command.stdin(open_device()).stdout(open_device()).stderr(open_device()).spawn().unwrap();
+        // `command` holds descriptors that would keep the terminal open.
         drop(command);
-        let keyboard = File::from(ours);
+        let keyboard = File::from(controller);
         let mut output = keyboard.try_clone().unwrap();
         let (send, screen) = channel();
         thread::spawn(move || {
             let mut buffer = [0; 4_096];
-            // The end of a terminal is an error.
+            // Reading from a closed terminal returns an error on Linux.
             while let Ok(count @ 1..) = output.read(&mut buffer) {
                 if send.send(buffer[..count].to_vec()).is_err() {
                     return;
@@ -48,9 +47,9 @@ impl Terminal {
         Self { child, keyboard, screen, shown: String::new() }
     }
 
-    /// Waits until the program asks this, and types a line.
+    /// Waits for the prompt `question`, then types `line`.
     pub(crate) fn answer(&mut self, question: &str, line: &str) {
-        let deadline = Instant::now() + LIMIT;
+        let deadline = Instant::now() + TIMEOUT;
         while !self.shown.ends_with(question) {
             let left = deadline.saturating_duration_since(Instant::now());
             let piece = self.screen.recv_timeout(left);
@@ -62,9 +61,9 @@ impl Terminal {
         writeln!(self.keyboard, "{line}").unwrap();
     }
 
-    /// How the program ends, and what it shows after the last answer.
+    /// Returns the exit status and the output since the last answer.
     pub(crate) fn end(mut self) -> (ExitStatus, String) {
-        while let Ok(piece) = self.screen.recv_timeout(LIMIT) {
+        while let Ok(piece) = self.screen.recv_timeout(TIMEOUT) {
             self.shown.push_str(&String::from_utf8_lossy(&piece));
         }
         (self.child.wait().unwrap(), self.shown)
