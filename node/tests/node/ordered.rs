@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use serde_json::Value;
 
-use crate::support::{Node, PATIENCE};
+use crate::support::{Node, TIMEOUT};
 
 /// A leader with ordered links to these followers that waits for one acknowledgement.
 fn leader(followers: &[Node], vars: &[(&str, &str)]) -> Node {
@@ -13,14 +13,14 @@ fn leader(followers: &[Node], vars: &[(&str, &str)]) -> Node {
 }
 
 fn settle(leader: &Node) {
-    let deadline = Instant::now() + PATIENCE;
-    while leader.ask("GET", "/health", "").1["in_flight"] != 0 {
+    let deadline = Instant::now() + TIMEOUT;
+    while leader.request("GET", "/health", "").1["in_flight"] != 0 {
         assert!(Instant::now() < deadline);
     }
 }
 
 fn records(node: &Node) -> Vec<Value> {
-    let (_, trace) = node.ask("GET", "/debug/trace", "");
+    let (_, trace) = node.request("GET", "/debug/trace", "");
     trace["records"].as_array().unwrap().clone()
 }
 
@@ -38,31 +38,31 @@ fn write(leader: &Node) {
 }
 
 #[test]
-fn copies_arrive_in_the_order_of_versions_and_no_follower_diverges_under_arrival_order() {
+fn messages_arrive_in_version_order_and_followers_converge() {
     let followers = [Node::follower(), Node::follower(), Node::follower()];
     let leader = leader(&followers, &[("ACK_DELAY", "uniform(0,20)")]);
     write(&leader);
     settle(&leader);
-    let (_, expected) = leader.ask("GET", "/debug/store", "");
+    let (_, expected) = leader.request("GET", "/debug/store", "");
     for follower in &followers {
         let versions: Vec<u64> = records(follower).iter().map(|arrival| arrival["version"].as_u64().unwrap()).collect();
         assert_eq!(versions, (1..=160).collect::<Vec<_>>());
-        let (_, dump) = follower.ask("GET", "/debug/store", "");
+        let (_, dump) = follower.request("GET", "/debug/store", "");
         assert_eq!((&dump["store"], &dump["versions"]), (&expected["store"], &expected["versions"]));
     }
-    let copies = records(&leader);
-    assert_eq!(copies.len(), 480);
-    assert!(copies.iter().all(|copy| copy["outcome"] == "acked"));
-    assert!(copies.iter().any(|copy| copy["ack_delay_us"].as_u64().is_some_and(|us| us > 0)));
+    let messages = records(&leader);
+    assert_eq!(messages.len(), 480);
+    assert!(messages.iter().all(|message| message["outcome"] == "acked"));
+    assert!(messages.iter().any(|message| message["ack_delay_us"].as_u64().is_some_and(|us| us > 0)));
 }
 
 #[test]
-fn a_follower_that_dies_loses_what_it_was_sent_and_the_order_goes_on_when_it_is_back() {
+fn order_is_kept_after_a_follower_restart() {
     let mut followers = vec![Node::follower(), Node::follower()];
     let leader = leader(&followers, &[]);
     write(&leader);
     let address = followers[1].address.clone();
-    // Killed by being dropped.
+    // Dropping a node kills it.
     followers.pop();
     for write in 0..5 {
         assert_eq!(leader.put("k0", &format!("meanwhile {write}")).0, 200);
@@ -76,7 +76,7 @@ fn a_follower_that_dies_loses_what_it_was_sent_and_the_order_goes_on_when_it_is_
 }
 
 #[test]
-fn a_follower_that_answers_again_gets_its_copies_in_order_and_nothing_is_in_flight_for_ever() {
+fn order_is_kept_after_a_follower_pause() {
     let followers = [Node::follower(), Node::follower()];
     let leader = leader(&followers, &[("REPLICATION_TIMEOUT_S", "2")]);
     assert_eq!(leader.put("k0", "before").0, 200);
@@ -86,12 +86,12 @@ fn a_follower_that_answers_again_gets_its_copies_in_order_and_nothing_is_in_flig
     for write in 0..10 {
         assert_eq!(leader.put("k0", &format!("{write}")).0, 200);
     }
-    // Given up, and the connection with them.
+    // The messages time out, and the leader closes the connection.
     settle(&leader);
     rustix::process::kill_process(frozen, rustix::process::Signal::CONT).unwrap();
     write(&leader);
     settle(&leader);
-    // What it had received while it was frozen it may still apply, in whatever order to the rest.
+    // The follower may still apply messages received during the pause, interleaved with the new ones.
     let later = |arrival: &Value| arrival["version"].as_u64().filter(|version| *version >= 12);
     let versions: Vec<u64> = records(&followers[1]).iter().filter_map(later).collect();
     assert_eq!(versions, (12..=171).collect::<Vec<_>>());

@@ -1,4 +1,4 @@
-//! The program as its users meet it: environment, exit status, signals, standard streams.
+//! The labnode executable: environment, exit status, signals and standard streams.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -13,7 +13,7 @@ fn stderr_of(vars: &[(&str, &str)], args: &[&str]) -> (Option<i32>, String) {
 }
 
 #[test]
-fn a_bad_variable_is_one_line_and_status_2() {
+fn invalid_variable_exits_with_2() {
     let (code, stderr) = stderr_of(&[("ROLE", "leader"), ("WRITE_QUORUM", "many")], &[]);
     assert_eq!(code, Some(2));
     assert_eq!(
@@ -36,7 +36,7 @@ fn an_address_in_use_is_named() {
 }
 
 #[test]
-fn both_signals_stop_a_node_at_once_even_amid_a_request() {
+fn signals_stop_a_node_during_a_request() {
     for signal in [Signal::TERM, Signal::INT] {
         let nowhere = Node::follower();
         let vars = [
@@ -53,7 +53,7 @@ fn both_signals_stop_a_node_at_once_even_amid_a_request() {
             b"PUT /kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: 13\r\n\r\n{\"value\":\"v\"}",
         )
         .unwrap();
-        while leader.ask("GET", "/health", "").1["in_flight"] != 1 {}
+        while leader.request("GET", "/health", "").1["in_flight"] != 1 {}
         let pid = Pid::from_child(&leader.child);
         kill_process(pid, signal).unwrap();
         assert!(leader.exit().success());
@@ -61,7 +61,7 @@ fn both_signals_stop_a_node_at_once_even_amid_a_request() {
 }
 
 #[test]
-fn both_signals_stop_a_proxy_at_once_even_with_messages_on_their_way() {
+fn signals_stop_a_proxy_with_queued_messages() {
     for signal in [Signal::TERM, Signal::INT] {
         let node = Node::follower();
         let vars = [
@@ -84,20 +84,20 @@ fn both_signals_stop_a_proxy_at_once_even_with_messages_on_their_way() {
 }
 
 #[test]
-fn a_bad_variable_of_a_proxy_is_one_line_and_status_2() {
+fn invalid_proxy_variable_exits_with_2() {
     let (code, stderr) = stderr_of(&[("PROXY_TO", "f1:8000"), ("WRITES_FROM", "leader")], &["proxy"]);
     assert_eq!(code, Some(2));
     assert_eq!(stderr, "labnode: WRITES_FROM=\"leader\" is not accepted: expected dialer or target\n");
 }
 
 #[test]
-fn a_node_outlives_its_standard_input_unless_told_not_to() {
+fn closed_stdin_stops_a_node_only_with_exit_with_parent() {
     let mut child = Node::start(&[("ROLE", "follower"), ("EXIT_WITH_PARENT", "1")]);
     let mut orphan = Node::follower();
     drop(orphan.child.stdin.take());
     drop(child.child.stdin.take());
     assert!(child.exit().success());
-    assert_eq!(orphan.ask("GET", "/health", "").0, 200);
+    assert_eq!(orphan.request("GET", "/health", "").0, 200);
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn a_quorum_beyond_the_followers_warns_on_standard_error() {
 }
 
 #[test]
-fn the_health_check_tells_a_node_that_answers_from_one_that_does_not() {
+fn health_command_detects_a_stopped_node() {
     let node = Node::follower();
     let vars = [("LISTEN_ADDR", node.address.as_str())];
     assert_eq!(stderr_of(&vars, &["health"]), (Some(0), String::new()));
@@ -130,33 +130,33 @@ fn leave_files(pid: Pid, more: usize) {
 
     let open = std::fs::read_dir(format!("/proc/{}/fd", pid.as_raw_nonzero())).unwrap();
     let open: Vec<u64> = open.map(|entry| entry.unwrap().file_name().to_string_lossy().parse().unwrap()).collect();
-    // The numbers of those that were closed are taken first.
+    // The limit applies to descriptor numbers, and gaps are reused first.
     let limit = (0..).filter(|number| !open.contains(number)).nth(more).unwrap();
     prlimit(Some(pid), Resource::Nofile, Rlimit { current: Some(limit), ..getrlimit(Resource::Nofile) }).unwrap();
 }
 
 #[test]
 #[cfg(target_os = "linux")]
-fn a_leader_that_has_no_descriptor_left_says_so_and_one_whose_follower_is_dead_does_not() {
-    for is_short in [true, false] {
+fn descriptor_exhaustion_is_distinguished_from_a_dead_follower() {
+    for is_exhausted in [true, false] {
         let dead = Node::follower();
         let leader = Node::leader(&[dead], &[("WRITE_QUORUM", "1"), ("DELAY_SEED", "1")]);
         let pid = Pid::from_child(&leader.child);
         let mut client = leader.connect();
-        let mut ask = |request: &str| {
-            client.write_all(request.as_bytes()).unwrap();
-            let mut answer = [0; 4_096];
-            let length = client.read(&mut answer).unwrap();
-            String::from_utf8_lossy(&answer[..length]).into_owned()
+        let mut request = |text: &str| {
+            client.write_all(text.as_bytes()).unwrap();
+            let mut response = [0; 4_096];
+            let length = client.read(&mut response).unwrap();
+            String::from_utf8_lossy(&response[..length]).into_owned()
         };
-        assert!(ask("GET /health HTTP/1.1\r\nHost: x\r\n\r\n").starts_with("HTTP/1.1 200 "));
-        leave_files(pid, if is_short { 0 } else { 100 });
+        assert!(request("GET /health HTTP/1.1\r\nHost: x\r\n\r\n").starts_with("HTTP/1.1 200 "));
+        leave_files(pid, if is_exhausted { 0 } else { 100 });
         let put = "PUT /kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: 13\r\n\r\n{\"value\":\"v\"}";
-        assert!(ask(put).starts_with("HTTP/1.1 503 "));
+        assert!(request(put).starts_with("HTTP/1.1 503 "));
         leave_files(pid, 100);
-        let exhausted = leader.ask("GET", "/health", "").1["exhausted"].clone();
+        let exhausted = leader.request("GET", "/health", "").1["exhausted"].clone();
         let expected = "reaching a follower: this process has no file descriptor left (EMFILE)";
-        assert_eq!(exhausted.as_str(), is_short.then_some(expected));
+        assert_eq!(exhausted.as_str(), is_exhausted.then_some(expected));
     }
 }
 
@@ -172,7 +172,7 @@ fn help_and_version_go_to_standard_output() {
 }
 
 #[test]
-fn rust_log_says_what_is_logged() {
+fn rust_log_sets_the_log_level() {
     let log = |vars: &[(&str, &str)]| {
         let mut node = Node::start(&[&[("ROLE", "follower")], vars].concat());
         kill_process(Pid::from_child(&node.child), Signal::TERM).unwrap();

@@ -1,4 +1,4 @@
-//! Full load without any delay, for as long as somebody wants to wait:
+//! Sustained load without injected delay. To run it for half an hour:
 //!
 //! ```text
 //! LABNODE_SOAK_S=1800 cargo test --release -p labnode --test node -- --ignored --nocapture soak
@@ -17,14 +17,13 @@ use hyper_util::rt::TokioExecutor;
 
 use crate::support::Node;
 
-/// Writes under way at a time.
+/// The number of concurrent writes.
 const WRITERS: usize = 64;
-/// Keys that the writes go round.
 const KEYS: u64 = 1_000;
-/// How often memory is looked at.
+/// The number of memory samples.
 const SAMPLES: u32 = 60;
-/// What the later half may take beyond the earlier one, in kB: an allocator's whims. A leak of
-/// a single byte a write is 13 MB in half an hour.
+/// The growth allowed between the two halves of the test, for allocator noise. A leak of one byte per write would reach
+/// 13 MB in half an hour.
 const SLACK_KB: u64 = 2_048;
 
 #[test]
@@ -37,15 +36,15 @@ fn soak_loses_no_write_and_leaks_no_memory() {
     let vars = [
         ("REPLICATION_ORDER", "version"),
         ("TRACE_CAPACITY", capacity.as_str()),
-        // A machine that is busy with other things as well must not look like a write that is lost.
+        // A busy machine must not cause timeouts that look like lost writes.
         ("REPLICATION_TIMEOUT_S", "120"),
         ("GLOBAL_REQUEST_TIMEOUT_S", "240"),
         ("RUST_LOG", "warn"),
     ];
     let follower = || Node::start(&[&[("ROLE", "follower")], vars.as_slice()].concat());
     let followers: Vec<Node> = (0..5).map(|_| follower()).collect();
-    // All five are waited for: with fewer, those who write get ahead of a follower that lacks a
-    // processor, and the leader's memory is what waits for it.
+    // With a lower quorum, a follower that is short of CPU time would fall behind, and its queue would look like a leak
+    // in the leader.
     let leader = Node::leader(&followers, &[&[("WRITE_QUORUM", "5")], vars.as_slice()].concat());
 
     let nodes: Vec<&Node> = std::iter::once(&leader).chain(&followers).collect();
@@ -65,19 +64,19 @@ fn soak_loses_no_write_and_leaks_no_memory() {
     load.join().unwrap();
 
     let writes = writes.load(Ordering::Relaxed);
-    while leader.ask("GET", "/health", "").1["in_flight"] != 0 {}
-    let versions = leader.ask("GET", "/debug/store", "").1["versions"].clone();
+    while leader.request("GET", "/health", "").1["in_flight"] != 0 {}
+    let versions = leader.request("GET", "/debug/store", "").1["versions"].clone();
     assert_eq!(versions.as_object().unwrap().values().map(|version| version.as_u64().unwrap()).max(), Some(writes));
     for follower in &followers {
-        assert_eq!(follower.ask("GET", "/debug/store", "").1["versions"], versions);
-        let trace = follower.ask("GET", "/debug/trace", "").1;
+        assert_eq!(follower.request("GET", "/debug/store", "").1["versions"], versions);
+        let trace = follower.request("GET", "/debug/trace", "").1;
         assert_eq!(trace["dropped"], writes.saturating_sub(trace_capacity));
         assert_eq!(trace["records"].as_array().unwrap().len() as u64, writes.min(trace_capacity));
     }
     let (earlier, later) = memory_kb.split_at(memory_kb.len() / 2);
     for (index, node) in nodes.iter().enumerate() {
-        let most = |samples: &[Vec<u64>]| samples.iter().map(|sample| sample[index]).max().unwrap();
-        let (before, after) = (most(earlier), most(later));
+        let peak = |samples: &[Vec<u64>]| samples.iter().map(|sample| sample[index]).max().unwrap();
+        let (before, after) = (peak(earlier), peak(later));
         assert!(after <= before + SLACK_KB, "node {index} at {} grew from {before} to {after} kB", node.address);
     }
     println!("{writes} writes in {seconds} s: none lost");
@@ -100,8 +99,8 @@ async fn write(client: Client<HttpConnector, Full<Bytes>>, leader: String, write
         let number = writes.fetch_add(1, Ordering::Relaxed);
         let body = Full::from(format!("{{\"value\":\"v{number}\"}}"));
         let request = Request::put(format!("http://{leader}/kv/k{}", number % KEYS)).body(body).unwrap();
-        let answer = client.request(request).await.unwrap();
-        assert_eq!(answer.status(), StatusCode::OK, "write {number}");
-        answer.into_body().collect().await.unwrap();
+        let response = client.request(request).await.unwrap();
+        assert_eq!(response.status(), StatusCode::OK, "write {number}");
+        response.into_body().collect().await.unwrap();
     }
 }

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 /// Far more than any step of a test takes.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The program with none of this process's own variables that it would read.
+/// A labnode command whose environment contains only `vars`.
 pub(crate) fn command(vars: &[(&str, &str)]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_labnode"));
     command.env_clear().envs(vars.iter().copied()).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -29,7 +29,7 @@ impl Node {
         Self::start_in(&std::env::temp_dir(), vars)
     }
 
-    /// A node whose working folder this is.
+    /// Starts a node with `folder` as its working directory.
     pub(crate) fn start_in(folder: &Path, vars: &[(&str, &str)]) -> Self {
         let mut command = command(&[("LISTEN_ADDR", "127.0.0.1:0")]);
         command.current_dir(folder);
@@ -55,7 +55,7 @@ impl Node {
 
     pub(crate) fn connect(&self) -> TcpStream {
         let stream = TcpStream::connect(&self.address).unwrap();
-        stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream
     }
 
@@ -63,29 +63,29 @@ impl Node {
     pub(crate) fn raw(&self, bytes: &[u8]) -> String {
         let mut stream = self.connect();
         stream.write_all(bytes).unwrap();
-        let mut answer = Vec::new();
-        // A node that refuses to read on may reset the connection after its answer.
-        let _ = stream.read_to_end(&mut answer);
-        String::from_utf8_lossy(&answer).into_owned()
+        let mut response = Vec::new();
+        // A node that rejects the rest of a request may reset the connection after its response.
+        let _ = stream.read_to_end(&mut response);
+        String::from_utf8_lossy(&response).into_owned()
     }
 
-    /// One request on a new connection: status and JSON.
-    pub(crate) fn ask(&self, method: &str, path: &str, body: &str) -> (u16, Value) {
-        let answer = self.raw(
+    /// Sends one request on a new connection and returns the status and JSON body.
+    pub(crate) fn request(&self, method: &str, path: &str, body: &str) -> (u16, Value) {
+        let response = self.raw(
             format!(
                 "{method} {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
                 body.len()
             )
             .as_bytes(),
         );
-        let (head, body) = answer.split_once("\r\n\r\n").unwrap();
+        let (head, body) = response.split_once("\r\n\r\n").unwrap();
         let status = head.split(' ').nth(1).unwrap().parse().unwrap();
         (status, serde_json::from_str(&unchunked(head, body)).unwrap())
     }
 
     pub(crate) fn put(&self, path_key: &str, value: &str) -> (u16, Value) {
         let body = serde_json::json!({ "value": value }).to_string();
-        self.ask("PUT", &format!("/kv/{path_key}"), &body)
+        self.request("PUT", &format!("/kv/{path_key}"), &body)
     }
 
     #[cfg(target_os = "linux")]
@@ -113,7 +113,7 @@ pub(crate) fn wait(child: &mut Child) -> ExitStatus {
         if let Some(status) = child.try_wait().unwrap() {
             return status;
         }
-        assert!(start.elapsed() < PATIENCE, "the node does not stop");
+        assert!(start.elapsed() < TIMEOUT, "the node does not stop");
         std::thread::sleep(Duration::from_millis(2));
     }
 }
