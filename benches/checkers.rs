@@ -1,6 +1,6 @@
-//! What checking and analysing a run costs: `cargo bench --bench checkers`.
+//! Benchmarks of the analyses: `cargo bench --bench checkers`.
 //!
-//! An analysis whose time grows faster than the number of writes shows in the ratio of its two rows.
+//! Most run at two sizes, so that superlinear growth is visible.
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 mod input;
@@ -18,20 +18,19 @@ use labctl::metrics::{
 };
 use labctl::model::Quorum;
 
-/// How many writes the analysed runs have.
 const WRITES: [u32; 2] = [100, 10_000];
 
-/// At this quorum the most copies diverge, and each needs its cause.
+/// W=1 produces the most divergent values, each of which needs a diagnosis.
 const QUORUM: Quorum = Quorum::constant(1);
 
-/// How long one benchmark is repeated, unless `--max-time` says otherwise. 100 samples would take a slow one minutes.
+/// The default for `--max-time`. Divan's usual 100 samples would take minutes for the slow benchmarks.
 const MAX_TIME: Duration = Duration::from_secs(2);
 
 fn main() {
     Divan::default().max_time(MAX_TIME).config_with_args().main();
 }
 
-/// The run of the lab with this many writes, simulated once for all benchmarks.
+/// A run of the default experiment, simulated once for all benchmarks.
 fn run(writes: u32) -> &'static RunData {
     static RUNS: LazyLock<BTreeMap<u32, RunData>> = LazyLock::new(|| {
         WRITES.into_iter().map(|writes| (writes, input::simulated(&input::lab(writes), QUORUM))).collect()
@@ -39,49 +38,49 @@ fn run(writes: u32) -> &'static RunData {
     RUNS.get(&writes).unwrap()
 }
 
-/// Whether the files of a run agree with each other.
+/// Checks that the files of a run agree with each other.
 #[divan::bench(args = WRITES)]
 fn cross_check(bencher: Bencher<'_, '_>, writes: u32) {
     let run = run(writes);
     bencher.bench_local(|| run.cross_check());
 }
 
-/// Every follower against its leader, and the cause of each copy that differs.
+/// Compares each follower with the leader and diagnoses divergent values.
 #[divan::bench(args = WRITES)]
 fn consistency(bencher: Bencher<'_, '_>, writes: u32) {
     let run = run(writes);
     bencher.bench_local(|| RunConsistency::of(run));
 }
 
-/// What the leader's death could have cost.
+/// Estimates the writes that a leader failure would lose.
 #[divan::bench(args = WRITES)]
 fn durability(bencher: Bencher<'_, '_>, writes: u32) {
     let run = run(writes);
     bencher.bench_local(|| Durability::of(run));
 }
 
-/// How stale reads from followers would have been, beside the prediction.
+/// Computes the observed and predicted probability of stale reads.
 #[divan::bench(args = WRITES)]
 fn staleness(bencher: Bencher<'_, '_>, writes: u32) {
     let run = run(writes);
     bencher.bench_local(|| Staleness::of(run));
 }
 
-/// How long followers lagged behind acknowledgements, beside the prediction.
+/// Computes the observed and predicted replication lag.
 #[divan::bench(args = WRITES)]
 fn lag(bencher: Bencher<'_, '_>, writes: u32) {
     let run = run(writes);
     bencher.bench_local(|| Lag::of(run));
 }
 
-/// Lag, staleness and durability by one account of the copies, as the report computes them.
+/// Computes lag, staleness and durability in one pass, as the report does.
 #[divan::bench(args = WRITES)]
 fn arrivals(bencher: Bencher<'_, '_>, writes: u32) {
     let run = run(writes);
     bencher.bench_local(|| ArrivalFigures::of(run));
 }
 
-/// Latency with its intervals, beside the prediction.
+/// Computes latency statistics, confidence intervals and predictions.
 #[divan::bench(args = WRITES)]
 fn latency(bencher: Bencher<'_, '_>, writes: u32) {
     let run = run(writes);
@@ -95,14 +94,14 @@ fn overhead(bencher: Bencher<'_, '_>, writes: u32) {
     bencher.bench_local(|| Overhead::of(run));
 }
 
-/// Acknowledged writes that are gone in the end.
+/// Finds acknowledged writes that are missing from the final state.
 #[divan::bench(args = WRITES)]
 fn survival(bencher: Bencher<'_, '_>, writes: u32) {
     let run = run(writes);
     bencher.bench_local(|| Survival::of(run));
 }
 
-/// What the model expects, with as many trials as the report affords: fewer of larger runs.
+/// Runs the Monte Carlo model with the report's number of trials, which is lower for larger runs.
 #[divan::bench(args = WRITES)]
 fn model(bencher: Bencher<'_, '_>, writes: u32) {
     let experiment = input::lab(writes);
@@ -110,7 +109,7 @@ fn model(bencher: Bencher<'_, '_>, writes: u32) {
     bencher.bench_local(|| Expected::simulate(&experiment, QUORUM, trials));
 }
 
-/// What readers saw of the lab with 100 writes when followers were probed.
+/// Analyzes the polling results of a run with 100 writes.
 #[divan::bench]
 fn outside(bencher: Bencher<'_, '_>) {
     let mut experiment = input::lab(100);
@@ -119,21 +118,21 @@ fn outside(bencher: Bencher<'_, '_>) {
     bencher.bench_local(|| Outside::of(&run).unwrap());
 }
 
-/// The figures of the lab's five runs, with the model and the pairs of quorums.
+/// Computes all metrics of five runs, including predictions and paired comparisons.
 #[divan::bench]
 fn experiment(bencher: Bencher<'_, '_>) {
     let runs = lab_runs();
     bencher.bench_local(|| ExperimentFigures::of(&runs).unwrap());
 }
 
-/// Every claim, tested on the figures of the lab's five runs.
+/// Evaluates every claim against the metrics of five runs.
 #[divan::bench]
 fn all_claims(bencher: Bencher<'_, '_>) {
     let figures = ExperimentFigures::of(&lab_runs()).unwrap();
     bencher.bench_local(|| claims(&figures, &[]));
 }
 
-/// The lab's run at each of its quorums.
+/// One run of the default experiment per quorum.
 fn lab_runs() -> Vec<RunData> {
     let experiment = input::lab(100);
     experiment.quorums.iter().map(|quorum| input::simulated(&experiment, *quorum)).collect()

@@ -1,4 +1,4 @@
-//! What saving, loading and reporting runs costs: `cargo bench --bench report`.
+//! Benchmarks of saving, loading and reporting: `cargo bench --bench report`.
 //!
 //! Files are in a temporary folder: set `TMPDIR` to measure another disk.
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
@@ -15,20 +15,18 @@ use labctl::model::Quorum;
 use labctl::report;
 use tempfile::TempDir;
 
-/// How many writes the runs have that are saved, loaded and summarized.
 const WRITES: [u32; 2] = [100, 10_000];
 
-/// The quorum of those runs.
 const QUORUM: Quorum = Quorum::constant(3);
 
-/// How long one benchmark is repeated, unless `--max-time` says otherwise. 100 samples would take a slow one minutes.
+/// The default for `--max-time`. Divan's usual 100 samples would take minutes for the slow benchmarks.
 const MAX_TIME: Duration = Duration::from_secs(2);
 
 fn main() {
     Divan::default().max_time(MAX_TIME).config_with_args().main();
 }
 
-/// Writing a run in the place of an earlier one, until it has reached the disk.
+/// Replacing a saved run, including the sync to disk.
 #[divan::bench(args = WRITES)]
 fn save(bencher: Bencher<'_, '_>, writes: u32) {
     let (folder, run) = (tempfile::tempdir().unwrap(), input::simulated(&input::lab(writes), QUORUM));
@@ -46,14 +44,14 @@ fn load(bencher: Bencher<'_, '_>, writes: u32) {
     bencher.bench_local(|| RunData::load(&path).unwrap());
 }
 
-/// A run's line in summary.csv.
+/// Computing one row of summary.csv.
 #[divan::bench(args = WRITES)]
 fn summary(bencher: Bencher<'_, '_>, writes: u32) {
     let run = input::simulated(&input::lab(writes), QUORUM);
     bencher.bench_local(|| Summary::of(&run));
 }
 
-/// The text of the lab's report on five quorums: all figures computed, and HTML, Markdown, CSV and JSON set.
+/// Computing the metrics of five runs and rendering HTML, Markdown, CSV and JSON.
 #[divan::bench]
 fn render_text(bencher: Bencher<'_, '_>) {
     let data = saved_lab();
@@ -86,7 +84,7 @@ fn saved_lab() -> TempDir {
     folder
 }
 
-/// The runs in a folder, each checked against itself.
+/// Loads and cross-checks the runs in a folder.
 fn loaded(folder: &Path) -> Vec<RunData> {
     let runs = DataFolder::at(folder).runs().unwrap();
     runs.iter().map(|(_, path)| RunData::load(path).unwrap().without_contradicted()).collect()

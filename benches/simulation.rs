@@ -1,4 +1,4 @@
-//! What a run in virtual time costs: `cargo bench --bench simulation`.
+//! Benchmarks of simulated runs: `cargo bench --bench simulation`.
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 use divan::Bencher;
@@ -25,7 +25,7 @@ fn lab(bencher: Bencher<'_, '_>, quorum: u32) {
     bencher.bench_local(|| run(&experiment, quorum));
 }
 
-/// The same at W = 3, over links that keep the order of writes.
+/// The default experiment at W=3 with ordered links.
 #[divan::bench]
 fn lab_with_ordered_links(bencher: Bencher<'_, '_>) {
     let mut experiment = Experiment::default();
@@ -33,7 +33,7 @@ fn lab_with_ordered_links(bencher: Bencher<'_, '_>) {
     bencher.bench_local(|| run(&experiment, 3));
 }
 
-/// The lab at W = 3 without a trace of the leader, as `labctl explore` simulates many runs.
+/// The default experiment at W=3 without the leader's trace, as `labctl explore` runs it.
 #[divan::bench]
 fn lab_explored(bencher: Bencher<'_, '_>) {
     let (name, experiment, quorum) = ("quorum".parse().unwrap(), Experiment::default(), Quorum::constant(3));

@@ -1,4 +1,4 @@
-//! What benchmarks work on: runs of the lab in virtual time. Their seed is fixed, so every machine measures the same runs.
+//! Benchmark input: simulated runs with a fixed seed, identical on every machine.
 
 use labctl::config::{Experiment, WriteCount};
 use labctl::data::RunData;
