@@ -1,4 +1,4 @@
-//! What a run and a report set aside, and `labctl aside`.
+//! Archiving of earlier results, and `labctl aside`.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -8,7 +8,7 @@ use std::process::Command;
 use crate::lab::{Ended, Lab, SMALL, files};
 use crate::program;
 
-/// Runs of `small` with one seed, after those with another.
+/// Runs `small` with two seeds and asserts that the first results are archived unchanged.
 fn run_twice() -> Lab {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim"]);
@@ -23,26 +23,26 @@ fn run_twice() -> Lab {
 }
 
 #[test]
-fn a_run_with_other_settings_sets_aside_runs_and_report_whole() {
+fn changed_settings_archive_the_runs_and_the_report() {
     let lab = run_twice();
-    // What was set aside is a data folder like any other, and in no table of the others.
+    // An archive is an ordinary data directory, and is excluded from the current results.
     lab.ok(&["report", "--data", "data/aside.1", "--report", "again"]);
     assert_eq!(lab.read("again/summary.json"), lab.read("report/aside.1/summary.json"));
     assert_eq!(lab.ok(&["check-consistency", "-e", "all"]).matches("experiment ").count(), 1);
-    // The same settings again: nothing is lost that could not be made again, and nothing is set aside.
+    // Repeating the same settings replaces the results without archiving them.
     lab.ok(&["run", "all", "--backend", "sim", "--seed", "8"]);
     lab.ok(&["report"]);
     assert!(!lab.path("data/aside.2").exists() && !lab.path("report/aside.2").exists());
 }
 
 #[test]
-fn what_was_set_aside_is_listed_and_removed_when_told() {
+fn archives_are_listed_and_removed() {
     let lab = run_twice();
     let listed = lab.ok(&["aside"]);
-    for told in
+    for expected in
         ["data/aside.1", "W1, W3: seed 42 instead of 8", "report/aside.1", "report on small: seed 42", " in all"]
     {
-        assert!(listed.contains(told), "{listed}");
+        assert!(listed.contains(expected), "{listed}");
     }
     let json: serde_json::Value = serde_json::from_str(&lab.ok(&["aside", "--format", "json"])).unwrap();
     assert_eq!(json[0]["path"], "data/aside.1");
@@ -56,7 +56,7 @@ fn what_was_set_aside_is_listed_and_removed_when_told() {
     assert!(lab.ok(&["aside", "--remove", "./report/aside.1/"]).starts_with("removed report/aside.1 ("));
     assert!(!lab.path("report/aside.1").exists() && lab.path("report/report.md").exists());
 
-    // A user's own file goes only with the folder that is named.
+    // An archive that contains a user's file is removed only if it is named explicitly.
     fs::write(lab.path("data/aside.1/W1/note.txt"), "mine").unwrap();
     let ended = lab.run(&["aside", "--remove", "all"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
@@ -70,7 +70,7 @@ fn what_was_set_aside_is_listed_and_removed_when_told() {
 }
 
 #[test]
-fn a_users_own_report_is_set_aside_and_not_written_over() {
+fn handwritten_report_is_archived() {
     let lab = Lab::new(SMALL);
     fs::create_dir(lab.path("report")).unwrap();
     fs::write(lab.path("report/report.md"), "my thesis").unwrap();
@@ -83,7 +83,7 @@ fn a_users_own_report_is_set_aside_and_not_written_over() {
 }
 
 #[test]
-fn a_data_folder_of_another_program_keeps_what_it_holds() {
+fn unrelated_files_in_the_data_directory_are_kept() {
     let lab = Lab::new(SMALL);
     fs::create_dir_all(lab.path("data/W1/logs")).unwrap();
     fs::write(lab.path("data/W1/logs/train.log"), "mine").unwrap();
@@ -95,7 +95,7 @@ fn a_data_folder_of_another_program_keeps_what_it_holds() {
         "{ended:?}"
     );
     assert_eq!(lab.read("data/W1/logs/train.log"), "mine");
-    // Beside such files runs may lie.
+    // Unrelated files outside the run directories are allowed.
     fs::remove_dir_all(lab.path("data/W1")).unwrap();
     let ended = lab.run(&["run", "1", "--backend", "sim", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
@@ -104,7 +104,7 @@ fn a_data_folder_of_another_program_keeps_what_it_holds() {
 }
 
 #[test]
-fn runs_in_the_wrong_folder_are_named_and_copies_do_not_count() {
+fn misplaced_runs_are_reported_and_ignored() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim", "--data", "data/data", "--no-report"]);
     let ended = lab.run(&["report"]);
@@ -135,7 +135,7 @@ fn run_unprivileged(lab: &Lab, args: &[&str]) -> Ended {
 }
 
 #[test]
-fn folders_without_write_permission_are_told_before_anything_runs() {
+fn missing_write_permission_is_reported_before_the_run() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--backend", "sim"]);
     let mode = |name: &str, mode| fs::set_permissions(lab.path(name), fs::Permissions::from_mode(mode)).unwrap();
@@ -143,14 +143,14 @@ fn folders_without_write_permission_are_told_before_anything_runs() {
     for name in ["data", "report", "data/W1", "data/.lock", "report/.report.lock"] {
         mode(name, 0o555);
     }
-    for (name, told) in [
+    for (name, expected) in [
         ("data", "data: cannot write in the folder: Permission denied"),
         ("report", "report: cannot write the report here: Permission denied"),
         ("data/W1", "data/W1: cannot replace this run: Permission denied"),
     ] {
         let ended = run_unprivileged(&lab, &["run", "1", "--backend", "sim"]);
         assert_eq!(ended.code, Some(5), "{ended:?}");
-        assert!(ended.stderr.contains(told), "{ended:?}");
+        assert!(ended.stderr.contains(expected), "{ended:?}");
         assert_eq!(ended.stdout, "");
         mode(name, 0o777);
         ["data/.lock", "report/.report.lock"].into_iter().for_each(|lock| mode(lock, 0o666));

@@ -1,11 +1,11 @@
-//! `check-consistency`, and what damaged or missing data end with.
+//! `check-consistency`, and the handling of damaged or missing data.
 
 use std::fs;
 
 use crate::lab::{Lab, SMALL, files};
 
 #[test]
-fn without_data_it_says_what_makes_them() {
+fn missing_data_suggests_the_run_command() {
     let lab = Lab::new(SMALL);
     for command in ["check-consistency", "report"] {
         let ended = lab.run(&[command]);
@@ -15,13 +15,13 @@ fn without_data_it_says_what_makes_them() {
         assert_eq!(ended.code, Some(4), "{ended:?}");
         assert!(ended.stderr.contains("`labctl run all -e versioned` creates them"), "{}", ended.stderr);
         let ended = lab.run(&[command, "-e", "all", "--data", "mine", "--config", "other.toml"]);
-        let told = "labctl: mine: there are no runs here; `labctl run all -e all --config other.toml --data mine` creates them\n";
-        assert_eq!(ended.stderr, told);
+        let expected = "labctl: mine: there are no runs here; `labctl run all -e all --config other.toml --data mine` creates them\n";
+        assert_eq!(ended.stderr, expected);
     }
 }
 
 #[test]
-fn a_missing_quorum_is_named_after_the_others_are_judged() {
+fn missing_quorum_is_reported_after_the_others_are_checked() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--no-report"]);
     let ended = lab.run(&["check-consistency"]);
@@ -49,7 +49,7 @@ fn expectations_decide_the_exit_code() {
 }
 
 #[test]
-fn what_never_settled_is_unknown_and_never_consistent() {
+fn unsettled_run_has_an_unknown_verdict() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "-e", "versioned", "--no-report"]);
     lab.edit("data/versioned/W1/manifest.json", |text| text.replace("\"settled\": true", "\"settled\": false"));
@@ -59,7 +59,7 @@ fn what_never_settled_is_unknown_and_never_consistent() {
 }
 
 #[test]
-fn json_has_the_counts_of_both_moments() {
+fn json_has_counts_for_both_snapshots() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--no-report"]);
     let runs: serde_json::Value = serde_json::from_str(&lab.ok(&["check-consistency", "--format", "json"])).unwrap();
@@ -75,7 +75,7 @@ fn json_has_the_counts_of_both_moments() {
 }
 
 #[test]
-fn damage_is_one_line_with_file_and_line_and_exit_code_two() {
+fn damaged_file_is_reported_with_its_line() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--no-report"]);
     lab.edit("data/W1/writes.csv", |text| text.replacen("\n3,", "\nthree,", 1));
@@ -102,7 +102,7 @@ fn a_run_in_the_wrong_place_is_refused() {
 }
 
 #[test]
-fn a_reader_that_goes_away_is_no_error() {
+fn closed_pipe_is_not_an_error() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--no-report"]);
     let (reader, writer) = std::io::pipe().unwrap();
@@ -121,10 +121,10 @@ fn simulated() -> Lab {
 }
 
 #[test]
-fn a_database_that_contradicts_the_trace_is_no_verdict_in_any_command() {
+fn dump_that_contradicts_the_trace_gives_no_verdict() {
     let lab = simulated();
     fs::copy(lab.path("data/W1/leader.json"), lab.path("data/W1/f2.json")).unwrap();
-    let told = "data/W1/f2.json: f2: this is the dump of `leader`";
+    let expected = "data/W1/f2.json: f2: this is the dump of `leader`";
     for args in [
         &["check-consistency"][..],
         &["staleness"],
@@ -135,7 +135,7 @@ fn a_database_that_contradicts_the_trace_is_no_verdict_in_any_command() {
         let ended = lab.run(args);
         assert_eq!(ended.code, Some(2), "{args:?}: {ended:?}");
         assert!(!ended.stdout.is_empty(), "{args:?}: what can be said is said");
-        assert!(ended.stderr.contains(told), "{args:?}: {}", ended.stderr);
+        assert!(ended.stderr.contains(expected), "{args:?}: {}", ended.stderr);
         assert!(ended.stderr.lines().last().unwrap().contains("contradict each other"), "{}", ended.stderr);
     }
     let ended = lab.run(&["check-consistency"]);
@@ -153,18 +153,18 @@ fn a_database_that_contradicts_the_trace_is_no_verdict_in_any_command() {
 }
 
 #[test]
-fn a_run_whose_writes_are_contradicted_is_left_out_by_name() {
+fn run_with_contradictory_writes_is_excluded() {
     let lab = simulated();
     let one_ack_less = |text: String| text.replacen(",ok,200,1,3,", ",ok,200,1,2,", 1);
     lab.edit("data/W3/writes.csv", one_ack_less);
     let ended = lab.run(&["report"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
-    let told = "writes.csv:2: k0: write 0 is `ok` with 2 acknowledgements where W = 3";
-    assert!(ended.stderr.contains(&format!("data/W3/{told}")), "{}", ended.stderr);
+    let expected = "writes.csv:2: k0: write 0 is `ok` with 2 acknowledgements where W = 3";
+    assert!(ended.stderr.contains(&format!("data/W3/{expected}")), "{}", ended.stderr);
     let report = lab.read("report/report.md");
-    assert!(report.contains(&format!("W = 3 is left out: its files contradict each other: {told}.")), "{report}");
+    assert!(report.contains(&format!("W = 3 is left out: its files contradict each other: {expected}.")), "{report}");
     assert_eq!(lab.read("report/summary.csv").lines().count(), 2, "W = 1 alone");
-    // With nothing sound left there is no report.
+    // Without a valid run there is no report.
     fs::remove_dir_all(lab.path("data/W1")).unwrap();
     assert_eq!(lab.run(&["report"]).code, Some(2));
     assert_eq!(lab.run(&["compare", "data", "--sim"]).code, Some(2));
@@ -172,7 +172,7 @@ fn a_run_whose_writes_are_contradicted_is_left_out_by_name() {
 }
 
 #[test]
-fn writes_that_were_answered_too_early_are_told_in_every_section() {
+fn early_acknowledgements_are_reported() {
     let lab = simulated();
     lab.edit("data/W3/writes.csv", |text| {
         let line = |line: &str| {
@@ -186,22 +186,22 @@ fn writes_that_were_answered_too_early_are_told_in_every_section() {
     });
     lab.ok(&["report"]);
     let report = lab.read("report/report.md");
-    let told = "1 of the 20 acknowledged writes that could be checked had reached fewer than W = 3 followers when acknowledged";
-    assert!(report.matches(told).count() >= 2, "{report}");
+    let expected = "1 of the 20 acknowledged writes that could be checked had reached fewer than W = 3 followers when acknowledged";
+    assert!(report.matches(expected).count() >= 2, "{report}");
     assert!(report.contains("or writes.csv is not of the same run as the trace"), "{report}");
     assert!(!report.contains("The figures show no sign"), "{report}");
 }
 
 #[test]
-fn runs_under_other_conditions_are_told_beforehand_and_never_mixed() {
+fn runs_with_different_settings_are_never_combined() {
     let lab = simulated();
     let ended = lab.run(&["run", "3", "--backend", "sim", "--seed", "8"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
-    let told = "data/W1, data/W3 differ from those of the new runs (seed 42 instead of 8)";
-    assert!(ended.stderr.contains(told), "{}", ended.stderr);
+    let expected = "data/W1, data/W3 differ from those of the new runs (seed 42 instead of 8)";
+    assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     assert!(ended.stderr.contains("set aside in data/aside.1: data/W1, data/W3; "), "{}", ended.stderr);
     assert_eq!(lab.read("report/summary.csv").lines().count(), 2, "W = 3 alone");
-    // Mixed by hand, one of the two is left out by name, in every command.
+    // If the user mixes the runs, every command excludes one and names it.
     fs::rename(lab.path("data/aside.1/W1"), lab.path("data/W1")).unwrap();
     for args in [&["check-consistency"][..], &["staleness"], &["report"], &["compare", "data", "--sim"]] {
         let ended = lab.run(args);
@@ -213,19 +213,19 @@ fn runs_under_other_conditions_are_told_beforehand_and_never_mixed() {
 }
 
 #[test]
-fn the_newest_of_runs_mixed_by_hand_are_reported() {
+fn newest_of_mixed_runs_is_used() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--seed", "50", "--no-report"]);
     lab.ok(&["run", "3", "--seed", "8", "--data", "b", "--no-report"]);
     fs::rename(lab.path("b/W3"), lab.path("data/W3")).unwrap();
     let ended = lab.run(&["check-consistency"]);
-    let told = "In data W = 1 is left out: made under other conditions than W = 3 (seed 50 instead of 8)";
-    assert!(ended.stderr.contains(told), "{}", ended.stderr);
+    let expected = "In data W = 1 is left out: made under other conditions than W = 3 (seed 50 instead of 8)";
+    assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     assert!(!ended.stdout.contains("W=1"), "{}", ended.stdout);
 }
 
 #[test]
-fn a_quorum_out_of_reach_does_not_stay_in_later_reports() {
+fn impossible_quorum_is_excluded_from_later_reports() {
     let lab = simulated();
     let ended = lab.run(&["run", "4", "--backend", "sim"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
@@ -238,7 +238,7 @@ fn a_quorum_out_of_reach_does_not_stay_in_later_reports() {
 }
 
 #[test]
-fn what_is_in_a_runs_place_is_told_beforehand_and_kept() {
+fn user_files_at_the_run_path_are_preserved() {
     let lab = Lab::new(SMALL);
     fs::create_dir(lab.path("data")).unwrap();
     fs::write(lab.path("data/W1"), "mine").unwrap();
@@ -255,15 +255,16 @@ fn what_is_in_a_runs_place_is_told_beforehand_and_kept() {
     fs::write(lab.path("data/W1/note.txt"), "mine").unwrap();
     let ended = lab.run(&["run", "1", "--backend", "sim", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
-    let told = "data/W1 contains note.txt, which labctl did not write; it will be archived when the new run finishes";
-    assert!(ended.stderr.contains(told), "{}", ended.stderr);
+    let expected =
+        "data/W1 contains note.txt, which labctl did not write; it will be archived when the new run finishes";
+    assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     assert!(ended.stderr.contains("the earlier data/W1 is now data/aside.1/W1"), "{}", ended.stderr);
     assert_eq!(lab.read("data/aside.1/W1/note.txt"), "mine");
     assert!(!lab.path("data/W1/note.txt").exists());
 }
 
 #[test]
-fn a_second_labctl_in_a_folder_of_reports_names_the_first() {
+fn report_lock_names_its_holder() {
     let lab = simulated();
     lab.ok(&["report"]);
     let before = files(&lab.path("report"));
@@ -271,17 +272,17 @@ fn a_second_labctl_in_a_folder_of_reports_names_the_first() {
     for args in [&["run", "1", "--backend", "sim", "--data", "b"][..], &["report"]] {
         let ended = lab.run(args);
         assert_eq!(ended.code, Some(2), "{ended:?}");
-        let told = format!("report: another labctl is running in this folder: process {}", std::process::id());
-        assert!(ended.stderr.contains(&told), "{}", ended.stderr);
+        let expected = format!("report: another labctl is running in this folder: process {}", std::process::id());
+        assert!(ended.stderr.contains(&expected), "{}", ended.stderr);
     }
     assert_eq!(files(&lab.path("report")), before);
     assert!(!lab.path("b/W1").exists());
-    // One folder for both is not two labctl.
+    // Using one directory for data and report does not cause a lock conflict.
     lab.ok(&["run", "1", "--backend", "sim", "--data", "both", "--report", "both"]);
 }
 
 #[test]
-fn the_recipe_of_ones_own_experiment_runs() {
+fn recipe_reproduces_a_custom_experiment() {
     let lab = Lab::new(&SMALL.replace("small", "mine"));
     lab.ok(&["run", "all", "--backend", "sim"]);
     let report = lab.read("report/report.md");

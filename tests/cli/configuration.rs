@@ -1,4 +1,4 @@
-//! What labctl says of its configuration and command line.
+//! Validation of the configuration file and the command line.
 
 use crate::lab::{Lab, SMALL};
 
@@ -9,7 +9,7 @@ fn the_committed_experiments_are_sound() {
 }
 
 #[test]
-fn every_problem_of_a_file_is_told_in_one_go() {
+fn all_problems_are_reported_together() {
     let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", "max_delay = 20").replace("writes = 20", "writes = 0"));
     for command in [&["validate"][..], &["run", "all"], &["run", "all", "--dry-run"]] {
         let ended = lab.run(command);
@@ -19,7 +19,7 @@ fn every_problem_of_a_file_is_told_in_one_go() {
 }
 
 #[test]
-fn what_can_have_no_effect_is_told_by_validate_and_before_a_run() {
+fn ineffective_settings_cause_warnings() {
     let fault = "[[experiment.small.fault]]\nat = \"60s\"\nnode = \"f1\"\nkind = \"kill\"\n";
     let far = "[experiment.versioned.network.follower.f3]\nextra_ms = 2500\n";
     let lab = Lab::new(&format!("{SMALL}{fault}{far}"));
@@ -27,14 +27,14 @@ fn what_can_have_no_effect_is_told_by_validate_and_before_a_run() {
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert!(ended.stdout.starts_with("experiments.toml: 2 experiments, 2 warnings\n"), "{}", ended.stdout);
     insta::assert_snapshot!("warnings", ended.stderr);
-    // A run is told of what it does itself, and no more.
+    // A run warns only about its own experiment.
     let ended = lab.run(&["run", "1", "-e", "versioned", "--backend", "sim", "--no-report"]);
     assert!(ended.stderr.contains("every copy to f3 is given up"), "{}", ended.stderr);
     assert!(!ended.stderr.contains("kill f1"), "{}", ended.stderr);
 }
 
 #[test]
-fn a_system_of_a_table_is_told_run_and_recorded() {
+fn named_system_is_validated_run_and_recorded() {
     let table = "[system.mine]\nkind = \"labnode\"\n";
     let small = SMALL.replace("[experiment.small]\n", "[experiment.small]\nsystem = \"mine\"\n");
     let lab = Lab::new(&format!("{small}{table}"));
@@ -55,7 +55,7 @@ fn a_system_of_a_table_is_told_run_and_recorded() {
 }
 
 #[test]
-fn measured_delays_lie_beside_the_configuration_and_are_recorded_with_the_run() {
+fn delay_file_is_relative_to_the_config_and_saved_with_the_run() {
     let measured = "delay = { kind = \"empirical\", file = \"measured/delays.csv\" }";
     let lab = Lab::new("");
     std::fs::create_dir_all(lab.path("lab/measured")).unwrap();
@@ -73,13 +73,13 @@ fn measured_delays_lie_beside_the_configuration_and_are_recorded_with_the_run() 
     lab.edit("lab/measured/delays.csv", |text| text.replace('x', "4"));
     lab.ok(&run);
     let validate = || lab.ok(&["validate", "--config", "lab/experiments.toml"]);
-    let told = "\n    measured/delays.csv: 3 delays, read as milliseconds, as the header says\n";
-    assert!(validate().contains(told), "{}", validate());
+    let expected = "\n    measured/delays.csv: 3 delays, read as milliseconds, as the header says\n";
+    assert!(validate().contains(expected), "{}", validate());
     lab.edit("lab/measured/delays.csv", |text| text.replace("ms", "rtt"));
     assert!(validate().contains("3 delays, read as milliseconds: no header names a unit"), "{}", validate());
     std::fs::remove_file(lab.path("lab/measured/delays.csv")).unwrap();
     assert!(lab.read("data/W1/manifest.json").contains("quantiles_ms"));
-    // What the report prints of the configuration can be run again.
+    // The configuration printed in the report reproduces the run.
     let report = lab.read("report/report.md");
     let (_, rest) = report.split_once("```toml\n").unwrap();
     let (config, _) = rest.split_once("```").unwrap();
@@ -110,7 +110,7 @@ fn usage_errors_exit_with_two() {
 }
 
 #[test]
-fn completions_know_the_subcommands() {
+fn completions_include_the_subcommands() {
     let lab = Lab::new(SMALL);
     for shell in ["bash", "zsh", "fish"] {
         assert!(lab.ok(&["completions", shell]).contains("check-consistency"), "{shell}");
@@ -118,7 +118,7 @@ fn completions_know_the_subcommands() {
 }
 
 #[test]
-fn doctor_says_what_auto_would_take_and_why() {
+fn doctor_explains_the_choice_of_backend() {
     let lab = Lab::new(&SMALL.replace("backend = \"process\"", "backend = \"auto\""));
     let output = lab.command(&["doctor"]).env("DOCKER_HOST", "tcp://127.0.0.1:1").output().unwrap();
     let printed = String::from_utf8(output.stdout).unwrap();
@@ -133,7 +133,7 @@ fn doctor_says_what_auto_would_take_and_why() {
 }
 
 #[test]
-fn auto_falls_back_to_processes_and_says_so_everywhere() {
+fn auto_falls_back_to_processes_and_records_the_reason() {
     let lab = Lab::new(&SMALL.replace("backend = \"process\"", "backend = \"auto\""));
     let output = lab.command(&["run", "1", "--no-report"]).env("DOCKER_HOST", "tcp://127.0.0.1:1").output().unwrap();
     let stderr = String::from_utf8(output.stderr).unwrap();

@@ -1,4 +1,4 @@
-//! Docker trouble as the user of labctl meets it, with a scripted `docker` (tests/fake-docker).
+//! How the CLI reports Docker problems, tested with a scripted `docker`.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,7 +9,7 @@ use labctl::data::Lock;
 use crate::fake_docker::Fake;
 use crate::lab::{Ended, Lab, SMALL};
 
-/// A Docker that answers with these versions and builds the image.
+/// Responds to version queries and simulates a successful build.
 const ENGINE: &str = r#"
 case "$*" in
     "version "*) echo 20.10.24; exit ;;
@@ -34,7 +34,7 @@ fn run(answers: &[&str], args: &[&str]) -> Ended {
 }
 
 #[test]
-fn what_is_missing_of_docker_is_said_with_what_to_do() {
+fn unavailable_docker_gives_advice() {
     let no_compose = r#"
         case "$program $*" in
             "docker version "*) echo 20.10.24 ;;
@@ -53,10 +53,10 @@ fn what_is_missing_of_docker_is_said_with_what_to_do() {
         ),
         (no_compose, "no Docker Compose: docker: 'compose' is not a docker command.", "install the Compose plug-in"),
     ];
-    for (answers, what, advice) in cases {
+    for (answers, problem, advice) in cases {
         let ended = run(&[answers], &["run", "all", "--backend", "compose"]);
         assert_eq!((ended.code, ended.stdout.as_str()), (Some(3), ""), "{}", ended.stderr);
-        for part in [what, advice, "or use the process backend"] {
+        for part in [problem, advice, "or use the process backend"] {
             assert!(ended.stderr.contains(part), "{part}: {}", ended.stderr);
         }
     }
@@ -64,14 +64,14 @@ fn what_is_missing_of_docker_is_said_with_what_to_do() {
 
 #[test]
 #[ignore = "slow: waits for a timeout"]
-fn an_engine_that_hangs_is_not_waited_for() {
+fn hung_engine_times_out() {
     let ended = run(&["sleep 600"], &["run", "all", "--backend", "compose"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     assert!(ended.stderr.contains("nothing heard within 5 s; start it"), "{}", ended.stderr);
 }
 
 #[test]
-fn an_image_that_cannot_be_built_shows_the_engines_last_words() {
+fn failed_build_shows_the_engine_error() {
     let fails = r#"case "$*" in "build "*) echo 'write /labctl: no space left on device' >&2; exit 1 ;; esac"#;
     let ended = run(&[ENGINE, fails], &["run", "all", "--backend", "compose"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
@@ -80,7 +80,7 @@ fn an_image_that_cannot_be_built_shows_the_engines_last_words() {
 }
 
 #[test]
-fn a_node_that_dies_at_its_start_is_named_with_its_log_and_taken_down() {
+fn startup_crash_shows_the_log_and_cleans_up() {
     let dies = r#"
         case "$*" in
             "ps --all --no-trunc "*)
@@ -99,7 +99,7 @@ fn a_node_that_dies_at_its_start_is_named_with_its_log_and_taken_down() {
 }
 
 #[test]
-fn down_removes_what_no_living_labctl_owns_and_says_so() {
+fn down_removes_only_orphaned_projects() {
     let this = Owner::this().to_string();
     let (_, place) = this.split_once('/').unwrap();
     let left = format!(
@@ -124,9 +124,9 @@ fn down_removes_what_no_living_labctl_owns_and_says_so() {
     assert_eq!(removed, ["docker rm --force --volumes c7"], "{calls:?}");
 }
 
-/// Docker 20.10 sometimes counts one endpoint too many on a network until it is started anew.
+/// Docker 20.10 sometimes counts a stale endpoint on a network until the daemon restarts.
 #[test]
-fn an_empty_network_that_the_engine_keeps_is_told_by_down_and_by_no_later_run() {
+fn stuck_network_is_reported_only_by_down() {
     let this = Owner::this().to_string();
     let (_, place) = this.split_once('/').unwrap();
     let keeps = format!(
@@ -147,8 +147,8 @@ fn an_empty_network_that_the_engine_keeps_is_told_by_down_and_by_no_later_run() 
     assert!(fake.calls("?").iter().filter(|call| *call == "docker network rm n1").count() > 1);
 }
 
-/// A Docker on which a cluster of `labctl up` runs that this process has started in `folder`.
-fn playing(folder: &Path) -> String {
+/// Simulates a running `labctl up` cluster that this process started in `folder`.
+fn running_cluster(folder: &Path) -> String {
     format!(
         r#"
         case "$*" in
@@ -163,9 +163,9 @@ fn playing(folder: &Path) -> String {
 }
 
 #[test]
-fn up_replaces_a_running_cluster_only_when_told_and_never_another_folders() {
+fn up_replaces_only_its_own_cluster_and_only_on_request() {
     let lab = Lab::new(SMALL);
-    let ours = playing(&lab.path("").canonicalize().unwrap());
+    let ours = running_cluster(&lab.path("").canonicalize().unwrap());
     let up = |left: &str, args: &[&str]| {
         let fake = Fake::new(&[ENGINE, left]);
         let ended: Ended = command(&lab, &fake, args).output().unwrap().into();
@@ -183,14 +183,15 @@ fn up_replaces_a_running_cluster_only_when_told_and_never_another_folders() {
     assert!(removed.is_some() && removed < started, "{removed:?} {started:?}");
 
     let other = tempfile::tempdir().unwrap();
-    let (stderr, removed, started) = up(&playing(other.path()), &["up", "1", "--backend", "compose", "--replace"]);
+    let (stderr, removed, started) =
+        up(&running_cluster(other.path()), &["up", "1", "--backend", "compose", "--replace"]);
     assert!(stderr.contains(&format!("it was started in {}", other.path().display())), "{stderr}");
     assert_eq!((removed, started), (None, None));
 }
 
 #[test]
 fn up_over_local_processes_needs_replace_too() {
-    // What a `labctl up` holds while its processes run, without the ports that it would take.
+    // Hold the lock of `labctl up` without starting its nodes.
     let lab = Lab::new(SMALL);
     let held = Lock::take(&lab.path("data"), ".up").unwrap();
     let ended = lab.run(&["up", "1", "--backend", "process"]);
@@ -203,7 +204,7 @@ fn up_over_local_processes_needs_replace_too() {
 #[test]
 fn down_leaves_the_cluster_of_another_folder() {
     let (lab, other) = (Lab::new(SMALL), tempfile::tempdir().unwrap());
-    let fake = Fake::new(&[ENGINE, &playing(other.path())]);
+    let fake = Fake::new(&[ENGINE, &running_cluster(other.path())]);
     let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
     assert_eq!((ended.code, ended.stdout.as_str()), (Some(0), ""), "{}", ended.stderr);
     assert!(ended.stderr.contains("`labctl down` there removes it"), "{}", ended.stderr);
@@ -211,7 +212,7 @@ fn down_leaves_the_cluster_of_another_folder() {
 }
 
 #[test]
-fn a_temporary_folder_that_is_not_there_is_named_and_nothing_is_said_of_docker() {
+fn missing_temp_directory_is_not_blamed_on_docker() {
     let (lab, fake) = (Lab::new(SMALL), Fake::new(&[ENGINE]));
     for args in [&["down"][..], &["doctor"], &["run", "1", "--backend", "compose"], &["run", "1"]] {
         let ended: Ended = command(&lab, &fake, args).env("TMPDIR", "/nonexistent").output().unwrap().into();
@@ -227,22 +228,22 @@ fn a_temporary_folder_that_is_not_there_is_named_and_nothing_is_said_of_docker()
 
 #[test]
 #[ignore = "slow: waits for a timeout"]
-fn down_says_no_more_than_it_knows() {
+fn down_reports_an_unreachable_engine() {
     let cases = [
         ("sleep 600", Some(3), "nothing heard within 5 s"),
         ("echo 'permission denied while trying to connect' >&2; exit 1", Some(3), "refuses this user"),
         ("echo 'Cannot connect to the Docker daemon.' >&2; exit 1", Some(0), "no containers were looked for"),
     ];
-    for (answers, code, said) in cases {
+    for (answers, code, expected) in cases {
         let (lab, fake) = (Lab::new(SMALL), Fake::new(&[answers]));
         let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
         assert_eq!((ended.code, ended.stdout.as_str()), (code, ""), "{}", ended.stderr);
-        assert!(ended.stderr.contains(said), "{}", ended.stderr);
+        assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     }
 }
 
 #[test]
-fn what_comes_from_the_users_environment_is_said() {
+fn used_and_ignored_variables_are_listed() {
     let (lab, fake) = (Lab::new(SMALL), Fake::new(&["echo 'Cannot connect' >&2; exit 1"]));
     let mut command = command(&lab, &fake, &["run", "1", "--backend", "compose"]);
     command.env("DOCKER_HOST", "tcp://127.0.0.1:1").env("WRITE_QUORUM", "3").env("DELAY_SEED", "4").env("ROLE", " ");
@@ -252,7 +253,7 @@ fn what_comes_from_the_users_environment_is_said() {
 }
 
 #[test]
-fn a_port_that_is_taken_is_named_with_what_to_do() {
+fn port_in_use_gives_advice() {
     let (ended, port) = Lab::new(SMALL).up_on_taken_port();
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     assert!(ended.stderr.contains(&format!("cannot listen on 127.0.0.1:{port}")), "{}", ended.stderr);

@@ -1,4 +1,4 @@
-//! Odd surroundings: names that are no text, a folder that is gone, a terminal that says nonsense.
+//! Unusual environments: non-UTF-8 paths, a deleted working directory, and invalid terminal or locale settings.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -7,26 +7,25 @@ use std::os::unix::ffi::OsStrExt as _;
 use crate::lab::{Ended, Lab, SMALL, files};
 use crate::program;
 
-/// A name that is not UTF-8.
-fn no_text() -> &'static OsStr {
+fn non_utf8_name() -> &'static OsStr {
     OsStr::from_bytes(b"x\xff")
 }
 
 #[test]
 #[cfg(target_os = "linux")] // APFS rejects such names.
 #[ignore = "slow: runs every command"]
-fn a_path_that_is_not_utf_8_is_a_path_like_any_other() {
+fn non_utf8_paths_work() {
     let lab = Lab::new(SMALL);
     let run = |args: &[&str], option: &str| -> Ended {
-        lab.command(args).arg(option).arg(no_text()).output().unwrap().into()
+        lab.command(args).arg(option).arg(non_utf8_name()).output().unwrap().into()
     };
-    // The second run sets the simulated first one aside, in a folder whose name is no text.
+    // The second run archives the first inside the non-UTF-8 directory.
     for args in [&["run", "1", "--backend", "sim", "--format", "json"][..], &["run", "1"], &["run", "3"], &["run", "3"]]
     {
         let ended = run(args, "--data");
         assert_eq!(ended.code, Some(0), "{args:?}: {}", ended.stderr);
     }
-    let data = lab.path("").join(no_text());
+    let data = lab.path("").join(non_utf8_name());
     let manifest: serde_json::Value =
         serde_json::from_slice(&fs::read(data.join("W3/manifest.json")).unwrap()).unwrap();
     let argv: Vec<&str> = manifest["argv"].as_array().unwrap().iter().filter_map(|arg| arg.as_str()).collect();
@@ -49,12 +48,15 @@ fn a_path_that_is_not_utf_8_is_a_path_like_any_other() {
         assert!(!ended.stderr.contains("panicked"), "{args:?}: {}", ended.stderr);
     }
     assert!(lab.path("again/report.html").is_file());
-    assert!(lab.path("").join(no_text()).join("report.html").is_file(), "the report went into a folder of that name");
+    assert!(
+        lab.path("").join(non_utf8_name()).join("report.html").is_file(),
+        "the report went into a folder of that name"
+    );
 }
 
 #[test]
 #[ignore = "slow: runs every command"]
-fn no_surroundings_make_labctl_panic_or_change_a_result() {
+fn environment_variables_do_not_change_results() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim"]);
     let before = files(&lab.path("report"));
@@ -80,13 +82,14 @@ fn no_surroundings_make_labctl_panic_or_change_a_result() {
         }
         assert_eq!(output(&["check-consistency"]).stdout, plain, "{name}={value}");
     }
-    let bare: Ended = lab.command(&["report"]).env_clear().env(no_text(), no_text()).output().unwrap().into();
+    let bare: Ended =
+        lab.command(&["report"]).env_clear().env(non_utf8_name(), non_utf8_name()).output().unwrap().into();
     assert_eq!(bare.code, Some(0), "{}", bare.stderr);
     assert_eq!(files(&lab.path("report")), before);
 }
 
 #[test]
-fn a_working_folder_that_is_gone_is_an_error_and_no_panic() {
+fn deleted_working_directory_is_an_error() {
     let lab = Lab::new(SMALL);
     fs::create_dir(lab.path("gone")).unwrap();
     let script = format!("cd gone && rmdir ../gone && exec {} \"$@\"", program::labctl());

@@ -18,13 +18,13 @@ fn explore(lab: &Lab, out: &str, threads: &str) -> Ended {
     ended
 }
 
-/// The results and their report; the lock names its process.
+/// The output files without the lock, which contains a process ID.
 fn results(lab: &Lab, out: &str) -> Vec<(std::path::PathBuf, Vec<u8>)> {
     files(&lab.path(out)).into_iter().filter(|(path, _)| !path.ends_with(".lock")).collect()
 }
 
 #[test]
-fn an_experiment_with_faults_is_refused_with_what_to_do() {
+fn experiment_with_faults_is_rejected() {
     let lab = Lab::new(&format!("{SMALL}\n[[experiment.small.fault]]\nat = 5\nnode = \"f2\"\nkind = \"kill\"\n"));
     let ended = lab.run(&["explore", "--seeds", "1"]);
     assert_eq!(ended.code, Some(2), "{}", ended.stderr);
@@ -32,7 +32,7 @@ fn an_experiment_with_faults_is_refused_with_what_to_do() {
 }
 
 #[test]
-fn a_report_of_something_else_is_set_aside() {
+fn unrelated_report_is_archived() {
     let lab = Lab::new(SMALL);
     std::fs::create_dir(lab.path("here")).unwrap();
     std::fs::write(lab.path("here/report.md"), "a thesis").unwrap();
@@ -43,7 +43,7 @@ fn a_report_of_something_else_is_set_aside() {
 }
 
 #[test]
-fn results_depend_neither_on_threads_nor_on_the_folder_and_are_not_made_twice() {
+fn results_are_deterministic_and_reused() {
     let lab = Lab::new(SMALL);
     explore(&lab, "here", "1");
     explore(&lab, "over/there", "3");
@@ -57,7 +57,7 @@ fn results_depend_neither_on_threads_nor_on_the_folder_and_are_not_made_twice() 
 }
 
 #[test]
-fn parts_from_several_machines_become_the_exploration_of_one() {
+fn merged_shards_equal_a_single_exploration() {
     let lab = Lab::new(SMALL);
     explore(&lab, "one", "2");
     let part = |shard: &str, more: &[&str]| {
@@ -105,7 +105,7 @@ fn an_interrupted_exploration_keeps_its_points() {
 }
 
 #[test]
-fn a_grid_without_points_and_a_foreign_folder_are_refused() {
+fn empty_grid_and_unrelated_output_are_rejected() {
     let lab = Lab::new(SMALL);
     let none = lab.run(&["explore", "--followers", "2", "--quorums", "3"]);
     assert_eq!(none.code, Some(2));
@@ -156,7 +156,7 @@ fn distributions_are_an_axis() {
 }
 
 #[test]
-fn a_database_is_explored_by_its_model_with_the_delays_of_its_followers() {
+fn database_is_modeled_with_its_follower_delays() {
     let redis = "[experiment.redis]\nsystem = \"redis\"\nfollowers = 2\nquorums = [1, 2]\n\
                  [experiment.redis.network.follower]\nf1 = { delay = { kind = \"constant\", ms = 5 } }\n\
                  f2 = { delay = { kind = \"constant\", ms = 20 } }\n";

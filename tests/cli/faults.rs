@@ -1,5 +1,4 @@
-//! Faults as part of an experiment, on local processes: they happen when and to whom the
-//! experiment says, and the run's files and the report tell what they did.
+//! Injected faults hit the configured node at the configured time, and appear in the saved data and the report.
 
 use crate::broken::{self, Row};
 use crate::lab::{Ended, Lab};
@@ -48,19 +47,18 @@ fn lab(backend: &str, quorums: &str, faults: &[&str]) -> Lab {
     Lab::new(&broken::config(backend, quorums, 60, 1.0, &faults))
 }
 
-/// A CSV file's rows by column.
 fn rows(lab: &Lab, file: &str) -> Vec<Row> {
     broken::rows(&lab.read(file))
 }
 
-/// How many rows there are with these values.
+/// Counts the rows that have all of these column values.
 fn count(rows: &[Row], values: &[(&str, &str)]) -> usize {
     rows.iter().filter(|row| values.iter().all(|(column, value)| row[*column] == *value)).count()
 }
 
-/// What was done, as `kind node`.
-fn done(lab: &Lab, run: &str) -> Vec<String> {
-    broken::done(&rows(lab, &format!("{run}/faults.csv")))
+/// The recorded fault events, formatted as `kind node`.
+fn fault_events(lab: &Lab, run: &str) -> Vec<String> {
+    broken::fault_events(&rows(lab, &format!("{run}/faults.csv")))
 }
 
 /// Runs the experiment. Rendering is slow, so only the second tier renders and checks a report per scenario.
@@ -87,15 +85,14 @@ fn killed_follower_restarts_empty(backend: &str) {
     let lab = lab(backend, "[1, 3]", &["at = 20\nnode = \"f3\"\nkind = \"kill\"\nuntil = 40"]);
     use_long_timeouts(&lab);
     run(&lab, backend);
-    assert_eq!(done(&lab, "data/W3"), ["kill f3", "restart f3"]);
+    assert_eq!(fault_events(&lab, "data/W3"), ["kill f3", "restart f3"]);
     let times = rows(&lab, "data/W3/faults.csv");
     let at = |row: usize, column: &str| times[row][column].parse::<i64>().unwrap();
     let write = |number: usize| rows(&lab, "data/W3/writes.csv")[number]["start_us"].parse::<i64>().unwrap();
     assert!(write(20) <= at(0, "begun_us") && at(0, "begun_us") <= at(0, "ended_us"));
     assert!(at(0, "ended_us") <= at(1, "begun_us") && write(40) <= at(1, "begun_us"));
 
-    // The write quorum of three is out of reach while one of three is dead, and that is certain
-    // at once; whatever else happens, nothing waits for the replication timeout.
+    // W=3 is unreachable while one of three followers is down, so writes fail without waiting for the timeout.
     let writes = rows(&lab, "data/W3/writes.csv");
     let failed = count(&writes, &[("outcome", "failed"), ("http_status", "503")]);
     let expected = if backend == "sim" { 10..=25 } else { 1..=59 };
@@ -107,12 +104,12 @@ fn killed_follower_restarts_empty(backend: &str) {
             assert!(write["latency_us"].parse::<u64>().unwrap() < 450_000, "{write:?}");
         }
     }
-    // A quorum of one did not notice.
+    // W=1 is unaffected.
     assert_eq!(count(&rows(&lab, "data/W1/writes.csv"), &[("outcome", "ok")]), 60);
-    let copies = rows(&lab, "data/W1/replication.csv");
-    assert!(count(&copies, &[("follower", "f3"), ("outcome", "failed")]) > 0);
-    assert_eq!(count(&copies, &[("follower", "f1"), ("outcome", "acked")]), 60);
-    // Its first life's arrivals died with it.
+    let messages = rows(&lab, "data/W1/replication.csv");
+    assert!(count(&messages, &[("follower", "f3"), ("outcome", "failed")]) > 0);
+    assert_eq!(count(&messages, &[("follower", "f1"), ("outcome", "acked")]), 60);
+    // The arrivals before the kill were lost with the follower's trace.
     let arrivals = count(&rows(&lab, "data/W1/arrivals.csv"), &[("follower", "f3")]);
     assert!(arrivals < if backend == "sim" { 45 } else { 60 }, "{arrivals}");
     if backend == "process" {
@@ -134,7 +131,7 @@ fn killed_leader_leaves_unknown_outcomes(backend: &str) {
     assert_eq!(manifest["absent_nodes"], serde_json::json!(["leader"]));
     assert_eq!(manifest["settled"], false);
     assert!(!lab.path("data/W2/leader.json").exists() && lab.path("data/W2/f3.json").exists());
-    // Its trace died with it, the followers' did not.
+    // The leader's trace is lost, but the followers' traces remain.
     assert_eq!(rows(&lab, "data/W2/replication.csv").len(), 0);
     assert!(rows(&lab, "data/W2/arrivals.csv").len() > 60);
     let checked = lab.run(&["check-consistency"]);
@@ -145,8 +142,8 @@ fn killed_leader_leaves_unknown_outcomes(backend: &str) {
 fn paused_follower_causes_timeouts(backend: &str) {
     let lab = lab(backend, "[3]", &["at = 20\nnode = \"f1\"\nkind = \"pause\"\nuntil = \"2.5s\""]);
     run(&lab, backend);
-    assert_eq!(done(&lab, "data/W3"), ["pause f1", "resume f1"]);
-    // Whether it lives cannot be known, so that a write that needs it waits for the timeout.
+    assert_eq!(fault_events(&lab, "data/W3"), ["pause f1", "resume f1"]);
+    // The leader cannot detect a pause, so writes that need the follower wait for the timeout.
     let writes = rows(&lab, "data/W3/writes.csv");
     let slow = writes.iter().filter(|write| write["outcome"] == "failed");
     let latencies: Vec<u64> = slow.map(|write| write["latency_us"].parse().unwrap()).collect();
@@ -160,15 +157,16 @@ fn paused_follower_causes_timeouts(backend: &str) {
 fn partitioned_follower_is_still_dumped(backend: &str) {
     let lab = lab(backend, "[1]", &["at = 20\nnode = \"f2\"\nkind = \"partition\""]);
     run(&lab, backend);
-    assert_eq!(done(&lab, "data/W1"), ["partition f2"]);
-    let copies = rows(&lab, "data/W1/replication.csv");
-    let f2: Vec<_> = copies.into_iter().filter(|row| row["follower"] == "f2").collect();
-    // Silence, not a refusal; and what was sent into it never arrives.
+    assert_eq!(fault_events(&lab, "data/W1"), ["partition f2"]);
+    let messages = rows(&lab, "data/W1/replication.csv");
+    let f2: Vec<_> = messages.into_iter().filter(|row| row["follower"] == "f2").collect();
+    // A partition causes timeouts instead of connection errors.
     let lost: Vec<&String> = f2.iter().filter(|row| row["outcome"] != "acked").map(|row| &row["version"]).collect();
     assert_eq!(count(&f2, &[("outcome", "timeout")]), lost.len());
     let expected = if backend == "sim" { 30..=50 } else { 1..=59 };
     assert!(expected.contains(&lost.len()), "{lost:?}");
-    // But for what the cut met with only its acknowledgement still on the way.
+    // Messages that timed out never arrive later. Some arrived before the partition and lost only their
+    // acknowledgement.
     let cut_us: i64 = rows(&lab, "data/W1/faults.csv")[0]["ended_us"].parse().unwrap();
     let arrivals = rows(&lab, "data/W1/arrivals.csv");
     let margin_us = if backend == "sim" { 0 } else { 200_000 };
@@ -185,23 +183,23 @@ fn mute_follower_applies_writes_without_acknowledging(backend: &str) {
     let lab = lab(backend, "[3]", &["at = 20\nnode = \"f2\"\nkind = \"mute\"\nuntil = 50"]);
 
     run(&lab, backend);
-    assert_eq!(done(&lab, "data/W3"), ["mute f2", "heal f2"]);
-    // What it stored but could not confirm fails its write, and is there all the same.
-    let copies = rows(&lab, "data/W3/replication.csv");
-    let given_up = count(&copies, &[("follower", "f2"), ("outcome", "timeout")]);
+    assert_eq!(fault_events(&lab, "data/W3"), ["mute f2", "heal f2"]);
+    // A write fails without the acknowledgement, although the follower stored it.
+    let messages = rows(&lab, "data/W3/replication.csv");
+    let timeouts = count(&messages, &[("follower", "f2"), ("outcome", "timeout")]);
     let expected = if backend == "sim" { 15..=45 } else { 1..=59 };
-    assert!(expected.contains(&given_up), "{given_up}");
+    assert!(expected.contains(&timeouts), "{timeouts}");
     assert_eq!(count(&rows(&lab, "data/W3/arrivals.csv"), &[("follower", "f2")]), 60);
     let writes = rows(&lab, "data/W3/writes.csv");
     let failed = count(&writes, &[("outcome", "failed")]);
-    assert_eq!((failed, count(&writes, &[("outcome", "ok")])), (given_up, 60 - given_up));
+    assert_eq!((failed, count(&writes, &[("outcome", "ok")])), (timeouts, 60 - timeouts));
 }
 
 fn partition_shorter_than_the_timeout_loses_nothing(backend: &str) {
     let lab = lab(backend, "[1]", &["at = 20\nnode = \"f2\"\nkind = \"partition\"\nuntil = 24"]);
     use_long_timeouts(&lab);
     run(&lab, backend);
-    assert_eq!(done(&lab, "data/W1"), ["partition f2", "heal f2"]);
+    assert_eq!(fault_events(&lab, "data/W1"), ["partition f2", "heal f2"]);
     assert_eq!(count(&rows(&lab, "data/W1/replication.csv"), &[("outcome", "acked")]), 180);
 }
 
@@ -215,7 +213,7 @@ fn isolated_node_is_not_dumped(backend: &str) {
         ],
     );
     run(&lab, backend);
-    assert_eq!(done(&lab, "data/W1"), ["partition f2", "partition f1", "heal f1"]);
+    assert_eq!(fault_events(&lab, "data/W1"), ["partition f2", "partition f1", "heal f1"]);
     assert!(lab.path("data/W1/at-last-ack/f1.json").exists());
     assert!(!lab.path("data/W1/f2.json").exists() && !lab.path("data/W1/at-last-ack/f2.json").exists());
 }
@@ -231,7 +229,7 @@ fn isolated_leader_responds_only_after_healing(backend: &str) {
         let (start, latency): (u64, u64) = (row["start_us"].parse().unwrap(), row["latency_us"].parse().unwrap());
         start + latency
     });
-    // An answer may have been on its way when the cut began.
+    // A response may already have been in transit when the partition began.
     let margin_us = if backend == "sim" { 5_000 } else { 500_000 };
     let meanwhile = answered.filter(|at| (cut + margin_us..healed).contains(at)).count();
     assert_eq!((meanwhile, writes.len()), (0, 60));
@@ -245,21 +243,21 @@ fn slow_follower_misses_the_timeout(backend: &str) {
     if backend == "process" {
         assert!(times[0]["begun_us"].parse::<i64>().unwrap() < 0, "before the first write: {times:?}");
     }
-    let copies: Vec<_> =
+    let messages: Vec<_> =
         rows(&lab, "data/W1/replication.csv").into_iter().filter(|row| row["follower"] == "f3").collect();
-    for copy in &copies {
-        let delay_us: u64 = copy["delay_us"].parse().unwrap();
-        // 500 ms is the limit. What is near it may go either way.
+    for message in &messages {
+        let delay_us: u64 = message["delay_us"].parse().unwrap();
+        // The timeout is 500 ms. Delays close to it may have either outcome.
         if backend == "sim" && delay_us > 55_000 {
-            assert_eq!(copy["outcome"], "timeout", "{copy:?}");
+            assert_eq!(message["outcome"], "timeout", "{message:?}");
         }
-        if copy["outcome"] == "acked" {
-            let time = |column: &str| copy[column].parse::<i64>().unwrap();
-            assert!(time("acked_us") - time("sent_us") >= 450_000, "{copy:?}");
+        if message["outcome"] == "acked" {
+            let time = |column: &str| message[column].parse::<i64>().unwrap();
+            assert!(time("acked_us") - time("sent_us") >= 450_000, "{message:?}");
         }
     }
-    assert!(count(&copies, &[("outcome", "acked")]) > 0, "{copies:?}");
-    assert!(count(&copies, &[("outcome", "timeout")]) > 0, "{copies:?}");
+    assert!(count(&messages, &[("outcome", "acked")]) > 0, "{messages:?}");
+    assert!(count(&messages, &[("outcome", "timeout")]) > 0, "{messages:?}");
 }
 
 fn fault_scheduled_after_the_workload_is_reported(backend: &str) {
@@ -275,11 +273,11 @@ fn fault_scheduled_after_the_workload_is_reported(backend: &str) {
 }
 
 #[test]
-fn virtual_time_breaks_the_same_and_a_dry_run_says_what() {
+fn dry_run_lists_the_fault_and_simulation_applies_it() {
     let lab = lab("process", "[1]", &["at = 5\nnode = \"f1\"\nkind = \"kill\""]);
     assert!(lab.ok(&["run", "all", "--dry-run"]).contains("kill f1 at write 5"));
     lab.ok(&["run", "all", "--backend", "sim"]);
-    assert_eq!(done(&lab, "data/W1"), ["kill f1"]);
+    assert_eq!(fault_events(&lab, "data/W1"), ["kill f1"]);
     assert!(count(&rows(&lab, "data/W1/replication.csv"), &[("follower", "f1"), ("outcome", "failed")]) >= 50);
     check_report(&lab);
 }

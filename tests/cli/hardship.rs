@@ -1,4 +1,4 @@
-//! A disk that is full, nodes that die, and runs that do not belong together.
+//! Resource limits, and `--resume` with incompatible runs.
 
 use std::fs;
 use std::process::Command;
@@ -6,28 +6,27 @@ use std::process::Command;
 use crate::lab::{Ended, Lab, SMALL, files};
 use crate::program;
 
-/// Runs `labctl` with a limit on the size of files, in blocks. As on a full disk, the write that
-/// does not fit fails.
-fn with_files_of(lab: &Lab, blocks: u32, args: &str) -> Ended {
+/// Runs labctl with a file size limit, which makes writes fail as on a full disk.
+fn with_file_size_limit(lab: &Lab, blocks: u32, args: &str) -> Ended {
     let script = format!("trap '' XFSZ; ulimit -f {blocks}; exec {} {args}", program::labctl());
     Command::new("sh").args(["-c", &script]).current_dir(lab.path(".")).output().unwrap().into()
 }
 
 #[test]
-fn a_full_disk_leaves_the_earlier_run_whole() {
+fn full_disk_leaves_earlier_results_intact() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--backend", "sim"]);
     let (data, report) = (files(&lab.path("data/W1")), files(&lab.path("report")));
 
-    let ended = with_files_of(&lab, 1, "run 1 --backend sim --seed 7");
+    let ended = with_file_size_limit(&lab, 1, "run 1 --backend sim --seed 7");
     assert_eq!(ended.code, Some(5), "{}", ended.stderr);
     assert!(ended.stderr.lines().last().unwrap().contains("cannot write: File too large"), "{}", ended.stderr);
     assert_eq!(files(&lab.path("data/W1")), data);
     assert!(!fs::read_dir(lab.path("data")).unwrap().any(|entry| entry.unwrap().path().ends_with(".W1-")));
 
-    // Some files of a report of both quorums would fit, and none of it is put in place.
+    // Some files of the new report would fit, but none may replace the old ones.
     lab.ok(&["run", "3", "--backend", "sim", "--report", "elsewhere"]);
-    let ended = with_files_of(&lab, 40, "report");
+    let ended = with_file_size_limit(&lab, 40, "report");
     assert_eq!(ended.code, Some(5), "{}", ended.stderr);
     assert!(ended.stderr.contains("File too large"), "{}", ended.stderr);
     assert_eq!(files(&lab.path("report")), report);
@@ -38,10 +37,10 @@ fn resume_refuses_runs_of_another_configuration_binary_or_backend() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--no-report"]);
     let before = files(&lab.path("data/W1"));
-    let refused = |args: &[&str], what: &str| {
+    let refused = |args: &[&str], expected: &str| {
         let ended = lab.run(args);
         assert_eq!(ended.code, Some(2), "{}", ended.stderr);
-        assert!(ended.stderr.contains(what), "{what}: {}", ended.stderr);
+        assert!(ended.stderr.contains(expected), "{expected}: {}", ended.stderr);
         assert!(ended.stderr.contains("run without --resume"), "{}", ended.stderr);
         assert!(!lab.path("data/W3").exists());
     };
@@ -57,14 +56,14 @@ fn resume_refuses_runs_of_another_configuration_binary_or_backend() {
     refused(&["run", "all", "--resume", "--no-report"], "made with another node binary");
 }
 
-/// `labctl` under a limit of open files, `-S` for the soft one or `-SH` for both.
+/// Runs labctl after `ulimit` with the options in `limit`.
 fn with_open_files(lab: &Lab, limit: &str, args: &str) -> Ended {
     let script = format!("ulimit {limit}; exec {} {args}", program::labctl());
     Command::new("bash").args(["-c", &script]).current_dir(lab.path(".")).output().unwrap().into()
 }
 
 #[test]
-fn too_few_descriptors_are_told_before_anything_runs_and_a_soft_limit_is_raised() {
+fn low_hard_file_limit_is_an_error_and_a_soft_limit_is_raised() {
     let lab = Lab::new(&SMALL.replace("writes = 20\nconcurrency = 5", "writes = 400\nconcurrency = 64"));
     let ended = with_open_files(&lab, "-SHn 128", "run 1");
     assert_eq!(ended.code, Some(5), "{}", ended.stderr);

@@ -12,12 +12,12 @@ fn empty() -> Lab {
 }
 
 #[test]
-fn a_run_takes_the_built_in_experiments_and_says_so() {
+fn run_uses_the_built_in_experiments() {
     let lab = empty();
     let ended = lab.run(&["run", "1", "--backend", "sim", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    let told = "no experiments.toml here: these are labctl's own experiments; `labctl init --lab` writes them down";
-    assert!(ended.stderr.contains(told), "{}", ended.stderr);
+    let expected = "no experiments.toml here: these are labctl's own experiments; `labctl init --lab` writes them down";
+    assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     assert_eq!(lab.read("data/W1/writes.csv").lines().count(), 101);
     assert!(!lab.path("experiments.toml").exists());
     // The same as those of the file.
@@ -33,13 +33,13 @@ fn a_run_takes_the_built_in_experiments_and_says_so() {
 }
 
 #[test]
-fn what_was_written_or_named_otherwise_is_not_passed_over() {
+fn misnamed_or_existing_config_is_not_ignored() {
     let lab = empty();
     fs::write(lab.path("experiment.toml"), "").unwrap();
     let ended = lab.run(&["run", "all"]);
     assert_eq!(ended.code, Some(2), "{}", ended.stderr);
-    let told = "labctl: experiments.toml: no such file, but there is experiment.toml: rename it, or say --config experiment.toml\n";
-    assert_eq!(ended.stderr, told);
+    let expected = "labctl: experiments.toml: no such file, but there is experiment.toml: rename it, or say --config experiment.toml\n";
+    assert_eq!(ended.stderr, expected);
     let named = lab.run(&["--config", "mine.toml", "run", "all"]);
     assert_eq!(named.code, Some(2), "{}", named.stderr);
     lab.ok(&["init", "--lab"]);

@@ -1,4 +1,4 @@
-//! Ctrl-C, SIGKILL and a second labctl.
+//! Signals to labctl and its nodes, and concurrent use of one directory.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
@@ -19,12 +19,12 @@ fn slow() -> Lab {
     lab
 }
 
-/// labctl on its way through W = 3 of `small`, W = 1 being done; and its nodes' process ids.
+/// Starts a run at W=3 and returns the labctl process and its nodes.
 fn started(lab: &Lab) -> (Child, Vec<Pid>) {
     started_with(lab, &["run", "3"], 4)
 }
 
-/// labctl with these arguments, once `count` of its nodes run.
+/// Starts labctl and waits until `count` nodes are running.
 fn started_with(lab: &Lab, args: &[&str], count: usize) -> (Child, Vec<Pid>) {
     let mut command = lab.command(args);
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -37,7 +37,7 @@ fn started_with(lab: &Lab, args: &[&str], count: usize) -> (Child, Vec<Pid>) {
 }
 
 #[test]
-fn an_interrupted_run_ends_with_130_and_leaves_nothing_but_earlier_data() {
+fn interrupt_exits_with_130_and_keeps_earlier_data() {
     let lab = slow();
     let before = lab.read("data/versioned/W1/writes.csv");
     let (child, nodes) = started(&lab);
@@ -53,7 +53,7 @@ fn an_interrupted_run_ends_with_130_and_leaves_nothing_but_earlier_data() {
 }
 
 #[test]
-fn an_interruption_of_runs_side_by_side_ends_the_nodes_of_all() {
+fn interrupt_stops_the_nodes_of_all_parallel_runs() {
     let lab = slow();
     let (child, nodes) = started_with(&lab, &["run", "all", "--jobs", "2", "--no-report"], 8);
     kill_process(Pid::from_child(&child), Signal::INT).unwrap();
@@ -70,7 +70,7 @@ fn an_interruption_of_runs_side_by_side_ends_the_nodes_of_all() {
 
 #[test]
 #[ignore = "slow: runs in real time"]
-fn an_interruption_during_the_report_finishes_it_and_says_so() {
+fn interrupt_during_the_report_finishes_it() {
     let lab = Lab::new(&SMALL.replace("writes = 20", "writes = 2000"));
     let mut command = lab.command(&["run", "1", "--backend", "sim"]);
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -93,17 +93,17 @@ fn an_interruption_during_the_report_finishes_it_and_says_so() {
     assert!(ended.stderr.contains("still finishing the report"), "{}", ended.stderr);
     assert!(!ended.stderr.contains("nodes"), "{}", ended.stderr);
     let interrupted = files(&lab.path("report"));
-    // W = 3 is missing, which the code tells.
+    // The exit code reports that W=3 is missing.
     assert_eq!(lab.run(&["report"]).code, Some(4));
     assert_eq!(files(&lab.path("report")), interrupted, "the report is whole");
 }
 
 #[test]
-fn nodes_die_with_a_labctl_that_is_killed_and_the_next_run_works() {
+fn nodes_exit_when_labctl_is_killed() {
     let lab = slow();
     let (mut child, nodes) = started(&lab);
-    // A frozen node notices nothing by itself. The kernel wakes and ends it if no process of the
-    // session is left to do so; otherwise the next labctl does.
+    // A stopped node cannot notice that labctl exited. The kernel terminates it if its process group is orphaned;
+    // otherwise the next labctl does.
     kill_process(nodes[0], Signal::STOP).unwrap();
     child.kill().unwrap();
     child.wait().unwrap();
@@ -113,7 +113,7 @@ fn nodes_die_with_a_labctl_that_is_killed_and_the_next_run_works() {
 }
 
 #[test]
-fn a_second_labctl_in_a_folder_names_the_first() {
+fn data_lock_names_its_holder() {
     let lab = slow();
     let (child, nodes) = started(&lab);
     let second = lab.run(&["run", "1", "--no-report"]);
@@ -126,7 +126,7 @@ fn a_second_labctl_in_a_folder_names_the_first() {
 
 #[test]
 #[ignore = "slow: runs in real time"]
-fn a_node_that_runs_out_of_descriptors_is_no_loss_of_the_network() {
+fn descriptor_exhaustion_is_not_recorded_as_message_loss() {
     // The leader connects to its followers a second after the load's start.
     let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", "min_delay_ms = 1000\nmax_delay_ms = 1500"));
     let (child, nodes) = started(&lab);
@@ -136,14 +136,17 @@ fn a_node_that_runs_out_of_descriptors_is_no_loss_of_the_network() {
     prlimit(Some(leader), Resource::Nofile, Rlimit { current: Some(3), ..getrlimit(Resource::Nofile) }).unwrap();
     let ended: Ended = child.wait_with_output().unwrap().into();
     assert_eq!(ended.code, Some(5), "{}", ended.stderr);
-    let said = ended.stderr.lines().last().unwrap();
-    assert!(said.contains("leader: ") && said.contains("this process has no file descriptor left (EMFILE)"), "{said}");
+    let error = ended.stderr.lines().last().unwrap();
+    assert!(
+        error.contains("leader: ") && error.contains("this process has no file descriptor left (EMFILE)"),
+        "{error}"
+    );
     assert!(!lab.path("data/W3").exists());
 }
 
 #[test]
 #[ignore = "slow: runs in real time"]
-fn a_labctl_that_stood_still_says_so_and_marks_what_it_measured() {
+fn stall_of_labctl_is_detected_and_reported() {
     let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", "max_delay_ms = 400"));
     let (child, nodes) = started(&lab);
     wait_for_replication(&nodes, 1);
@@ -164,7 +167,7 @@ fn a_labctl_that_stood_still_says_so_and_marks_what_it_measured() {
 
 #[test]
 #[ignore = "slow: runs in real time"]
-fn a_node_that_dies_in_mid_run_is_named_with_its_log() {
+fn node_crash_is_reported_with_its_log() {
     for name in ["f2", "leader"] {
         let lab = slow();
         let (child, nodes) = started(&lab);
@@ -178,10 +181,10 @@ fn a_node_that_dies_in_mid_run_is_named_with_its_log() {
     }
 }
 
-/// Each write would wait for the follower, and labctl would tell of its end once a million writes had failed.
+/// labctl must notice the crash without first waiting for a million writes to fail.
 #[test]
 #[ignore = "slow: runs in real time"]
-fn a_long_load_ends_with_the_node_that_its_writes_wait_for() {
+fn node_crash_aborts_a_long_workload() {
     let lab = Lab::new(&SMALL.replace("writes = 20", "writes = 1000000"));
     let (child, nodes) = started(&lab);
     wait_for_replication(&nodes, 1);

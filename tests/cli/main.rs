@@ -1,4 +1,4 @@
-//! labctl end to end, as its user runs it, on local processes.
+//! End-to-end tests of the command line, on local processes and in virtual time.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod advising;

@@ -1,10 +1,10 @@
-//! Output that cannot be written, and what labctl shares with it: stdout, stderr and the disk.
+//! Behavior when standard output or standard error cannot be written.
 
 use std::process::Stdio;
 
 use crate::lab::{Ended, Lab, SMALL};
 
-/// A device that takes nothing, as a full disk does.
+/// Every write to this device fails as on a full disk.
 #[cfg(target_os = "linux")]
 fn full() -> std::fs::File {
     std::fs::OpenOptions::new().write(true).open("/dev/full").unwrap()
@@ -17,7 +17,7 @@ fn finished() -> Lab {
     lab
 }
 
-/// Everything that prints a result.
+/// Commands that print a result.
 const COMMANDS: &[&[&str]] = &[
     &["--help"],
     &["--version"],
@@ -42,13 +42,13 @@ const COMMANDS: &[&[&str]] = &[
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "slow: runs every command"]
-fn a_result_that_cannot_be_printed_is_told_once_and_exits_with_five() {
+fn unwritable_stdout_is_reported_once_with_exit_code_5() {
     let lab = finished();
     for args in COMMANDS {
         let ended: Ended = lab.command(args).stdout(full()).output().unwrap().into();
         assert_eq!(ended.code, Some(5), "{args:?}: {}", ended.stderr);
-        let told = ended.stderr.lines().filter(|line| line.contains("cannot print: No space left on device"));
-        assert_eq!(told.count(), 1, "{args:?}: {}", ended.stderr);
+        let errors = ended.stderr.lines().filter(|line| line.contains("cannot print: No space left on device"));
+        assert_eq!(errors.count(), 1, "{args:?}: {}", ended.stderr);
         assert!(!ended.stderr.contains("panicked"), "{args:?}: {}", ended.stderr);
     }
     assert!(lab.path("data/W1/manifest.json").is_file(), "the run was saved all the same");
@@ -56,7 +56,7 @@ fn a_result_that_cannot_be_printed_is_told_once_and_exits_with_five() {
 
 #[test]
 #[ignore = "slow: runs every command"]
-fn a_reader_that_has_gone_has_read_enough() {
+fn closed_pipe_is_not_an_error() {
     let lab = finished();
     for args in COMMANDS {
         let mut child = lab.command(args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -70,16 +70,16 @@ fn a_reader_that_has_gone_has_read_enough() {
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "slow: runs every command"]
-fn nothing_depends_on_stderr() {
+fn unwritable_stderr_does_not_change_exit_codes() {
     let lab = finished();
     let mut commands = COMMANDS.to_vec();
-    // What has something to say on stderr: warnings, points kept from before, nodes that end.
+    // These commands write warnings or progress to stderr.
     commands.extend([&["run", "4", "--backend", "sim"][..], &["run", "1"], COMMANDS[COMMANDS.len() - 1]]);
     for args in commands {
         let output = lab.command(args).stderr(full()).output().unwrap();
         assert_eq!(output.status.code(), Some(0), "{args:?}");
     }
-    // The codes of errors do not depend on it either.
+    // Error exit codes are also unchanged.
     for (args, code) in
         [(&["run", "x"][..], 2), (&["validate", "--config", "no.toml"], 2), (&["compare", "no", "no"], 4)]
     {
@@ -89,7 +89,7 @@ fn nothing_depends_on_stderr() {
 }
 
 #[test]
-fn json_is_whole_whatever_is_warned_of() {
+fn warnings_do_not_corrupt_json() {
     let lab = Lab::new(&SMALL.replacen("max_delay_ms = 20", "min_delay_ms = 2500\nmax_delay_ms = 2500", 1));
     let ended = lab.run(&["run", "1,4", "--backend", "sim", "--format", "json"]);
     assert!(ended.stderr.contains("warning: experiments.toml:"), "{}", ended.stderr);
@@ -99,7 +99,7 @@ fn json_is_whole_whatever_is_warned_of() {
 
 #[test]
 #[cfg(target_os = "linux")] // A dynamically linked program cannot start with three descriptors.
-fn too_few_descriptors_are_this_machines_trouble() {
+fn descriptor_exhaustion_exits_with_5() {
     let lab = finished();
     let script = format!("ulimit -n 3; exec {} check-consistency", crate::program::labctl());
     let ended: Ended =

@@ -1,4 +1,4 @@
-//! What becomes of a node's messages, on their way through the proxies of its links, when it dies.
+//! Messages that are still queued in a proxy when a node fails.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
@@ -17,9 +17,9 @@ use tokio_util::sync::CancellationToken;
 use crate::program;
 
 /// More than any step of a test takes, and far less than the delay of the links.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Nodes of which the followers dial the leader: what that sends to them takes an hour.
+/// A cluster whose followers dial the leader. Data from the leader is delayed by an hour.
 fn cluster() -> ProcessCluster {
     let network = Network { delay: "constant(3600000)".parse().unwrap(), ..Network::default() };
     let experiment = Experiment { network, followers: 2.try_into().unwrap(), ..Experiment::default() };
@@ -35,9 +35,9 @@ fn log(cluster: &mut ProcessCluster, name: &str) -> String {
     String::from_utf8(cluster.logs().remove(name).unwrap()).unwrap()
 }
 
-/// Where a proxy listens. It announces that a moment before it is in its log.
+/// Polls the proxy's log for its address, which is logged shortly after the proxy is ready.
 fn address(cluster: &mut ProcessCluster, link: &str) -> String {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let log = log(cluster, link);
         match log.split("listens on ").nth(1).and_then(|rest| rest.split_once(' ')) {
@@ -48,28 +48,28 @@ fn address(cluster: &mut ProcessCluster, link: &str) -> String {
     }
 }
 
-/// A connection of a follower to its leader, over which that has been asked something.
-fn asked(cluster: &mut ProcessCluster, link: &str) -> TcpStream {
+/// Connects to the leader through `link` and sends a request.
+fn send_request(cluster: &mut ProcessCluster, link: &str) -> TcpStream {
     let address = address(cluster, link);
     let mut stream = TcpStream::connect(address).unwrap();
     stream.write_all(b"GET /health HTTP/1.1\r\nHost: x\r\n\r\n").unwrap();
     stream
 }
 
-fn heard(mut stream: TcpStream, patience: Duration) -> std::io::Result<usize> {
-    stream.set_read_timeout(Some(patience)).unwrap();
+fn read_response(mut stream: TcpStream, timeout: Duration) -> std::io::Result<usize> {
+    stream.set_read_timeout(Some(timeout)).unwrap();
     stream.read(&mut [0; 64])
 }
 
 #[test]
-fn a_node_that_is_killed_or_stopped_takes_what_it_has_sent_along() {
+fn kill_or_stop_discards_queued_messages() {
     for act in [Act::Kill, Act::Stop] {
         for node in [NodeId::Leader, NodeId::Follower(0)] {
             let mut cluster = cluster();
-            let (f1, f2) = (asked(&mut cluster, "link-f1"), asked(&mut cluster, "link-f2"));
+            let (f1, f2) = (send_request(&mut cluster, "link-f1"), send_request(&mut cluster, "link-f2"));
             cluster.inject(node, &[act], &CancellationToken::new()).unwrap();
-            assert_eq!(heard(f1, PATIENCE).unwrap_err().kind(), ErrorKind::ConnectionReset, "{act:?} {node}");
-            let f2 = heard(f2, if node.is_leader() { PATIENCE } else { Duration::from_millis(50) });
+            assert_eq!(read_response(f1, TIMEOUT).unwrap_err().kind(), ErrorKind::ConnectionReset, "{act:?} {node}");
+            let f2 = read_response(f2, if node.is_leader() { TIMEOUT } else { Duration::from_millis(50) });
             let expected = if node.is_leader() { ErrorKind::ConnectionReset } else { ErrorKind::WouldBlock };
             assert_eq!(f2.unwrap_err().kind(), expected, "{act:?} {node}");
             cluster.down().unwrap();
@@ -78,7 +78,7 @@ fn a_node_that_is_killed_or_stopped_takes_what_it_has_sent_along() {
 }
 
 #[test]
-fn every_proxy_is_told_when_the_load_starts() {
+fn every_proxy_is_notified_of_the_workload_start() {
     let mut cluster = cluster();
     cluster.start_epoch().unwrap();
     for link in ["link-f1", "link-f2"] {

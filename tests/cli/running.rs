@@ -12,7 +12,7 @@ fn delays(lab: &Lab, run: &str) -> Vec<String> {
 }
 
 #[test]
-fn run_all_writes_every_database_and_a_report() {
+fn run_all_saves_every_dump_and_a_report() {
     let lab = Lab::new(SMALL);
     let printed = lab.ok(&["run", "all"]);
     for quorum in [1, 3] {
@@ -56,7 +56,7 @@ fn the_same_data_give_the_same_report() {
 }
 
 #[test]
-fn one_seed_draws_the_same_delays_and_another_does_not() {
+fn seed_determines_the_delays() {
     let lab = Lab::new(SMALL);
     for (seed, folder) in [("7", "a"), ("7", "b"), ("8", "c")] {
         lab.ok(&["run", "1", "--seed", seed, "--data", folder, "--no-report"]);
@@ -66,7 +66,7 @@ fn one_seed_draws_the_same_delays_and_another_does_not() {
 }
 
 #[test]
-fn another_experiment_has_folders_of_its_own() {
+fn each_experiment_has_its_own_directories() {
     let lab = Lab::new(SMALL);
     let printed = lab.ok(&["run", "all", "-e", "versioned"]);
     assert!(printed.contains("  0 of ") && printed.contains("copies wrong"), "{printed}");
@@ -95,7 +95,7 @@ fn json_is_one_value_and_the_only_thing_on_stdout() {
 }
 
 #[test]
-fn resume_keeps_what_is_there_and_makes_what_is_missing() {
+fn resume_runs_only_missing_quorums() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--no-report"]);
     let before = lab.read("data/W1/manifest.json");
@@ -108,14 +108,14 @@ fn resume_keeps_what_is_there_and_makes_what_is_missing() {
     assert!(ended.stderr.contains("data/W1: this run was made with another seed"), "{}", ended.stderr);
 }
 
-/// When a run began and ended, by its manifest.
+/// The start and finish times in a run's manifest.
 fn began_and_ended(lab: &Lab, run: &str) -> [jiff::Timestamp; 2] {
     let manifest: serde_json::Value = serde_json::from_str(&lab.read(&format!("{run}/manifest.json"))).unwrap();
     ["started", "finished"].map(|moment| manifest[moment].as_str().unwrap().parse().unwrap())
 }
 
 #[test]
-fn quorums_are_measured_side_by_side_if_asked_and_meet_the_same_delays() {
+fn parallel_quorums_overlap_and_draw_the_same_delays() {
     let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", "max_delay_ms = 200"));
     let printed = lab.ok(&["run", "all", "--jobs", "2"]);
     let lines: Vec<&str> = printed.lines().take(2).map(|line| &line[..3]).collect();
@@ -128,7 +128,7 @@ fn quorums_are_measured_side_by_side_if_asked_and_meet_the_same_delays() {
 }
 
 #[test]
-fn nodes_start_while_those_of_the_run_before_stop_and_not_sooner() {
+fn sequential_quorums_do_not_overlap() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--no-report"]);
     // `finished` is before the nodes stop.
@@ -138,7 +138,7 @@ fn nodes_start_while_those_of_the_run_before_stop_and_not_sooner() {
 }
 
 #[test]
-fn a_dry_run_says_what_it_would_do_and_does_nothing() {
+fn dry_run_prints_the_plan_and_writes_nothing() {
     let lab = Lab::new(SMALL);
     let printed = lab.ok(&["run", "all", "--dry-run", "-e", "all"]);
     assert!(printed.contains("W=3 -> data/W3"), "{printed}");
@@ -151,22 +151,22 @@ fn a_node_that_cannot_start_is_named_with_its_log() {
     let lab = Lab::new(&SMALL.replace("followers = 3", "followers = 3\nseed = 5"));
     let (ended, port) = lab.up_on_taken_port();
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    let told = &format!("leader: another program listens on its port, 127.0.0.1:{port}");
-    assert!(ended.stderr.contains(told), "{}", ended.stderr);
+    let expected = &format!("leader: another program listens on its port, 127.0.0.1:{port}");
+    assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     assert!(ended.stderr.contains(&format!("labnode: cannot listen on 127.0.0.1:{port}")), "{}", ended.stderr);
 }
 
 #[test]
-fn folders_that_cannot_be_written_are_told_before_anything_runs() {
+fn unusable_directories_are_reported_before_the_run() {
     let lab = Lab::new(SMALL);
     fs::write(lab.path("file"), "").unwrap();
-    for (args, told) in [
+    for (args, expected) in [
         (["run", "1", "--report", "file"], "file: cannot write the report here: "),
         (["run", "1", "--data", "file"], "file: cannot create the folder: "),
     ] {
         let ended = lab.run(&args);
         assert_eq!((ended.code, ended.stdout.as_str()), (Some(2), ""), "{}", ended.stderr);
-        assert!(ended.stderr.contains(told), "{}", ended.stderr);
+        assert!(ended.stderr.contains(expected), "{}", ended.stderr);
         assert_eq!(ended.stderr.matches("os error").count(), 1, "{}", ended.stderr);
     }
 }

@@ -1,4 +1,4 @@
-//! `labctl run --backend sim`, end to end: two processes, the same bytes.
+//! Simulated runs are reproducible byte for byte.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -9,8 +9,8 @@ use crate::program;
 
 type Files = BTreeMap<PathBuf, Vec<u8>>;
 
-/// What one experiment wrote to its `data/` and `report/`, after a second process in another
-/// folder and time zone has written the same.
+/// Runs an experiment in two directories and time zones, asserts identical output, and returns the data and report
+/// files.
 fn written_twice(experiment: &str) -> [Files; 2] {
     let folder = tempfile::tempdir().unwrap();
     let run = |place: &str, zone: &str| -> [Files; 2] {
@@ -34,7 +34,7 @@ fn written_twice(experiment: &str) -> [Files; 2] {
 }
 
 #[test]
-fn two_processes_in_two_folders_write_the_same_bytes() {
+fn simulation_is_reproducible() {
     let [data, report] = written_twice("quorum");
     assert_eq!(data.len(), 5 * 22);
     assert!(report.contains_key(Path::new("report.html")));
@@ -43,7 +43,7 @@ fn two_processes_in_two_folders_write_the_same_bytes() {
 }
 
 #[test]
-fn so_they_do_when_something_breaks() {
+fn simulation_with_faults_is_reproducible() {
     let [data, _] = written_twice("partition");
     let faults = String::from_utf8(data[Path::new("partition/W3/faults.csv")].clone()).unwrap();
     assert!(faults.contains(",f2,partition,from leader") && faults.contains(",f2,heal,"), "{faults}");

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::lab::{Lab, SMALL};
 
 #[test]
-fn other_reads_are_told_of_the_saved_runs() {
+fn read_quorums_and_times_are_computed_from_saved_runs() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     let ended = lab.run(&["staleness", "--replicas", "3,4"]);
@@ -18,17 +18,17 @@ fn other_reads_are_told_of_the_saved_runs() {
     let runs: Value = serde_json::from_str(&json).unwrap();
     let reads = runs[0]["reads"].as_array().unwrap();
     assert_eq!(reads.iter().map(|read| &read["replicas"]).collect::<Vec<_>>(), [1, 3]);
-    // One of all three followers has it.
+    // A read of all three followers includes the one that acknowledged the write.
     assert_eq!(reads[1]["from_trace"]["stale_at_ack"]["value"], 0.0);
-    // Past the longest delay every follower does.
+    // After the maximum delay, every follower has the write.
     assert_eq!(reads[0]["at"][1]["from_trace"]["value"], 1.0);
     assert_eq!(reads[0]["at"][1]["predicted"]["value"], 1.0);
 }
 
 #[test]
-fn what_makes_no_sense_is_refused() {
+fn invalid_arguments_are_rejected() {
     let lab = Lab::new(SMALL);
-    for (args, said) in [
+    for (args, expected) in [
         (["staleness", "--replicas", "0"], "a read quorum must be a whole number from 1 to 99, not 0"),
         (
             ["staleness", "--at-ms", "soon"],
@@ -38,7 +38,7 @@ fn what_makes_no_sense_is_refused() {
     ] {
         let ended = lab.run(&args);
         assert_eq!(ended.code, Some(2), "{ended:?}");
-        assert!(ended.stderr.contains(said), "{}", ended.stderr);
+        assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     }
     assert_eq!(lab.run(&["staleness"]).code, Some(4));
 }

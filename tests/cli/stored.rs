@@ -1,11 +1,10 @@
-//! What a run stores, and data of an older labctl.
+//! Saved data from unknown systems and from older versions of labctl.
 
 use std::path::Path;
 
 use crate::lab::{Lab, SMALL, copy};
 
-/// Copies the committed runs of schema 1 into a lab's data folder: of `small` W = 1 and 3, of
-/// `broken`, where f3 dies, W = 1.
+/// A lab with the schema 1 fixtures: `small` at W=1 and W=3, and `broken` (f3 is killed) at W=1.
 fn older_data() -> Lab {
     let lab = Lab::new(SMALL);
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/schema-1");
@@ -14,7 +13,7 @@ fn older_data() -> Lab {
 }
 
 #[test]
-fn a_run_of_a_system_that_this_labctl_does_not_know_is_checked_and_reported() {
+fn run_of_an_unknown_system_is_checked_and_reported() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     for run in ["W1", "W3"] {

@@ -1,11 +1,11 @@
-//! What the user's shell has exported, which is not the experiment's.
+//! The user's environment variables must not affect an experiment.
 
 use std::process::Command;
 
 use crate::lab::{Ended, Lab, SMALL};
 
 #[test]
-fn what_the_user_exports_reaches_no_node() {
+fn exported_variables_do_not_reach_the_nodes() {
     let lab = Lab::new(SMALL);
     let mut command = lab.command(&["run", "1", "--no-report"]);
     let ended: Ended = command.env("TRACE_CAPACITY", "10").env("WRITE_QUORUM", "3").output().unwrap().into();
@@ -18,7 +18,7 @@ fn what_the_user_exports_reaches_no_node() {
 
 #[test]
 #[ignore = "needs git"]
-fn the_commit_is_that_of_the_folder_whatever_git_variables_say() {
+fn git_variables_do_not_change_the_recorded_commit() {
     let lab = Lab::new(SMALL);
     let git = |args: &[&str]| {
         let options = ["-c", "user.name=a", "-c", "user.email=a@b", "-c", "commit.gpgsign=false"];

@@ -80,7 +80,7 @@ impl Lab {
         self.client.put(&write).await
     }
 
-    /// Waits until no replication is under way.
+    /// Waits until no replication is in flight.
     async fn settle(&self) {
         while self.client.health(NodeId::Leader).await.unwrap().in_flight > 0 {
             tokio::time::sleep(std::time::Duration::from_millis(5)).await;
@@ -89,7 +89,7 @@ impl Lab {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_cluster_becomes_healthy() {
+async fn cluster_becomes_healthy() {
     let lab = Lab::start(3, &experiment()).await;
     let leader = lab.client.health(NodeId::Leader).await.unwrap();
     assert_eq!((leader.role, leader.write_quorum, leader.followers.len()), (Role::Leader, 3, 5));
@@ -100,13 +100,13 @@ async fn the_cluster_becomes_healthy() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_leader_accepts_writes_and_answers_correctly() {
+async fn leader_accepts_writes() {
     let lab = Lab::start(2, &experiment()).await;
     for id in 0..5 {
-        let answer = lab.write(id).await;
-        assert_eq!((answer.outcome, answer.http_status, answer.error), (WriteOutcome::Ok, Some(200), None));
-        assert_eq!(answer.version, Some(Version::new(id + 1)));
-        assert!(answer.acks >= Some(2), "{:?}", answer.acks);
+        let response = lab.write(id).await;
+        assert_eq!((response.outcome, response.http_status, response.error), (WriteOutcome::Ok, Some(200), None));
+        assert_eq!(response.version, Some(Version::new(id + 1)));
+        assert!(response.acks >= Some(2), "{:?}", response.acks);
     }
     let store = lab.client.store(NodeId::Leader).await.unwrap();
     assert_eq!(store.store.len(), 5);
@@ -125,24 +125,24 @@ async fn followers_apply_replication() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_impossible_quorum_fails_every_write_at_once() {
+async fn impossible_quorum_fails_the_write() {
     let lab = Lab::start(6, &experiment()).await;
-    let answer = lab.write(0).await;
-    assert_eq!((answer.outcome, answer.http_status), (WriteOutcome::Failed, Some(503)));
-    assert!(answer.acks < Some(6), "{:?}", answer.acks);
-    assert!(answer.error.unwrap().contains("quorum"));
+    let response = lab.write(0).await;
+    assert_eq!((response.outcome, response.http_status), (WriteOutcome::Failed, Some(503)));
+    assert!(response.acks < Some(6), "{:?}", response.acks);
+    assert!(response.error.unwrap().contains("quorum"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn with_a_follower_stopped_five_fails_and_four_succeeds() {
+async fn stopped_follower_fails_w5_but_not_w4() {
     for (quorum, expected) in [(5, WriteOutcome::Failed), (4, WriteOutcome::Ok)] {
         let mut lab = Lab::start(quorum, &experiment()).await;
         assert_eq!(lab.write(0).await.outcome, WriteOutcome::Ok);
         block_in_place(|| lab.cluster.inject(NodeId::Follower(2), &[Act::Stop], &CancellationToken::new())).unwrap();
-        let answer = lab.write(1).await;
-        assert_eq!(answer.outcome, expected, "W = {quorum}: {answer:?}");
-        // A refusal comes as soon as it is certain, so some of the four may not have answered yet.
-        assert!(answer.acks <= Some(4), "W = {quorum}: {answer:?}");
+        let response = lab.write(1).await;
+        assert_eq!(response.outcome, expected, "W = {quorum}: {response:?}");
+        // The write fails as soon as the quorum is unreachable, possibly before the other four followers respond.
+        assert!(response.acks <= Some(4), "W = {quorum}: {response:?}");
     }
 }
 
@@ -154,7 +154,7 @@ impl Progress for Quiet {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn after_many_writes_followers_equal_the_leader() {
+async fn followers_match_the_leader_after_many_writes() {
     let mut experiment = experiment();
     experiment.network.order = ReplicationOrder::Version;
     let lab = Lab::start(1, &experiment).await;

@@ -36,6 +36,6 @@ pub fn rows(text: &str) -> Vec<Row> {
 }
 
 /// Formats each row of `faults.csv` as `kind node`.
-pub fn done(rows: &[Row]) -> Vec<String> {
+pub fn fault_events(rows: &[Row]) -> Vec<String> {
     rows.iter().map(|row| format!("{} {}", row["kind"], row["node"])).collect()
 }

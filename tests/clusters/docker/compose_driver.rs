@@ -1,4 +1,4 @@
-//! The Compose driver: what it starts, names and leaves behind.
+//! Starting, inspecting and removing Compose clusters.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -23,18 +23,20 @@ fn cluster(deployment: &Deployment, followers: i64) -> ComposeCluster {
     ComposeCluster::new(deployment, spec)
 }
 
-/// A node's `/health`, as soon as it answers.
+/// Polls `/health` until the node responds.
 fn health(address: &str) -> serde_json::Value {
-    let ask = || -> std::io::Result<String> {
+    let request = || -> std::io::Result<String> {
         let mut stream = TcpStream::connect(address)?;
         write!(stream, "GET /health HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n")?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer)?;
-        Ok(answer)
+        let mut response = String::new();
+        stream.read_to_string(&mut response)?;
+        Ok(response)
     };
     let started = Instant::now();
     loop {
-        if let Some(json) = ask().ok().and_then(|answer| serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()) {
+        if let Some(json) =
+            request().ok().and_then(|response| serde_json::from_str(response.split_once("\r\n\r\n")?.1).ok())
+        {
             return json;
         }
         assert!(started.elapsed() < Duration::from_secs(60), "{address} does not answer");
@@ -44,7 +46,7 @@ fn health(address: &str) -> serde_json::Value {
 
 #[test]
 #[ignore = "needs docker"]
-fn a_cluster_comes_up_answers_and_goes_without_a_trace() {
+fn cluster_starts_responds_and_is_removed() {
     let deployment = deployment();
     let size: u64 = docker(&["image", "inspect", "--format", "{{.Size}}", &deployment.image]).parse().unwrap();
     assert_eq!(size, std::fs::metadata(program::labctl()).unwrap().len(), "the image holds more than labctl");
@@ -76,7 +78,7 @@ fn a_cluster_comes_up_answers_and_goes_without_a_trace() {
 
 #[test]
 #[ignore = "needs docker"]
-fn more_followers_than_the_lab_has() {
+fn cluster_with_seven_followers_starts() {
     let deployment = deployment();
     let mut cluster = cluster(deployment, 7);
     let endpoints = cluster.up(&CancellationToken::new()).unwrap();

@@ -1,4 +1,4 @@
-//! The engine that the tests run on.
+//! Access to the Docker engine.
 
 use std::process::Command;
 use std::sync::OnceLock;
@@ -8,7 +8,7 @@ use labctl::systems::labnode::LabNode;
 use labctl_test_support::{program, require};
 use tokio_util::sync::CancellationToken;
 
-/// The image of the labctl that tests start: this program is another.
+/// The image of the labctl under test. The default would contain this test binary instead.
 pub(crate) fn own_image() -> OwnImage {
     OwnImage::of(program::labctl().into())
 }
@@ -29,7 +29,7 @@ pub(crate) fn deployment() -> &'static Deployment {
     try_deployment().as_ref().unwrap_or_else(|reason| require::missing("docker", reason))
 }
 
-/// Runs `docker` and returns what it printed.
+/// Runs `docker`, asserts success and returns its standard output.
 pub(crate) fn docker(args: &[&str]) -> String {
     let output = Command::new("docker").args(args).output().unwrap();
     assert!(output.status.success(), "docker {args:?}: {}", String::from_utf8_lossy(&output.stderr));

@@ -1,5 +1,4 @@
-//! Faults on real containers, with labctl as its user runs it: they happen, the run's files tell
-//! of them, and nothing is left on the engine; nor after a labctl that was killed.
+//! Faults in real containers: their effect on the saved data, and cleanup, including after labctl is killed.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -19,7 +18,7 @@ use super::engine::deployment;
 struct Lab(TempDir);
 
 impl Lab {
-    /// A hundred and fifty writes to three followers, with delays of up to 100 ms. `None` if there is no engine.
+    /// An experiment with 150 writes, three followers and delays of up to 100 ms.
     fn new(quorums: &str, fault: &str) -> Self {
         deployment();
         let folder = tempfile::tempdir().unwrap();
@@ -39,7 +38,7 @@ impl Lab {
         command
     }
 
-    /// Runs labctl, which has to succeed.
+    /// Runs labctl and asserts success.
     fn run(&self, args: &[&str]) {
         let Output { status, stderr, .. } = self.command(args).output().unwrap();
         assert!(status.success(), "{args:?}: {}", String::from_utf8_lossy(&stderr));
@@ -49,12 +48,12 @@ impl Lab {
         broken::rows(&fs::read_to_string(self.path(file)).unwrap())
     }
 
-    /// What was done, as `kind node`.
-    fn done(&self) -> Vec<String> {
+    /// The recorded fault events, formatted as `kind node`.
+    fn fault_events(&self) -> Vec<String> {
         let rows = self.rows("data/W3/faults.csv");
         let us = |row: &Row, column: &str| row[column].parse::<i64>().unwrap();
         assert!(rows.iter().all(|row| us(row, "begun_us") <= us(row, "ended_us")), "{rows:?}");
-        broken::done(&rows)
+        broken::fault_events(&rows)
     }
 
     /// The writes' latencies by outcome, in milliseconds.
@@ -66,13 +65,13 @@ impl Lab {
         latencies
     }
 
-    /// How many copies to a follower ended like this.
-    fn copies(&self, follower: &str, outcome: &str) -> usize {
+    /// The number of replication messages to `follower` with this outcome.
+    fn count_messages(&self, follower: &str, outcome: &str) -> usize {
         let rows = self.rows("data/W3/replication.csv");
         rows.iter().filter(|row| row["follower"] == follower && row["outcome"] == outcome).count()
     }
 
-    /// The label of what was started from this folder.
+    /// The Docker label of this lab's resources.
     fn label(&self) -> String {
         folder_label(self.0.path())
     }
@@ -80,55 +79,55 @@ impl Lab {
 
 #[test]
 #[ignore = "needs docker"]
-fn a_follower_that_is_killed_and_restarted() {
+fn follower_is_killed_and_restarted() {
     let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f3\"\nkind = \"kill\"\nuntil = 100";
     let lab = Lab::new("[3]", fault);
     lab.run(&["run", "all", "--no-report"]);
-    assert_eq!(lab.done(), ["kill f3", "restart f3"]);
+    assert_eq!(lab.fault_events(), ["kill f3", "restart f3"]);
     let latencies = lab.latencies();
     assert!(latencies["failed"].len() >= 10 && latencies["ok"].len() >= 20, "{latencies:?}");
     assert!(!latencies.contains_key("unknown"), "{latencies:?}");
-    assert!(lab.copies("f3", "failed") + lab.copies("f3", "timeout") >= 10);
-    assert_eq!((lab.copies("f1", "acked"), lab.copies("f2", "acked")), (150, 150));
+    assert!(lab.count_messages("f3", "failed") + lab.count_messages("f3", "timeout") >= 10);
+    assert_eq!((lab.count_messages("f1", "acked"), lab.count_messages("f2", "acked")), (150, 150));
     assert_nothing_left(&lab.label());
 }
 
 #[test]
 #[ignore = "needs docker"]
-fn a_follower_that_is_paused_and_resumed() {
+fn follower_is_paused_and_resumed() {
     let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f1\"\nkind = \"pause\"\nuntil = \"6s\"";
     let lab = Lab::new("[3]", fault);
     lab.run(&["run", "all", "--no-report"]);
-    assert_eq!(lab.done(), ["pause f1", "resume f1"]);
-    // A frozen follower refuses nothing: what needs it waits for the replication timeout.
+    assert_eq!(lab.fault_events(), ["pause f1", "resume f1"]);
+    // A paused follower does not refuse connections, so writes that need it wait for the replication timeout.
     let latencies = lab.latencies();
     assert!(latencies["failed"].iter().all(|ms| *ms >= 400), "{latencies:?}");
-    assert!(lab.copies("f1", "timeout") > 0 && lab.copies("f1", "failed") == 0);
+    assert!(lab.count_messages("f1", "timeout") > 0 && lab.count_messages("f1", "failed") == 0);
     assert_nothing_left(&lab.label());
 }
 
 #[test]
 #[ignore = "needs docker"]
-fn a_follower_that_is_cut_off_from_all_and_healed() {
+fn follower_is_isolated_and_healed() {
     let fault =
         "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"partition\"\nfrom = \"all\"\nuntil = \"6s\"";
     let lab = Lab::new("[3]", fault);
     lab.run(&["run", "all", "--no-report"]);
-    assert_eq!(lab.done(), ["partition f2", "heal f2"]);
-    assert!(lab.copies("f2", "timeout") > 0 && lab.copies("f2", "acked") >= 15);
-    // It was reached again in the end, and by another port.
+    assert_eq!(lab.fault_events(), ["partition f2", "heal f2"]);
+    assert!(lab.count_messages("f2", "timeout") > 0 && lab.count_messages("f2", "acked") >= 15);
+    // After healing, the follower was dumped through its new port.
     assert!(lab.path("data/W3/f2.json").exists());
     assert_nothing_left(&lab.label());
 }
 
 #[test]
 #[ignore = "needs docker"]
-fn a_follower_that_is_mute_and_heard_again() {
+fn follower_is_muted_and_healed() {
     let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"mute\"\nuntil = \"6s\"";
     let lab = Lab::new("[3]", fault);
     lab.run(&["run", "all", "--no-report"]);
-    assert_eq!(lab.done(), ["mute f2", "heal f2"]);
-    assert!(lab.copies("f2", "timeout") > 0 && lab.copies("f2", "acked") >= 15);
+    assert_eq!(lab.fault_events(), ["mute f2", "heal f2"]);
+    assert!(lab.count_messages("f2", "timeout") > 0 && lab.count_messages("f2", "acked") >= 15);
     let arrivals = lab.rows("data/W3/arrivals.csv");
     assert_eq!(arrivals.iter().filter(|row| row["follower"] == "f2").count(), 150);
     assert_nothing_left(&lab.label());
@@ -136,11 +135,11 @@ fn a_follower_that_is_mute_and_heard_again() {
 
 #[test]
 #[ignore = "needs docker"]
-fn a_leader_that_is_killed_leaves_writes_without_an_answer() {
+fn killed_leader_leaves_unknown_outcomes() {
     let fault = "[[experiment.broken.fault]]\nat = 30\nnode = \"leader\"\nkind = \"kill\"";
     let lab = Lab::new("[3]", fault);
     lab.run(&["run", "all", "--no-report"]);
-    assert_eq!(lab.done(), ["kill leader"]);
+    assert_eq!(lab.fault_events(), ["kill leader"]);
     let latencies = lab.latencies();
     assert!(latencies["unknown"].len() >= 10 && !latencies.contains_key("failed"), "{latencies:?}");
     assert_eq!(lab.rows("data/W3/writes.csv")[149]["outcome"], "unknown");
@@ -150,7 +149,7 @@ fn a_leader_that_is_killed_leaves_writes_without_an_answer() {
 
 #[test]
 #[ignore = "needs docker"]
-fn what_a_killed_labctl_leaves_is_cleared_by_the_next_and_finished_runs_stay() {
+fn resume_cleans_up_after_a_kill_and_keeps_finished_runs() {
     let lab = Lab::new("[1, 3]", "");
     lab.run(&["run", "1", "--no-report"]);
     let before = fs::read(lab.path("data/W1/writes.csv")).unwrap();
@@ -172,7 +171,7 @@ fn what_a_killed_labctl_leaves_is_cleared_by_the_next_and_finished_runs_stay() {
     assert!(unfinished(&lab.path("data")).is_empty());
 }
 
-/// Names of folders in which runs are being written.
+/// The staging directories of unfinished runs.
 fn unfinished(data: &Path) -> Vec<String> {
     let names = fs::read_dir(data).unwrap().map(|entry| entry.unwrap().file_name().to_string_lossy().into_owned());
     names.filter(|name| name.starts_with(".W")).collect()

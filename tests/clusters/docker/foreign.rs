@@ -1,4 +1,4 @@
-//! Systems that run from an image of somebody else: the Compose file that labctl writes for them.
+//! Systems that run from a third-party image, for which labctl generates the Compose file.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -20,8 +20,7 @@ use super::engine::{deployment, docker, own_image};
 
 const F1: NodeId = NodeId::Follower(0);
 
-/// A deployment of this image, whatever the name says.
-fn of_image(deployment: &Deployment, image: &str, command: &[&str], port: u16) -> Deployment {
+fn with_image(deployment: &Deployment, image: &str, command: &[&str], port: u16) -> Deployment {
     let command = command.iter().map(|word| (*word).to_owned()).collect();
     let spec = ImageSpec {
         image: image.to_owned(),
@@ -38,7 +37,7 @@ fn of_image(deployment: &Deployment, image: &str, command: &[&str], port: u16) -
 fn node(node: NodeId, environment: &[(&str, Text)], arguments: Vec<Text>) -> NodeSpec {
     NodeSpec {
         node,
-        // Not looked at in containers.
+        // Containers ignore this field.
         program: NodeProgram::Executable("/no/such".into()),
         arguments,
         environment: environment.iter().map(|(name, text)| ((*name).to_owned(), text.clone())).collect(),
@@ -57,20 +56,20 @@ fn cluster(deployment: &Deployment, nodes: Vec<NodeSpec>, dialer: Dialer) -> Com
     ComposeCluster::new(deployment, spec)
 }
 
-/// What a node answers until it closes the connection, once it does.
-fn asked(address: &str, question: &str, answer: impl Fn(&str) -> bool) -> String {
-    let ask = || -> std::io::Result<String> {
+/// Repeats a raw TCP request until `is_expected` accepts the response.
+fn poll(address: &str, request: &str, is_expected: impl Fn(&str) -> bool) -> String {
+    let send = || -> std::io::Result<String> {
         let mut stream = TcpStream::connect(address)?;
         stream.set_read_timeout(Some(Duration::from_secs(5)))?;
-        stream.write_all(question.as_bytes())?;
-        let mut said = String::new();
-        stream.read_to_string(&mut said)?;
-        Ok(said)
+        stream.write_all(request.as_bytes())?;
+        let mut response = String::new();
+        stream.read_to_string(&mut response)?;
+        Ok(response)
     };
     let started = Instant::now();
     loop {
-        match ask() {
-            Ok(said) if answer(&said) => return said,
+        match send() {
+            Ok(response) if is_expected(&response) => return response,
             other => assert!(started.elapsed() < Duration::from_secs(60), "{address}: {other:?}"),
         }
         thread::sleep(Duration::from_millis(20));
@@ -79,10 +78,10 @@ fn asked(address: &str, question: &str, answer: impl Fn(&str) -> bool) -> String
 
 #[test]
 #[ignore = "needs docker"]
-fn nodes_and_the_proxies_of_all_links_come_up_break_and_go() {
+fn nodes_and_proxies_start_accept_faults_and_are_removed() {
     let deployment = deployment();
-    // The lab's node as somebody else's.
-    let deployment = of_image(deployment, &deployment.image, &["node"], 8000);
+    // Treat labnode's image as a third-party image.
+    let deployment = with_image(deployment, &deployment.image, &["node"], 8000);
     let listen = || ("LISTEN_ADDR", Text::new().place(Place::Host).text(":").place(Place::Port));
     let role = |role: &str| ("ROLE", Text::from(role));
     let followers = ("FOLLOWERS", Text::new().url_of(F1));
@@ -91,19 +90,19 @@ fn nodes_and_the_proxies_of_all_links_come_up_break_and_go() {
         node(F1, &[listen(), role("follower")], Vec::new()),
     ];
     let mut cluster = cluster(&deployment, nodes, Dialer::Leader);
-    let never = CancellationToken::new();
-    let endpoints = cluster.up(&never).unwrap();
+    let cancel = CancellationToken::new();
+    let endpoints = cluster.up(&cancel).unwrap();
     let health = "GET /health HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
-    let body = |said: &str| said.contains("\"followers\":[\"http://link-f1:8000\"]");
-    asked(&endpoints.leader, health, body);
-    asked(&endpoints.followers[0], health, |said| said.contains("\"role\":\"follower\""));
+    let body = |response: &str| response.contains("\"followers\":[\"http://link-f1:8000\"]");
+    poll(&endpoints.leader, health, body);
+    poll(&endpoints.followers[0], health, |response| response.contains("\"role\":\"follower\""));
     let put = "PUT /kv/k HTTP/1.1\r\nhost: x\r\ncontent-type: application/json\r\nconnection: close\r\ncontent-length: 13\r\n\r\n{\"value\":\"1\"}";
-    asked(&endpoints.leader, put, |said| said.starts_with("HTTP/1.1 200 "));
+    poll(&endpoints.leader, put, |response| response.starts_with("HTTP/1.1 200 "));
     cluster.start_epoch().unwrap();
-    cluster.inject(F1, &[Act::Cut, Act::Pass, Act::Kill], &never).unwrap();
-    let endpoints = cluster.inject(F1, &[Act::Start], &never).unwrap();
-    asked(&endpoints.followers[0], health, |said| said.contains("\"role\":\"follower\""));
-    cluster.check(&never).unwrap();
+    cluster.inject(F1, &[Act::Cut, Act::Pass, Act::Kill], &cancel).unwrap();
+    let endpoints = cluster.inject(F1, &[Act::Start], &cancel).unwrap();
+    poll(&endpoints.followers[0], health, |response| response.contains("\"role\":\"follower\""));
+    cluster.check(&cancel).unwrap();
     assert_eq!(cluster.logs().keys().collect::<Vec<_>>(), ["f1", "leader", "link-f1"]);
     cluster.down().unwrap();
     assert_nothing_left(&project_label(cluster.project()));
@@ -111,16 +110,16 @@ fn nodes_and_the_proxies_of_all_links_come_up_break_and_go() {
 
 #[test]
 #[ignore = "needs docker"]
-fn a_node_has_its_files_arguments_and_environment_as_they_stand() {
+fn files_arguments_and_environment_are_passed_verbatim() {
     let deployment = deployment();
     build_image("image-from-binary", &["labctl-test-tail", "tail"]);
-    let deployment = of_image(deployment, "labctl-test-tail", &["tail", "-f"], 8000);
+    let deployment = with_image(deployment, "labctl-test-tail", &["tail", "-f"], 8000);
     let mut leader =
         node(NodeId::Leader, &[("A", Text::from("${A} $b"))], vec![Text::new().place(Place::Folder).text("/a $file")]);
     leader.files.insert("a $file".to_owned(), Text::from("$1 ${x} f1=").address_of(F1).text("\n"));
     let f1 = node(F1, &[], vec![Text::from("/no/such/file")]);
     let mut cluster = cluster(&deployment, vec![leader, f1], Dialer::Leader);
-    // The follower ends at once.
+    // The follower exits immediately.
     let error = cluster.up(&CancellationToken::new()).and_then(|_| {
         let started = Instant::now();
         while started.elapsed() < Duration::from_secs(60) {
@@ -141,7 +140,7 @@ fn a_node_has_its_files_arguments_and_environment_as_they_stand() {
         "label=com.docker.compose.service=leader",
     ]);
     let started = Instant::now();
-    // What a program prints takes its way.
+    // Output reaches the log asynchronously.
     while docker(&["logs", &leader]) != "$1 ${x} f1=link-f1:8000" {
         assert!(started.elapsed() < Duration::from_secs(60), "{}", docker(&["logs", &leader]));
         thread::sleep(Duration::from_millis(20));
@@ -155,10 +154,10 @@ fn a_node_has_its_files_arguments_and_environment_as_they_stand() {
 
 #[test]
 #[ignore = "needs docker"]
-fn an_image_that_is_nowhere_is_told_in_a_line() {
+fn unavailable_image_gives_a_one_line_error() {
     let deployment = deployment();
     let spec = ImageSpec {
-        // No registry answers there.
+        // No registry listens on this port.
         image: "127.0.0.1:1/labctl/none:1".to_owned(),
         source: ImageSource::Engine,
         command: Vec::new(),
@@ -166,13 +165,13 @@ fn an_image_that_is_nowhere_is_told_in_a_line() {
         storage: "",
         setting: "[system.redis] image".to_owned(),
     };
-    let told = std::cell::RefCell::new(Vec::new());
-    let tell = |text: &str| told.borrow_mut().push(text.to_owned());
+    let messages = std::cell::RefCell::new(Vec::new());
+    let log = |text: &str| messages.borrow_mut().push(text.to_owned());
     let docker = deployment.docker.clone();
     let prepared =
-        Deployment::prepare(docker, ContainerSpec::Image(spec), &[], own_image(), &tell, &CancellationToken::new());
+        Deployment::prepare(docker, ContainerSpec::Image(spec), &[], own_image(), &log, &CancellationToken::new());
     let error = prepared.unwrap_err().to_string();
-    assert_eq!(told.borrow()[0], "the engine has no image 127.0.0.1:1/labctl/none:1: pulling it");
+    assert_eq!(messages.borrow()[0], "the engine has no image 127.0.0.1:1/labctl/none:1: pulling it");
     assert!(error.starts_with("the image 127.0.0.1:1/labctl/none:1 is not on this machine and cannot be pulled: "));
     assert!(error.contains("scripts/image-from-binary NAME PROGRAM"), "{error}");
     assert!(error.ends_with("name it in experiments.toml ([system.redis] image = \"NAME\")"), "{error}");
@@ -181,11 +180,11 @@ fn an_image_that_is_nowhere_is_told_in_a_line() {
 
 #[test]
 #[ignore = "needs docker and redis"]
-fn a_real_database_from_this_machine_replicates_through_its_proxy() {
+fn redis_replicates_through_a_proxy() {
     let deployment = deployment();
     require::redis();
     build_image("image-from-binary", &["labctl-test-redis", "redis-server"]);
-    let deployment = of_image(deployment, "labctl-test-redis", &["redis-server"], 6379);
+    let deployment = with_image(deployment, "labctl-test-redis", &["redis-server"], 6379);
     let common = |more: Vec<Text>| {
         let plain = ["--save", "", "--appendonly", "no", "--protected-mode", "no", "--repl-diskless-sync-delay", "0"];
         let own = [
@@ -202,17 +201,17 @@ fn a_real_database_from_this_machine_replicates_through_its_proxy() {
     ];
     let nodes = vec![node(NodeId::Leader, &[], common(Vec::new())), node(F1, &[], common(to_leader))];
     let mut cluster = cluster(&deployment, nodes, Dialer::Follower);
-    let never = CancellationToken::new();
-    let endpoints = cluster.up(&never).unwrap();
+    let cancel = CancellationToken::new();
+    let endpoints = cluster.up(&cancel).unwrap();
     let (leader, f1) = (&endpoints.leader, &endpoints.followers[0]);
-    asked(leader, "INFO replication\r\nQUIT\r\n", |said| said.contains("state=online"));
-    asked(leader, "SET k v\r\nWAIT 1 9000\r\nQUIT\r\n", |said| said == "+OK\r\n:1\r\n+OK\r\n");
-    asked(f1, "GET k\r\nQUIT\r\n", |said| said.starts_with("$1\r\nv\r\n"));
-    cluster.inject(F1, &[Act::Cut], &never).unwrap();
-    asked(leader, "SET k w\r\nWAIT 1 200\r\nQUIT\r\n", |said| said == "+OK\r\n:0\r\n+OK\r\n");
-    asked(f1, "GET k\r\nQUIT\r\n", |said| said.starts_with("$1\r\nv\r\n"));
-    cluster.inject(F1, &[Act::Pass], &never).unwrap();
-    asked(f1, "GET k\r\nQUIT\r\n", |said| said.starts_with("$1\r\nw\r\n"));
+    poll(leader, "INFO replication\r\nQUIT\r\n", |response| response.contains("state=online"));
+    poll(leader, "SET k v\r\nWAIT 1 9000\r\nQUIT\r\n", |response| response == "+OK\r\n:1\r\n+OK\r\n");
+    poll(f1, "GET k\r\nQUIT\r\n", |response| response.starts_with("$1\r\nv\r\n"));
+    cluster.inject(F1, &[Act::Cut], &cancel).unwrap();
+    poll(leader, "SET k w\r\nWAIT 1 200\r\nQUIT\r\n", |response| response == "+OK\r\n:0\r\n+OK\r\n");
+    poll(f1, "GET k\r\nQUIT\r\n", |response| response.starts_with("$1\r\nv\r\n"));
+    cluster.inject(F1, &[Act::Pass], &cancel).unwrap();
+    poll(f1, "GET k\r\nQUIT\r\n", |response| response.starts_with("$1\r\nw\r\n"));
     cluster.down().unwrap();
     assert_nothing_left(&project_label(cluster.project()));
     docker(&["image", "rm", "labctl-test-redis"]);

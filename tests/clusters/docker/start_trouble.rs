@@ -1,4 +1,4 @@
-//! Why services of a user's Compose file do not start, or do not answer.
+//! Diagnostics for user-defined Compose services that fail to start or are unreachable.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::user_project::{F1, F2, LEADER, build_base_image, cluster_of, composes, nodes, prepared, project};
 
-/// A deployment of a file, for either Compose.
+/// One deployment of `file` per installed version of Compose.
 fn deployments(folder: &Path, file: &str) -> Vec<Deployment> {
     fs::write(folder.join("compose.yml"), file).unwrap();
     composes(folder).into_iter().map(|programs| prepared(programs, project(folder)).unwrap()).collect()
@@ -16,7 +16,7 @@ fn deployments(folder: &Path, file: &str) -> Vec<Deployment> {
 
 #[test]
 #[ignore = "needs docker"]
-fn a_health_check_that_cannot_pass_is_told_with_its_service_and_what_it_said() {
+fn failed_health_check_shows_the_service_and_output() {
     build_base_image();
     let folder = tempfile::tempdir().unwrap();
     let file = r#"
@@ -38,7 +38,7 @@ services:
 
 #[test]
 #[ignore = "needs docker"]
-fn a_node_that_listens_on_the_loopback_interface_of_its_container_is_told_with_the_port_there() {
+fn unreachable_container_port_is_explained() {
     build_base_image();
     let folder = tempfile::tempdir().unwrap();
     let file = r#"
@@ -52,9 +52,9 @@ services:
     for deployment in deployments(folder.path(), file) {
         let mut cluster = cluster_of(&deployment, nodes.clone());
         cluster.up(&CancellationToken::new()).unwrap();
-        let told = cluster.unreachable(LEADER).unwrap();
+        let message = cluster.unreachable(LEADER).unwrap();
         let expected = "nothing can be reached on port 8000 of its container; usually the program listens on 127.0.0.1";
-        assert!(told.starts_with(expected), "{told}");
+        assert!(message.starts_with(expected), "{message}");
         assert!(cluster.unreachable(F2).is_some());
         assert_eq!(cluster.unreachable(F1), None);
         cluster.down().unwrap();

@@ -1,4 +1,4 @@
-//! What surrounds labctl on a real engine.
+//! Unusual working directories on a real engine.
 
 use labctl::clusters::{Cluster, ClusterSpec, ComposeCluster, Deployment};
 use labctl::config::Experiment;
@@ -10,7 +10,7 @@ use super::engine::deployment;
 
 #[test]
 #[ignore = "needs docker"]
-fn labctl_may_run_in_a_folder_with_a_dollar_sign_in_its_name() {
+fn working_directory_may_contain_a_dollar_sign() {
     let deployment = deployment();
     let (experiment, quorum) = (Experiment::default(), 1.try_into().unwrap());
     let nodes = LabNode.nodes(&experiment, quorum);

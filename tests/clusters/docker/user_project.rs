@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::engine::{deployment, docker, own_image};
 
-/// All that stands in the way of a second cluster, of another network, or of a kill; and a service that is no node.
+/// Has fixed names, ports and networks, a restart policy that would undo a kill, and a service that is not a node.
 const FILE: &str = r#"
 version: "3.8"
 x-node: &node
@@ -92,7 +92,7 @@ pub(crate) fn project(folder: &Path) -> ProjectSpec {
     }
 }
 
-/// The nodes, which are told what the file leaves open, and where their followers are.
+/// Node specifications that supply the file's variables and the followers' addresses.
 pub(crate) fn nodes() -> Vec<NodeSpec> {
     let followers = Text::joined([F1, F2].map(|follower| Text::new().url_of(follower)), ",");
     let environment = [
@@ -115,20 +115,20 @@ pub(crate) fn nodes() -> Vec<NodeSpec> {
 }
 
 pub(crate) fn prepared(programs: Programs, project: ProjectSpec) -> Result<Deployment, ClusterError> {
-    prepared_telling(programs, project, &|text| eprintln!("{text}"))
+    prepare_with_log(programs, project, &|text| eprintln!("{text}"))
 }
 
-fn prepared_telling(programs: Programs, project: ProjectSpec, tell: &dyn Fn(&str)) -> Result<Deployment, ClusterError> {
-    let never = CancellationToken::new();
-    let docker = Docker::new(programs, &never).unwrap();
-    Deployment::prepare(docker, ContainerSpec::Project(project), &nodes(), own_image(), tell, &never)
+fn prepare_with_log(programs: Programs, project: ProjectSpec, log: &dyn Fn(&str)) -> Result<Deployment, ClusterError> {
+    let cancel = CancellationToken::new();
+    let docker = Docker::new(programs, &cancel).unwrap();
+    Deployment::prepare(docker, ContainerSpec::Project(project), &nodes(), own_image(), log, &cancel)
 }
 
-/// What the user is told before the first run.
-pub(crate) fn told(programs: Programs, project: ProjectSpec) -> Vec<String> {
-    let told = RefCell::new(Vec::new());
-    prepared_telling(programs, project, &|text| told.borrow_mut().push(text.to_owned())).unwrap();
-    told.into_inner()
+/// The notices printed before the first run.
+pub(crate) fn notices(programs: Programs, project: ProjectSpec) -> Vec<String> {
+    let notices = RefCell::new(Vec::new());
+    prepare_with_log(programs, project, &|text| notices.borrow_mut().push(text.to_owned())).unwrap();
+    notices.into_inner()
 }
 
 fn cluster(deployment: &Deployment) -> ComposeCluster {
@@ -142,28 +142,28 @@ pub(crate) fn cluster_of(deployment: &Deployment, nodes: Vec<NodeSpec>) -> Compo
     ComposeCluster::new(deployment, ClusterSpec::new(&name, &experiment, quorum, nodes, Dialer::Leader, false))
 }
 
-/// What a node answers, once the answer is as wanted.
-fn asked(address: &str, question: &str, is_wanted: impl Fn(&str) -> bool) -> String {
-    let ask = || -> std::io::Result<String> {
+/// Repeats an HTTP request until `is_wanted` accepts the response.
+fn poll(address: &str, request: &str, is_wanted: impl Fn(&str) -> bool) -> String {
+    let send = || -> std::io::Result<String> {
         let mut stream = TcpStream::connect(address)?;
         stream.set_read_timeout(Some(Duration::from_secs(5)))?;
-        write!(stream, "{question} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n")?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer)?;
-        Ok(answer)
+        write!(stream, "{request} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n")?;
+        let mut response = String::new();
+        stream.read_to_string(&mut response)?;
+        Ok(response)
     };
     let started = Instant::now();
     loop {
-        let answer = ask();
-        if let Some(answer) = answer.as_ref().ok().filter(|answer| is_wanted(answer)) {
-            return answer.clone();
+        let response = send();
+        if let Some(response) = response.as_ref().ok().filter(|response| is_wanted(response)) {
+            return response.clone();
         }
-        assert!(started.elapsed() < Duration::from_secs(60), "{address}: {answer:?}");
+        assert!(started.elapsed() < Duration::from_secs(60), "{address}: {response:?}");
         thread::sleep(Duration::from_millis(20));
     }
 }
 
-/// The plug-in and the stand-alone Compose, as far as this machine has them.
+/// The installed versions of Compose: the plugin, the standalone program, or both.
 pub(crate) fn composes(folder: &Path) -> Vec<Programs> {
     // A client without the plug-in.
     let client = folder.join("docker");
@@ -175,19 +175,19 @@ pub(crate) fn composes(folder: &Path) -> Vec<Programs> {
 
 #[test]
 #[ignore = "needs docker"]
-fn a_users_compose_file_runs_as_it_is_with_proxies_between_its_services() {
+fn unmodified_compose_file_runs_with_proxies() {
     build_base_image();
-    let (folder, tools, never) = (files(FILE), tempfile::tempdir().unwrap(), CancellationToken::new());
+    let (folder, tools, cancel) = (files(FILE), tempfile::tempdir().unwrap(), CancellationToken::new());
     for programs in composes(tools.path()) {
         let deployment = prepared(programs, project(folder.path())).unwrap();
-        // A second one at the same time: nothing of the machine is theirs alone.
+        // Two concurrent clusters must not compete for names or ports.
         let mut clusters = [cluster(&deployment), cluster(&deployment)];
         for cluster in &mut clusters {
-            let endpoints = cluster.up(&never).unwrap();
-            let health = asked(&endpoints.leader, "GET /health", |said| said.contains("by-env-file"));
+            let endpoints = cluster.up(&cancel).unwrap();
+            let health = poll(&endpoints.leader, "GET /health", |text| text.contains("by-env-file"));
             assert!(health.contains(r#""followers":["http://link-f1:8000","http://link-f2:8000"]"#), "{health}");
             assert!(health.contains(r#""write_quorum":2"#), "{health}");
-            asked(&endpoints.followers[0], "GET /health", |said| said.contains(r#""node":"a$b""#));
+            poll(&endpoints.followers[0], "GET /health", |text| text.contains(r#""node":"a$b""#));
             assert_eq!(cluster.logs().keys().collect::<Vec<_>>(), ["f1", "f2", "leader", "link-f1", "link-f2"]);
             let filter = format!("label=com.docker.compose.project={}", cluster.project());
             // The nodes, their proxies and the user interface.
@@ -197,13 +197,13 @@ fn a_users_compose_file_runs_as_it_is_with_proxies_between_its_services() {
             cluster.start_epoch().unwrap();
         }
         let cluster = &mut clusters[0];
-        cluster.inject(F1, &[Act::Cut, Act::Hide, Act::Show, Act::Pass, Act::Kill], &never).unwrap();
-        // The file would have it start again by itself.
+        cluster.inject(F1, &[Act::Cut, Act::Hide, Act::Show, Act::Pass, Act::Kill], &cancel).unwrap();
+        // Give the file's restart policy time to act, in case labctl failed to disable it.
         thread::sleep(Duration::from_secs(1));
-        cluster.inject(F1, &[Act::Start], &never).unwrap();
-        let endpoints = cluster.inject(F2, &[Act::Pass], &never).unwrap();
-        asked(&endpoints.followers[0], "GET /health", |said| said.contains(r#""node":"a$b""#));
-        cluster.check(&never).unwrap();
+        cluster.inject(F1, &[Act::Start], &cancel).unwrap();
+        let endpoints = cluster.inject(F2, &[Act::Pass], &cancel).unwrap();
+        poll(&endpoints.followers[0], "GET /health", |text| text.contains(r#""node":"a$b""#));
+        cluster.check(&cancel).unwrap();
         for mut cluster in clusters {
             cluster.down().unwrap();
             assert_nothing_left(&project_label(cluster.project()));
@@ -213,11 +213,11 @@ fn a_users_compose_file_runs_as_it_is_with_proxies_between_its_services() {
 
 #[test]
 #[ignore = "needs docker"]
-fn what_is_wrong_with_a_users_compose_file_is_one_line_that_says_what_there_is() {
+fn invalid_compose_file_gives_a_one_line_error() {
     build_base_image();
     let tools = tempfile::tempdir().unwrap();
     for programs in composes(tools.path()) {
-        let refusal = |file: &str, change: &dyn Fn(&mut ProjectSpec)| {
+        let error_for = |file: &str, change: &dyn Fn(&mut ProjectSpec)| {
             let folder = files(file);
             let mut project = project(folder.path());
             change(&mut project);
@@ -227,30 +227,30 @@ fn what_is_wrong_with_a_users_compose_file_is_one_line_that_says_what_there_is()
             shown
         };
         assert_eq!(
-            refusal(FILE, &|project| project.file.set_file_name("docker-compose.yml")),
+            error_for(FILE, &|project| project.file.set_file_name("docker-compose.yml")),
             "there is no DIR/docker-compose.yml, which [system.mine.start] compose names; in DIR there is compose.yml"
         );
         assert_eq!(
-            refusal(FILE, &|project| drop(project.services.insert(F2, "copy-3".to_owned()))),
+            error_for(FILE, &|project| drop(project.services.insert(F2, "copy-3".to_owned()))),
             "DIR/compose.yml has no service copy-3, which [system.mine.start] compose names; its services are copy-1, \
              copy-2, main, ui"
         );
         assert_eq!(
-            refusal(
+            error_for(
                 &FILE.replace("  copy-2: *copy", "  copy-2: {image: labctl-test-lab, network_mode: host}"),
                 &|_| {}
             ),
             "the service copy-2 of DIR/compose.yml has network_mode host, so that none of its ports can be published: leave \
              network_mode out"
         );
-        let understood = "Compose does not understand DIR/compose.yml, which [system.mine.start] compose names: ";
-        for (file, said) in [("services: [", ""), ("services: {main: {imgae: x}}", "imgae"), ("", "")] {
-            let refused = refusal(file, &|_| {});
-            assert!(refused.starts_with(understood) && refused.contains(said), "{refused}");
+        let prefix = "Compose does not understand DIR/compose.yml, which [system.mine.start] compose names: ";
+        for (file, text) in [("services: [", ""), ("services: {main: {imgae: x}}", "imgae"), ("", "")] {
+            let refused = error_for(file, &|_| {});
+            assert!(refused.starts_with(prefix) && refused.contains(text), "{refused}");
         }
-        let unset = refusal(&FILE.replace("{WRITE_QUORUM:?", "{OTHER:?"), &|_| {});
-        assert!(unset.starts_with(understood) && unset.contains("say how many"), "{unset}");
-        let missing = refusal(&FILE.replace("image: labctl-test-lab", "image: labctl-no-such-image"), &|_| {});
+        let unset = error_for(&FILE.replace("{WRITE_QUORUM:?", "{OTHER:?"), &|_| {});
+        assert!(unset.starts_with(prefix) && unset.contains("say how many"), "{unset}");
+        let missing = error_for(&FILE.replace("image: labctl-test-lab", "image: labctl-no-such-image"), &|_| {});
         assert!(missing.contains("the image labctl-no-such-image is not on this machine"), "{missing}");
     }
 }

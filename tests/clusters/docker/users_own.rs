@@ -1,4 +1,4 @@
-//! What is the user's on an engine stays as it is, whatever their Compose file names.
+//! A run must not change the user's volumes, networks or images, even if the Compose file names them.
 
 use std::fs;
 use std::path::Path;
@@ -11,10 +11,10 @@ use labctl_test_support::docker::{assert_nothing_left, project_label};
 use tokio_util::sync::CancellationToken;
 
 use super::engine::docker;
-use super::user_project::{build_base_image, cluster_of, composes, nodes, prepared, project, told};
+use super::user_project::{build_base_image, cluster_of, composes, nodes, notices, prepared, project};
 
-/// Nodes write to volumes and are on networks that are there already; one of them runs only with a profile, and is built under
-/// the name of an image that is there.
+/// The nodes use existing volumes and networks. One node needs a profile and is built under the name of an existing
+/// image.
 const FILE: &str = r#"
 x-node: &node
   image: labctl-test-lab
@@ -43,50 +43,52 @@ volumes:
   disk: {driver_opts: {type: none, o: bind, device: DIR}}
 "#;
 
-/// Volumes with a file in them, networks and an image, as somebody had them before there was a run. Removed when dropped.
-struct Users {
+/// Volumes, networks and an image that exist before the run. They are removed on drop.
+struct UserResources {
     name: String,
     folder: tempfile::TempDir,
 }
 
-impl Users {
+impl UserResources {
     fn new(test: &str) -> Self {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/image-from-binary");
         let (name, folder) = (format!("users-{test}-{}", std::process::id()), tempfile::tempdir().unwrap());
-        let users = Self { name, folder };
-        let built = Command::new(script).args([&users.named("image"), "tee", "cat"]).output().unwrap();
+        let resources = Self { name, folder };
+        let built = Command::new(script).args([&resources.named("image"), "tee", "cat"]).output().unwrap();
         assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
         for volume in ["data", "more"] {
-            let (volume, image) = (users.named(volume), users.named("image"));
+            let (volume, image) = (resources.named(volume), resources.named("image"));
             docker(&["volume", "create", &volume]);
             let put = format!("echo kept | docker run --rm -i -v {volume}:/data {image} tee /data/file");
             assert!(Command::new("sh").args(["-c", &put]).output().unwrap().status.success(), "{put}");
         }
-        docker(&["network", "create", &users.named("net")]);
-        // Tests run side by side, and no two networks have one subnet.
+        docker(&["network", "create", &resources.named("net")]);
+        // Tests run in parallel, and subnets must not overlap.
         static COUNT: AtomicU8 = AtomicU8::new(7);
         let subnet = format!("10.213.{}.", COUNT.fetch_add(1, Ordering::Relaxed));
-        docker(&["network", "create", "--subnet", &format!("{subnet}0/24"), &users.named("web")]);
-        let file = FILE.replace("NAME-", &users.named("")).replace("DIR", users.folder.path().to_str().unwrap());
+        docker(&["network", "create", "--subnet", &format!("{subnet}0/24"), &resources.named("web")]);
+        let file =
+            FILE.replace("NAME-", &resources.named("")).replace("DIR", resources.folder.path().to_str().unwrap());
         let file = file.replace("10.213.7.", &subnet);
-        fs::write(users.folder.path().join("compose.yml"), file).unwrap();
-        fs::write(users.folder.path().join("Dockerfile"), "FROM labctl-test-lab\nENV BUILT=yes\n").unwrap();
-        users
+        fs::write(resources.folder.path().join("compose.yml"), file).unwrap();
+        fs::write(resources.folder.path().join("Dockerfile"), "FROM labctl-test-lab\nENV BUILT=yes\n").unwrap();
+        resources
     }
 
-    fn named(&self, what: &str) -> String {
-        format!("{}-{what}", self.name)
+    fn named(&self, suffix: &str) -> String {
+        format!("{}-{suffix}", self.name)
     }
 
     fn project(&self) -> ProjectSpec {
         project(self.folder.path())
     }
 
-    /// Everything that is the user's, with what is in it.
+    /// A snapshot of the resources' identities and contents.
     fn state(&self) -> Vec<String> {
-        let inspected =
-            |kind: &str, format: &str, what: &str| docker(&[kind, "inspect", "--format", format, &self.named(what)]);
-        let held = ["data", "more"].map(|volume| {
+        let inspected = |kind: &str, format: &str, suffix: &str| {
+            docker(&[kind, "inspect", "--format", format, &self.named(suffix)])
+        };
+        let contents = ["data", "more"].map(|volume| {
             let mount = format!("{}:/data:ro", self.named(volume));
             docker(&["run", "--rm", "-v", &mount, &self.named("image"), "cat", "/data/file"])
         });
@@ -96,14 +98,14 @@ impl Users {
             inspected("network", "{{.Id}} {{len .Containers}}", "web"),
             inspected("image", "{{.Id}}", "image"),
         ];
-        held.into_iter().chain(rest).collect()
+        contents.into_iter().chain(rest).collect()
     }
 }
 
-impl Drop for Users {
+impl Drop for UserResources {
     fn drop(&mut self) {
-        let remove = |kind: &[&str], what: &str| {
-            drop(Command::new("docker").args(kind).arg(self.named(what)).output());
+        let remove = |kind: &[&str], suffix: &str| {
+            drop(Command::new("docker").args(kind).arg(self.named(suffix)).output());
         };
         remove(&["rm", "--force"], "app");
         ["data", "more"].iter().for_each(|volume| remove(&["volume", "rm"], volume));
@@ -119,17 +121,18 @@ fn users_of(volume: &str) -> usize {
 
 #[test]
 #[ignore = "needs docker"]
-fn volumes_networks_and_images_of_the_user_are_there_after_a_run_as_before_it() {
+fn existing_resources_are_unchanged_by_a_run() {
     build_base_image();
-    let (users, tools, never) = (Users::new("stay"), tempfile::tempdir().unwrap(), CancellationToken::new());
-    let before = users.state();
+    let (resources, tools, cancel) =
+        (UserResources::new("stay"), tempfile::tempdir().unwrap(), CancellationToken::new());
+    let before = resources.state();
     assert_eq!(before[..2], ["kept", "kept"]);
     for programs in composes(tools.path()) {
-        let deployment = prepared(programs, users.project()).unwrap();
+        let deployment = prepared(programs, resources.project()).unwrap();
         let mut cluster = cluster_of(&deployment, nodes());
-        cluster.up(&never).unwrap();
-        assert_eq!(users_of(&users.named("data")) + users_of(&users.named("more")), 0);
-        assert_eq!(users.state(), before, "during the run");
+        cluster.up(&cancel).unwrap();
+        assert_eq!(users_of(&resources.named("data")) + users_of(&resources.named("more")), 0);
+        assert_eq!(resources.state(), before, "during the run");
         let filter = format!("label={}", project_label(cluster.project()));
         let services = docker(&["ps", "--filter", &filter, "--format", "{{.Label \"com.docker.compose.service\"}}"]);
         let mut services: Vec<&str> = services.lines().collect();
@@ -141,33 +144,34 @@ fn volumes_networks_and_images_of_the_user_are_there_after_a_run_as_before_it() 
         assert!(environment.contains("\"NODE_NAME=0899\"") && environment.contains("\"BUILT=yes\""), "{environment}");
         cluster.down().unwrap();
         assert_nothing_left(&project_label(cluster.project()));
-        assert_eq!(users.state(), before, "after the run");
-        assert!(users.folder.path().join("compose.yml").exists());
+        assert_eq!(resources.state(), before, "after the run");
+        assert!(resources.folder.path().join("compose.yml").exists());
     }
 }
 
 #[test]
 #[ignore = "needs docker"]
-fn a_run_writes_to_a_users_volume_only_if_asked_and_never_beside_another_container() {
+fn kept_volumes_are_used_only_if_no_other_container_uses_them() {
     build_base_image();
-    let (users, tools, never) = (Users::new("kept"), tempfile::tempdir().unwrap(), CancellationToken::new());
-    let before = users.state();
-    let mut project = users.project();
+    let (resources, tools, cancel) =
+        (UserResources::new("kept"), tempfile::tempdir().unwrap(), CancellationToken::new());
+    let before = resources.state();
+    let mut project = resources.project();
     project.keep_volumes.extend(["data".to_owned(), "more".to_owned()]);
     project.keep_networks.insert("lab".to_owned());
     for programs in composes(tools.path()) {
         let deployment = prepared(programs.clone(), project.clone()).unwrap();
         let mut cluster = cluster_of(&deployment, nodes());
-        cluster.up(&never).unwrap();
-        assert_eq!([users_of(&users.named("data")), users_of(&users.named("more"))], [2, 2]);
+        cluster.up(&cancel).unwrap();
+        assert_eq!([users_of(&resources.named("data")), users_of(&resources.named("more"))], [2, 2]);
         let refused = prepared(programs.clone(), project.clone()).unwrap_err().to_string();
         let volume =
-            format!("the volume {}, which keep_volumes of [system.mine.start] compose has", users.named("data"));
+            format!("the volume {}, which keep_volumes of [system.mine.start] compose has", resources.named("data"));
         assert!(refused.starts_with(&volume), "{refused}");
         assert!(refused.contains(" is in use by the container labctl-mine-"), "{refused}");
         cluster.down().unwrap();
         assert_nothing_left(&project_label(cluster.project()));
-        assert_eq!(users.state(), before);
+        assert_eq!(resources.state(), before);
 
         let mut wrong = project.clone();
         wrong.keep_volumes.insert("dota".to_owned());
@@ -178,22 +182,32 @@ fn a_run_writes_to_a_users_volume_only_if_asked_and_never_beside_another_contain
 
 #[test]
 #[ignore = "needs docker"]
-fn what_services_may_write_to_is_told_before_the_first_run() {
+fn mounts_that_services_can_write_are_listed_before_the_run() {
     build_base_image();
-    let (users, tools) = (Users::new("told"), tempfile::tempdir().unwrap());
-    let mount = format!("{}:/data", users.folder.path().join("FOLDER").display());
-    docker(&["run", "--detach", "-i", "--name", &users.named("app"), "-v", &mount, &users.named("image"), "cat"]);
+    let (resources, tools) = (UserResources::new("told"), tempfile::tempdir().unwrap());
+    let mount = format!("{}:/data", resources.folder.path().join("FOLDER").display());
+    docker(&[
+        "run",
+        "--detach",
+        "-i",
+        "--name",
+        &resources.named("app"),
+        "-v",
+        &mount,
+        &resources.named("image"),
+        "cat",
+    ]);
     for programs in composes(tools.path()) {
-        let name = &users.name;
+        let name = &resources.name;
         let expected = [
             format!("as compose.yml says, runs write to ./FOLDER (as does the container {name}-app)"),
             format!(
                 "each run has new ones in place of yours, which stay as they are: volume data ({name}-data), volume disk ({}), \
                  volume more ({name}-more), network lab ({name}-net), network web ({name}-web); keep_volumes and keep_networks of \
                  [system.mine.start] compose name those that runs are to use",
-                users.folder.path().display()
+                resources.folder.path().display()
             ),
         ];
-        assert_eq!(told(programs, users.project())[..2], expected);
+        assert_eq!(notices(programs, resources.project())[..2], expected);
     }
 }

@@ -1,4 +1,4 @@
-//! Nodes that know nothing of labctl, as local processes: what they start, print and leave behind.
+//! Supervision of third-party nodes as local processes: descendants, logs, ports and cleanup.
 
 mod nodes;
 
@@ -12,47 +12,47 @@ use std::time::Duration;
 use labctl::clusters::{Cluster, ClusterError, ProcessCluster};
 use labctl::model::{Act, NodeProgram, NodeSpec, Place, Text};
 use labctl_test_support::program;
+use labctl_test_support::wait::wait_until;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio_util::sync::CancellationToken;
 
-use self::nodes::{F1, LEADER, LONG, SPREADS, Scripts, await_that, cluster, state};
+use self::nodes::{F1, LEADER, LONG, SPAWN_DESCENDANTS, Scripts, cluster, state};
 
-/// How many processes the leader's script leaves beside itself.
-const SPREAD: usize = 3;
+/// The number of processes that [`SPAWN_DESCENDANTS`] starts.
+const DESCENDANTS: usize = 3;
 
-fn never() -> CancellationToken {
+fn no_cancel() -> CancellationToken {
     CancellationToken::new()
 }
 
-/// A cluster whose leader has spread, and which is up.
-fn spread(scripts: &Scripts) -> ProcessCluster {
-    let mut cluster = cluster(vec![scripts.listening(LEADER, SPREADS), scripts.listening(F1, "")], true);
-    cluster.up(&never()).unwrap();
-    scripts.await_marked(SPREAD);
+fn start_with_descendants(scripts: &Scripts) -> ProcessCluster {
+    let mut cluster = cluster(vec![scripts.listening(LEADER, SPAWN_DESCENDANTS), scripts.listening(F1, "")], true);
+    cluster.up(&no_cancel()).unwrap();
+    scripts.await_marked(DESCENDANTS);
     cluster
 }
 
 fn inject(cluster: &mut ProcessCluster, act: Act) {
-    cluster.inject(LEADER, &[act], &never()).unwrap();
+    cluster.inject(LEADER, &[act], &no_cancel()).unwrap();
 }
 
-fn text_of(cluster: &mut ProcessCluster, node: &str) -> String {
+fn read_log(cluster: &mut ProcessCluster, node: &str) -> String {
     String::from_utf8_lossy(&cluster.logs()[node]).into_owned()
 }
 
-/// A node's log once these words are in it: what it prints takes its way.
-fn text_with(cluster: &mut ProcessCluster, node: &str, words: &str) -> String {
+/// Waits until the node's log contains `words`, and returns the log.
+fn wait_for_log(cluster: &mut ProcessCluster, node: &str, words: &str) -> String {
     let mut text = String::new();
-    await_that(words, || {
-        text = text_of(cluster, node);
+    wait_until(words, || {
+        text = read_log(cluster, node);
         text.contains(words)
     });
     text
 }
 
-fn refusal(nodes: Vec<NodeSpec>) -> String {
+fn startup_error(nodes: Vec<NodeSpec>) -> String {
     let mut cluster = cluster(nodes, true);
-    let error = cluster.up(&never()).unwrap_err().to_string();
+    let error = cluster.up(&no_cancel()).unwrap_err().to_string();
     cluster.down().unwrap();
     error
 }
@@ -60,29 +60,29 @@ fn refusal(nodes: Vec<NodeSpec>) -> String {
 #[test]
 fn nothing_is_left_after_down_or_drop() {
     let scripts = Scripts::new();
-    let mut downed = spread(&scripts);
+    let mut downed = start_with_descendants(&scripts);
     downed.down().unwrap();
     assert!(scripts.marked().is_empty());
-    drop(spread(&scripts));
+    drop(start_with_descendants(&scripts));
     assert!(scripts.marked().is_empty());
 }
 
 #[test]
-fn a_kill_reaches_every_process_and_the_node_comes_back_where_it_was() {
+fn kill_reaches_all_descendants_and_restart_keeps_the_address() {
     let scripts = Scripts::new();
-    let mut cluster = spread(&scripts);
-    let before = text_with(&mut cluster, "leader", "listens on ");
+    let mut cluster = start_with_descendants(&scripts);
+    let before = wait_for_log(&mut cluster, "leader", "listens on ");
     for process in ["child", "session", "daemon"] {
-        text_with(&mut cluster, "leader", &format!("{process} lives\n"));
+        wait_for_log(&mut cluster, "leader", &format!("{process} lives\n"));
     }
     inject(&mut cluster, Act::Kill);
     assert!(scripts.marked().is_empty());
-    cluster.check(&never()).unwrap();
+    cluster.check(&no_cancel()).unwrap();
     inject(&mut cluster, Act::Start);
-    scripts.await_marked(SPREAD);
+    scripts.await_marked(DESCENDANTS);
     let mut after = String::new();
-    await_that("both lives in the log", || {
-        after = text_of(&mut cluster, "leader");
+    wait_until("both lives in the log", || {
+        after = read_log(&mut cluster, "leader");
         after.matches("listens on ").count() == 2
     });
     let address =
@@ -91,43 +91,44 @@ fn a_kill_reaches_every_process_and_the_node_comes_back_where_it_was() {
 }
 
 #[test]
-fn a_pause_reaches_every_process_until_it_is_over() {
+fn pause_reaches_all_descendants() {
     let scripts = Scripts::new();
-    let mut cluster = spread(&scripts);
+    let mut cluster = start_with_descendants(&scripts);
     inject(&mut cluster, Act::Freeze);
     let states: Vec<_> = scripts.marked().iter().map(|process| state(process)).collect();
-    assert_eq!(states, [Some('T'); SPREAD]);
+    assert_eq!(states, [Some('T'); DESCENDANTS]);
     inject(&mut cluster, Act::Thaw);
     assert!(scripts.marked().iter().all(|process| state(process) != Some('T')));
-    // A frozen node is ended too.
+    // Shutdown also terminates a paused node.
     inject(&mut cluster, Act::Freeze);
     cluster.down().unwrap();
     assert!(scripts.marked().is_empty());
 }
 
 #[test]
-fn a_stop_asks_the_program_and_ends_what_it_leaves_behind() {
+fn stop_signals_the_node_and_kills_its_descendants() {
     let scripts = Scripts::new();
-    // Unlike the others this program takes SIGTERM: its trap is undone.
-    let mut cluster = cluster(vec![scripts.listening(LEADER, &format!("{SPREADS}\ntrap - TERM"))], true);
-    cluster.up(&never()).unwrap();
-    scripts.await_marked(SPREAD);
+    // Reset the trap so that the node, unlike its descendants, handles SIGTERM.
+    let mut cluster = cluster(vec![scripts.listening(LEADER, &format!("{SPAWN_DESCENDANTS}\ntrap - TERM"))], true);
+    cluster.up(&no_cancel()).unwrap();
+    scripts.await_marked(DESCENDANTS);
     inject(&mut cluster, Act::Stop);
     assert!(scripts.marked().is_empty());
-    text_with(&mut cluster, "leader", "stops: SIGTERM");
+    wait_for_log(&mut cluster, "leader", "stops: SIGTERM");
 }
 
 #[test]
-fn a_node_whose_program_ends_is_named_with_its_log_and_leaves_nothing() {
+fn exited_node_is_reported_with_its_log() {
     let scripts = Scripts::new();
     let wait = r#"(while [ ! -e "$MARKER" ]; do sleep 0.01; done; kill -9 $$) & "#;
-    let mut cluster = cluster(vec![scripts.listening(LEADER, &format!("{SPREADS}\necho says so\n{wait}"))], true);
-    cluster.up(&never()).unwrap();
-    scripts.await_marked(SPREAD);
+    let mut cluster =
+        cluster(vec![scripts.listening(LEADER, &format!("{SPAWN_DESCENDANTS}\necho says so\n{wait}"))], true);
+    cluster.up(&no_cancel()).unwrap();
+    scripts.await_marked(DESCENDANTS);
     fs::write(scripts.path("marker"), "").unwrap();
     let mut seen = String::new();
-    await_that("the end of the leader", || {
-        seen = cluster.check(&never()).err().map(|error| error.to_string()).unwrap_or_default();
+    wait_until("the end of the leader", || {
+        seen = cluster.check(&no_cancel()).err().map(|error| error.to_string()).unwrap_or_default();
         !seen.is_empty()
     });
     assert!(seen.starts_with("leader: its process ended (killed by signal 9)\n"), "{seen}");
@@ -136,9 +137,9 @@ fn a_node_whose_program_ends_is_named_with_its_log_and_leaves_nothing() {
 }
 
 #[test]
-fn a_supervisor_that_is_killed_leaves_no_node_behind() {
+fn killed_supervisor_leaves_no_node() {
     let scripts = Scripts::new();
-    let mut cluster = spread(&scripts);
+    let mut cluster = start_with_descendants(&scripts);
     let child = scripts
         .marked()
         .into_iter()
@@ -151,8 +152,8 @@ fn a_supervisor_that_is_killed_leaves_no_node_behind() {
     let supervisor = parent(format!("/proc/{node}").as_ref());
     kill_process(Pid::from_raw(supervisor).unwrap(), Signal::KILL).unwrap();
     let mut seen = String::new();
-    await_that("the end of the supervisor", || {
-        seen = cluster.check(&never()).err().map(|error| error.to_string()).unwrap_or_default();
+    wait_until("the end of the supervisor", || {
+        seen = cluster.check(&no_cancel()).err().map(|error| error.to_string()).unwrap_or_default();
         !seen.is_empty()
     });
     assert!(seen.contains("its supervisor ended: killed by signal 9"), "{seen}");
@@ -160,10 +161,10 @@ fn a_supervisor_that_is_killed_leaves_no_node_behind() {
 }
 
 #[test]
-fn a_supervisor_ends_its_node_once_its_labctl_is_gone_or_it_is_asked_to() {
-    for way in ["gone", "SIGTERM", "SIGINT", "SIGHUP", "paused"] {
+fn supervisor_stops_its_node_on_a_signal_or_closed_stdin() {
+    for trigger in ["gone", "SIGTERM", "SIGINT", "SIGHUP", "paused"] {
         let scripts = Scripts::new();
-        let script = scripts.script("node", &format!("{SPREADS}\nsleep 1000"));
+        let script = scripts.script("node", &format!("{SPAWN_DESCENDANTS}\nsleep 1000"));
         let mut supervisor = Command::new(program::labctl())
             .args(["supervise", "--", "sh"])
             .arg(script)
@@ -173,49 +174,49 @@ fn a_supervisor_ends_its_node_once_its_labctl_is_gone_or_it_is_asked_to() {
             .stderr(tempfile::tempfile().unwrap())
             .spawn()
             .unwrap();
-        scripts.await_marked(SPREAD);
+        scripts.await_marked(DESCENDANTS);
         let signal = |signal| kill_process(Pid::from_child(&supervisor), signal).unwrap();
-        match way {
+        match trigger {
             "SIGTERM" => signal(Signal::TERM),
             "SIGINT" => signal(Signal::INT),
             "SIGHUP" => signal(Signal::HUP),
             "paused" => {
                 use std::io::Write as _;
                 writeln!(supervisor.stdin.as_mut().unwrap(), "pause").unwrap();
-                await_that("the pause", || scripts.marked().iter().all(|process| state(process) == Some('T')));
+                wait_until("the pause", || scripts.marked().iter().all(|process| state(process) == Some('T')));
                 drop(supervisor.stdin.take());
             }
             _ => drop(supervisor.stdin.take()),
         }
-        assert!(supervisor.wait().unwrap().success(), "{way}");
-        assert!(scripts.marked().is_empty(), "{way}");
+        assert!(supervisor.wait().unwrap().success(), "{trigger}");
+        assert!(scripts.marked().is_empty(), "{trigger}");
     }
 }
 
 #[test]
-fn megabytes_of_output_are_kept_in_part_and_hold_nothing_up() {
+fn large_output_is_truncated_without_blocking() {
     let scripts = Scripts::new();
     let floods = "echo first; yes 'a line of output' | head -n 2000000; echo last";
     let mut cluster = cluster(vec![scripts.listening(LEADER, floods)], true);
-    cluster.up(&never()).unwrap();
-    let log = text_with(&mut cluster, "leader", "listens on ");
+    cluster.up(&no_cancel()).unwrap();
+    let log = wait_for_log(&mut cluster, "leader", "listens on ");
     assert!(log.len() < 3 * 1024 * 1024, "{}", log.len());
     assert!(log.starts_with("first\n") && log.contains("\nlast\n"));
     assert!(log.contains("bytes of this log are not kept]"));
 }
 
 #[test]
-fn a_node_has_its_files_in_a_folder_that_goes_with_the_cluster() {
+fn node_files_are_removed_with_the_cluster() {
     let scripts = Scripts::new();
     let shows = r#"pwd >"$MARKER"; cat conf; echo "$FOLDER""#;
     let mut spec = scripts.listening(LEADER, shows);
     spec.files.insert("conf".to_owned(), Text::from("port=").place(Place::Port).text(" f1=").address_of(F1));
     spec.environment.insert("FOLDER".to_owned(), Text::new().place(Place::Folder));
     let mut cluster = cluster(vec![spec, scripts.listening(F1, "")], true);
-    let endpoints = cluster.up(&never()).unwrap();
+    let endpoints = cluster.up(&no_cancel()).unwrap();
     let folder = fs::read_to_string(scripts.path("marker")).unwrap().trim().to_owned();
     let port = endpoints.leader.rsplit_once(':').unwrap().1;
-    let log = text_with(&mut cluster, "leader", "listens on ");
+    let log = wait_for_log(&mut cluster, "leader", "listens on ");
     assert!(log.starts_with(&format!("port={port} f1={}{folder}\n", endpoints.followers[0])), "{log}");
     assert!(fs::metadata(&folder).unwrap().is_dir());
     cluster.down().unwrap();
@@ -223,72 +224,72 @@ fn a_node_has_its_files_in_a_folder_that_goes_with_the_cluster() {
 }
 
 #[test]
-fn a_follower_that_dials_reaches_the_leader_through_the_proxy_of_its_link() {
+fn follower_dials_the_leader_through_its_proxy() {
     let scripts = Scripts::new();
     let mut follower = scripts.listening(F1, r#"echo "leader at $LEADER""#);
     follower.environment.insert("LEADER".to_owned(), Text::new().address_of(LEADER));
     let mut cluster = cluster(vec![scripts.listening(LEADER, ""), follower], false);
-    let endpoints = cluster.up(&never()).unwrap();
-    let log = text_with(&mut cluster, "f1", "listens on ");
+    let endpoints = cluster.up(&no_cancel()).unwrap();
+    let log = wait_for_log(&mut cluster, "f1", "listens on ");
     let reached = log.lines().next().unwrap().strip_prefix("leader at ").unwrap().to_owned();
     assert_ne!(reached, endpoints.leader);
-    let proxy = text_with(&mut cluster, "link-f1", &endpoints.leader);
+    let proxy = wait_for_log(&mut cluster, "link-f1", &endpoints.leader);
     assert!(proxy.contains(&format!("link-f1 listens on {reached} and leads to {}", endpoints.leader)), "{proxy}");
 }
 
 #[test]
-fn a_node_may_announce_where_it_listens() {
+fn node_may_announce_its_address() {
     let scripts = Scripts::new();
     let mut spec = scripts.listening(LEADER, "echo not yet");
     spec.readiness = labctl::model::Readiness::Announces("listening on ".to_owned());
-    let endpoints = cluster(vec![spec], true).up(&never()).unwrap();
+    let endpoints = cluster(vec![spec], true).up(&no_cancel()).unwrap();
     assert!(!endpoints.leader.ends_with(":0") && endpoints.leader.starts_with("127.0.0.1:"), "{}", endpoints.leader);
 }
 
 #[test]
-fn what_cannot_start_is_told_in_a_line() {
+fn startup_failures_are_explained() {
     let scripts = Scripts::new();
     let program = |program: &str| {
         let program = NodeProgram::Executable(program.into());
         vec![NodeSpec { program, ..scripts.node(LEADER, "") }]
     };
     assert_eq!(
-        refusal(program("no-such-server")),
+        startup_error(program("no-such-server")),
         "cannot find the program `no-such-server` in PATH; install it or set its path in experiments.toml"
     );
     let plain = scripts.path("plain");
     fs::write(&plain, "no program").unwrap();
-    assert!(refusal(program(plain.to_str().unwrap())).contains("is not executable; run `chmod +x "));
+    assert!(startup_error(program(plain.to_str().unwrap())).contains("is not executable; run `chmod +x "));
     // Written by another process: see `Scripts::node`.
     let interpreter = scripts.path("interpreter");
     let write = r#"echo '#!/no/such/interpreter' >"$1" && chmod +x "$1""#;
     assert!(Command::new("sh").args(["-c", write, "sh"]).arg(&interpreter).status().unwrap().success());
-    let error = refusal(program(interpreter.to_str().unwrap()));
+    let error = startup_error(program(interpreter.to_str().unwrap()));
     assert!(error.starts_with("cannot run `") && error.contains("No such file or directory"), "{error}");
-    let dies = refusal(vec![scripts.node(LEADER, "echo bad option; exit 3")]);
+    let dies = startup_error(vec![scripts.node(LEADER, "echo bad option; exit 3")]);
     assert_eq!(dies, "leader: it ended before it listened (exit status 3)\n    bad option");
     let silent =
         NodeSpec { start_limit: Duration::from_millis(2_000), ..scripts.node(LEADER, "echo works; sleep 1000") };
-    let silent = refusal(vec![silent]);
+    let silent = startup_error(vec![silent]);
     assert!(silent.starts_with("leader: it did not listen on 127.0.0.1:"), "{silent}");
     assert!(silent.ends_with(" within 2 s\n    works"), "{silent}");
 }
 
 #[test]
-fn a_fixed_port_that_is_taken_is_told() {
+fn fixed_port_in_use_is_reported() {
     let scripts = Scripts::new();
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port();
     let mut cluster = cluster(vec![scripts.listening(LEADER, "")], true).on_ports(port);
-    let error = cluster.up(&never()).unwrap_err();
+    let error = cluster.up(&no_cancel()).unwrap_err();
     let expected = format!("leader: another program listens on its port, 127.0.0.1:{port}");
     assert!(error.to_string().starts_with(&expected), "{error}");
 }
 
 #[test]
-fn a_free_port_that_another_program_takes_is_changed_for_another() {
+fn lost_race_for_a_port_is_retried() {
     let scripts = Scripts::new();
-    // At first another program is quicker, and the node says so and ends.
+    // On the first attempt another program takes the port, and the node exits with an error.
     let loses = r#"
         if [ ! -e "$MARKER" ]; then
             echo "$1" >"$MARKER.new"
@@ -299,34 +300,34 @@ fn a_free_port_that_another_program_takes_is_changed_for_another() {
         fi"#;
     let marker = scripts.path("marker");
     let thief = thread::spawn(move || {
-        await_that("the first address", || marker.exists());
+        wait_until("the first address", || marker.exists());
         let listener = TcpListener::bind(fs::read_to_string(&marker).unwrap().trim()).unwrap();
         fs::write(marker.with_extension("taken"), "").unwrap();
         listener
     });
     let mut cluster = cluster(vec![scripts.listening(LEADER, loses)], true);
-    let endpoints = cluster.up(&never()).unwrap();
+    let endpoints = cluster.up(&no_cancel()).unwrap();
     let taken = thief.join().unwrap().local_addr().unwrap().to_string();
     assert_ne!(endpoints.leader, taken);
-    assert!(text_with(&mut cluster, "leader", "listens on ").contains(&endpoints.leader));
+    assert!(wait_for_log(&mut cluster, "leader", "listens on ").contains(&endpoints.leader));
 }
 
 #[test]
-fn a_program_that_only_seems_to_listen_is_not_taken_for_the_node() {
+fn other_listener_is_not_mistaken_for_the_node() {
     let scripts = Scripts::new();
-    // It does not end although its port is another's.
+    // This node keeps running although another program has its port.
     let waits = scripts.node(LEADER, r#"echo "$1" >"$MARKER.new"; mv "$MARKER.new" "$MARKER"; sleep 1000"#);
     let marker = scripts.path("marker");
     let thief = thread::spawn(move || {
         let mut taken = Vec::new();
         for _ in 0..5 {
-            await_that("an address", || marker.exists());
+            wait_until("an address", || marker.exists());
             taken.push(TcpListener::bind(fs::read_to_string(&marker).unwrap().trim()).unwrap());
             fs::remove_file(&marker).unwrap();
         }
         taken
     });
-    let error = cluster(vec![waits], true).up(&never()).unwrap_err();
+    let error = cluster(vec![waits], true).up(&no_cancel()).unwrap_err();
     assert!(matches!(&error, ClusterError::PortTaken { node, .. } if node == "leader"), "{error}");
     thief.join().unwrap();
 }
@@ -334,8 +335,9 @@ fn a_program_that_only_seems_to_listen_is_not_taken_for_the_node() {
 /// Runs in a child process of the next test, which kills it.
 fn own_a_cluster_until_killed(folder: OsString) {
     let scripts = Scripts::at(folder.into());
-    let mut cluster = cluster(vec![scripts.listening(LEADER, SPREADS), scripts.listening(F1, SPREADS)], false);
-    cluster.up(&never()).unwrap();
+    let mut cluster =
+        cluster(vec![scripts.listening(LEADER, SPAWN_DESCENDANTS), scripts.listening(F1, SPAWN_DESCENDANTS)], false);
+    cluster.up(&no_cancel()).unwrap();
     inject(&mut cluster, Act::Freeze);
     thread::sleep(LONG);
 }
@@ -346,10 +348,10 @@ fn down_cleans_up_after_a_kill_at_any_moment() {
     if let Some(folder) = std::env::var_os("LABCTL_TEST_SCRIPTS") {
         return own_a_cluster_until_killed(folder);
     }
-    // The owner's folders for temporary files, and no other labctl's.
+    // A private `TMPDIR` keeps other tests' directories out of the result.
     let temporary = tempfile::tempdir().unwrap();
     let moments = (0..400).step_by(20).map(|ms| Some(Duration::from_millis(ms)));
-    // At last one that is up, and whose leader is frozen.
+    // The last case waits until the cluster is running and its leader is paused.
     for moment in moments.chain([None]) {
         let scripts = Scripts::new();
         let mut owner = Command::new(std::env::current_exe().unwrap())
@@ -362,10 +364,10 @@ fn down_cleans_up_after_a_kill_at_any_moment() {
             .unwrap();
         match moment {
             Some(moment) => thread::sleep(moment),
-            None => await_that("a frozen leader", || {
+            None => wait_until("a frozen leader", || {
                 let processes = scripts.marked();
                 let frozen = processes.iter().filter(|process| state(process) == Some('T')).count();
-                (processes.len(), frozen) == (2 * SPREAD, SPREAD)
+                (processes.len(), frozen) == (2 * DESCENDANTS, DESCENDANTS)
             }),
         }
         owner.kill().unwrap();

@@ -1,30 +1,30 @@
-//! Foreign nodes of the tests: shell scripts, and the processes that they leave behind.
+//! Shell scripts that act as third-party nodes, and helpers that find their processes.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use labctl::clusters::{ClusterSpec, ProcessCluster};
 use labctl::config::Experiment;
 use labctl::model::{Dialer, Lifecycle, NodeId, NodeProgram, NodeSpec, Place, Readiness, Text};
 use labctl_test_support::program;
+use labctl_test_support::wait::wait_until;
 use tempfile::TempDir;
 
-/// Longer than anything in a test takes that is not meant to be awaited.
+/// Longer than any step of a test.
 pub(crate) const LONG: Duration = Duration::from_secs(60);
 
 pub(crate) const LEADER: NodeId = NodeId::Leader;
 pub(crate) const F1: NodeId = NodeId::Follower(0);
 
-/// The lab's node on the address of the first argument, as a program that knows nothing of labctl.
+/// Starts labnode on the address in the first argument.
 const LISTEN: &str = r#"ROLE=follower LISTEN_ADDR="$1" exec "$LABCTL" node"#;
 
-/// Starts processes of every kind of descent, each of which ignores SIGTERM and has the marker among
-/// its arguments: a child, one in a new session, and a double fork in a new session. Then the node itself.
-pub(crate) const SPREADS: &str = r#"
+/// Starts three descendants: a child, a process in a new session, and a double-forked daemon. Each ignores SIGTERM and
+/// has the marker among its arguments.
+pub(crate) const SPAWN_DESCENDANTS: &str = r#"
     trap '' TERM
     lives='trap "" TERM HUP INT; echo "$0 lives"; while :; do sleep 0.05; done'
     sh -c "$lives" child "$MARKER" &
@@ -32,10 +32,10 @@ pub(crate) const SPREADS: &str = r#"
     (LIVES="$lives" setsid sh -c '(setsid sh -c "$LIVES" daemon "$MARKER" &) &' &)
 "#;
 
-/// A folder for scripts, with a marker that no other process has among its arguments.
+/// A directory for scripts. A path in it serves as a unique marker for their processes.
 pub(crate) struct Scripts {
     folder: PathBuf,
-    /// Removes the folder, unless it is another process's.
+    /// `None` if another process owns the directory.
     _owned: Option<TempDir>,
 }
 
@@ -72,8 +72,7 @@ impl Scripts {
 
     /// A node that runs this script with its address as first argument.
     pub(crate) fn node(&self, node: NodeId, text: &str) -> NodeSpec {
-        // Through the shell: a script that was just written may still be open in a process that another
-        // test is starting, and cannot be executed as long as it is.
+        // Executing a new script directly can fail with ETXTBSY while another test forks, so run it through the shell.
         let script = self.script(&node.to_string(), text);
         let variables = [("LABCTL", program::labctl()), ("MARKER", &self.marker())];
         NodeSpec {
@@ -92,7 +91,7 @@ impl Scripts {
         }
     }
 
-    /// A node that listens once it has done what this script says.
+    /// A node that runs `before` and then listens.
     pub(crate) fn listening(&self, node: NodeId, before: &str) -> NodeSpec {
         self.node(node, &format!("{before}\n{LISTEN}"))
     }
@@ -110,7 +109,7 @@ impl Scripts {
 
     /// Waits until this number of processes have the marker among their arguments.
     pub(crate) fn await_marked(&self, count: usize) {
-        await_that(&format!("{count} marked processes"), || self.marked().len() == count);
+        wait_until(&format!("{count} marked processes"), || self.marked().len() == count);
     }
 }
 
@@ -120,14 +119,6 @@ pub(crate) fn cluster(nodes: Vec<NodeSpec>, own_delays: bool) -> ProcessCluster 
     let (name, quorum) = ("foreign".parse().unwrap(), 1.try_into().unwrap());
     let spec = ClusterSpec::new(&name, &experiment, quorum, nodes, Dialer::Follower, own_delays);
     ProcessCluster::new(spec, Path::new(program::labctl()), None)
-}
-
-pub(crate) fn await_that(what: &str, mut holds: impl FnMut() -> bool) {
-    let started = Instant::now();
-    while !holds() {
-        assert!(started.elapsed() < LONG, "waited in vain: {what}");
-        thread::sleep(Duration::from_millis(5));
-    }
 }
 
 /// The state of a process: `S`, `T`, ... (proc_pid_stat(5)).

@@ -13,19 +13,19 @@ use tokio_util::sync::CancellationToken;
 
 use super::ENGINE;
 
-/// Answers to a successful build.
+/// Simulates a successful build.
 const BUILDS: &str = r#"
 case "$*" in "build "*) echo sha256:abc >"$iidfile" ;; esac
 "#;
 
-/// Has an image built around a program that holds `abc`.
+/// Builds an image of a file that contains `abc`.
 fn build(fake: &Fake) -> Result<BuiltImage, ClusterError> {
     fs::write(fake.path("program"), "abc").unwrap();
     OwnImage::of(fake.path("program")).get(&fake.docker(), &|_| {}, &CancellationToken::new())
 }
 
 #[test]
-fn an_image_holds_the_program_and_nothing_else() {
+fn image_contains_only_the_program() {
     let fake = Fake::new(&[ENGINE, BUILDS]);
     let image = build(&fake).unwrap();
     assert_eq!(image.id, "sha256:abc");
@@ -40,12 +40,12 @@ fn an_image_holds_the_program_and_nothing_else() {
     assert_eq!(sent("context"), ["Dockerfile", "root"].map(str::to_owned).into());
     assert_eq!(sent("context/root"), ["labctl".to_owned()].into());
     assert_eq!(fs::read(fake.path("context/root/labctl")).unwrap(), b"abc");
-    // No plug-in is needed for it, whatever the user's DOCKER_BUILDKIT says.
+    // The classic builder needs no plugin, so it overrides the user's `DOCKER_BUILDKIT`.
     assert_eq!(fake.env("build", "DOCKER_BUILDKIT").as_deref(), Some("0"));
 }
 
 #[test]
-fn a_client_without_the_classic_builder_builds_with_its_plug_in() {
+fn build_falls_back_to_buildkit() {
     let only_plug_in = r#"
         case "$DOCKER_BUILDKIT $*" in
             "0 build "*) echo 'ERROR: the legacy builder has been removed: use BuildKit' >&2; exit 1 ;;
@@ -68,8 +68,8 @@ fn a_failed_build_shows_the_last_lines_of_either_stream() {
     assert!(!error.contains("step 1\n"), "{error}");
 }
 
-/// Calls that build an image while nodes of a foreign image come up, whose delays are the nodes' own or those of proxies.
-fn built_for(own_delays: bool) -> Vec<String> {
+/// The `docker build` calls made while starting a third-party image. Without `own_delays`, proxies are needed.
+fn build_calls(own_delays: bool) -> Vec<String> {
     let fake = Fake::new(&[ENGINE, BUILDS]);
     let image = ImageSpec {
         image: "store:1".into(),
@@ -84,24 +84,24 @@ fn built_for(own_delays: bool) -> Vec<String> {
     let (experiment, quorum) = (Experiment::default(), 2.try_into().unwrap());
     let nodes = LabNode.nodes(&experiment, quorum);
     let spec = ClusterSpec::new(&"x".parse().unwrap(), &experiment, quorum, nodes, Dialer::Leader, own_delays);
-    // The engine lists no containers, so that it does not come about.
+    // Startup fails because the scripted engine lists no containers.
     ComposeCluster::new(&deployment, spec).up(&CancellationToken::new()).unwrap_err();
     fake.calls("?").into_iter().filter(|call| call.starts_with("docker build ")).collect()
 }
 
 #[test]
-fn proxies_run_labctl_in_an_image_that_is_built_where_there_is_a_proxy() {
-    assert_eq!(built_for(true), [""; 0]);
+fn labctl_image_is_built_only_for_proxies() {
+    assert_eq!(build_calls(true), [""; 0]);
     let call = "docker build --tag labctl-node --iidfile T/image-id .";
-    assert_eq!(built_for(false), [call]);
+    assert_eq!(build_calls(false), [call]);
 }
 
-/// Calls about images where the engine has `there` and can pull anything.
-fn asked_for_images(there: &str) -> Vec<String> {
+/// The image-related calls made when the engine has the image `present` and can pull any other.
+fn image_calls(present: &str) -> Vec<String> {
     let images = format!(
         r#"
         case "$*" in
-            "image inspect "*"{there}") echo sha256:abc ;;
+            "image inspect "*"{present}") echo sha256:abc ;;
             "image inspect "*) [ -e "$here/pulled" ] && echo sha256:def || {{ echo 'No such image' >&2; exit 1; }} ;;
             "pull "*) : >"$here/pulled" ;;
         esac"#
@@ -118,16 +118,16 @@ fn asked_for_images(there: &str) -> Vec<String> {
     let containers = ContainerSpec::Image(image);
     let never = CancellationToken::new();
     let prepared = Deployment::prepare(fake.docker(), containers, &[], OwnImage::default(), &|_| {}, &never).unwrap();
-    assert_eq!(prepared.image, if there == "none" { "sha256:def" } else { "sha256:abc" });
+    assert_eq!(prepared.image, if present == "none" { "sha256:def" } else { "sha256:abc" });
     let about_images = |call: &String| call.contains("store:1");
     let last_word = |call: String| call.replace("image inspect --format {{.Id}} ", "").replace("docker ", "");
     fake.calls("?").into_iter().filter(about_images).map(last_word).collect()
 }
 
 #[test]
-fn an_image_is_pulled_from_its_source_unless_the_engine_has_it_under_either_name() {
+fn image_is_pulled_only_if_both_names_are_missing() {
     let source = "registry.test/store:1.2";
-    assert_eq!(asked_for_images(" store:1"), ["store:1"]);
-    assert_eq!(asked_for_images(source), ["store:1", source]);
-    assert_eq!(asked_for_images("none"), ["store:1", source, &format!("pull --quiet {source}"), source]);
+    assert_eq!(image_calls(" store:1"), ["store:1"]);
+    assert_eq!(image_calls(source), ["store:1", source]);
+    assert_eq!(image_calls("none"), ["store:1", source, &format!("pull --quiet {source}"), source]);
 }

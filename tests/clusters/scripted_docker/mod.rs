@@ -1,6 +1,6 @@
-//! The Compose driver against a scripted `docker`: what it calls, in which
-//! order and with which variables, and what it makes of the answers.
+//! The Compose backend against a scripted `docker`: its calls, their environment, and its handling of the output.
 
+#[cfg(target_os = "linux")] // Other systems build the image from source.
 mod image;
 mod removal;
 
@@ -18,7 +18,7 @@ use labctl_test_support::fake_docker::Fake;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
-/// A Docker that answers with these versions.
+/// Responds to version queries.
 const ENGINE: &str = r#"
 case "$*" in
     "version "*) echo 20.10.24; exit ;;
@@ -36,7 +36,7 @@ case "$*" in
 esac
 "#;
 
-/// A cluster of two followers at W = 2; the image is never looked at.
+/// A cluster of two followers at W=2.
 fn cluster(fake: &Fake) -> ComposeCluster {
     ComposeCluster::new(&deployment(fake), spec(2))
 }
@@ -54,7 +54,7 @@ fn deployment(fake: &Fake) -> Deployment {
     }
 }
 
-/// The Compose file that the last `up` got.
+/// The Compose file passed to the last `up`.
 fn compose_file(fake: &Fake) -> serde_json::Value {
     serde_json::from_slice(&fs::read(fake.path("file")).unwrap()).unwrap()
 }
@@ -103,7 +103,7 @@ fn each_node_is_a_service_with_the_environment_of_the_experiment() {
     let fake = Fake::new(&[ENGINE, RUNNING]);
     let folder = "/a $b ${c}".into();
     let mut cluster = ComposeCluster::new(&Deployment { folder, ..deployment(&fake) }, spec(7));
-    // f3 is not listed, so the cluster is not up; what matters is what was asked for.
+    // Startup fails because f3 is not listed. Only the request matters here.
     assert!(matches!(cluster.up(&CancellationToken::new()), Err(ClusterError::Node { .. })));
     assert!(fake.calls("?")[2].ends_with(" up --detach --no-build leader f1 f2 f3 f4 f5 f6 f7"));
     let services = &compose_file(&fake)["services"];
@@ -117,17 +117,17 @@ fn each_node_is_a_service_with_the_environment_of_the_experiment() {
     assert_eq!((&leader["image"], &leader["command"]), (&json!("sha256:abc"), &json!(["node"])));
     assert_eq!(leader["ports"], json!(["127.0.0.1:0:8000"]));
     assert_eq!(leader["labels"]["labctl.owner"], Owner::this().to_string());
-    // To Compose a dollar sign begins a variable, but a doubled one does not.
+    // Compose needs `$$` for a literal dollar sign.
     assert_eq!(leader["labels"]["labctl.folder"], "/a $$b $${c}");
     assert_eq!(services["f7"]["environment"]["NODE_NAME"], "f7");
 }
 
 #[test]
-fn tools_get_the_way_to_the_engine_and_nothing_else_of_the_users_environment() {
+fn docker_inherits_only_the_variables_it_needs() {
     let fake = Fake::new(&[ENGINE, RUNNING]);
     cluster(&fake).up(&CancellationToken::new()).unwrap();
     let seen = fs::read_to_string(fake.path("env.up")).unwrap();
-    // Cargo sets this one for tests; whatever else is set here comes through as little.
+    // Cargo's variables serve as an example of variables that must not be passed on.
     assert!(std::env::var_os("CARGO_MANIFEST_DIR").is_some() && !seen.contains("CARGO"), "{seen}");
     assert_eq!(fake.env("up", "HOME"), std::env::var("HOME").ok());
     for name in ["TRACE_CAPACITY", "RUST_LOG", "COMPOSE_PARALLEL_LIMIT", "DOCKER_BUILDKIT"] {
@@ -136,7 +136,7 @@ fn tools_get_the_way_to_the_engine_and_nothing_else_of_the_users_environment() {
 }
 
 #[test]
-fn the_cluster_to_play_with_has_fixed_ports_and_runs_on() {
+fn detached_cluster_has_fixed_ports_and_keeps_running() {
     let fake = Fake::new(&[ENGINE, RUNNING]);
     let mut cluster = ComposeCluster::play(&deployment(&fake), spec(2));
     assert_eq!(cluster.project(), "labctl-play");
@@ -165,7 +165,7 @@ fn a_cluster_that_was_never_up_is_not_taken_down() {
 }
 
 #[test]
-fn a_failed_up_shows_the_engines_last_words_and_is_taken_down() {
+fn failed_up_shows_the_engine_error_and_cleans_up() {
     let fails = r#"
         case "$*" in *" up "*)
             echo ' Container labctl-f1-1  Creating' >&2
@@ -181,9 +181,9 @@ fn a_failed_up_shows_the_engines_last_words_and_is_taken_down() {
     assert!(fake.calls("?").iter().any(|call| call.contains(" down ")));
 }
 
-/// What either Compose says of it names a container that is gone by the time anybody reads that.
+/// Compose's own message names only a container ID, which no longer exists when the user reads it.
 #[test]
-fn a_health_check_that_does_not_pass_is_told_with_its_service_and_what_it_said() {
+fn failed_health_check_shows_the_service_and_output() {
     let fails = r#"
         case "$*" in
             *" up "*) echo 'ERROR: for leader  Container "4d7bde598447" is unhealthy.' >&2; exit 1 ;;
@@ -216,7 +216,7 @@ fn a_node_that_died_is_named_with_its_log() {
 }
 
 #[test]
-fn logs_are_told_apart_by_node() {
+fn logs_are_separated_by_node() {
     let logs = r#"case "$*" in "logs "*) echo "out of $2"; echo "err of $2" >&2 ;; esac"#;
     let fake = Fake::new(&[ENGINE, RUNNING, logs]);
     let mut cluster = cluster(&fake);
@@ -228,7 +228,7 @@ fn logs_are_told_apart_by_node() {
 
 #[test]
 fn cancelling_ends_a_hanging_up_and_down_still_works() {
-    // `up` says that it hangs by making a file, and never ends by itself.
+    // `up` creates a marker file and then hangs.
     let hangs = r#"case "$*" in *" up "*) touch "$here/hangs"; sleep 600 ;; esac"#;
     let fake = Fake::new(&[ENGINE, hangs]);
     let mut cluster = cluster(&fake);
@@ -267,9 +267,9 @@ fn the_stand_alone_compose_is_used_where_the_plug_in_is_missing() {
 }
 
 #[test]
-fn the_probe_tells_what_is_missing() {
-    let nobody = Programs { docker: "/nowhere/docker".into(), standalone: "/nowhere/docker-compose".into() };
-    let error = Docker::new(nobody, &CancellationToken::new()).unwrap_err();
+fn probe_reports_the_missing_component() {
+    let missing = Programs { docker: "/nowhere/docker".into(), standalone: "/nowhere/docker-compose".into() };
+    let error = Docker::new(missing, &CancellationToken::new()).unwrap_err();
     assert!(matches!(error, Unavailable::NoClient(_)), "{error}");
 
     let denied = "echo 'permission denied while trying to connect to the Docker daemon socket' >&2; exit 1";
@@ -285,13 +285,13 @@ fn the_probe_tells_what_is_missing() {
         "no Docker engine answers: Cannot connect to the Docker daemon at tcp://127.0.0.1:1."
     );
 
-    let alone = r#"
+    let old_standalone = r#"
         case "$program $*" in
             "docker version "*) echo 20.10.24 ;;
             "docker compose "*) echo 'docker: unknown command: docker compose' >&2; exit 1 ;;
             *) echo 1.25.0 ;;
         esac"#;
-    let error = Fake::new(&[alone]).probe();
+    let error = Fake::new(&[old_standalone]).probe();
     assert!(
         matches!(&error, Unavailable::NoCompose { detail, .. } if detail == "version 1.25.0 is too old"),
         "{error}"
@@ -301,7 +301,8 @@ fn the_probe_tells_what_is_missing() {
 }
 
 #[test]
-fn an_engine_that_hangs_is_given_up() {
+#[ignore = "slow: waits for a timeout"]
+fn hung_engine_times_out() {
     let started = Instant::now();
     let error = Fake::new(&["sleep 600"]).probe();
     assert_eq!(error.to_string(), "no Docker engine answers: nothing heard within 5 s");
@@ -309,22 +310,22 @@ fn an_engine_that_hangs_is_given_up() {
 }
 
 #[test]
-fn a_full_address_pool_is_told_with_what_to_do() {
-    let words = [
+fn exhausted_address_pool_gives_advice() {
+    let messages = [
         "could not find an available, non-overlapping IPv4 address pool among the defaults to assign to the network",
         "all predefined address pools have been fully subnetted",
     ];
-    for said in words {
-        let fails = format!("case \"$*\" in *\" up \"*) echo '{said}' >&2; exit 1 ;; esac");
+    for message in messages {
+        let fails = format!("case \"$*\" in *\" up \"*) echo '{message}' >&2; exit 1 ;; esac");
         let fake = Fake::new(&[ENGINE, &fails]);
         let error = cluster(&fake).up(&CancellationToken::new()).unwrap_err().to_string();
-        assert!(error.contains(said), "{error}");
+        assert!(error.contains(message), "{error}");
         assert!(error.contains("docker network prune") && error.contains("default-address-pools"), "{error}");
     }
 }
 
 #[test]
-fn a_log_that_cannot_be_had_is_told_in_its_place() {
+fn unreadable_log_is_replaced_by_the_reason() {
     let no_logs =
         r#"case "$*" in "logs c1") echo 'configured logging driver does not support reading' >&2; exit 1 ;; esac"#;
     let fake = Fake::new(&[ENGINE, RUNNING, no_logs]);

@@ -1,4 +1,4 @@
-//! How a cluster is removed, and what is found of one that was not.
+//! Removing clusters and finding abandoned ones.
 
 use labctl::clusters::{Cluster, Owner, projects_left};
 use labctl_test_support::fake_docker::Fake;
@@ -7,8 +7,8 @@ use tokio_util::sync::CancellationToken;
 use super::{ENGINE, RUNNING, cluster};
 
 #[test]
-fn what_compose_leaves_behind_is_removed_by_id() {
-    // Compose fails, as it does when the engine still adds containers to the network.
+fn resources_missed_by_compose_are_removed_by_id() {
+    // Compose fails like this while the engine is still attaching containers to the network.
     let stubborn = r#"
         case "$*" in
             *" down "*) echo 'network has active endpoints' >&2; exit 1 ;;
@@ -26,7 +26,7 @@ fn what_compose_leaves_behind_is_removed_by_id() {
 }
 
 #[test]
-fn what_cannot_be_removed_is_an_error() {
+fn failed_removal_is_an_error() {
     let stubborn = r#"
         case "$*" in
             "ps --all --quiet "*) echo c7 ;;
@@ -40,9 +40,9 @@ fn what_cannot_be_removed_is_an_error() {
     cluster.detach();
 }
 
-/// Docker 20.10 sometimes counts one endpoint too many on a network until it is started anew.
+/// Docker 20.10 sometimes counts a stale endpoint on a network until the daemon restarts.
 #[test]
-fn an_empty_network_that_the_engine_keeps_is_no_error_and_one_in_use_is() {
+fn stuck_network_is_an_error_only_if_containers_remain() {
     for (containers, is_error) in [("", false), ("c7", true)] {
         let keeps = r#"
             case "$*" in
@@ -60,7 +60,7 @@ fn an_empty_network_that_the_engine_keeps_is_no_error_and_one_in_use_is() {
 }
 
 #[test]
-fn projects_left_are_those_with_an_owner() {
+fn only_projects_with_an_owner_are_listed() {
     let left = r#"
         case "$*" in
             "ps "*) echo 'labctl-a|12|/x'; echo 'labctl-a|12|/x'; echo 'lab||' ;;
