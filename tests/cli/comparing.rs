@@ -63,10 +63,7 @@ fn three_folders_are_set_side_by_side_as_systems() {
     assert!(text.contains("Another seed than that of A labnode: B labnode."), "{text}");
     assert!(text.contains("Another network than that of A labnode: C labnode."), "{text}");
     assert!(text.contains("[*] not comparable with A labnode"), "{text}");
-    assert!(
-        text.contains("no run of this system at this W without delays and with 1000 writes or more is here."),
-        "{text}"
-    );
+    assert!(text.contains("this system has no run at this W without delays and with at least 1000 writes."), "{text}");
     assert!(lab.path("figures/three.png").is_file());
     let markdown = lab.ok(&["compare", "data", "b", "data/versioned", "--format", "markdown"]);
     assert!(markdown.contains("## Latency") && markdown.contains("|---"), "{markdown}");

@@ -39,8 +39,7 @@ fn verdicts_are_those_of_the_same_run_with_a_trace() {
 #[test]
 fn staleness_says_why_it_is_not_known() {
     let lab = lab();
-    let why =
-        "`store` does not tell when a copy was sent, arrived or was acknowledged, and its followers were not asked";
+    let why = "`store` provides no replication trace and its followers were not polled";
     let text = lab.ok(&["staleness", "--data", "store"]);
     assert_eq!(text, format!("experiment small (store)\nnot known here: {why}\n"));
     let runs = json(&lab.ok(&["staleness", "--data", "store", "--format", "json"]));

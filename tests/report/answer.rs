@@ -49,7 +49,7 @@ fn what_is_not_known_says_so_with_its_reason() {
     let runs = sample::runs("store", &Experiment::default()).into_iter().map(sample::without_trace).collect::<Vec<_>>();
     let answer = report::render(&runs, &[]).unwrap().answer;
     assert!(
-        answer.notes.iter().any(|note| note.contains("not known (`store` does not tell when a copy")),
+        answer.notes.iter().any(|note| note.contains("not known (`store` provides no replication trace")),
         "{:?}",
         answer.notes
     );

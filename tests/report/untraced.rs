@@ -39,8 +39,8 @@ fn each_place_says_why_it_is_empty_and_nothing_else() {
         for id in OF_A_TRACE {
             let finding = summary["findings"][id].as_str().unwrap();
             // Each but the timelines of copies could also be seen from outside.
-            let unasked = if id == "timelines" { "" } else { ", and its followers were not asked" };
-            let untold = "Not known here: `store` does not tell when a copy was sent, arrived or was acknowledged";
+            let unasked = if id == "timelines" { "" } else { " and its followers were not polled" };
+            let untold = "Not known here: `store` provides no replication trace";
             assert_eq!(finding, format!("{untold}{unasked}"), "{id}, {name}");
         }
         assert_eq!(
@@ -185,7 +185,7 @@ fn where_delays_are_drawn_and_not_told_theory_holds_and_the_softwares_part_is_no
         assert_eq!(run["summary"]["overhead_p50_ms"], Value::Null);
     }
     let text = section(&rendered, "Time the software added");
-    assert!(text.contains("Not known here: `store` does not tell the delays that a write met."), "{text}");
+    assert!(text.contains("Not known here: `store` does not report the delays of individual writes."), "{text}");
     let latency = section(&rendered, "Latency against the quorum");
     assert!(latency.contains("is not compared from one W to the next: `store` does not tell the delays"), "{latency}");
     assert!(rendered.markdown.contains("No check found anything"), "{}", rendered.markdown);

@@ -1,32 +1,31 @@
-//! Why a run lacks figures: its system does not let be known what they need, or no write succeeded.
+//! The evidence that each metric requires, and why a run may lack it.
 
 use std::fmt;
 
 use labctl_core::data::{ReadOutcome, RunData, WriteOutcome};
 use labctl_core::model::{Capabilities, LinkOrder};
 
-/// What a figure rests on, beside what clients saw and what the nodes held at two moments.
+/// A kind of evidence that a metric requires in addition to client responses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Need {
-    /// What every node held in the end. Every system tells that.
+    /// The final contents of every node. All systems provide this.
     Stores,
-    /// When each copy was sent, arrived and was acknowledged.
+    /// The times at which each replication message was sent, received and acknowledged.
     Trace,
-    /// When each copy arrived: by a trace, or as seen from outside by clients that asked the followers.
+    /// The arrival time of each write at each follower, from a trace or from polling.
     Arrivals,
-    /// What each follower had received at any time: by a trace, or by reads that show whatever was received.
+    /// The writes that each follower had received at any time. Polling provides this only if received writes are
+    /// immediately visible.
     Received,
-    /// What each write waited for: the delays that the system itself drew, in its trace.
+    /// The injected delays of each write, from the system's trace.
     Delays,
-    /// That a write's latency depends only on its own delays.
+    /// Latencies that depend only on each write's own delays.
     IndependentWrites,
-    /// That the model of the lab's cluster is one of this system: copies are sent one by one, each
-    /// after a delay that the system draws.
+    /// Delays injected by the system itself, one per message, as the model of the lab's cluster assumes.
     OwnDelays,
 }
 
 impl Need {
-    /// All of them.
     const ALL: [Self; 7] = [
         Self::Stores,
         Self::Trace,
@@ -37,7 +36,7 @@ impl Need {
         Self::OwnDelays,
     ];
 
-    /// Whether the measured system lets it be known of a run.
+    /// Whether the run's system provides this evidence.
     pub(crate) fn is_met(self, run: &RunData) -> bool {
         let Capabilities { trace, own_delays, acks_unseen, .. } = run.manifest.capabilities();
         match self {
@@ -52,14 +51,16 @@ impl Need {
     }
 }
 
-/// Whether the latencies of a run's writes depend on each other. Pairing write by write, order statistics and the intervals of
-/// one run's sample rest on independent draws, each from delays that are known: the system has to draw a delay for each copy
-/// itself, and a link must not keep its copies in order, since one that is late then holds up those behind it.
+/// Whether the latencies within a run are correlated.
+///
+/// Paired comparisons, order statistics and single-run confidence intervals assume independent samples from a known
+/// distribution. That requires the system to draw a delay for each message, and links to be unordered, since a late
+/// message on an ordered link blocks those behind it.
 pub(crate) fn are_writes_dependent(run: &RunData) -> bool {
     !run.manifest.capabilities().own_delays || run.manifest.config.link_order() == LinkOrder::Ordered
 }
 
-/// Why a figure is left out: the measured system does not let be known what it needs.
+/// The reason that a metric is not reported: the system does not provide the required evidence.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Withheld {
     need: Need,
@@ -68,18 +69,17 @@ pub struct Withheld {
 }
 
 impl Withheld {
-    /// What one run's system does not let be known.
+    /// All kinds of evidence that the run's system does not provide.
     pub fn all(run: &RunData) -> Vec<Self> {
         Need::ALL.iter().filter_map(|need| Self::of(run, &[*need])).collect()
     }
 
-    /// What is needed and not known.
     pub const fn need(&self) -> Need {
         self.need
     }
 
-    /// Why a run cannot have a figure with these needs. `None` if it can. What a run lacks by accident,
-    /// such as a trace that died with its node, is no such reason.
+    /// Returns the first unmet requirement, if any. Evidence lost by accident, such as the trace of a crashed node,
+    /// does not count as unmet.
     pub fn of(run: &RunData, needs: &[Need]) -> Option<Self> {
         let need = *needs.iter().find(|need| !need.is_met(run))?;
         let own_delays = run.manifest.capabilities().own_delays;
@@ -88,45 +88,42 @@ impl Withheld {
 }
 
 impl fmt::Display for Withheld {
-    /// The reason as a clause, as in "..., since `redis` keeps no trace".
+    /// Formats the reason as a clause that can follow "because".
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let system = &self.system;
         match self.need {
-            Need::Trace => write!(f, "`{system}` does not tell when a copy was sent, arrived or was acknowledged"),
-            Need::Arrivals => write!(
-                f,
-                "`{system}` does not tell when a copy was sent, arrived or was acknowledged, and its followers were not asked"
-            ),
+            Need::Trace => write!(f, "`{system}` provides no replication trace"),
+            Need::Arrivals => write!(f, "`{system}` provides no replication trace and its followers were not polled"),
             Need::Received => write!(
                 f,
-                "a follower of `{system}` acknowledges a write before it shows it, so that readers do not see what it has \
-                 received"
+                "a follower of `{system}` acknowledges a write before making it visible, so polling cannot determine \
+                 when the write was received"
             ),
-            Need::Delays if self.own_delays => write!(f, "`{system}` does not tell the delays that a write met"),
+            Need::Delays if self.own_delays => write!(f, "`{system}` does not report the delays of individual writes"),
             Need::IndependentWrites => write!(
                 f,
-                "a write to `{system}` also waits for those before it on a link, so latencies of one run depend on each other"
+                "a write to `{system}` also waits for earlier writes on the same link, so latencies within a run are correlated"
             ),
-            // Of the databases only accident can rob a run.
-            Need::Delays | Need::OwnDelays | Need::Stores => write!(f, "`{system}` draws no delays itself"),
+            // `Stores` is always met, so it never reaches this point.
+            Need::Delays | Need::OwnDelays | Need::Stores => write!(f, "`{system}` does not inject delays itself"),
         }
     }
 }
 
-/// The longest part of a reason that is told, in characters.
-const MAX_SHOWN: usize = 200;
+/// The maximum length of a quoted error, in characters.
+const MAX_REASON_CHARS: usize = 200;
 
-/// No write of a run succeeded, and neither a fault nor its W explains that.
+/// No write in a run succeeded, and neither a fault nor an unreachable quorum explains it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NothingWritten {
-    /// How many there were.
+    /// The number of writes attempted.
     pub writes: u64,
-    /// What the system said of the first, or what came instead of an answer: on one line, without backticks.
+    /// The first write's error, on one line and without backticks.
     pub reason: String,
 }
 
 impl NothingWritten {
-    /// Of a run; `None` if a write succeeded, something was broken on purpose, or W is more than the followers.
+    /// Returns `None` if any write succeeded, faults were configured, or W exceeds N.
     pub fn of(run: &RunData) -> Option<Self> {
         let config = &run.manifest.config;
         let is_explained = !config.faults.is_empty() || run.manifest.quorum.get() > config.followers.get();
@@ -136,20 +133,20 @@ impl NothingWritten {
         }
         let status = || first.http_status.map(|status| format!("status {status}"));
         let reason = first.error.clone().or_else(status).unwrap_or_else(|| "no reason was given".to_owned());
-        Some(Self { writes: run.writes.len() as u64, reason: plain(&reason) })
+        Some(Self { writes: run.writes.len() as u64, reason: sanitize(&reason) })
     }
 }
 
-/// The beginning of a text of the system's, so that it stays text in a terminal and between backticks.
-fn plain(text: &str) -> String {
-    let mut letters = text.trim().chars();
-    let shown = letters.by_ref().take(MAX_SHOWN).map(|letter| match letter {
+/// Truncates and sanitizes external text for display in a terminal or a Markdown code span.
+fn sanitize(text: &str) -> String {
+    let mut chars = text.trim().chars();
+    let shown = chars.by_ref().take(MAX_REASON_CHARS).map(|c| match c {
         '`' => '\'',
-        letter if letter.is_control() => ' ',
-        letter => letter,
+        c if c.is_control() => ' ',
+        c => c,
     });
     let shown: String = shown.collect();
-    if letters.next().is_some() { format!("{shown}...") } else { shown }
+    if chars.next().is_some() { format!("{shown}...") } else { shown }
 }
 
 #[cfg(test)]
@@ -163,50 +160,49 @@ mod tests {
     use labctl_core::model::{NodeId, SystemFacts};
 
     #[test]
-    fn the_lab_node_lets_everything_be_known_and_a_database_little() {
+    fn labnode_provides_all_evidence_and_an_untraced_store_does_not() {
         let all = [Need::Trace, Need::Delays, Need::IndependentWrites, Need::OwnDelays];
         let mut run = RunBuilder::new(1).load(right_leader).build();
         assert_eq!(Withheld::of(&run, &all), None);
-        // A trace that is lost is no trace that is not kept.
+        // Losing a trace is different from not supporting one.
         run.replication.clear();
         assert_eq!(Withheld::of(&run, &all), None);
         let run = without_trace(run);
         let reason = |need| Withheld::of(&run, &[need]).map(|why| why.to_string()).unwrap_or_default();
-        assert_eq!(reason(Need::Trace), "`store` does not tell when a copy was sent, arrived or was acknowledged");
-        let expected =
-            "a write to `store` also waits for those before it on a link, so latencies of one run depend on each other";
+        assert_eq!(reason(Need::Trace), "`store` provides no replication trace");
+        let expected = "a write to `store` also waits for earlier writes on the same link, so latencies within a run are correlated";
         assert_eq!(reason(Need::IndependentWrites), expected);
         for need in [Need::Delays, Need::OwnDelays] {
-            let expected = "`store` draws no delays itself";
+            let expected = "`store` does not inject delays itself";
             assert_eq!(reason(need), expected, "{need:?}");
         }
         assert_eq!(Withheld::of(&run, &[]), None);
     }
 
     #[test]
-    fn readers_do_not_see_what_a_follower_has_received_and_does_not_show() {
+    fn polling_cannot_observe_received_but_invisible_writes() {
         let mut run = without_trace(RunBuilder::new(1).load(right_leader).build());
         assert_eq!(Withheld::of(&run, &[Need::Received]), None);
         if let Some(system) = &mut run.manifest.system {
             system.capabilities.acks_unseen = true;
         }
-        let told = Withheld::of(&run, &[Need::Received]).map(|why| why.to_string()).unwrap_or_default();
-        assert!(told.starts_with("a follower of `store` acknowledges a write before it shows it"), "{told}");
+        let reason = Withheld::of(&run, &[Need::Received]).map(|why| why.to_string()).unwrap_or_default();
+        assert!(reason.starts_with("a follower of `store` acknowledges a write before making it visible"), "{reason}");
     }
 
     #[test]
-    fn a_node_that_draws_delays_and_does_not_tell_them_has_independent_writes_all_the_same() {
+    fn untraced_injected_delays_still_give_independent_writes() {
         let mut run = without_trace(RunBuilder::new(1).load(right_leader).build());
         if let Some(system) = &mut run.manifest.system {
             system.capabilities.own_delays = true;
         }
         assert_eq!(Withheld::of(&run, &[Need::IndependentWrites, Need::OwnDelays]), None);
-        let told = Withheld::of(&run, &[Need::Delays]).map(|why| why.to_string());
-        assert_eq!(told.as_deref(), Some("`store` does not tell the delays that a write met"));
+        let reason = Withheld::of(&run, &[Need::Delays]).map(|why| why.to_string());
+        assert_eq!(reason.as_deref(), Some("`store` does not report the delays of individual writes"));
     }
 
     fn between(from: &RunData, to: &RunData) -> Paired {
-        Paired::between(&Pairable::of_any(from), &Pairable::of_any(to))
+        Paired::between(&Pairable::from_any_run(from), &Pairable::from_any_run(to))
     }
 
     fn run(quorum: u32, own_delays: bool) -> RunData {
@@ -219,20 +215,20 @@ mod tests {
 
     #[test]
     fn only_own_delays_on_independent_links_make_independent_writes() {
-        let of = |own_delays, link| {
+        let is_independent = |own_delays, link| {
             let mut run = run(1, own_delays);
             run.manifest.config.network.link = Some(link);
             !are_writes_dependent(&run)
         };
-        assert!(of(true, LinkOrder::Independent));
-        assert!(!of(true, LinkOrder::Ordered));
-        assert!(!of(false, LinkOrder::Independent));
-        assert!(!of(false, LinkOrder::Ordered));
+        assert!(is_independent(true, LinkOrder::Independent));
+        assert!(!is_independent(true, LinkOrder::Ordered));
+        assert!(!is_independent(false, LinkOrder::Independent));
+        assert!(!is_independent(false, LinkOrder::Ordered));
         assert!(!are_writes_dependent(&RunBuilder::new(1).load(right_leader).build()), "schema 1");
     }
 
     #[test]
-    fn a_run_whose_writes_hang_together_has_no_statistic_of_independent_writes() {
+    fn correlated_writes_have_no_prediction_or_confidence_interval() {
         let own = Latency::of(&run(2, true));
         assert!(own.predicted.is_some() && own.median.unwrap().interval_ms.upper.is_some());
         let open = Interval::OPEN;
@@ -240,7 +236,7 @@ mod tests {
         let (latency, lag, overhead) = (Latency::of(&run), Lag::of(&run), Overhead::of(&run));
         assert_eq!(latency.predicted, None);
         assert_eq!(latency.not_predicted, Some(NotPredicted::HangsTogether));
-        assert_eq!(NotPredicted::HangsTogether.to_string(), "latencies of one run depend on each other");
+        assert_eq!(NotPredicted::HangsTogether.to_string(), "latencies within a run are correlated");
         assert_eq!(latency.median.unwrap().value_ms, own.median.unwrap().value_ms);
         assert_eq!((latency.median.unwrap().interval_ms, latency.mean.unwrap().interval_ms), (open, open));
         assert_eq!((lag.not_predicted, overhead.p50.unwrap().interval_ms), (Some(NotPredicted::HangsTogether), open));
@@ -248,11 +244,11 @@ mod tests {
             assert!(dependence.is_dependent);
         }
         let dependence = Staleness::of(&run).reads[0].dependence;
-        assert!(dependence.is_none_or(|of| of.is_dependent), "{dependence:?}");
+        assert!(dependence.is_none_or(|dependence| dependence.is_dependent), "{dependence:?}");
     }
 
     #[test]
-    fn writes_that_hang_together_are_not_paired() {
+    fn correlated_writes_are_not_paired() {
         assert_eq!(between(&run(1, true), &run(2, true)).same_delays, 100);
         let paired = between(&run(1, true), &run(2, false));
         assert_eq!((paired.same_delays, paired.mean), (0, None));
@@ -267,14 +263,14 @@ mod tests {
     }
 
     #[test]
-    fn a_run_without_any_success_tells_what_the_system_said() {
-        let told = NothingWritten::of(&refused("status 501: <b>no\n`PUT`</b>")).unwrap();
-        assert_eq!((told.writes, told.reason.as_str()), (100, "status 501: <b>no 'PUT'</b>"));
+    fn reports_the_first_error_when_all_writes_fail() {
+        let reason = NothingWritten::of(&refused("status 501: <b>no\n`PUT`</b>")).unwrap();
+        assert_eq!((reason.writes, reason.reason.as_str()), (100, "status 501: <b>no 'PUT'</b>"));
         assert_eq!(NothingWritten::of(&refused(&"x".repeat(201))).unwrap().reason.len(), 203);
     }
 
     #[test]
-    fn one_success_a_fault_or_a_quorum_out_of_reach_explain_the_rest() {
+    fn a_success_a_fault_or_an_unreachable_quorum_suppresses_the_error() {
         let mut run = refused("no");
         run.writes[99].outcome = WriteOutcome::Ok;
         assert_eq!(NothingWritten::of(&run), None);

@@ -1,4 +1,4 @@
-//! Runs for tests, played by an ideal cluster: no software cost, delays as given.
+//! Builds test runs for an ideal cluster with the given delays and no overhead.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -15,21 +15,21 @@ use labctl_core::model::{Micros, NodeId, ReplicationOrder, TimeSpan, Version, Wr
 
 pub(crate) use labctl_core::data::without_trace;
 
-/// One write to be played.
+/// The specification of one write.
 #[derive(Debug, Clone)]
 pub(crate) struct Planned {
     pub(crate) write: u64,
     pub(crate) key: String,
     pub(crate) start_us: u64,
-    /// What the client measured; the W-th smallest delay unless given.
+    /// The client's latency. Defaults to the W-th smallest delay.
     pub(crate) latency_us: Option<u64>,
-    /// One a follower.
+    /// One delay per follower.
     pub(crate) delays_us: Vec<u64>,
-    /// Followers, by index, this write never reaches, and how it ends there.
+    /// The outcome for each follower index that the write never reaches.
     pub(crate) lost: BTreeMap<usize, ReplicationOutcome>,
 }
 
-/// What a leader has to go by when it answers a write.
+/// The inputs from which a test leader decides when to respond.
 pub(crate) struct Drawn<'a> {
     pub(crate) quorum: usize,
     /// By follower.
@@ -38,7 +38,7 @@ pub(crate) struct Drawn<'a> {
     pub(crate) sorted_us: &'a [u64],
 }
 
-/// When a leader answers, and which followers, by index, never get the write.
+/// When the leader responds, and the indices of the followers that never receive the write.
 pub(crate) struct LeaderAnswer {
     pub(crate) latency_us: u64,
     pub(crate) cancelled: Vec<usize>,
@@ -50,7 +50,7 @@ impl LeaderAnswer {
     }
 }
 
-/// A leader that waits for W acknowledgements and costs 1.5 ms.
+/// A leader that waits for W acknowledgements and adds 1.5 ms of overhead.
 pub(crate) fn right_leader(drawn: &Drawn<'_>) -> LeaderAnswer {
     let quorum_us = drawn.quorum.checked_sub(1).map_or(0, |index| drawn.sorted_us[index]);
     LeaderAnswer::after(quorum_us + 1_500)
@@ -69,7 +69,6 @@ impl RunBuilder {
         Self { quorum, config: Experiment::default(), planned: Vec::new() }
     }
 
-    /// Changes the configuration.
     pub(crate) fn configure(mut self, change: impl FnOnce(&mut Experiment)) -> Self {
         change(&mut self.config);
         self
@@ -80,7 +79,7 @@ impl RunBuilder {
         self.configure(|config| config.network.delay = uniform_ms(min, max).unwrap())
     }
 
-    /// Adds an acknowledged write, ten seconds after the write numbered one less.
+    /// Adds an acknowledged write that starts at `write` times ten seconds.
     pub(crate) fn write_with_delays(self, write: u64, latency_us: u64, delays_us: &[u64]) -> Self {
         let key = format!("k{}", write % 10);
         let start_us = write * 10_000_000;
@@ -95,13 +94,12 @@ impl RunBuilder {
         self.write(planned)
     }
 
-    /// Adds a write.
     pub(crate) fn write(mut self, planned: Planned) -> Self {
         self.planned.push(planned);
         self
     }
 
-    /// Adds the experiment's whole load, with delays drawn from its seed, as `leader` answers it.
+    /// Adds the experiment's entire workload, with delays drawn from its seed and responses decided by `leader`.
     pub(crate) fn load(mut self, leader: impl Fn(&Drawn<'_>) -> LeaderAnswer) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(self.config.seed);
         let workload = self.config.workload;
@@ -135,7 +133,6 @@ impl RunBuilder {
         self
     }
 
-    /// Plays the writes.
     pub(crate) fn build(mut self) -> RunData {
         self.planned.sort_by_key(|write| (write.start_us, write.write));
         let versioned: Vec<(Version, &Planned)> = (1..).map(Version::new).zip(&self.planned).collect();

@@ -1,8 +1,19 @@
-//! What the raw facts of a run say. Every function here is pure: the same data give the
-//! same figures, in the same order, on any machine.
+//! Computes latency, consistency, staleness and durability metrics from recorded runs.
 //!
-//! Times come in as integer microseconds and go out as milliseconds. A figure that the data
-//! cannot give is `None`, never NaN and never a guess.
+//! Start with [`RunFigures`], which collects the metrics of one [`RunData`](labctl_core::data::RunData), and
+//! [`ExperimentFigures`], which combines the runs of an experiment.
+//!
+//! [`Latency`] and [`Overhead`] describe write latency, and [`Prediction`] gives its theoretical value.
+//! [`RunConsistency`] compares the followers with the leader. [`Lag`] and [`Staleness`] describe how far behind the
+//! followers are. [`Durability`] estimates the writes that a leader failure would lose, while [`FailoverFigures`] and
+//! [`Survival`] count actual losses. [`claims()`], [`diagnose`] and [`compare`] draw conclusions across runs.
+//!
+//! A *copy* is one write as replicated to one follower. Its arrival time is exact if the system has a trace, and is
+//! otherwise bounded by polling the follower. Metrics based on arrivals are therefore [`Bounds`], which coincide when
+//! the value is exact.
+//!
+//! All functions are pure and deterministic. Inputs are in integer microseconds and results are in milliseconds, unless
+//! a name says otherwise. A metric that cannot be computed is `None`, never NaN.
 
 mod claims;
 mod comparison;

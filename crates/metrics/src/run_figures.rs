@@ -1,4 +1,4 @@
-//! Everything that one run says on its own, and its line in `summary.csv`.
+//! The metrics of a single run, and its row in `summary.csv`.
 
 use serde::Serialize;
 
@@ -17,40 +17,40 @@ use crate::staleness::Staleness;
 use crate::staleness::lag::Lag;
 use labctl_core::data::{Manifest, RunData, WriteRow, at_once};
 
-/// The figures of one run: all that is kept of it once its rows are dropped.
+/// The metrics of one run. Once they are computed, the run's raw rows can be dropped.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RunFigures {
-    /// Its line in the summary.
+    /// The run's row in `summary.csv`.
     pub summary: Summary,
-    /// Latency, with intervals and theory.
+    /// Latency, with confidence intervals and predictions.
     pub latency: Latency,
     /// Latency beyond the injected delays.
     pub overhead: Overhead,
-    /// Writes in flight and a second; `None` of a run that took no time.
+    /// Concurrency and throughput. `None` if the run took no time.
     pub load: Option<Load>,
-    /// The followers against their leader.
+    /// The comparison of the followers with the leader.
     pub consistency: RunConsistency,
-    /// Why the run could not end but consistent; `None` if only luck could bring that about.
+    /// The mechanism that guarantees convergence, if any.
     pub mechanism: Option<Mechanism>,
-    /// Acknowledged writes that an older one replaced on some follower, for good or for a while. `None`
-    /// if the system does not tell what arrived where.
+    /// Acknowledged writes that were overwritten by an older write on any follower, even temporarily. `None` if the
+    /// system has no trace.
     pub replaced: Option<u64>,
-    /// Acknowledged writes that are gone in the end.
+    /// Acknowledged writes missing from the final state.
     pub survival: Survival,
-    /// What the model expects; `None` of a load too large to simulate, where something was broken,
-    /// which the model does not know, and of a system that the model is not of.
+    /// The results expected by the model. `None` if the workload is too large to simulate, faults were configured, or
+    /// the model does not apply to the system.
     pub expected: Option<Expected>,
-    /// What the faults did; `None` where there were none.
+    /// The effects of injected faults, if there were any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub faults: Option<FaultFigures>,
-    /// What the leader's death cost; `None` if no follower was to take its place.
+    /// The effects of the failover, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failover: Option<FailoverFigures>,
     /// See [`faults_left_out`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults_left_out: Vec<String>,
     pub manifest: Manifest,
-    /// What its system does not let be known.
+    /// Evidence that the system does not provide.
     #[serde(skip)]
     pub withheld: Vec<Withheld>,
     /// `None` unless [`Self::with_arrivals`] has added them.
@@ -60,12 +60,12 @@ pub struct RunFigures {
 }
 
 impl RunFigures {
-    /// The figures of one run, with as many trials of the model as given, or none.
+    /// Analyzes a run. `trials` is the number of simulation trials, or `None` to skip the model.
     pub fn of(run: &RunData, trials: Option<u32>) -> Self {
         Self::by(&Account::of(run), trials)
     }
 
-    /// The same by an account of the run that others use too.
+    /// Like [`Self::of`], but reuses an existing reconstruction of the run.
     pub fn by(account: &Account<'_>, trials: Option<u32>) -> Self {
         let run = account.run;
         let is_traced = Need::Trace.is_met(run);
@@ -97,7 +97,7 @@ impl RunFigures {
         }
     }
 
-    /// The figures of a run with lag, staleness and durability, which take longest.
+    /// Like [`Self::of`], but also computes lag, staleness and durability, which are the slowest analyses.
     pub fn with_arrivals(run: &RunData, trials: Option<u32>) -> Self {
         let account = Account::of(run);
         let figures = Self::by(&account, trials);
@@ -110,7 +110,7 @@ impl RunFigures {
     }
 }
 
-/// The figures of one run that rest on when each copy arrived.
+/// The metrics that depend on when writes arrived at followers.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ArrivalFigures {
@@ -118,18 +118,19 @@ pub struct ArrivalFigures {
     pub lag: Lag,
     /// How stale reads from followers are.
     pub staleness: Staleness,
-    /// What the leader's death would have cost. `None` if readers do not see what followers have received.
+    /// The estimated loss from a leader failure. `None` if polling cannot determine which writes followers have
+    /// received.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub durability: Option<Durability>,
 }
 
 impl ArrivalFigures {
-    /// By the nodes' traces, or by what readers saw if the system keeps none.
+    /// Uses the nodes' traces, or polling results if the system has no trace.
     pub fn of(run: &RunData) -> Self {
-        Self::from_copies(&Copies::of(run))
+        Self::from_copies(&Copies::new(run))
     }
 
-    /// The same by an account of the run that others use too.
+    /// Like [`Self::of`], but reuses an existing reconstruction of the run.
     pub fn by_account(account: &Account<'_>) -> Self {
         Self::from_copies(account.copies())
     }
@@ -142,23 +143,23 @@ impl ArrivalFigures {
         }
     }
 
-    /// With what the model says of the leader's death in runs that differ in their seed.
+    /// Adds the model's estimate of failover loss across different seeds.
     pub fn with_model(self, run: &RunData) -> Self {
         Self { durability: self.durability.map(|durability| durability.with_model(run)), ..self }
     }
 }
 
-/// One quorum's line. Fields are in the order of the columns.
+/// One row of `summary.csv`. The fields are in column order.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Summary {
     /// W.
     pub quorum: u32,
-    /// Acknowledged writes, which the latency figures are made from.
+    /// The number of acknowledged writes, which form the latency sample.
     pub n: u64,
     /// Writes that missed their quorum.
     pub failed: u64,
-    /// Writes without an answer.
+    /// Writes without a response.
     pub unknown: u64,
     /// Mean latency.
     pub mean_ms: Option<f64>,
@@ -168,44 +169,41 @@ pub struct Summary {
     pub p95_ms: Option<f64>,
     /// 99th percentile of latency.
     pub p99_ms: Option<f64>,
-    /// Mean latency by theory.
+    /// Predicted mean latency.
     pub predicted_mean_ms: Option<f64>,
-    /// Median latency by theory.
+    /// Predicted median latency.
     pub predicted_median_ms: Option<f64>,
-    /// 95th percentile of latency by theory.
+    /// Predicted 95th percentile of latency.
     pub predicted_p95_ms: Option<f64>,
-    /// 99th percentile of latency by theory.
+    /// Predicted 99th percentile of latency.
     pub predicted_p99_ms: Option<f64>,
-    /// Median of latency beyond the W-th smallest injected delay.
+    /// Median overhead: latency minus the W-th smallest injected delay.
     pub overhead_p50_ms: Option<f64>,
-    /// 99th percentile of the same.
+    /// 99th percentile of overhead.
     pub overhead_p99_ms: Option<f64>,
-    /// Pairs of follower and key that did not match when the last write was answered;
-    /// `None` if the leader could not be asked, or the run's files contradict each other.
+    /// Follower values that differed from the leader when the last write completed. `None` if the leader was
+    /// unreachable or the run's files are inconsistent.
     pub behind_at_last_ack: Option<u64>,
-    /// Pairs that did not match once nothing was in flight; `None` where that was not
-    /// reached, the leader could not be asked, or the run's files contradict each other. Pairs of absent followers are not counted.
+    /// Follower values that differed after replication finished, excluding absent followers. `None` if replication did
+    /// not finish, the leader was unreachable or the run's files are inconsistent.
     pub diverged: Option<u64>,
-    /// The run's duration, cluster start and end included, in seconds.
+    /// The run's duration in seconds, including cluster startup and shutdown.
     pub wall_s: f64,
-    /// Writes that were under way while labctl or the machine stood still: their latencies may
-    /// be too long by that. 0 in a run without such gaps.
+    /// Writes that were in flight while labctl or the machine was paused. Their latencies may be inflated.
     pub writes_in_gaps: u64,
 }
 
 impl Summary {
-    /// The line of one run.
     pub fn of(run: &RunData) -> Self {
         Self::from_parts(run, &Latency::of(run), &Overhead::of(run), &RunConsistency::of(run))
     }
 
-    /// The line of one run whose parts are at hand.
     fn from_parts(run: &RunData, latency: &Latency, overhead: &Overhead, consistency: &RunConsistency) -> Self {
         let predicted = latency.predicted;
-        let is_sound = run.contradictions.is_empty();
+        let is_valid = run.contradictions.is_empty();
         let is_in_gap =
             |write: &&WriteRow| run.manifest.gaps.iter().any(|gap| gap.overlaps(write.start_us, write.end()));
-        let differing = |at: &Consistency| (is_sound && at.has_leader()).then(|| at.total.differing());
+        let differing = |at: &Consistency| (is_valid && at.has_leader()).then(|| at.total.differing());
         Self {
             quorum: latency.quorum,
             n: latency.n,
@@ -237,7 +235,7 @@ mod tests {
     use labctl_core::model::{Micros, NodeId, TimeSpan};
 
     #[test]
-    fn serializes_to_the_columns_of_the_issue() {
+    fn serializes_to_the_documented_columns() {
         let mut writer = csv::Writer::from_writer(Vec::new());
         writer.serialize(Summary::of(&RunBuilder::new(1).build())).unwrap();
         let text = String::from_utf8(writer.into_inner().unwrap()).unwrap();
@@ -252,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn takes_each_figure_from_its_place() {
+    fn summarizes_a_known_run() {
         let run = RunBuilder::new(2)
             .write_with_delays(0, 21_000, &[10_000, 20_000, 30_000, 40_000, 50_000])
             .write_with_delays(10, 43_000, &[50_000, 40_000, 900_000, 800_000, 70_000])
@@ -266,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn writes_under_way_in_a_gap_are_counted_once() {
+    fn writes_in_flight_during_a_pause_are_counted_once() {
         use labctl_core::data::{GapFacts, GapKind};
         // Writes start every ten seconds; these take 10, 30 and 50 ms.
         let run = (0..3).fold(RunBuilder::new(1), |run, i| run.write_with_delays(i, 10_000 + i * 20_000, &[1_000; 5]));
@@ -281,7 +279,7 @@ mod tests {
             gap(-500_000, 400_000, GapKind::Stalled),
             gap(5_000, 5_000_000, GapKind::Stalled),
             gap(9_000, 200_000, GapKind::Stalled),
-            // On the run's clock that is one moment, between two writes.
+            // On the run's clock, this suspension is a single instant between two writes.
             gap(10_040_000, 60_000_000, GapKind::Suspended),
             gap(20_040_000, 60_000_000, GapKind::Suspended),
         ];

@@ -1,4 +1,4 @@
-//! A claim, what became of it, and the numbers behind that.
+//! Claims, their findings and the supporting evidence.
 
 use serde::Serialize;
 
@@ -7,36 +7,36 @@ use crate::statistics::descriptive::Difference;
 use labctl_core::config::{ExperimentName, Pacing};
 use labctl_core::model::ReplicationOrder;
 
-/// What can be said of a claim under the experiment's conditions. That one run of it came out
-/// this way or that is not enough: another seed may give the contrary.
+/// Whether a claim holds under the experiment's conditions. The outcome of one run is not sufficient, because another
+/// seed may give the opposite result.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ClaimFinding {
-    /// It is so beyond chance, or a mechanism makes it so.
+    /// The effect is statistically significant, or a mechanism guarantees it.
     Confirmed,
-    /// It is not so beyond chance, or there is a counterexample.
+    /// The data contradict the claim significantly, or there is a counterexample.
     Refuted,
-    /// Neither can be said.
+    /// The data are inconclusive.
     NotTestable,
 }
 
-/// One statement and what became of it.
+/// A claim and its evaluation.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Claim {
     /// The lab's statement.
     pub statement: &'static str,
-    /// What the data say.
+    /// The result of the evaluation.
     pub finding: ClaimFinding,
-    /// Why, in one or two sentences with the numbers.
+    /// A short explanation of the finding.
     pub sentence: String,
-    /// The numbers.
+    /// The supporting measurements.
     pub evidence: Evidence,
 }
 
 impl Claim {
-    /// Whether the runs ended as the model of the lab's node does not let them end.
+    /// Whether the runs contradict the model of labnode.
     pub fn refutes_model(&self) -> bool {
         matches!(&self.evidence, Evidence::Divergence { runs } if runs.iter().any(|run| run.refutes_model.is_some()))
     }
@@ -49,28 +49,28 @@ impl Claim {
 pub enum Evidence {
     /// Differences of mean latency between quorums.
     Steps {
-        /// Each difference that was looked at.
+        /// The differences that were evaluated.
         steps: Vec<Step>,
     },
-    /// How near a typical write is to the slow ones.
+    /// The ratio of median to tail latency.
     Tails {
         /// At the lowest quorum, then at the highest.
         shapes: Vec<TailShape>,
     },
-    /// How many pairs of follower and key differed.
+    /// The number of divergent follower values.
     Divergence {
-        /// Each run that was looked at, by quorum.
+        /// The runs that were evaluated, sorted by quorum.
         runs: Vec<Divergence>,
     },
-    /// What speaks against a guarantee.
+    /// Counterexamples to a guarantee.
     Counterexamples {
         /// Each counterexample, by experiment.
         examples: Vec<Counterexample>,
     },
 }
 
-/// The difference of mean latency between two quorums: of the same writes where they met the
-/// same delays at both, else of all writes of each run.
+/// The difference in mean latency between two quorums. Writes are paired if they had the same delays in both runs.
+/// Otherwise all writes of each run are used.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Step {
@@ -78,22 +78,21 @@ pub struct Step {
     pub from: u32,
     /// The higher W.
     pub to: u32,
-    /// Whether it is of the same writes.
+    /// Whether the writes were paired.
     pub is_paired: bool,
-    /// Whether the latencies of a run depend on each other, so that one run of each quorum tells
-    /// nothing of the step.
+    /// Whether latencies within a run are correlated, which makes one run per quorum inconclusive.
     pub is_dependent: bool,
     /// Mean latency at the lower W.
     pub from_mean_ms: f64,
     /// Mean latency at the higher W.
     pub to_mean_ms: f64,
-    /// How much higher the latter is.
+    /// The measured increase in mean latency.
     pub rise: Difference,
-    /// How much higher it should be by theory.
+    /// The predicted increase in mean latency.
     pub predicted_rise_ms: Option<f64>,
 }
 
-/// Where the middle of a run's latencies lies against their tail.
+/// A run's median latency relative to its tail latency.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct TailShape {
@@ -104,88 +103,88 @@ pub struct TailShape {
     pub p95_ms: f64,
     /// The 99th percentile.
     pub p99_ms: f64,
-    /// Median / p95: near 1 where a typical write is as slow as the slow ones.
+    /// Median / p95. A value near 1 means that a typical write is almost as slow as the tail.
     pub median_to_p95: f64,
-    /// The least that ratio may be, by the intervals of both.
+    /// The lower bound of the ratio, derived from the confidence intervals of the median and p95.
     pub median_to_p95_low: Option<f64>,
-    /// The most that ratio may be.
+    /// The upper bound of the ratio.
     pub median_to_p95_high: Option<f64>,
-    /// Writes it is told from.
+    /// The sample size.
     pub n: u64,
-    /// Whether the run's latencies depend on each other.
+    /// Whether the run's latencies are correlated.
     pub is_dependent: bool,
-    /// p99 / median: how far the slowest writes stand out.
+    /// p99 / median.
     pub p99_to_median: f64,
 }
 
-/// How far the followers of one run differed from their leader, and whether they had to match.
+/// The divergence observed in one run, and whether convergence was guaranteed.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Divergence {
     /// W.
     pub quorum: u32,
-    /// What can be said of the run.
+    /// The run's consistency verdict.
     pub verdict: Verdict,
-    /// Whether the claim held in this run; `None` if what became of the followers is not known.
+    /// Whether the claim held in this run. `None` if the followers' final state is unknown.
     pub held: Option<bool>,
-    /// Pairs of follower and key that could be judged.
+    /// The number of follower-key pairs compared.
     pub pairs: u64,
-    /// Those that differed once nothing was in flight.
+    /// Pairs that differed from the leader after replication finished.
     pub diverged: u64,
-    /// Those that differed because an older write arrived last.
+    /// Pairs that differed because writes arrived out of order.
     pub overtaken: u64,
-    /// Those that differed because the newest write was lost on its way, or with a restart.
+    /// Pairs that differed because the newest write was lost in transit or in a restart.
     pub lost: u64,
-    /// Those that differed when the last write was answered.
+    /// Pairs that differed when the last write completed.
     pub behind_at_last_ack: u64,
-    /// Acknowledged writes that an older one replaced on some follower, for good or for a while. `None`
-    /// if the system does not tell what arrived where.
+    /// Acknowledged writes that were overwritten by an older write on any follower, even temporarily. `None` if the
+    /// system has no trace.
     pub replaced: Option<u64>,
-    /// Why the run could not end but consistent.
+    /// The mechanism that guarantees convergence, if any.
     pub mechanism: Option<Mechanism>,
-    /// The share of simulated runs in which some copy differs in the end.
+    /// The fraction of simulated runs that end with at least one divergent value.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0, max = 1.0)))]
     pub chance_of_any: Option<f64>,
-    /// Simulated runs.
+    /// The number of simulated runs.
     #[cfg_attr(feature = "schema", schemars(range(min = 1)))]
     pub trials: Option<u32>,
-    /// How many pairs differ in 95 % of simulated runs, where fewer did here and no trace tells why: then the model is not of
-    /// this system.
+    /// The central 95% range of divergent values in simulated runs. Set only if an untraced run fell below that range,
+    /// which means that the model does not fit the system.
     #[serde(skip)]
     pub refutes_model: Option<(f64, f64)>,
 }
 
-/// What contradicts "consistency is guaranteed only when W = N".
+/// A counterexample to "consistency is guaranteed only when W = N".
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Counterexample {
-    /// W = N did not guarantee it: some copy may differ all the same.
+    /// Followers can diverge even at W = N.
     DivergedAtN {
         experiment: ExperimentName,
         /// How its writes were paced.
         pacing: Pacing,
-        /// What its followers did with older writes.
+        /// How followers handle out-of-order writes.
         #[cfg_attr(feature = "schema", schemars(schema_with = "labctl_core::model::schema::order"))]
         order: ReplicationOrder,
         /// The run at W = N.
         #[serde(flatten)]
         run: Divergence,
     },
-    /// A smaller W did.
+    /// Convergence is guaranteed at a W below N.
     ConsistentBelowN {
         experiment: ExperimentName,
-        /// What its followers did with older writes.
+        /// How followers handle out-of-order writes.
         #[cfg_attr(feature = "schema", schemars(schema_with = "labctl_core::model::schema::order"))]
         order: ReplicationOrder,
-        /// Why no pair can differ.
+        /// The mechanism that guarantees convergence.
         mechanism: Mechanism,
-        /// Each W below N at which it held.
+        /// The quorums below N at which convergence was guaranteed.
         quorums: Vec<u32>,
     },
 }
 
-/// Names quorums as in "W = 1, 2 and 4".
+/// Formats quorums, e.g. "W = 1, 2 and 4".
 pub(super) fn quorum_list(quorums: &[u32]) -> String {
     let names: Vec<String> = quorums.iter().map(u32::to_string).collect();
     match names.split_last() {

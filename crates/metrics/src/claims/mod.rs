@@ -1,4 +1,4 @@
-//! The original lab's statements, each held against the data.
+//! Tests the lab assignment's claims against the data.
 
 use self::consistency::{consistent_at_n, guaranteed_only_at_n, inconsistent_below_n, never_diverge};
 use self::latency::{extremes, rises, tails};
@@ -12,10 +12,10 @@ mod tests;
 
 pub use claim::{Claim, ClaimFinding, Counterexample, Divergence, Evidence, Step, TailShape};
 
-/// Tests every claim on an experiment's runs, and one more where links are ordered; `others` are further experiments that may
-/// speak for or against what is said in general.
+/// Evaluates the lab's six claims, plus a seventh if links are ordered. The experiments in `others` can supply
+/// counterexamples to general claims.
 pub fn claims(experiment: &ExperimentFigures, others: &[ExperimentFigures]) -> Vec<Claim> {
-    let of_the_lab = [
+    let lab_claims = [
         rises(experiment),
         extremes(experiment),
         tails(experiment),
@@ -23,5 +23,5 @@ pub fn claims(experiment: &ExperimentFigures, others: &[ExperimentFigures]) -> V
         consistent_at_n(experiment),
         guaranteed_only_at_n(experiment, others),
     ];
-    of_the_lab.into_iter().chain(never_diverge(experiment)).collect()
+    lab_claims.into_iter().chain(never_diverge(experiment)).collect()
 }

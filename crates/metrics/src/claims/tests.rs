@@ -27,7 +27,7 @@ fn lab(
     ExperimentFigures { name: name.parse().unwrap(), ..figures(&runs) }
 }
 
-/// Few trials: no test here depends on the model's figures to more than a digit.
+/// Uses few trials, because these tests need only one significant digit from the model.
 fn figures(runs: &[RunData]) -> ExperimentFigures {
     ExperimentFigures::with_trials(runs, |_| Some(100)).unwrap()
 }
@@ -53,26 +53,26 @@ fn findings(experiment: &ExperimentFigures, others: &[ExperimentFigures]) -> Vec
 }
 
 #[test]
-fn the_lab_confirms_what_it_says_of_latency_and_refutes_what_it_says_of_consistency() {
+fn the_lab_confirms_the_latency_claims_and_refutes_the_consistency_guarantee() {
     use ClaimFinding::{Confirmed, Refuted};
     let found = findings(&quorum(), &[]);
     assert_eq!(found, [Confirmed, Confirmed, Confirmed, Confirmed, Refuted, Refuted]);
 }
 
 #[test]
-fn behind_a_barrier_w_n_is_consistent_and_nothing_shown_to_the_contrary() {
+fn a_barrier_makes_w_n_consistent() {
     let claims = claims(&barrier(), &[]);
     assert_eq!(claims[AT_N].finding, ClaimFinding::Confirmed);
     assert_eq!(
         claims[AT_N].sentence,
-        "In this run it held, as it must once every message has arrived: all 50 copies matched in the end, since the next \
-         write to a key starts only when the one before is on every follower."
+        "In this run, all 50 follower values matched the leader. This is guaranteed once every message has arrived, \
+         because each write to a key starts only after the previous one has reached every follower."
     );
     assert_eq!(claims[GUARANTEE].finding, ClaimFinding::NotTestable);
 }
 
 /// The two highest quorums under one seed.
-fn of_seed(seed: u64, configure: impl Fn(&mut Experiment)) -> ExperimentFigures {
+fn with_seed(seed: u64, configure: impl Fn(&mut Experiment)) -> ExperimentFigures {
     lab(
         "quorum",
         [4, 5],
@@ -84,22 +84,22 @@ fn of_seed(seed: u64, configure: impl Fn(&mut Experiment)) -> ExperimentFigures 
     )
 }
 
-/// Of 30 seeds, or as many as `LABCTL_CLAIM_SEEDS` says.
+/// Tests 30 seeds, or `LABCTL_CLAIM_SEEDS` if it is set.
 #[test]
 fn no_verdict_on_consistency_depends_on_the_seed() {
     use ClaimFinding::{Confirmed, NotTestable, Refuted};
     let seeds: u64 = std::env::var("LABCTL_CLAIM_SEEDS").ok().map_or(30, |seeds| seeds.parse().unwrap());
     let found = |configure: fn(&mut Experiment)| -> Vec<(Vec<ClaimFinding>, Option<bool>)> {
-        let of = |seed| {
-            let claims = claims(&of_seed(seed, configure), &[]);
+        let evaluate = |seed| {
+            let claims = claims(&with_seed(seed, configure), &[]);
             let Evidence::Divergence { runs } = &claims[AT_N].evidence else { panic!("{:?}", claims[AT_N].evidence) };
             (claims[BELOW_N..].iter().map(|claim| claim.finding).collect(), runs[0].held)
         };
-        (0..seeds).map(of).collect()
+        (0..seeds).map(evaluate).collect()
     };
     let window = found(|_| {});
     assert!(window.iter().all(|(found, _)| found[..] == [Confirmed, Refuted, Refuted]), "{window:?}");
-    // How the runs end does.
+    // The outcome of an individual run does depend on the seed.
     eprintln!("{} of {seeds} held", window.iter().filter(|(_, held)| *held == Some(true)).count());
     assert!([true, false].into_iter().all(|is| window.iter().any(|(_, held)| *held == Some(is))), "{window:?}");
     let batch = found(|config| config.workload.pacing = Pacing::Batch);
@@ -109,8 +109,8 @@ fn no_verdict_on_consistency_depends_on_the_seed() {
 }
 
 #[test]
-fn one_run_that_matched_shows_nothing() {
-    let mut matched = of_seed(0, |_| {});
+fn a_single_consistent_run_is_inconclusive() {
+    let mut matched = with_seed(0, |_| {});
     for run in &mut matched.runs {
         run.consistency.verdict = Verdict::Consistent;
         (run.consistency.settled.total.stale, run.consistency.settled.total.missing) = (0, 0);
@@ -118,12 +118,8 @@ fn one_run_that_matched_shows_nothing() {
     }
     let found = claims(&matched, &[]);
     assert_eq!(found[BELOW_N..].iter().map(|claim| claim.finding).collect::<Vec<_>>(), [ClaimFinding::NotTestable; 3]);
-    assert!(
-        found[AT_N].sentence.ends_with("One run that matched does not show that all do."),
-        "{}",
-        found[AT_N].sentence
-    );
-    // A write that an older one replaced shows the contrary, whatever became of it.
+    assert!(found[AT_N].sentence.ends_with("A single run does not establish a guarantee."), "{}", found[AT_N].sentence);
+    // Even a temporary overwrite by an older write refutes the claim.
     matched.runs[1].replaced = Some(3);
     let found = claims(&matched, &[]);
     assert_eq!((found[AT_N].finding, found[GUARANTEE].finding), (ClaimFinding::Refuted, ClaimFinding::Refuted));
@@ -131,7 +127,7 @@ fn one_run_that_matched_shows_nothing() {
 }
 
 #[test]
-fn what_refutes_consistency_at_w_n_refutes_the_guarantee() {
+fn divergence_at_w_n_refutes_the_guarantee() {
     let lossy = lab(
         "quorum",
         1..=5,
@@ -142,7 +138,7 @@ fn what_refutes_consistency_at_w_n_refutes_the_guarantee() {
     assert_eq!((claims[AT_N].finding, claims[GUARANTEE].finding), (ClaimFinding::Refuted, ClaimFinding::Refuted));
     for claim in [&claims[AT_N], &claims[GUARANTEE]] {
         assert!(
-            claim.sentence.contains("10 of 50 copies differed in the end (in 10 the newest write was lost)"),
+            claim.sentence.contains("10 of 50 follower values diverged (10 due to a lost write)"),
             "{}",
             claim.sentence
         );
@@ -159,28 +155,28 @@ fn other_experiments_refute_the_guarantee_from_both_sides() {
     );
     assert!(matches!(&examples[1], Counterexample::ConsistentBelowN { quorums, .. } if quorums == &[1, 2, 3, 4]));
     assert!(
-        claim.sentence.contains("`quorum` at W = 5") && claim.sentence.contains("`versioned` even W = 1 is enough"),
+        claim.sentence.contains("`quorum` at W = 5") && claim.sentence.contains("`versioned`, even W = 1 is enough"),
         "{}",
         claim.sentence
     );
 }
 
 #[test]
-fn consistency_by_luck_is_called_chance() {
+fn accidental_consistency_is_reported_as_not_guaranteed() {
     let lucky = (0..20)
-        .map(|seed| of_seed(seed, |_| {}))
+        .map(|seed| with_seed(seed, |_| {}))
         .find(|lab| lab.at(5).is_some_and(|run| run.consistency.verdict == Verdict::Consistent))
         .unwrap();
     for others in [&[][..], &[versioned()]] {
         let claims = claims(&lucky, others);
         assert!(
-            claims[AT_N].sentence.contains("all 50 copies matched in the end. It need not have: "),
+            claims[AT_N].sentence.contains("matched the leader, but this is not guaranteed: "),
             "{}",
             claims[AT_N].sentence
         );
         let sentence = &claims[GUARANTEE].sentence;
-        assert!(sentence.contains("all 50 copies matched in the end, but need not have: "), "{sentence}");
-        assert!(sentence.contains("of simulated runs."), "{sentence}");
+        assert!(sentence.contains("matched the leader, but only by chance: "), "{sentence}");
+        assert!(sentence.contains("of simulated runs diverged."), "{sentence}");
     }
 }
 
@@ -190,9 +186,9 @@ fn version_order_refutes_that_a_small_w_must_diverge() {
     assert_eq!(claim.finding, ClaimFinding::Refuted);
     assert_eq!(
         claim.sentence,
-        "At W = 1, 2, 3 and 4 every copy matched in the end, as it must once every message has arrived: followers keep the \
-         newest version, in whatever order copies arrive. At W = 1, 2, 3 and 4 some copies lagged when the last write was \
-         answered, and then caught up."
+        "At W = 1, 2, 3 and 4, all followers converged. This is guaranteed once every message has arrived, because \
+         followers keep the newest version regardless of arrival order. At W = 1, 2, 3 and 4, some followers were \
+         still behind when the last write completed, and caught up afterwards."
     );
 }
 
@@ -201,32 +197,32 @@ fn a_leader_that_waits_for_everyone_refutes_that_latency_rises() {
     let flat = lab("quorum", 1..=5, |_| {}, |drawn| LeaderAnswer::after(drawn.sorted_us[4]));
     let claims = claims(&flat, &[]);
     assert_eq!((claims[RISES].finding, claims[EXTREMES].finding), (ClaimFinding::Refuted, ClaimFinding::Refuted));
-    assert!(claims[RISES].sentence.ends_with("theory says 166.7 ms."), "{}", claims[RISES].sentence);
+    assert!(claims[RISES].sentence.ends_with("the model predicts 166.7 ms."), "{}", claims[RISES].sentence);
 }
 
 #[test]
-fn falling_latency_brings_the_typical_write_no_closer_to_the_tail() {
+fn falling_latency_refutes_all_latency_claims() {
     let upside_down = lab("quorum", 1..=5, |_| {}, |drawn| LeaderAnswer::after(drawn.sorted_us[5 - drawn.quorum]));
     let found = findings(&upside_down, &[]);
     assert_eq!(found[..3], [ClaimFinding::Refuted; 3]);
 }
 
 #[test]
-fn without_an_injected_delay_nothing_is_said_of_latency() {
+fn latency_claims_are_inconclusive_without_injected_delay() {
     let constant = |config: &mut Experiment| config.network.delay = uniform_ms(0, 0).unwrap();
     let found = findings(&lab("throughput", 1..=5, constant, |_| LeaderAnswer::after(700)), &[]);
     assert_eq!(found[RISES..=TAILS], [ClaimFinding::NotTestable; 3]);
 }
 
 #[test]
-fn a_single_quorum_tests_only_what_it_can() {
+fn claims_that_need_several_quorums_are_inconclusive_with_one() {
     use ClaimFinding::{Confirmed, NotTestable};
     let found = findings(&lab("quorum", [2], |_| {}, right_leader), &[]);
     assert_eq!(found, [NotTestable, NotTestable, NotTestable, Confirmed, NotTestable, NotTestable]);
 }
 
 #[test]
-fn runs_without_an_acknowledged_write_are_no_evidence() {
+fn runs_without_acknowledged_writes_are_inconclusive() {
     let mut runs: Vec<RunData> = [1, 5].map(|w| RunBuilder::new(w).load(right_leader).build()).into();
     for run in &mut runs {
         run.manifest.settled = false;
@@ -239,7 +235,7 @@ fn runs_without_an_acknowledged_write_are_no_evidence() {
 }
 
 #[test]
-fn a_quorum_beyond_the_followers_is_left_aside() {
+fn quorums_above_n_are_ignored() {
     let mut runs: Vec<RunData> = (1..=5).map(|w| RunBuilder::new(w).load(right_leader).build()).collect();
     runs.push(RunBuilder::new(6).load(|_| LeaderAnswer::after(0)).build());
     let with_six = findings(&figures(&runs), &[]);
@@ -248,7 +244,7 @@ fn a_quorum_beyond_the_followers_is_left_aside() {
 }
 
 #[test]
-fn the_sentence_follows_the_numbers() {
+fn the_explanation_reflects_the_measurements() {
     let sentence = claims(&quorum(), &[])[RISES].sentence.clone();
     let mut slower = quorum();
     for pair in &mut slower.paired {
@@ -258,13 +254,13 @@ fn the_sentence_follows_the_numbers() {
 }
 
 #[test]
-fn quorums_are_listed_as_people_do() {
+fn formats_quorum_lists() {
     let listed: Vec<String> = [&[][..], &[3], &[1, 2], &[0, 1, 4]].map(quorum_list).into();
     assert_eq!(listed, ["no W", "W = 3", "W = 1 and 2", "W = 0, 1 and 4"]);
 }
 
 #[test]
-fn a_step_is_that_of_the_same_writes() {
+fn steps_use_paired_writes() {
     let lab = quorum();
     let claims = claims(&lab, &[]);
     let Evidence::Steps { steps } = &claims[RISES].evidence else { panic!("{claims:?}") };
@@ -279,18 +275,18 @@ fn a_step_is_that_of_the_same_writes() {
 }
 
 #[test]
-fn runs_under_load_give_no_verdict_on_latency() {
+fn correlated_latencies_are_inconclusive() {
     let mut lab = quorum();
     lab.runs[2].latency.dependence.is_dependent = true;
     let found = claims(&lab, &[]);
     assert_eq!(found[RISES].finding, ClaimFinding::NotTestable);
-    assert!(found[RISES].sentence.contains("one run of each quorum is no verdict"), "{}", found[RISES].sentence);
+    assert!(found[RISES].sentence.contains("one run per quorum is inconclusive"), "{}", found[RISES].sentence);
     lab.runs[4].latency.dependence.is_dependent = true;
     assert_eq!(claims(&lab, &[])[TAILS].finding, ClaimFinding::NotTestable);
 }
 
 #[test]
-fn latencies_that_depend_on_each_other_are_laid_to_load_only_where_there_was_one() {
+fn correlation_is_attributed_to_load_only_when_saturated() {
     let mut lab = quorum();
     lab.runs[4].latency.dependence.is_dependent = true;
     let begins = |lab: &ExperimentFigures, with: &str| {
@@ -298,7 +294,7 @@ fn latencies_that_depend_on_each_other_are_laid_to_load_only_where_there_was_one
             assert!(claim.sentence.starts_with(with), "{}", claim.sentence);
         }
     };
-    begins(&lab, "The latencies of neighbouring writes depend on each other");
+    begins(&lab, "The latencies of consecutive writes are correlated");
     lab.runs[4].faults = Some(FaultFigures {
         quorum: 5,
         spells: Vec::new(),
@@ -307,7 +303,7 @@ fn latencies_that_depend_on_each_other_are_laid_to_load_only_where_there_was_one
         returned: Vec::new(),
         leader_loss: None,
     });
-    begins(&lab, "The latencies of neighbouring writes depend on each other");
+    begins(&lab, "The latencies of consecutive writes are correlated");
     lab.runs[4].load.as_mut().unwrap().is_saturated = Some(true);
     begins(&lab, "Under this load");
     let driver = lab.runs[4].load.as_mut().unwrap();
@@ -318,20 +314,23 @@ fn latencies_that_depend_on_each_other_are_laid_to_load_only_where_there_was_one
         machine_busy: Some(0.9),
         is_machine_saturated: Some(true),
     });
-    begins(&lab, "The processors of this machine were too busy");
+    begins(&lab, "The machine's CPUs were saturated");
 }
 
 #[test]
-fn intervals_without_an_end_do_not_overlap() {
+fn unbounded_intervals_are_reported_as_too_few_samples() {
     let few = |config: &mut Experiment| config.workload.writes = 40.try_into().unwrap();
     let sentence = &claims(&lab("quorum", 1..=5, few, right_leader), &[])[TAILS].sentence;
-    assert!(sentence.starts_with("40 writes at W = 1 are too few for an interval: the median is"), "{sentence}");
+    assert!(
+        sentence.starts_with("40 writes at W = 1 are too few for a confidence interval: the median is"),
+        "{sentence}"
+    );
 }
 
 #[test]
-fn ordered_links_make_a_claim_that_a_lost_copy_leaves_open_and_a_wrong_copy_refutes() {
+fn the_ordering_claim_is_refuted_by_divergence_but_not_by_message_loss() {
     let ordered = |config: &mut Experiment| config.network.link = Some(LinkOrder::Ordered);
-    // Arrivals are in the order of the writes: all copies take equally long.
+    // With a constant delay, writes arrive in order.
     let same = |config: &mut Experiment| {
         ordered(config);
         config.network.delay = uniform_ms(20, 20).unwrap();
@@ -342,13 +341,13 @@ fn ordered_links_make_a_claim_that_a_lost_copy_leaves_open_and_a_wrong_copy_refu
     assert_eq!(kept.finding, ClaimFinding::Confirmed);
     assert_eq!(
         kept.sentence,
-        "At W = 1, 2, 3, 4 and 5 every copy matched in the end, as it must: links keep copies in order, so that no older \
-         write can arrive after a newer one. By theory the order costs nothing here: no link's delay changes."
+        "At W = 1, 2, 3, 4 and 5, all followers converged, which is guaranteed because links deliver writes in \
+         order. The model predicts no latency cost from ordering, because each link's delay is constant."
     );
-    // Delays of single copies on links that are said to keep the order: older writes arrive last.
+    // The fixture delays each message independently, which violates the configured link order.
     let broken = claim(&lab("ordered", 1..=5, ordered, right_leader)).unwrap();
     assert_eq!(broken.finding, ClaimFinding::Refuted, "{}", broken.sentence);
-    assert!(broken.sentence.starts_with("At W = 1 every message arrived, and yet "), "{}", broken.sentence);
+    assert!(broken.sentence.starts_with("At W = 1, every message arrived, yet "), "{}", broken.sentence);
     let mut run = RunBuilder::new(1).configure(same).load(right_leader).build();
     run.replication.edit()[7].outcome = labctl_core::data::ReplicationOutcome::Timeout;
     let lost = claim(&figures(&[run])).unwrap();
@@ -356,7 +355,7 @@ fn ordered_links_make_a_claim_that_a_lost_copy_leaves_open_and_a_wrong_copy_refu
 }
 
 #[test]
-fn nodes_that_keep_the_newest_write_confirm_nothing_that_the_model_says() {
+fn the_model_is_not_used_for_nodes_that_contradict_it() {
     let mut lab = lab("mine", 1..=5, |_| {}, right_leader);
     for run in &mut lab.runs {
         run.consistency.verdict = Verdict::Consistent;
@@ -366,5 +365,8 @@ fn nodes_that_keep_the_newest_write_confirm_nothing_that_the_model_says() {
     let found = claims(&lab, &[]);
     assert_eq!(found[BELOW_N..].iter().map(|claim| claim.finding).collect::<Vec<_>>(), [ClaimFinding::NotTestable; 3]);
     let sentence = &found[BELOW_N].sentence;
-    assert!(sentence.starts_with("At W = 1 0 of ") && sentence.ends_with("seem to ignore older writes."), "{sentence}");
+    assert!(
+        sentence.starts_with("At W = 1, only 0 of ") && sentence.ends_with("seem to ignore older writes."),
+        "{sentence}"
+    );
 }

@@ -1,4 +1,4 @@
-//! Under which conditions runs came about, as far as they differ: of two sets of runs, and of systems that stand side by side.
+//! Finds differences in experimental conditions between data sets or systems.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use labctl_core::data::Manifest;
 
-/// What a run's manifest says of the run alone, not of its conditions.
-const OF_THE_RUN: [&str; 16] = [
+/// Manifest fields that describe an individual run rather than its conditions.
+const PER_RUN_FIELDS: [&str; 16] = [
     "argv",
     "clocks",
     "config_sha256",
@@ -27,14 +27,14 @@ const OF_THE_RUN: [&str; 16] = [
     "wall_us",
 ];
 
-/// A condition that is not the same on both sides.
+/// A condition that differs between two data sets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ConditionDifference {
-    /// Where it is in the manifest, e.g. `config.network.order`.
+    /// The path in the manifest, e.g. `config.network.order`.
     pub path: String,
-    /// Its value on the left as JSON; absent where there is none.
+    /// The left value as JSON, if present.
     pub left: Option<String>,
-    /// Its value on the right as JSON; absent where there is none.
+    /// The right value as JSON, if present.
     pub right: Option<String>,
 }
 
@@ -44,22 +44,22 @@ pub(crate) fn differences(left: &Manifest, right: &Manifest) -> Vec<ConditionDif
     both.map(|(path, values)| ConditionDifference { path, left: values[0].clone(), right: values[1].clone() }).collect()
 }
 
-/// The conditions that are not the same in all of these, by path, each with its values.
+/// Returns each path whose value differs between the inputs, with all of its values.
 fn differing_values(all: &[BTreeMap<String, String>]) -> Vec<(String, Vec<Option<String>>)> {
     let paths: BTreeSet<&String> = all.iter().flat_map(BTreeMap::keys).collect();
     let condition = |path: &String| {
-        let values: Vec<Option<String>> = all.iter().map(|of| of.get(path).cloned()).collect();
+        let values: Vec<Option<String>> = all.iter().map(|conditions| conditions.get(path).cloned()).collect();
         values.iter().any(|value| *value != values[0]).then(|| (path.clone(), values))
     };
     paths.into_iter().filter_map(condition).collect()
 }
 
-/// A manifest's conditions as JSON by path.
+/// Flattens a manifest's conditions into a map from path to JSON value.
 fn conditions(manifest: &Manifest) -> BTreeMap<String, String> {
     let mut flat = BTreeMap::new();
-    // A manifest is made of what JSON can hold; there is no other error.
+    // A manifest always serializes to a JSON object.
     if let Ok(Value::Object(fields)) = serde_json::to_value(manifest) {
-        for (name, value) in fields.iter().filter(|(name, _)| !OF_THE_RUN.contains(&name.as_str())) {
+        for (name, value) in fields.iter().filter(|(name, _)| !PER_RUN_FIELDS.contains(&name.as_str())) {
             flatten(name, value, &mut flat);
         }
     }
@@ -80,18 +80,18 @@ fn flatten(path: &str, value: &Value, flat: &mut BTreeMap<String, String>) {
     }
 }
 
-/// What a condition bears on.
+/// The category of a condition.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Concern {
-    /// What is compared: the system, its settings.
+    /// The system under test and its settings.
     System,
-    /// Delays, followers, time limits.
+    /// Delays, follower count and timeouts.
     Network,
     /// Writes, keys, pacing and faults.
     Load,
-    /// The seed: which delays were drawn.
+    /// The seed, which determines the delays.
     Seed,
     /// Where the nodes ran.
     Machine,
@@ -103,15 +103,15 @@ pub enum Concern {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct DifferingCondition {
-    /// Where it is in the manifest, e.g. `config.network.order`.
+    /// The path in the manifest, e.g. `config.network.order`.
     pub path: String,
-    /// What it bears on.
+    /// The condition's category.
     pub concern: Concern,
-    /// Its value for each system as JSON; `None` where there is none.
+    /// The value for each system as JSON, if present.
     pub values: Vec<Option<String>>,
 }
 
-/// What the paths that begin so bear on. For the others the systems do not answer, or another path says the same.
+/// Categories by path prefix. Other paths are ignored because they are irrelevant to the comparison or redundant.
 const CONCERNS: [(&str, Option<Concern>); 16] = [
     ("backend.image", None),
     ("backend.reason", None),
@@ -142,7 +142,7 @@ pub(crate) fn differing(manifests: &[Manifest]) -> Vec<DifferingCondition> {
     differing.filter_map(|(path, values)| Some(DifferingCondition { concern: concern(&path)?, path, values })).collect()
 }
 
-/// The conditions of one, with the order that its links really keep: left out of the file, that is the system's own.
+/// The conditions with the effective link order filled in, since its default depends on the system.
 fn conditions_with_link_order(manifest: &Manifest) -> BTreeMap<String, String> {
     let mut config = manifest.config.clone();
     config.network.link = Some(config.link_order());

@@ -1,5 +1,5 @@
-//! The same writes at two quorums. They met the same delays, so what differs between the two
-//! is the quorum alone, and one write is enough to see it.
+//! Paired comparison of the same writes at two quorums. Each write has the same delays in both runs, so any difference
+//! in its latency is due to the quorum.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher};
@@ -12,8 +12,8 @@ use crate::statistics::descriptive::{Dependence, Mean, Quantile, Sample, Series}
 use labctl_core::data::{RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, Packed, RowIndex, TimeSpan, WriteId, pack_fields};
 
-/// How latency changed, write by write, from one quorum to a higher one. Differences are the
-/// higher quorum's latency less the lower one's, of the writes that met the same delays at both.
+/// The per-write change in latency between two quorums, computed as the higher quorum's latency minus the lower
+/// quorum's.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Paired {
@@ -21,36 +21,35 @@ pub struct Paired {
     pub from: u32,
     /// The higher W.
     pub to: u32,
-    /// Writes acknowledged at both.
+    /// Writes acknowledged in both runs.
     pub n: u64,
-    /// Those whose drawn delays were the same at both, by the traces: the figures are theirs.
+    /// Writes with identical traced delays in both runs. The statistics use only these writes.
     pub same_delays: u64,
-    /// Those whose drawn delays were not.
+    /// Writes whose delays differed between the runs.
     pub other_delays: u64,
-    /// Their mean latency at the lower W, in milliseconds.
+    /// The mean latency of the paired writes at the lower W, in milliseconds.
     pub from_mean_ms: Option<f64>,
-    /// Their mean latency at the higher W, in milliseconds.
+    /// The mean latency of the paired writes at the higher W, in milliseconds.
     pub to_mean_ms: Option<f64>,
-    /// Whether differences of neighbouring writes depend on each other.
+    /// The autocorrelation of the differences.
     pub dependence: Dependence,
     /// The mean difference.
     pub mean: Option<Mean>,
     /// The median difference.
     pub median: Option<Quantile>,
-    /// Writes that were answered sooner at the higher W.
+    /// Writes that were faster at the higher W.
     pub sooner: u64,
-    /// The mean difference by theory, in milliseconds, of two runs of one experiment.
+    /// The predicted mean difference in milliseconds, if both runs belong to one experiment.
     pub predicted_mean_ms: Option<f64>,
 }
 
-/// The part of a run that is compared with other runs write by write: its acknowledged writes, and whether they drew the same
-/// delays.
+/// The data that a paired comparison needs from one run.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Pairable {
     /// W.
     pub(crate) quorum: u32,
     are_dependent: bool,
-    /// The acknowledged writes, in the order of their starts.
+    /// The acknowledged writes, sorted by start time.
     writes: Packed<PairableWrite>,
 }
 
@@ -59,20 +58,20 @@ pub struct Pairable {
 struct PairableWrite {
     write: WriteId,
     latency_us: TimeSpan,
-    /// A hash of the delays that it drew for its followers; `None` if the leader's trace does not have them. Two writes with
-    /// different delays have the same hash with a probability of 2^-64.
+    /// A hash of the write's delays, or `None` if they are not in the leader's trace. The collision probability is
+    /// 2^-64.
     drawn: Option<u64>,
 }
 pack_fields!(PairableWrite: write, latency_us, drawn);
 
 impl Pairable {
-    /// Of a run; `None` if the delays of its writes are not known, or a write also waits for those before it.
+    /// Returns `None` if the per-write delays are unknown or the latencies are correlated.
     pub fn of(run: &RunData) -> Option<Self> {
-        (Need::Delays.is_met(run) && Need::IndependentWrites.is_met(run)).then(|| Self::of_any(run))
+        (Need::Delays.is_met(run) && Need::IndependentWrites.is_met(run)).then(|| Self::from_any_run(run))
     }
 
-    /// Of any run. Pairs of a run whose writes wait for each other are counted, and get no figures.
-    pub(crate) fn of_any(run: &RunData) -> Self {
+    /// Accepts any run. If its latencies are correlated, pairs are counted but no statistics are computed.
+    pub(crate) fn from_any_run(run: &RunData) -> Self {
         let (mut traced, mut hashes) = (RowIndex::up_to(run.writes.len()), Vec::new());
         run.for_each_traced_write(|write, copies| {
             let mut hasher = DefaultHasher::new();
@@ -95,7 +94,7 @@ impl Pairable {
     }
 
     fn by_number(&self) -> impl Fn(WriteId) -> Option<PairableWrite> {
-        let index = RowIndex::new(self.writes.len(), self.writes.iter().map(|one| one.write.get()));
+        let index = RowIndex::new(self.writes.len(), self.writes.iter().map(|row| row.write.get()));
         move |write| Some(self.writes.at(index.get(write.get())?))
     }
 }
@@ -103,19 +102,19 @@ impl Pairable {
 impl Paired {
     /// Compares two runs write by write.
     pub fn between(from: &Pairable, to: &Pairable) -> Self {
-        Self::of_writes(from, to, |_| true)
+        Self::between_filtered(from, to, |_| true)
     }
 
-    /// The same of those writes, by number, that `is_meant` picks.
-    pub(crate) fn of_writes(from: &Pairable, to: &Pairable, is_meant: impl Fn(WriteId) -> bool) -> Self {
+    /// Like [`Self::between`], but only for the writes that `include` selects.
+    pub(crate) fn between_filtered(from: &Pairable, to: &Pairable, include: impl Fn(WriteId) -> bool) -> Self {
         let by_number = to.by_number();
-        let meant = from.writes.iter().filter(|one| is_meant(one.write));
+        let included = from.writes.iter().filter(|row| include(row.write));
         let both: Vec<(PairableWrite, PairableWrite)> =
-            meant.filter_map(|one| Some((one, by_number(one.write)?))).collect();
+            included.filter_map(|row| Some((row, by_number(row.write)?))).collect();
         let can_be_paired = !from.are_dependent && !to.are_dependent;
-        let drawn = both.iter().filter(|(one, other)| can_be_paired && one.drawn.is_some() && other.drawn.is_some());
-        let (same, others): (Vec<_>, Vec<_>) = drawn.partition(|(one, other)| one.drawn == other.drawn);
-        let latencies_us = same.iter().map(|(one, other)| (one.latency_us, other.latency_us));
+        let drawn = both.iter().filter(|(row, other)| can_be_paired && row.drawn.is_some() && other.drawn.is_some());
+        let (same, others): (Vec<_>, Vec<_>) = drawn.partition(|(row, other)| row.drawn == other.drawn);
+        let latencies_us = same.iter().map(|(row, other)| (row.latency_us, other.latency_us));
         let (from_us, to_us): (Vec<TimeSpan>, Vec<TimeSpan>) = latencies_us.unzip();
         let differences: Vec<Micros> = from_us.iter().zip(&to_us).map(|(from, to)| Micros::from(*to) - *from).collect();
         let series = Series::new(&differences, false);
@@ -136,13 +135,14 @@ impl Paired {
         }
     }
 
-    /// Whether the two runs' writes all met the same delays, so that pairs can be compared.
+    /// Whether every write had the same delays in both runs.
     pub fn is_paired(&self) -> bool {
         self.n > 0 && self.same_delays == self.n
     }
 }
 
-/// Compares each two runs of an experiment, by the lower quorum, then the higher one. `predicted_ms` has their means by theory, by W.
+/// Compares every pair of runs, ordered by the lower and then the higher quorum. `predicted_ms` maps W to the predicted
+/// mean latency.
 pub fn paired(runs: &[Pairable], predicted_ms: &HashMap<u32, f64>) -> Vec<Paired> {
     let between = |from: &Pairable, to: &Pairable| {
         let pair = Paired::between(from, to);
@@ -155,14 +155,14 @@ pub fn paired(runs: &[Pairable], predicted_ms: &HashMap<u32, f64>) -> Vec<Paired
     pairs.map(|(from, to)| between(from, to)).collect()
 }
 
-/// Writes, by number, that were acknowledged in each of the runs after the same drawn delays.
+/// The writes that were acknowledged with identical delays in all of the runs.
 pub(crate) fn same_writes(runs: &[&Pairable]) -> HashSet<WriteId> {
     let Some((first, others)) = runs.split_first() else { return HashSet::new() };
     let others: Vec<_> = others.iter().map(|run| run.by_number()).collect();
-    let is_same = |one: &PairableWrite| {
-        one.drawn.is_some() && others.iter().all(|other| other(one.write).is_some_and(|other| other.drawn == one.drawn))
+    let is_same = |row: &PairableWrite| {
+        row.drawn.is_some() && others.iter().all(|other| other(row.write).is_some_and(|other| other.drawn == row.drawn))
     };
-    first.writes.iter().filter(is_same).map(|one| one.write).collect()
+    first.writes.iter().filter(is_same).map(|row| row.write).collect()
 }
 
 #[cfg(test)]
@@ -172,7 +172,7 @@ mod tests {
     use crate::fixture::{RunBuilder, right_leader};
 
     fn between(from: &RunData, to: &RunData) -> Paired {
-        Paired::between(&Pairable::of_any(from), &Pairable::of_any(to))
+        Paired::between(&Pairable::from_any_run(from), &Pairable::from_any_run(to))
     }
 
     fn lab(quorum: u32) -> RunData {
@@ -180,9 +180,9 @@ mod tests {
     }
 
     #[test]
-    fn no_write_is_sooner_at_a_higher_quorum() {
+    fn no_write_is_faster_at_a_higher_quorum() {
         let runs: Vec<RunData> = [3, 1, 5].map(lab).into();
-        let predicted = |of: crate::Latency| Some((of.quorum, of.predicted?.mean_ms));
+        let predicted = |latency: crate::Latency| Some((latency.quorum, latency.predicted?.mean_ms));
         let figures = runs.iter().map(crate::Latency::of).filter_map(predicted).collect();
         let pairs = paired(&runs.iter().filter_map(Pairable::of).collect::<Vec<_>>(), &figures);
         assert_eq!(pairs.iter().map(|pair| (pair.from, pair.to)).collect::<Vec<_>>(), [(1, 3), (1, 5), (3, 5)]);
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn the_difference_is_the_higher_quorums_less_the_lower_ones() {
+    fn the_difference_is_higher_minus_lower_quorum() {
         let run = |quorum, latency_us| RunBuilder::new(quorum).write_with_delays(0, latency_us, &[1; 5]).build();
         let pair = between(&run(1, 5_000), &run(2, 3_500));
         assert_eq!((pair.mean.unwrap().value_ms, pair.sooner), (-1.5, 1));
@@ -208,11 +208,11 @@ mod tests {
         two.writes[0].outcome = WriteOutcome::Failed;
         two.writes.remove(7);
         assert_eq!(between(&one, &two).n, 98);
-        assert_eq!(paired(&[Pairable::of_any(&one)], &HashMap::new()), []);
+        assert_eq!(paired(&[Pairable::from_any_run(&one)], &HashMap::new()), []);
     }
 
     #[test]
-    fn a_step_is_that_of_the_same_writes_though_one_run_has_more() {
+    fn both_means_use_the_same_writes() {
         let (four, mut five) = (lab(4), lab(5));
         // The slow half of the writes is not acknowledged at W = 5.
         let median_us =
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn other_delays_and_missing_traces_are_no_pairs() {
+    fn writes_with_different_or_unknown_delays_are_not_paired() {
         let other = RunBuilder::new(2).configure(|config| config.seed = 1).load(right_leader).build();
         let pair = between(&lab(1), &other);
         assert_eq!((pair.same_delays, pair.other_delays, pair.is_paired()), (0, 100, false));

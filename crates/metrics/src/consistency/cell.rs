@@ -1,43 +1,42 @@
-//! One follower and one key: whether it holds what its leader holds, and if not, why.
+//! The result of comparing one key on one follower with the leader.
 
 use serde::Serialize;
 
 use labctl_core::data::{ReplicationOutcome, RunData};
 use labctl_core::model::{Micros, NodeId, Version, WriteId};
 
-/// What a follower holds for a key, against its leader.
+/// The state of a follower's value relative to the leader's.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CellState {
     /// The leader's value.
     Match,
-    /// Another value of the leader's history for that key.
+    /// A different value that was also written to this key.
     Stale,
-    /// Nothing, where the leader has something.
+    /// The leader has the key but the follower does not.
     Missing,
     /// A value the leader never had, or a key it does not have.
     Foreign,
 }
 
-/// One follower and one key.
+/// The comparison of one key on one follower with the leader.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Cell {
     pub follower: NodeId,
     pub key: String,
-    /// How it compares.
+    /// The result of the comparison.
     pub state: CellState,
-    /// The version of what the follower holds, where it is known.
+    /// The version of the follower's value, if known.
     pub follower_version: Option<Version>,
-    /// The version of what the leader holds, where it is known.
+    /// The version of the leader's value, if known.
     pub leader_version: Option<Version>,
-    /// The number in the plan of the write that the follower holds; `None` of nothing, and of what
-    /// no client wrote.
+    /// The write that produced the follower's value. `None` if there is no value or no client wrote it.
     pub follower_write: Option<WriteId>,
-    /// The same of the leader.
+    /// The write that produced the leader's value.
     pub leader_write: Option<WriteId>,
-    /// Why it does not match; absent where it does.
+    /// The cause of the mismatch, if there is one.
     pub cause: Option<Cause>,
 }
 
@@ -52,18 +51,18 @@ pub enum Cause {
         older_version: Option<Version>,
         /// The leader's version, where it is known.
         newer_version: Option<Version>,
-        /// When the older write arrived; seen from outside, by when a reader had seen it.
+        /// When the older write arrived or, with polling, was observed.
         older_at_us: Micros,
-        /// When the newer write had arrived; seen from outside, by when a reader had seen it.
+        /// When the newer write arrived or, with polling, was observed.
         newer_at_us: Micros,
-        /// How long after the newer one the older one came.
+        /// The time between the two arrivals.
         gap_us: Micros,
-        /// Whether readers saw this, and no trace tells it; absent if a trace does.
+        /// True if the cause was inferred from polling. Omitted if it comes from a trace.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         #[cfg_attr(feature = "schema", schemars(default))]
         seen_from_outside: bool,
     },
-    /// The leader's version never arrived: its replication ended like this.
+    /// The leader's version never reached the follower.
     Lost {
         /// The leader's version.
         version: Version,
@@ -75,37 +74,36 @@ pub enum Cause {
     Erased {
         /// The leader's version, where it is known.
         version: Option<Version>,
-        /// When the leader had its acknowledgement; seen from outside, by when a reader had seen it.
+        /// When the leader received the acknowledgement or, with polling, when the write was observed.
         acked_us: Micros,
-        /// When the follower was back.
+        /// When the restart completed.
         restarted_us: Micros,
-        /// Whether readers saw this, and no trace tells it; absent if a trace does.
+        /// True if the cause was inferred from polling. Omitted if it comes from a trace.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         #[cfg_attr(feature = "schema", schemars(default))]
         seen_from_outside: bool,
     },
-    /// The leader's version was still on its way.
+    /// The leader's version was still in transit.
     Lagging {
         /// The leader's version, where it is known.
         version: Option<Version>,
-        /// When it arrived, where it did before the traces were taken.
+        /// The arrival time, if the write arrived before the traces were collected.
         arrived_us: Option<Micros>,
     },
-    /// Neither a trace nor a reader says.
+    /// Neither the trace nor polling explains the mismatch.
     Unknown,
 }
 
 impl Cause {
-    /// Whether it is concluded from what readers saw, and no trace tells it.
+    /// Whether the cause was inferred from polling rather than from a trace.
     pub const fn is_seen_from_outside(self) -> bool {
         matches!(self, Self::Overtaken { seen_from_outside: true, .. } | Self::Erased { seen_from_outside: true, .. })
     }
 }
 
-/// A wrong copy: the older of two writes of a key arrived last, and stayed.
+/// A race in which the older of two writes to a key arrived last and left a follower with a divergent value.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Overtaking {
-    /// The follower that holds it.
     pub follower: NodeId,
     pub key: String,
     /// The write that the follower holds.
@@ -114,36 +112,36 @@ pub struct Overtaking {
     pub newer: RacingCopy,
 }
 
-/// A write's way to that follower, in milliseconds from the run's start.
+/// The timing of one write in a race, in milliseconds since the start of the run.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct RacingCopy {
-    /// Its number in the plan.
     pub write: WriteId,
     /// When the client sent it.
     pub written_ms: f64,
-    /// When its copy arrived.
+    /// When it reached the follower.
     pub arrived_ms: f64,
 }
 
 impl Overtaking {
-    /// The one whose older write came latest, of a run's wrong copies. `None` if there is none of which a trace tells.
-    pub fn of<'a>(run: &RunData, wrong: impl Iterator<Item = &'a Cell>) -> Option<Self> {
-        let raced = wrong.filter_map(|cell| match cell.cause? {
+    /// Selects the race with the largest gap between arrivals. Returns `None` if the trace shows no race for these
+    /// cells.
+    pub fn of<'a>(run: &RunData, divergent: impl Iterator<Item = &'a Cell>) -> Option<Self> {
+        let raced = divergent.filter_map(|cell| match cell.cause? {
             Cause::Overtaken { older_at_us, newer_at_us, gap_us, seen_from_outside: false, .. } => {
                 Some((gap_us, cell, older_at_us, newer_at_us))
             }
             _ => None,
         });
         let (_, cell, older_at_us, newer_at_us) = raced.max_by_key(|(gap_us, ..)| *gap_us)?;
-        let copy = |write: WriteId, arrived_us: Micros| {
+        let timing = |write: WriteId, arrived_us: Micros| {
             let row = run.writes.iter().find(|row| row.write == write)?;
             Some(RacingCopy { write, written_ms: row.start_us.as_ms(), arrived_ms: arrived_us.as_ms() })
         };
         Some(Self {
             follower: cell.follower,
             key: cell.key.clone(),
-            older: copy(cell.follower_write?, older_at_us)?,
-            newer: copy(cell.leader_write?, newer_at_us)?,
+            older: timing(cell.follower_write?, older_at_us)?,
+            newer: timing(cell.leader_write?, newer_at_us)?,
         })
     }
 }

@@ -1,4 +1,4 @@
-//! A run's writes, replications, arrivals and reads, indexed for looking up why single pairs do not match.
+//! Determines why a follower's value differs from the leader's.
 
 use hashbrown::{HashMap, HashSet};
 
@@ -8,19 +8,19 @@ use crate::early::EarlyFollower;
 use labctl_core::data::{ArrivalRow, FaultEvent, ReadRow, ReplicationOutcome, ReplicationRow, RunData, WriteRow};
 use labctl_core::model::{Micros, NodeId, RestartState, Version, WriteId};
 
-/// Lookups only: nothing iterates over the maps, so their order reaches no output. Of copies it has those of writes that some node
-/// held at the two moments, which are few among those of a long run.
+/// Indexes on a run's writes, traces and reads. The maps are never iterated, so their order cannot affect the output.
+/// To save memory, only writes that appear in a dump are indexed.
 pub(super) struct History<'a> {
     run: &'a RunData,
-    /// The writes of what the nodes held at both moments.
+    /// The writes whose values appear in either snapshot.
     writes: WrittenValues<'a>,
-    /// The version of each write the leader's trace knows.
+    /// The version of each write, according to the leader's trace.
     versions: HashMap<WriteId, Version>,
     /// By follower and version.
     replications: HashMap<(NodeId, Version), ReplicationRow>,
-    /// By follower, key and version: the place in the order of arrival, and the last arrival.
+    /// The last arrival and its row index, by follower, key and version.
     arrivals: HashMap<(NodeId, &'a str, Version), (usize, ArrivalRow)>,
-    /// By follower and key: what was read, in its order, of followers that show no write sooner than their links allow.
+    /// Reads in order, by follower and key. Reads from an [`EarlyFollower`] are excluded.
     reads: HashMap<(NodeId, &'a str), Vec<&'a ReadRow>>,
 }
 
@@ -28,11 +28,11 @@ impl<'a> History<'a> {
     pub(super) fn new(run: &'a RunData) -> Self {
         let early = EarlyFollower::all(run);
         let mut reads: HashMap<_, Vec<&ReadRow>> = HashMap::new();
-        for row in run.reads.iter().filter(|row| early.iter().all(|of| of.follower != row.node)) {
+        for row in run.reads.iter().filter(|row| early.iter().all(|early| early.follower != row.node)) {
             reads.entry((row.node, row.key.as_str())).or_default().push(row);
         }
         let dumps = || run.at_last_ack.values().chain(run.settled.values());
-        let writes = WrittenValues::of(run, dumps());
+        let writes = WrittenValues::new(run, dumps());
         let held = dumps().flat_map(|dump| &dump.store).filter_map(|(key, value)| writes.find(key, value));
         let held: HashMap<WriteId, Option<Version>> = held.map(|row| (row.write, row.version)).collect();
         let traced = run.replication.iter().filter(|row| held.contains_key(&row.write));
@@ -59,14 +59,14 @@ impl<'a> History<'a> {
         self.writes.find(key, value)
     }
 
-    /// The leader's number of a write, from its answer or else its trace.
+    /// The write's version, from its response or else from the leader's trace.
     pub(super) fn version_of(&self, row: &WriteRow) -> Option<Version> {
         row.version.or_else(|| self.versions.get(&row.write).copied())
     }
 
-    /// Why a follower did not hold at a moment what its leader held; `None` if neither a trace nor a reader says.
+    /// The cause of a mismatch at `moment_us`, or `None` if neither the trace nor polling explains it.
     pub(super) fn cause(&self, cell: &Cell, moment_us: Micros) -> Option<Cause> {
-        self.traced_cause(cell, moment_us).or_else(|| self.seen_cause(cell, moment_us))
+        self.traced_cause(cell, moment_us).or_else(|| self.polled_cause(cell, moment_us))
     }
 
     fn traced_cause(&self, cell: &Cell, moment_us: Micros) -> Option<Cause> {
@@ -111,9 +111,9 @@ impl<'a> History<'a> {
         }
     }
 
-    /// The cause where readers saw the follower with what the leader holds, before it held something else, or nothing.
-    fn seen_cause(&self, cell: &Cell, moment_us: Micros) -> Option<Cause> {
-        // What a leader holds that was started again need not be the newest.
+    /// Infers the cause when polling observed the leader's value on the follower before that value disappeared.
+    fn polled_cause(&self, cell: &Cell, moment_us: Micros) -> Option<Cause> {
+        // A restarted leader may not hold the newest value.
         if self.restarted_after(NodeId::Leader, Micros::MIN).is_some() {
             return None;
         }
@@ -121,14 +121,14 @@ impl<'a> History<'a> {
         let with = |write: WriteId| reads.iter().filter(move |row| row.write == Some(write));
         let mut with_newest = with(cell.leader_write?).filter(|row| row.end() <= moment_us);
         let first = with_newest.next()?;
-        let (first_us, last_asked_us) = (first.end(), with_newest.next_back().unwrap_or(first).start_us);
+        let (first_us, last_polled_us) = (first.end(), with_newest.next_back().unwrap_or(first).start_us);
         if self.may_have_died_after(cell.follower, first_us) {
             let is_emptied = self.run.manifest.capabilities().restart == RestartState::Empty;
             let restarted_us = self.restarted_after(cell.follower, first_us).filter(|_| is_emptied)?;
             let (version, acked_us) = (cell.leader_version, first_us);
             return Some(Cause::Erased { version, acked_us, restarted_us, seen_from_outside: true });
         }
-        let older_us = with(cell.follower_write?).map(|row| row.end()).find(|end_us| *end_us > last_asked_us);
+        let older_us = with(cell.follower_write?).map(|row| row.end()).find(|end_us| *end_us > last_polled_us);
         let older_at_us = older_us.unwrap_or(moment_us).min(moment_us);
         Some(Cause::Overtaken {
             older_version: cell.follower_version,
@@ -140,7 +140,7 @@ impl<'a> History<'a> {
         })
     }
 
-    /// When a node was back after its first restart since `at_us`; a restart leaves it empty.
+    /// The completion time of the node's first restart at or after `at_us`.
     fn restarted_after(&self, node: NodeId, at_us: Micros) -> Option<Micros> {
         let restarts = self.run.faults.iter().filter(|row| row.kind == FaultEvent::Restart && row.node == node);
         restarts.map(|row| row.ended_us).find(|ended_us| *ended_us >= at_us)

@@ -1,6 +1,6 @@
-//! Do the followers hold what their leader holds, and where not, why?
+//! Compares each follower's values with the leader's and explains the differences.
 //!
-//! A pair of follower and key is judged by value. Versions, the trace and what readers saw only explain it.
+//! The comparison uses values only. Versions, traces and polling are used to find the cause of a mismatch.
 
 use std::collections::BTreeSet;
 
@@ -18,34 +18,34 @@ mod mechanism;
 #[cfg(test)]
 mod tests;
 
-/// When the stores were looked at.
+/// The time at which the stores were dumped.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Moment {
-    /// When the last write was answered: followers may still lag.
+    /// When the last write completed. Followers may still be behind.
     AtLastAck,
-    /// When nothing was in flight any more: what differs now differs for good.
+    /// After replication finished. Any remaining difference is permanent.
     Settled,
 }
 
-/// How many pairs are in each state.
+/// The number of follower-key pairs in each state.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
 pub struct Counts {
     /// Pairs that match.
     #[serde(rename = "match")]
     pub matching: u64,
-    /// Pairs that are stale.
+    /// Pairs where the follower has an outdated value.
     pub stale: u64,
-    /// Pairs that are missing.
+    /// Pairs where the follower lacks the key.
     pub missing: u64,
-    /// Pairs that are foreign.
+    /// Pairs where the follower has a value or key that the leader never had.
     pub foreign: u64,
 }
 
 impl Counts {
-    /// Every pair.
+    /// The total number of pairs.
     pub const fn pairs(self) -> u64 {
         self.matching + self.differing()
     }
@@ -61,27 +61,26 @@ impl Counts {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct FollowerConsistency {
     pub follower: NodeId,
-    /// Its pairs by state; `None` where its store, or the leader's, could not be read.
+    /// The number of keys in each state. `None` if the follower's or the leader's store could not be read.
     pub counts: Option<Counts>,
 }
 
-/// Every follower against its leader at one moment.
+/// The comparison of all followers with the leader at one point in time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Consistency {
-    /// When.
     pub moment: Moment,
     /// Nodes whose stores could not be read, the leader first.
     pub absent: Vec<NodeId>,
-    /// All pairs that could be judged, by state.
+    /// The counts across all followers.
     pub total: Counts,
-    /// Each follower, by index, absent ones too.
+    /// All followers in index order, including absent ones.
     pub followers: Vec<FollowerConsistency>,
-    /// Each pair that could be judged, by follower, then key.
+    /// All compared pairs, sorted by follower and key.
     pub cells: Vec<Cell>,
 }
 
 impl Consistency {
-    /// Whether the leader could be asked; without it nothing is judged.
+    /// Whether the leader's store was read. Without it, nothing can be compared.
     pub fn has_leader(&self) -> bool {
         self.absent.first().is_none_or(|node| !node.is_leader())
     }
@@ -92,30 +91,30 @@ impl Consistency {
     }
 }
 
-/// What can be said of a run's replicas once it is over.
+/// Whether the replicas converged by the end of a run.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// Nothing was in flight, every node answered, and every copy matched.
+    /// Replication finished, every node responded, and all values matched.
     Consistent,
-    /// Nothing was in flight and some copy did not match.
+    /// Replication finished and at least one value differed.
     Inconsistent,
-    /// Something was still in flight, a node did not answer and no other differed, or the run's
-    /// files contradict each other.
+    /// Replication did not finish, the run's files are inconsistent, or a node was unreachable while all others
+    /// matched.
     Unknown,
 }
 
-/// A run's consistency at both moments.
+/// A run's consistency at the last acknowledgement and in the final state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RunConsistency {
     /// W.
     pub quorum: u32,
-    /// When the last write was answered.
+    /// When the last write completed.
     pub at_last_ack: Consistency,
-    /// When nothing was in flight any more.
+    /// After replication finished.
     pub settled: Consistency,
-    /// What follows from the settled stores.
+    /// The verdict on the final state.
     pub verdict: Verdict,
 }
 
@@ -133,7 +132,7 @@ impl RunConsistency {
     }
 }
 
-/// One lost node does not undo what another was seen to hold, but no node may be presumed right.
+/// An unreachable follower prevents a verdict of consistent, but does not hide divergence on other followers.
 fn verdict(run: &RunData, settled: &Consistency) -> Verdict {
     if !run.contradictions.is_empty() || !run.manifest.settled || !settled.has_leader() {
         Verdict::Unknown
@@ -146,17 +145,16 @@ fn verdict(run: &RunData, settled: &Consistency) -> Verdict {
     }
 }
 
-/// Compares at one moment.
 fn compare(run: &RunData, history: &History<'_>, moment: Moment) -> Consistency {
     let (snapshot, moment_us) = match moment {
         Moment::AtLastAck => (&run.at_last_ack, run.manifest.last_ack_us()),
         Moment::Settled => (&run.settled, run.manifest.settled_us()),
     };
     let later = (moment == Moment::AtLastAck).then_some(&run.settled);
-    let judge = Judge { snapshot, later, history, moment_us };
+    let checker = Checker { snapshot, later, history, moment_us };
     let nodes = NodeId::all(run.manifest.config.followers);
     let by_follower: Vec<(NodeId, Option<Vec<Cell>>)> =
-        NodeId::followers(run.manifest.config.followers).map(|follower| (follower, judge.cells(follower))).collect();
+        NodeId::followers(run.manifest.config.followers).map(|follower| (follower, checker.cells(follower))).collect();
     let follower = |(follower, cells): &(NodeId, Option<Vec<Cell>>)| FollowerConsistency {
         follower: *follower,
         counts: cells.as_deref().map(count),
@@ -167,28 +165,27 @@ fn compare(run: &RunData, history: &History<'_>, moment: Moment) -> Consistency 
     Consistency { moment, absent, total: count(&cells), followers, cells }
 }
 
-/// Counts cells by state.
 fn count(cells: &[Cell]) -> Counts {
-    let of = |state| cells.iter().filter(|cell| cell.state == state).count() as u64;
+    let count_in = |state| cells.iter().filter(|cell| cell.state == state).count() as u64;
     Counts {
-        matching: of(CellState::Match),
-        stale: of(CellState::Stale),
-        missing: of(CellState::Missing),
-        foreign: of(CellState::Foreign),
+        matching: count_in(CellState::Match),
+        stale: count_in(CellState::Stale),
+        missing: count_in(CellState::Missing),
+        foreign: count_in(CellState::Foreign),
     }
 }
 
-/// Everything one snapshot is judged by.
-struct Judge<'a> {
+/// The context needed to check one snapshot.
+struct Checker<'a> {
     snapshot: &'a Snapshot,
-    /// What the nodes held in the end, if that is later.
+    /// The final snapshot, when checking an earlier one.
     later: Option<&'a Snapshot>,
     history: &'a History<'a>,
     moment_us: Micros,
 }
 
-impl Judge<'_> {
-    /// A follower's cells by key; `None` where its store or the leader's is not there.
+impl Checker<'_> {
+    /// A follower's cells, sorted by key. `None` if its dump or the leader's is missing.
     fn cells(&self, follower: NodeId) -> Option<Vec<Cell>> {
         let leader = self.snapshot.get(&NodeId::Leader)?;
         let own = self.snapshot.get(&follower)?;
@@ -197,7 +194,7 @@ impl Judge<'_> {
     }
 
     fn cell(&self, follower: NodeId, key: &str) -> Cell {
-        let (leader, own) = (self.held(NodeId::Leader, key), self.held(follower, key));
+        let (leader, own) = (self.stored(NodeId::Leader, key), self.stored(follower, key));
         let state = match (leader.value, own.value) {
             (Some(leader), Some(own)) if leader == own => CellState::Match,
             (Some(_), Some(_)) if own.write.is_some() => CellState::Stale,
@@ -215,8 +212,8 @@ impl Judge<'_> {
             cause: None,
         };
         let lagging = || {
-            let is_there_later = self.later?.get(&follower)?.store.get(key).map(String::as_str) == leader.value;
-            is_there_later.then_some(Cause::Lagging { version: leader.version, arrived_us: None })
+            let arrives_later = self.later?.get(&follower)?.store.get(key).map(String::as_str) == leader.value;
+            arrives_later.then_some(Cause::Lagging { version: leader.version, arrived_us: None })
         };
         cell.cause = match state {
             CellState::Match => None,
@@ -228,24 +225,24 @@ impl Judge<'_> {
         cell
     }
 
-    fn held(&self, node: NodeId, key: &str) -> Held<'_> {
+    fn stored(&self, node: NodeId, key: &str) -> StoredValue<'_> {
         let dump = self.snapshot.get(&node);
         let Some((dump, value)) = dump.and_then(|dump| Some((dump, dump.store.get(key)?))) else {
-            return Held::default();
+            return StoredValue::default();
         };
         let row = self.history.write(key, value);
         let known = row.and_then(|row| self.history.version_of(row));
         let version = known.or_else(|| dump.versions.get(key).copied().map(Version::new));
-        Held { value: Some(value), write: row.map(|row| row.write), version }
+        StoredValue { value: Some(value), write: row.map(|row| row.write), version }
     }
 }
 
-/// What a node holds for a key.
+/// A node's value for one key.
 #[derive(Default)]
-struct Held<'a> {
+struct StoredValue<'a> {
     value: Option<&'a str>,
     /// The write of this value, if some client made it.
     write: Option<WriteId>,
-    /// By the client's own record of that value, else as the node numbers it.
+    /// The version from the client's record of the write, or else from the dump.
     version: Option<Version>,
 }

@@ -24,7 +24,7 @@ fn planned(write: u64, start_ms: u64, delays_ms: [u64; 5]) -> Planned {
 }
 
 /// Write 0 reaches f1 after write 1 does; every other follower gets them in order.
-fn overtaking() -> RunBuilder {
+fn reordered() -> RunBuilder {
     RunBuilder::new(1).write(planned(0, 0, [900, 1, 1, 1, 1])).write(planned(1, 10, [30, 1, 1, 1, 1]))
 }
 
@@ -36,9 +36,9 @@ fn only_difference(consistency: &Consistency) -> &Cell {
 }
 
 #[test]
-fn an_older_write_that_arrives_later_overtakes() {
-    let judged = RunConsistency::of(&overtaking().build());
-    let cell = only_difference(&judged.settled);
+fn detects_out_of_order_arrival() {
+    let result = RunConsistency::of(&reordered().build());
+    let cell = only_difference(&result.settled);
     assert_eq!((cell.follower, cell.key.as_str(), cell.state), (NodeId::Follower(0), "k0", CellState::Stale));
     assert_eq!((cell.follower_version, cell.leader_version), (Some(Version::new(1)), Some(Version::new(2))));
     let expected = Cause::Overtaken {
@@ -50,14 +50,14 @@ fn an_older_write_that_arrives_later_overtakes() {
         seen_from_outside: false,
     };
     assert_eq!(cell.cause, Some(expected));
-    assert_eq!(judged.settled.total, Counts { matching: 4, stale: 1, ..Counts::default() });
-    assert_eq!(judged.verdict, Verdict::Inconsistent);
+    assert_eq!(result.settled.total, Counts { matching: 4, stale: 1, ..Counts::default() });
+    assert_eq!(result.verdict, Verdict::Inconsistent);
 }
 
 #[test]
-fn a_follower_that_has_not_heard_yet_lags() {
-    let judged = RunConsistency::of(&overtaking().build());
-    let cell = only_difference(&judged.at_last_ack);
+fn a_write_in_flight_is_reported_as_lag() {
+    let result = RunConsistency::of(&reordered().build());
+    let cell = only_difference(&result.at_last_ack);
     assert_eq!((cell.follower, cell.state), (NodeId::Follower(0), CellState::Missing));
     assert_eq!(
         cell.cause,
@@ -67,25 +67,25 @@ fn a_follower_that_has_not_heard_yet_lags() {
 
 #[test]
 fn version_order_makes_the_same_arrivals_consistent() {
-    let run = overtaking().configure(|config| config.network.order = ReplicationOrder::Version).build();
+    let run = reordered().configure(|config| config.network.order = ReplicationOrder::Version).build();
     assert!(run.arrivals.iter().any(|row| !row.applied));
     assert_eq!(RunConsistency::of(&run).verdict, Verdict::Consistent);
 }
 
 #[test]
-fn a_lost_replication_is_named_with_its_outcome() {
+fn a_lost_message_is_reported_with_its_outcome() {
     let mut newest = planned(1, 10, [30, 1, 1, 1, 1]);
     newest.lost.insert(4, ReplicationOutcome::Timeout);
     let run = RunBuilder::new(1).write(planned(0, 0, [1; 5])).write(newest).build();
-    let judged = RunConsistency::of(&run);
-    let cell = only_difference(&judged.settled);
+    let result = RunConsistency::of(&run);
+    let cell = only_difference(&result.settled);
     assert_eq!((cell.follower, cell.state), (NodeId::Follower(4), CellState::Stale));
     assert_eq!(cell.cause, Some(Cause::Lost { version: Version::new(2), outcome: ReplicationOutcome::Timeout }));
 }
 
 #[test]
-fn a_value_that_is_the_leaders_matches_whatever_the_numbers_say() {
-    let mut run = overtaking().build();
+fn equal_values_match_without_versions() {
+    let mut run = reordered().build();
     for dump in run.settled.values_mut() {
         dump.versions.clear();
         let value = "v1".to_owned();
@@ -101,88 +101,87 @@ fn values_and_keys_the_leader_never_had_are_foreign() {
     let mut run = RunBuilder::new(1).write(planned(0, 0, [1; 5])).build();
     run.settled.get_mut(&NodeId::Follower(1)).unwrap().store.insert("k0".to_owned(), "other".to_owned());
     run.settled.get_mut(&NodeId::Follower(2)).unwrap().store.insert("k9".to_owned(), "v0".to_owned());
-    let judged = RunConsistency::of(&run);
+    let result = RunConsistency::of(&run);
     let foreign: Vec<(NodeId, &str)> =
-        judged.settled.differing().map(|cell| (cell.follower, cell.key.as_str())).collect();
+        result.settled.differing().map(|cell| (cell.follower, cell.key.as_str())).collect();
     assert_eq!(foreign, [(NodeId::Follower(1), "k0"), (NodeId::Follower(2), "k9")]);
     assert!(
-        judged.settled.differing().all(|cell| cell.state == CellState::Foreign && cell.cause == Some(Cause::Unknown))
+        result.settled.differing().all(|cell| cell.state == CellState::Foreign && cell.cause == Some(Cause::Unknown))
     );
-    assert_eq!(judged.verdict, Verdict::Inconsistent);
+    assert_eq!(result.verdict, Verdict::Inconsistent);
 }
 
 #[test]
 fn the_version_of_an_unanswered_write_comes_from_the_leaders_trace() {
-    let mut run = overtaking().build();
+    let mut run = reordered().build();
     for write in &mut run.writes {
         write.version = None;
     }
     for dump in run.settled.values_mut() {
         dump.versions.clear();
     }
-    let judged = RunConsistency::of(&run);
+    let result = RunConsistency::of(&run);
     assert!(
-        matches!(only_difference(&judged.settled).cause, Some(Cause::Overtaken { gap_us, .. }) if gap_us == Micros::new(860_000))
+        matches!(only_difference(&result.settled).cause, Some(Cause::Overtaken { gap_us, .. }) if gap_us == Micros::new(860_000))
     );
 }
 
 #[test]
 fn without_a_trace_there_is_no_cause() {
-    let mut run = overtaking().build();
+    let mut run = reordered().build();
     run.arrivals.clear();
-    let judged = RunConsistency::of(&run);
-    assert_eq!(only_difference(&judged.settled).cause, Some(Cause::Unknown));
+    let result = RunConsistency::of(&run);
+    assert_eq!(only_difference(&result.settled).cause, Some(Cause::Unknown));
 }
 
 #[test]
-fn a_node_that_could_not_be_asked_is_absent_and_matches_nothing() {
+fn an_unreachable_node_is_reported_as_absent() {
     let mut run = RunBuilder::new(1).write(planned(0, 0, [1; 5])).build();
     run.settled.remove(&NodeId::Follower(2));
-    let judged = RunConsistency::of(&run);
-    assert_eq!(judged.settled.absent, [NodeId::Follower(2)]);
-    assert_eq!(judged.settled.followers[2].counts, None);
-    assert_eq!(judged.settled.total.pairs(), 4);
-    assert_eq!(judged.verdict, Verdict::Unknown);
+    let result = RunConsistency::of(&run);
+    assert_eq!(result.settled.absent, [NodeId::Follower(2)]);
+    assert_eq!(result.settled.followers[2].counts, None);
+    assert_eq!(result.settled.total.pairs(), 4);
+    assert_eq!(result.verdict, Verdict::Unknown);
 
     run.settled.remove(&NodeId::Leader);
-    let judged = RunConsistency::of(&run);
+    let result = RunConsistency::of(&run);
     assert_eq!(
-        (judged.settled.absent.as_slice(), judged.settled.has_leader()),
+        (result.settled.absent.as_slice(), result.settled.has_leader()),
         (&[NodeId::Leader, NodeId::Follower(2)][..], false)
     );
-    assert_eq!((judged.settled.cells.len(), judged.verdict), (0, Verdict::Unknown));
+    assert_eq!((result.settled.cells.len(), result.verdict), (0, Verdict::Unknown));
 }
 
 #[test]
-fn an_absent_node_does_not_excuse_another() {
-    let mut run = overtaking().build();
+fn an_absent_node_does_not_hide_divergence() {
+    let mut run = reordered().build();
     run.settled.remove(&NodeId::Follower(4));
     assert_eq!(RunConsistency::of(&run).verdict, Verdict::Inconsistent);
 }
 
 #[test]
 fn a_run_that_did_not_settle_is_unknown_either_way() {
-    for mut run in [overtaking().build(), RunBuilder::new(1).write(planned(0, 0, [1; 5])).build()] {
+    for mut run in [reordered().build(), RunBuilder::new(1).write(planned(0, 0, [1; 5])).build()] {
         run.manifest.settled = false;
         assert_eq!(RunConsistency::of(&run).verdict, Verdict::Unknown);
     }
 }
 
 #[test]
-fn what_is_pending_when_the_deadline_passes_lags() {
+fn a_message_pending_at_the_deadline_is_reported_as_lag() {
     let mut newest = planned(1, 10, [30, 1, 1, 1, 1]);
     newest.lost.insert(0, ReplicationOutcome::Pending);
     let mut run = RunBuilder::new(1).write(planned(0, 0, [1; 5])).write(newest).build();
     run.manifest.settled = false;
-    let judged = RunConsistency::of(&run);
+    let result = RunConsistency::of(&run);
     assert_eq!(
-        only_difference(&judged.settled).cause,
+        only_difference(&result.settled).cause,
         Some(Cause::Lagging { version: Some(Version::new(2)), arrived_us: None })
     );
 }
 
-/// What a follower should hold of a key and why, from the plan alone: by brute force over the
-/// writes of that key that reached it until `until_us`.
+/// A brute-force model of a follower's state for one key at `until_us`, and of the cause of any mismatch.
 fn model(writes: &[Planned], follower: usize, until_us: u64) -> (CellState, Option<&'static str>) {
     let newest = writes.len() - 1;
     let at = |write: &Planned| write.start_us + write.delays_us[follower];
@@ -212,7 +211,7 @@ fn kind(cause: Cause) -> &'static str {
     }
 }
 
-/// Up to eight overlapping writes to one key; a delay above a second is lost.
+/// Up to eight overlapping writes to one key. Messages delayed by more than a second are lost.
 fn histories() -> impl Strategy<Value = Vec<Planned>> {
     let write = (0..500_u64, prop::array::uniform5(0..1_200_u64));
     prop::collection::vec(write, 1..8).prop_map(|mut drawn| {
@@ -229,10 +228,10 @@ fn histories() -> impl Strategy<Value = Vec<Planned>> {
 
 proptest! {
     #[test]
-    fn every_pair_is_judged_as_the_model_says(writes in histories(), quorum in 0..=5_u32) {
+    fn states_and_causes_match_the_model(writes in histories(), quorum in 0..=5_u32) {
         let run = writes.iter().cloned().fold(RunBuilder::new(quorum), RunBuilder::write).build();
-        let judged = RunConsistency::of(&run);
-        for (consistency, until_us) in [(&judged.at_last_ack, run.manifest.load_us.get()), (&judged.settled, u64::MAX)] {
+        let result = RunConsistency::of(&run);
+        for (consistency, until_us) in [(&result.at_last_ack, run.manifest.load_us.get()), (&result.settled, u64::MAX)] {
             for follower in 0..5 {
                 let cell = &consistency.cells[follower];
                 prop_assert_eq!((cell.state, cell.cause.map(kind)), model(&writes, follower, until_us), "f{}", follower + 1);
@@ -243,29 +242,29 @@ proptest! {
 
 proptest! {
     #[test]
-    fn values_alone_tell_every_state_and_no_cause_that_is_not_so(writes in histories(), quorum in 0..=5_u32) {
+    fn an_untraced_run_has_the_same_states_and_no_incorrect_causes(writes in histories(), quorum in 0..=5_u32) {
         let run = writes.iter().cloned().fold(RunBuilder::new(quorum), RunBuilder::write).build();
-        let (traced, judged) = (RunConsistency::of(&run), RunConsistency::of(&without_trace(run.clone())));
-        prop_assert_eq!((judged.at_last_ack.total, judged.settled.total), (traced.at_last_ack.total, traced.settled.total));
-        prop_assert_eq!(judged.verdict, traced.verdict);
-        let moments = [(&judged.at_last_ack, &traced.at_last_ack), (&judged.settled, &traced.settled)];
-        for (own, whole) in moments.into_iter().flat_map(|(own, whole)| own.cells.iter().zip(&whole.cells)) {
-            prop_assert_eq!((own.follower_version, own.leader_version), (None, None));
+        let (traced, result) = (RunConsistency::of(&run), RunConsistency::of(&without_trace(run.clone())));
+        prop_assert_eq!((result.at_last_ack.total, result.settled.total), (traced.at_last_ack.total, traced.settled.total));
+        prop_assert_eq!(result.verdict, traced.verdict);
+        let moments = [(&result.at_last_ack, &traced.at_last_ack), (&result.settled, &traced.settled)];
+        for (polled, exact) in moments.into_iter().flat_map(|(polled, exact)| polled.cells.iter().zip(&exact.cells)) {
+            prop_assert_eq!((polled.follower_version, polled.leader_version), (None, None));
             prop_assert_eq!(
-                (own.state, own.follower_write, own.leader_write),
-                (whole.state, whole.follower_write, whole.leader_write)
+                (polled.state, polled.follower_write, polled.leader_write),
+                (exact.state, exact.follower_write, exact.leader_write)
             );
-            let is_told = own.cause.is_some_and(|cause| cause != Cause::Unknown);
-            prop_assert!(!is_told || own.cause.map(kind) == whole.cause.map(kind), "{own:?} {whole:?}");
+            let is_known = polled.cause.is_some_and(|cause| cause != Cause::Unknown);
+            prop_assert!(!is_known || polled.cause.map(kind) == exact.cause.map(kind), "{polled:?} {exact:?}");
         }
-        for (before, after) in judged.at_last_ack.cells.iter().zip(&judged.settled.cells) {
+        for (before, after) in result.at_last_ack.cells.iter().zip(&result.settled.cells) {
             let caught_up = before.state != CellState::Match && after.state == CellState::Match;
             prop_assert_eq!(before.cause.map(kind) == Some("lagging"), caught_up);
         }
     }
 }
 
-/// An answer of f1 for `k0`.
+/// A read of `k0` from f1.
 fn read(at_ms: i64, write: Option<u64>) -> ReadRow {
     ReadRow {
         read: 0,
@@ -282,7 +281,7 @@ fn read(at_ms: i64, write: Option<u64>) -> ReadRow {
     }
 }
 
-/// The cause of the only difference once the run had settled, by these reads and no trace.
+/// The cause of the only final mismatch, inferred from these reads without a trace.
 fn cause_by(run: &RunData, reads: &[(i64, Option<u64>)]) -> Option<Cause> {
     let mut run = without_trace(run.clone());
     run.manifest.system.as_mut().unwrap().capabilities.restart = RestartState::Empty;
@@ -291,9 +290,9 @@ fn cause_by(run: &RunData, reads: &[(i64, Option<u64>)]) -> Option<Cause> {
 }
 
 #[test]
-fn an_older_write_that_is_seen_after_the_newest_has_overtaken_it() {
-    // Without a delay on the links no answer is too early.
-    let run = overtaking().delay_ms(0, 0).build();
+fn polling_detects_out_of_order_arrival() {
+    // With zero link delay, no read is rejected as too early.
+    let run = reordered().delay_ms(0, 0).build();
     let overtaken = |older_at_ms: i64| Cause::Overtaken {
         older_version: None,
         newer_version: None,
@@ -306,11 +305,11 @@ fn an_older_write_that_is_seen_after_the_newest_has_overtaken_it() {
     let (settled_ms, with_older) = (run.manifest.settled_us().get() / 1_000, [&seen[..], &[(895, Some(0))]].concat());
     assert_eq!(settled_ms, 900);
     assert_eq!(cause_by(&run, &with_older), Some(overtaken(896)));
-    // The store itself shows the older write.
+    // The final dump is enough to show the older write.
     assert!(
         matches!(cause_by(&run, &seen), Some(Cause::Overtaken { older_at_us, .. }) if older_at_us == run.manifest.settled_us())
     );
-    // Whoever never saw the newest cannot say whether it was overtaken or lost.
+    // If the newest write was never observed, reordering cannot be distinguished from loss.
     assert_eq!(cause_by(&run, &[(30, None), (890, Some(0))]), Some(Cause::Unknown));
     // A leader that was started again may hold an older value.
     let mut restarted = run;
@@ -323,7 +322,7 @@ fn an_older_write_that_is_seen_after_the_newest_has_overtaken_it() {
     };
     restarted.faults = vec![row(NodeId::Leader)];
     assert_eq!(cause_by(&restarted, &seen), Some(Cause::Unknown));
-    // What was seen before a restart was erased by it.
+    // A write observed before a restart was erased by that restart.
     restarted.faults = vec![row(NodeId::Follower(0))];
     let erased = Cause::Erased {
         version: None,
@@ -335,8 +334,8 @@ fn an_older_write_that_is_seen_after_the_newest_has_overtaken_it() {
 }
 
 #[test]
-fn what_a_follower_acknowledged_before_it_was_restarted_is_erased() {
-    // f1 has write 0 at 20 ms, is back empty at 500 ms, and no later write brings the key again.
+fn a_restart_erases_acknowledged_writes() {
+    // f1 receives write 0 at 20 ms and restarts empty at 500 ms. The key is not written again.
     let restart = FaultRow {
         begun_us: Micros::new(400_000),
         ended_us: Micros::new(500_000),

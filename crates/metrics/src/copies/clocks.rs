@@ -1,11 +1,12 @@
-//! When a copy arrived on the clock of the load, if its follower runs on another machine.
+//! Bounds the arrival times recorded by followers on other machines.
 
 use hashbrown::HashMap;
 
 use labctl_core::data::{ReplicationRow, RunData, WriteRow};
 use labctl_core::model::{Micros, TimeSpan, WriteId};
 
-/// For each answered write: when the leader had the last acknowledgement that it counted, by its own clock. Empty on one machine.
+/// For each completed write, the time on the leader's clock of the last acknowledgement that it counted. Empty if all
+/// nodes ran on one machine.
 pub(super) struct CountedAcks(HashMap<WriteId, Micros>);
 
 impl CountedAcks {
@@ -23,10 +24,11 @@ impl CountedAcks {
         Self(counted)
     }
 
-    /// The latest moment of the first arrival of a copy, which its follower recorded at `at_us`, give or take `error`.
+    /// The upper bound on a first arrival that the follower recorded at `at_us`, with a clock error of `error`.
     ///
-    /// A copy whose acknowledgement the leader counted arrived before the client had its answer. That needs no clock; without it
-    /// the W-th follower would never be known to have a write at its acknowledgement. Clocks that rule it out take precedence.
+    /// If the leader counted this follower's acknowledgement, the write arrived before the client's response. Without
+    /// this causal bound, clock error would always hide whether the W-th follower had the write in time. The bound is
+    /// ignored if the clocks contradict it.
     pub(super) fn latest_us(
         &self,
         write: &WriteRow,

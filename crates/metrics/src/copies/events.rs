@@ -1,4 +1,4 @@
-//! What is replayed, and what a replay counts: copies of acknowledged writes over time, and what the leader's death would cost.
+//! The input events and accumulated results of a replay.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -6,37 +6,37 @@ use std::collections::BinaryHeap;
 use crate::statistics::bounds::Bounds;
 use labctl_core::model::{Micros, Packed, pack_fields};
 
-/// Something that changes what a follower holds, who can be asked, or what clients know.
+/// A change to a follower's store or reachability, or an acknowledgement to a client.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Event {
-    /// A follower took up a write.
+    /// A follower applied a write.
     Arrive { follower: usize, key: usize, place: usize },
-    /// From now on a follower may have taken up a write, but not after `latest_us`.
+    /// A follower may apply a write between now and `latest_us`.
     MayArrive { follower: usize, key: usize, place: usize, latest_us: Micros },
-    /// By now a follower has received a write, but not before `earliest_us`.
+    /// A follower received a write between `earliest_us` and now.
     MustHaveArrived { follower: usize, key: usize, place: usize, earliest_us: Micros },
-    /// A follower was seen with the write of a place, counted from 1, or with nothing, which is 0; where it is not
-    /// known which, with one of those between two places.
+    /// A follower was observed with a write whose one-based position is in `least..=most`. Position 0 means no value.
     Shown { follower: usize, key: usize, least: usize, most: usize },
-    /// From now on a follower may have lost everything.
+    /// The earliest time at which a follower may have lost its data.
     MayEmpty { follower: usize },
-    /// By now a follower has lost everything.
+    /// The time by which a follower has certainly lost its data.
     Emptied { follower: usize },
-    /// A follower was started, empty.
+    /// A follower started with an empty store.
     Started { follower: usize },
-    /// A follower cannot be asked any more.
+    /// A follower became unreachable.
     Leave { follower: usize },
-    /// A follower can be asked again.
+    /// A follower became reachable again.
     Return { follower: usize },
-    /// A client heard that a write has its quorum.
+    /// A client received a write's acknowledgement.
     Acknowledge { key: usize, place: usize },
 }
 
 impl Event {
-    /// What comes first of one instant. A life begins before anything arrives in it. What an
-    /// acknowledgement proves was there before the death that took the follower's trace with it,
-    /// whose last life alone is traced. In virtual time the acknowledgement that lets a write start,
-    /// and the kill that waits for that start, have the same microsecond.
+    /// Breaks ties between simultaneous events. Ties are common in virtual time, where an acknowledgement starts the
+    /// next write, which can trigger a kill in the same microsecond.
+    ///
+    /// A start precedes all arrivals. Inferred arrivals precede a crash, because they belong to the incarnation whose
+    /// trace was lost. Traced arrivals follow it, because only the last incarnation has a trace.
     pub(super) const fn rank(self) -> u8 {
         match self {
             Self::Started { .. } => 0,
@@ -48,40 +48,40 @@ impl Event {
     }
 }
 
-/// Events in the order in which they are played.
+/// Events in replay order.
 pub(super) type EventStream<'a> = Box<dyn Iterator<Item = (Micros, Event)> + 'a>;
 
-/// Sorts events. Those of one instant and rank keep their order.
+/// Sorts events stably by time and rank.
 pub(super) fn in_order(mut events: Vec<(Micros, Event)>) -> EventStream<'static> {
     events.sort_by_key(|(at_us, event)| (*at_us, event.rank()));
     Box::new(events.into_iter())
 }
 
-/// Merges streams that are sorted by a key. Of items with equal keys, that of the earlier stream comes first.
+/// Merges sorted streams. On a tie, the earlier stream comes first.
 pub(crate) fn merged<T, K: Ord>(
     streams: impl IntoIterator<Item: Iterator<Item = T>>,
     key: impl Fn(&T) -> K,
 ) -> impl Iterator<Item = T> {
     let mut streams: Vec<_> = streams.into_iter().map(Iterator::peekable).collect();
-    let turn = move |item: &T, stream: usize| Reverse((key(item), stream));
-    let first = streams.iter_mut().enumerate().filter_map(|(index, stream)| Some(turn(stream.peek()?, index)));
-    let mut turns: BinaryHeap<_> = first.collect();
+    let entry = move |item: &T, stream: usize| Reverse((key(item), stream));
+    let first = streams.iter_mut().enumerate().filter_map(|(index, stream)| Some(entry(stream.peek()?, index)));
+    let mut heap: BinaryHeap<_> = first.collect();
     std::iter::from_fn(move || {
-        let Reverse((_, index)) = turns.pop()?;
+        let Reverse((_, index)) = heap.pop()?;
         let item = streams[index].next();
-        turns.extend(streams[index].peek().map(|next| turn(next, index)));
+        heap.extend(streams[index].peek().map(|next| entry(next, index)));
         item
     })
 }
 
-/// A count over time: its integral over the load, and the most it came to.
+/// The time integral and the maximum of a count during the load.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct CountOverTime {
-    /// The count times the microseconds it lasted, within the load.
+    /// The integral, in count times microseconds.
     area: Bounds<f64>,
-    /// The most within the load.
+    /// The maximum during the load.
     pub(crate) most: Bounds<f64>,
-    /// When the upper end was first that high.
+    /// When the upper bound first reached its maximum.
     pub(crate) most_at_us: Micros,
 }
 
@@ -95,27 +95,27 @@ impl CountOverTime {
         }
     }
 
-    /// The average over a load that took so long.
+    /// The time-weighted mean over a load of this duration.
     pub(crate) fn mean(&self, load_us: Micros) -> Bounds<f64> {
         self.area.map(|area| if load_us > Micros::ZERO { area / load_us.get() as f64 } else { 0.0 })
     }
 }
 
-/// Who held a write when it was acknowledged.
+/// The replication state of a write at the time of its acknowledgement.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct AtAck {
     /// Followers that held it or a newer write of its key.
     pub(crate) held: Bounds<usize>,
-    /// Followers that could be asked.
+    /// Reachable followers.
     pub(crate) asked: usize,
-    /// How many of these held it or a newer one.
+    /// Reachable followers that held the write or a newer one.
     pub(crate) asked_held: Bounds<usize>,
 }
 
 pack_fields!(AtAck: held, asked, asked_held);
 pack_fields!(Bounds<usize>: lower, upper);
 
-/// What would be lost if the leader died now and a follower took its place.
+/// The writes that an immediate failover would lose.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Losses {
     /// Acknowledged writes that the follower with the newest write does not hold.
@@ -124,25 +124,25 @@ pub(crate) struct Losses {
     pub(crate) random: Bounds<f64>,
 }
 
-/// What a replay ends with.
+/// The results of a replay.
 #[derive(Default)]
 pub(crate) struct Tally {
     /// The number of acknowledged writes that have 0, 1, ... N copies.
     pub(crate) by_copies: Vec<CountOverTime>,
-    /// The same when everything has been played.
+    /// The final counts, indexed like `by_copies`.
     pub(crate) in_the_end: Vec<Bounds<u64>>,
     pub(crate) most_advanced: CountOverTime,
     pub(crate) random: CountOverTime,
-    /// Acknowledged writes that an older one is known to have replaced on some follower.
+    /// Acknowledged writes known to have been overwritten by an older write on at least one follower.
     pub(crate) overwritten_writes: u64,
-    /// Copies of acknowledged writes that were so replaced.
+    /// The number of such overwrites across all followers.
     pub(crate) overwritten_copies: u64,
     /// In the order of the acknowledgements.
     pub(crate) at_ack: Packed<AtAck>,
 }
 
 impl Tally {
-    /// Acknowledged writes without a copy: what would be lost if all that followers hold were put together.
+    /// Acknowledged writes on no follower. These would be lost even if all followers' data were merged.
     pub(crate) fn on_no_follower(&self) -> CountOverTime {
         self.by_copies.first().copied().unwrap_or_default()
     }

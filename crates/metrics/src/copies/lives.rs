@@ -1,4 +1,4 @@
-//! When followers lived, and which copies their traces and the leader's prove.
+//! Derives arrival times from traces, taking follower crashes and restarts into account.
 
 use hashbrown::HashMap;
 
@@ -8,75 +8,78 @@ use super::write::{Arrival, PlaceInOrder, WriteCopies};
 use labctl_core::data::{FaultEvent, FaultRow, ReplicationOutcome, ReplicationRow, RunData, WriteRow};
 use labctl_core::model::{CatchUp, Micros, NodeId, Packed, RowIndex, TimeSpan, WriteId, pack_fields};
 
-/// From one start of a follower, empty, to its next death.
+/// One incarnation of a follower, from an empty start to the next crash or shutdown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Life {
+pub(super) struct Incarnation {
     pub(super) from_us: Micros,
-    /// When killing it began.
+    /// When the termination began.
     until_us: Micros,
-    /// By when it was certainly dead.
+    /// When the termination had certainly completed.
     gone_us: Micros,
-    /// Whether its whole trace was fetched: then a copy that the trace lacks never arrived.
+    /// Whether the incarnation's complete trace is available. If so, a write missing from the trace never arrived.
     is_traced: bool,
 }
 
-/// When a follower died: it may have lost everything from the first instant, and has by the second.
+/// The earliest and latest time at which a follower lost its data.
 pub(super) type Death = (Micros, Micros);
 
-/// When a follower lived, and when it could be asked.
-pub(super) struct Lives {
-    /// The first begins before the run.
-    pub(super) all: Vec<Life>,
-    /// When clients could not ask it: killed, stopped, frozen or cut off from all.
-    away: Vec<(Micros, Micros)>,
+/// A follower's incarnations and outages.
+pub(super) struct Uptime {
+    /// The first incarnation starts before the run.
+    pub(super) all: Vec<Incarnation>,
+    /// Periods in which clients could not reach the follower because it was down, paused or fully partitioned.
+    outages: Vec<(Micros, Micros)>,
 }
 
-impl Lives {
-    pub(super) fn of(run: &RunData, node: NodeId) -> Self {
-        Self { all: lives(run, node), away: away(run, node) }
+impl Uptime {
+    pub(super) fn new(run: &RunData, node: NodeId) -> Self {
+        Self { all: incarnations(run, node), outages: outages(run, node) }
     }
 
     pub(super) fn deaths(&self) -> impl Iterator<Item = Death> {
-        self.all.iter().filter(|life| life.gone_us < Micros::MAX).map(|life| (life.until_us, life.gone_us))
+        self.all
+            .iter()
+            .filter(|incarnation| incarnation.gone_us < Micros::MAX)
+            .map(|incarnation| (incarnation.until_us, incarnation.gone_us))
     }
 
     fn at(&self, at_us: Micros) -> Option<usize> {
-        self.all.iter().position(|life| life.from_us <= at_us && at_us <= life.gone_us)
+        self.all.iter().position(|incarnation| incarnation.from_us <= at_us && at_us <= incarnation.gone_us)
     }
 
-    /// Adds what deaths, starts and absences changed at this follower, by index.
+    /// Appends the crash, start and reachability events of the follower with this index.
     pub(super) fn add_events(&self, follower: usize, events: &mut Vec<(Micros, Event)>) {
         for (from_us, gone_us) in self.deaths() {
             events.push((from_us, Event::MayEmpty { follower }));
             events.push((gone_us, Event::Emptied { follower }));
         }
-        events.extend(self.all.iter().skip(1).map(|life| (life.from_us, Event::Started { follower })));
-        for (from_us, back_us) in &self.away {
+        events.extend(self.all.iter().skip(1).map(|incarnation| (incarnation.from_us, Event::Started { follower })));
+        for (from_us, back_us) in &self.outages {
             events.push((*from_us, Event::Leave { follower }));
             events.push((*back_us, Event::Return { follower }));
         }
     }
 }
 
-/// What the traces of a run say of one follower.
+/// The trace data for one follower.
 pub(super) struct TracedFollower<'a> {
-    lives: Lives,
+    incarnations: Uptime,
     run: &'a RunData,
-    /// The rows of the leader's trace that tell of copies for it, by the write's number in the plan.
+    /// This follower's rows in the leader's trace, by write ID.
     replications: RowIndex,
-    /// What it applied by its own trace, in that order.
+    /// The writes that the follower applied, in the order of its trace.
     applied: Packed<Applied>,
-    /// By the write's index: its first arrival in that trace.
+    /// The first traced arrival of each write, by write index.
     first_us: Vec<Option<Micros>>,
-    /// From when on a catch-up may have brought it writes; `None` if never.
+    /// The earliest time at which catch-up could have delivered writes, if it could at all.
     catch_up_us: Option<Micros>,
-    /// How far the times of its own trace may be off, and those of the leader's.
+    /// The error bound of the follower's clock.
     error: TimeSpan,
     leader_error: TimeSpan,
     counted: &'a CountedAcks,
 }
 
-/// A follower applied the write of this index.
+/// The time at which a follower applied the write with this index.
 #[derive(Clone, Copy)]
 struct Applied {
     write: usize,
@@ -84,11 +87,11 @@ struct Applied {
 }
 pack_fields!(Applied: write, at_us);
 
-/// Everything that changed what one follower held, by the traces.
+/// All changes to one follower's store, according to the traces.
 pub(super) struct TracedEvents {
     follower: usize,
     applied: Packed<Applied>,
-    /// Deaths, starts, and arrivals that its own trace does not prove.
+    /// Crashes, starts, and arrivals that are missing from the follower's own trace.
     others: Vec<(Micros, Event)>,
 }
 
@@ -103,8 +106,8 @@ impl TracedEvents {
 }
 
 impl<'a> TracedFollower<'a> {
-    /// `arrived` has the index of the write for each row of arrivals, and `writes` is how many there are.
-    pub(super) fn of(
+    /// `arrived` maps each arrival row to a write index. `writes` is the total number of writes.
+    pub(super) fn new(
         run: &'a RunData,
         node: NodeId,
         arrived: &Packed<usize>,
@@ -123,7 +126,7 @@ impl<'a> TracedFollower<'a> {
         }
         let [error, leader_error] = [node, NodeId::Leader].map(|node| run.manifest.clock_error(node));
         let mut record = Self {
-            lives: Lives::of(run, node),
+            incarnations: Uptime::new(run, node),
             run,
             catch_up_us: None,
             replications,
@@ -135,13 +138,13 @@ impl<'a> TracedFollower<'a> {
         };
         record.catch_up_us = record.catch_up(run);
         let has_trace = record.has_trace(run, node);
-        if let Some(last) = record.lives.all.last_mut() {
+        if let Some(last) = record.incarnations.all.last_mut() {
             last.is_traced = has_trace && last.gone_us == Micros::MAX;
         }
         record
     }
 
-    /// The way of a write here, by the leader's trace.
+    /// The leader's record of replicating a write to this follower.
     fn replication(&self, row: &WriteRow) -> Option<ReplicationRow> {
         Some(self.run.replication.at(self.replications.get(row.write.get())?))
     }
@@ -150,15 +153,15 @@ impl<'a> TracedFollower<'a> {
         self.run.writes.iter().filter_map(|row| self.replication(row))
     }
 
-    /// Whether the trace of the last life was fetched. One without a row is a trace only where the
-    /// leader's own bears it out.
+    /// Whether the last incarnation's trace was collected. An empty trace counts only if the leader's trace confirms
+    /// that nothing was acknowledged.
     fn has_trace(&self, run: &RunData, node: NodeId) -> bool {
         let is_absent = run.manifest.absent_nodes.contains(&node);
-        let last_us = self.lives.all.last().map_or(Micros::MAX, |life| life.from_us);
+        let last_us = self.incarnations.all.last().map_or(Micros::MAX, |incarnation| incarnation.from_us);
         let was_acked = |row: ReplicationRow| row.acked_us.is_some_and(|acked_us| acked_us >= last_us);
         let mut replications = self.replications().peekable();
-        let is_borne_out = replications.peek().is_some() && !replications.any(was_acked);
-        !is_absent && run.manifest.trace_dropped == 0 && (self.first_us.iter().any(Option::is_some) || is_borne_out)
+        let is_confirmed = replications.peek().is_some() && !replications.any(was_acked);
+        !is_absent && run.manifest.trace_dropped == 0 && (self.first_us.iter().any(Option::is_some) || is_confirmed)
     }
 
     fn catch_up(&self, run: &RunData) -> Option<Micros> {
@@ -171,28 +174,35 @@ impl<'a> TracedFollower<'a> {
         let started: HashMap<WriteId, Micros> = run.writes.iter().map(|row| (row.write, row.start_us)).collect();
         let lost = self.replications().filter(|row| row.outcome != ReplicationOutcome::Acked);
         let lost = lost.filter_map(|row| row.sent_us.or_else(|| started.get(&row.write).copied()));
-        lost.chain(self.lives.all.iter().skip(1).map(|life| life.from_us)).min()
+        lost.chain(self.incarnations.all.iter().skip(1).map(|incarnation| incarnation.from_us)).min()
     }
 
-    /// When it may and must have acknowledged a write: sent, and acknowledged.
+    /// The interval from sending a write to receiving this follower's acknowledgement.
     fn acked(&self, row: &WriteRow) -> Option<(Micros, Micros)> {
         let replication = self.replication(row)?;
         let acked_us = replication.acked_us? + self.leader_error;
-        // A node that is down takes up nothing: what came back after its death had left it before.
-        let gone_us = self.lives.all.iter().map(|life| life.gone_us).filter(|gone_us| *gone_us < acked_us).max();
-        let acked_us = gone_us.filter(|_| self.lives.at(acked_us).is_none()).unwrap_or(acked_us);
+        // An acknowledgement received while the follower was down must have been sent before the crash.
+        let gone_us = self
+            .incarnations
+            .all
+            .iter()
+            .map(|incarnation| incarnation.gone_us)
+            .filter(|gone_us| *gone_us < acked_us)
+            .max();
+        let acked_us = gone_us.filter(|_| self.incarnations.at(acked_us).is_none()).unwrap_or(acked_us);
         Some((replication.sent_us.map_or(row.start_us, |sent_us| sent_us - self.leader_error).min(acked_us), acked_us))
     }
 
-    /// When a write arrived, if the trace of the life in which it was acknowledged holds its arrival.
+    /// The traced arrival time of a write, if it belongs to the incarnation that acknowledged the write.
     fn traced_ack(&self, write: usize, acked_us: Micros) -> Option<Micros> {
         let at_us = self.first_us[write]?;
-        (at_us <= acked_us || self.lives.at(at_us) == self.lives.at(acked_us)).then_some(at_us.min(acked_us))
+        (at_us <= acked_us || self.incarnations.at(at_us) == self.incarnations.at(acked_us))
+            .then_some(at_us.min(acked_us))
     }
 
-    /// From when on a write may have arrived in a life whose trace is lost, though nothing proves it.
-    fn unproven_us(&self, row: &WriteRow, life: &Life) -> Option<Micros> {
-        if life.is_traced {
+    /// The earliest time at which a write could have reached an incarnation whose trace was lost.
+    fn unproven_us(&self, row: &WriteRow, incarnation: &Incarnation) -> Option<Micros> {
+        if incarnation.is_traced {
             return None;
         }
         let started_us = row.start_us;
@@ -200,15 +210,15 @@ impl<'a> TracedFollower<'a> {
             Some(replication) if replication.acked_us.is_some() => None,
             Some(replication) => replication
                 .sent_us
-                .filter(|sent_us| *sent_us + self.leader_error >= life.from_us)
-                .map(|sent_us| (sent_us - self.leader_error).max(life.from_us)),
-            None => Some(started_us.max(life.from_us)),
+                .filter(|sent_us| *sent_us + self.leader_error >= incarnation.from_us)
+                .map(|sent_us| (sent_us - self.leader_error).max(incarnation.from_us)),
+            None => Some(started_us.max(incarnation.from_us)),
         };
-        let caught_up_us = self.catch_up_us.map(|from_us| from_us.max(started_us).max(life.from_us));
-        own_us.into_iter().chain(caught_up_us).filter(|at_us| *at_us < life.gone_us).min()
+        let caught_up_us = self.catch_up_us.map(|from_us| from_us.max(started_us).max(incarnation.from_us));
+        own_us.into_iter().chain(caught_up_us).filter(|at_us| *at_us < incarnation.gone_us).min()
     }
 
-    /// When a write first arrived here.
+    /// When a write first arrived at this follower.
     pub(super) fn arrival(&self, write: usize, row: &WriteRow) -> Arrival {
         let traced = |at_us: Micros| match self.error {
             TimeSpan::ZERO => Arrival::at(at_us),
@@ -221,7 +231,8 @@ impl<'a> TracedFollower<'a> {
             (None, Some(at_us)) => traced(at_us),
             (None, None) => Arrival::NEVER,
         };
-        let unproven_us = self.lives.all.iter().filter_map(|life| self.unproven_us(row, life)).min();
+        let unproven_us =
+            self.incarnations.all.iter().filter_map(|incarnation| self.unproven_us(row, incarnation)).min();
         match unproven_us {
             Some(at_us) if proven.earliest_us.is_none_or(|proven_us| at_us < proven_us) => {
                 Arrival { earliest_us: Some(at_us), ..proven }
@@ -230,14 +241,14 @@ impl<'a> TracedFollower<'a> {
         }
     }
 
-    /// The latest moment of an arrival that it recorded by the clock of another machine.
+    /// The upper bound on an arrival time that was recorded on a remote clock.
     fn latest_us(&self, write: usize, row: &WriteRow, at_us: Micros) -> Micros {
         let is_first = Some(at_us) <= self.first_us[write];
         self.counted.latest_us(row, self.replication(row).filter(|_| is_first), at_us, self.error)
     }
 
-    /// What it applied by the clock of another machine: the order is known, and each moment between two ends.
-    fn blurred_events(&self, follower: usize, writes: &[WriteCopies<'_>]) -> Vec<(Micros, Event)> {
+    /// Events for writes timestamped on a remote clock. Their order is exact, but each time is an interval.
+    fn events_with_clock_error(&self, follower: usize, writes: &[WriteCopies<'_>]) -> Vec<(Micros, Event)> {
         let (mut events, mut latest_us) = (Vec::new(), Micros::MAX);
         for Applied { write, at_us } in self.applied.iter().rev() {
             let Some(PlaceInOrder { key, place, .. }) = writes[write].place() else { continue };
@@ -249,11 +260,11 @@ impl<'a> TracedFollower<'a> {
         events
     }
 
-    /// What changed at this follower, which has this index.
+    /// Converts the traces to events for the follower with this index.
     pub(super) fn into_events(mut self, follower: usize, writes: &[WriteCopies<'_>]) -> TracedEvents {
         let mut events = Vec::new();
         if self.error > TimeSpan::ZERO {
-            events = self.blurred_events(follower, writes);
+            events = self.events_with_clock_error(follower, writes);
             self.applied.clear();
         }
         for (index, write) in writes.iter().enumerate() {
@@ -265,43 +276,43 @@ impl<'a> TracedFollower<'a> {
                 events.push((sent_us, Event::MayArrive { follower, key, place, latest_us: acked_us }));
                 events.push((acked_us, Event::MustHaveArrived { follower, key, place, earliest_us }));
             }
-            for life in &self.lives.all {
-                if let Some(at_us) = self.unproven_us(write.row, life) {
-                    events.push((at_us, Event::MayArrive { follower, key, place, latest_us: life.gone_us }));
+            for incarnation in &self.incarnations.all {
+                if let Some(at_us) = self.unproven_us(write.row, incarnation) {
+                    events.push((at_us, Event::MayArrive { follower, key, place, latest_us: incarnation.gone_us }));
                 }
             }
         }
-        self.lives.add_events(follower, &mut events);
+        self.incarnations.add_events(follower, &mut events);
         TracedEvents { follower, applied: self.applied, others: events }
     }
 }
 
-/// A follower's lives by what was done to it.
-fn lives(run: &RunData, node: NodeId) -> Vec<Life> {
-    let begun = |from_us| Life { from_us, until_us: Micros::MAX, gone_us: Micros::MAX, is_traced: false };
-    let mut lives = vec![begun(Micros::MIN)];
+/// Derives a node's incarnations from the injected faults.
+fn incarnations(run: &RunData, node: NodeId) -> Vec<Incarnation> {
+    let begun = |from_us| Incarnation { from_us, until_us: Micros::MAX, gone_us: Micros::MAX, is_traced: false };
+    let mut incarnations = vec![begun(Micros::MIN)];
     let mut is_alive = true;
     for row in run.faults.iter().filter(|row| row.node == node) {
         let ends = row.kind.ends_the_node() || row.kind == FaultEvent::Restart;
-        if let Some(life) = lives.last_mut().filter(|_| ends && is_alive) {
-            (life.until_us, life.gone_us) = (row.begun_us, row.ended_us);
+        if let Some(incarnation) = incarnations.last_mut().filter(|_| ends && is_alive) {
+            (incarnation.until_us, incarnation.gone_us) = (row.begun_us, row.ended_us);
         }
         is_alive &= !ends;
         if row.kind == FaultEvent::Restart {
-            lives.push(begun(row.begun_us));
+            incarnations.push(begun(row.begun_us));
             is_alive = true;
         }
     }
-    lives
+    incarnations
 }
 
-/// Whether a node died, and was not started again.
+/// Whether a node was terminated and not restarted.
 pub fn is_gone(run: &RunData, node: NodeId) -> bool {
-    lives(run, node).last().is_some_and(|life| life.gone_us < Micros::MAX)
+    incarnations(run, node).last().is_some_and(|incarnation| incarnation.gone_us < Micros::MAX)
 }
 
-/// When clients could not ask a follower.
-fn away(run: &RunData, node: NodeId) -> Vec<(Micros, Micros)> {
+/// The periods in which clients could not reach a follower.
+fn outages(run: &RunData, node: NodeId) -> Vec<(Micros, Micros)> {
     let rows: Vec<&FaultRow> = run.faults.iter().filter(|row| row.node == node).collect();
     let span = |(index, row): (usize, &&FaultRow)| {
         let end = row.kind.ended_by().filter(|_| row.kind.hides_the_node(row.detail.as_deref()))?;

@@ -1,13 +1,14 @@
-//! The account of where each copy of each write was when, from a run's files alone. Lag, staleness,
-//! durability and loss are all computed from it.
+//! Reconstructs which followers held each write at every point in a run. Lag, staleness, durability and loss are all
+//! computed from this history.
 //!
-//! What proves an arrival, where there are traces: the follower's trace, exactly or within the error of its clock; or
-//! else the leader's record of the acknowledgement, which puts it between the sending and that.
-//! A kill or a stop empties its node, and takes the trace of that life with it. A life whose
-//! trace was fetched received exactly the copies in that trace. A life whose trace is lost may have
-//! received any copy that was sent to it and not acknowledged.
+//! With traces, a follower's own record gives the arrival time, up to its clock error. If that record is missing, the
+//! arrival is bounded by the leader's send and acknowledgement times.
 //!
-//! Without traces the answers to reads bound it, see [`observations`].
+//! Killing or stopping a node erases both its store and its trace. An incarnation with a complete trace received
+//! exactly the writes in that trace. An incarnation whose trace was lost may also have received any unacknowledged
+//! write that was sent to it.
+//!
+//! Without traces, polling bounds the arrival times. See [`observations`].
 
 use std::cell::OnceCell;
 use std::sync::LazyLock;
@@ -23,8 +24,8 @@ use self::observations::ReadSemantics;
 pub(crate) use self::order::Terms;
 use self::order::{ByKey, by_any_version, by_clients, by_version, place};
 pub(crate) use self::replay::Replay;
-use self::seen::SeenFollower;
-use self::shown_later::ShownLater;
+use self::seen::PolledFollower;
+use self::shown_later::VisibilityDelay;
 pub(crate) use self::write::{Arrival, WriteCopies, WrittenValues};
 use crate::early::EarlyFollower;
 use labctl_core::data::{ArrivalRow, RunData, WriteRow};
@@ -43,131 +44,127 @@ mod shown_later;
 mod tests;
 mod write;
 
-/// A run with the account of its copies, which is made once, when the first figure needs it.
+/// A run and its replication history, which is reconstructed on first use and shared between metrics.
 pub struct Account<'a> {
     pub(super) run: &'a RunData,
     copies: OnceCell<Copies<'a>>,
 }
 
 impl<'a> Account<'a> {
-    /// Of a run.
     pub const fn of(run: &'a RunData) -> Self {
         Self { run, copies: OnceCell::new() }
     }
 
-    /// Where each copy was when.
     pub(super) fn copies(&self) -> &Copies<'a> {
-        self.copies.get_or_init(|| Copies::of(self.run))
+        self.copies.get_or_init(|| Copies::new(self.run))
     }
 }
 
-/// Stands for the client's record of a write that arrived somewhere and has none.
+/// A placeholder row for a write that reached a follower but cannot be matched to a client record.
 static UNANSWERED: LazyLock<WriteRow> =
     LazyLock::new(|| WriteRow::unanswered(WriteId::new(u64::MAX), Key::from(""), String::new(), Micros::ZERO));
 
-/// Where an account comes from.
 enum Source {
     /// The nodes' own traces.
     Traces(Vec<TracedEvents>),
-    /// What clients saw of each follower, and how much later than it was there.
-    Reads(Vec<SeenFollower>, ShownLater),
+    /// The polling results of each follower, and the possible delay between arrival and visibility.
+    Reads(Vec<PolledFollower>, VisibilityDelay),
 }
 
-/// The account of one run.
+/// The replication history of one run.
 pub(crate) struct Copies<'a> {
     pub(super) run: &'a RunData,
-    /// By number in the plan, then those of which arrivals alone tell.
+    /// The workload's writes in ID order, followed by writes known only from arrivals.
     pub(crate) writes: Vec<WriteCopies<'a>>,
-    /// By key number, then by place: indices into `writes`.
-    of_key: Vec<Vec<usize>>,
+    /// Indices into `writes`, by key index and then by position.
+    writes_by_key: Vec<Vec<usize>>,
     source: Source,
     tally: OnceCell<Tally>,
 }
 
-/// How many copies of acknowledged writes were seen.
+/// How completely polling observed the copies of acknowledged writes.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Sightings {
+pub(crate) struct PollingCoverage {
     /// Acknowledged writes times followers.
     pub(crate) copies: u64,
-    /// Of which both ends of the arrival are known.
+    /// Copies whose arrival time has both a lower and an upper bound.
     pub(crate) resolved: u64,
-    /// That were never seen, while a newer write of the key was.
+    /// Copies that were never observed, although a newer write to the key was.
     pub(crate) hidden: u64,
-    /// How long the intervals of the resolved ones are.
+    /// The width of each resolved copy's arrival interval.
     pub(crate) widths_us: Vec<Micros>,
 }
 
 impl<'a> Copies<'a> {
-    /// By the nodes' traces, or by what clients saw if the system keeps none.
-    pub(crate) fn of(run: &'a RunData) -> Self {
+    /// Uses the nodes' traces, or polling results if the system has no trace.
+    pub(crate) fn new(run: &'a RunData) -> Self {
         if run.manifest.capabilities().trace { Self::by_traces(run) } else { Self::by_reads(run) }
     }
 
-    /// By the nodes' traces.
     fn by_traces(run: &'a RunData) -> Self {
         let mut writes = writes_of(run, run.replication.iter().map(|row| (row.write, row.version)));
-        let terms = Terms::of(run);
+        let terms = Terms::new(run);
         let mut by_key = by_version(&writes, &terms);
         let arrived = writes_of_arrivals(run, &terms, &mut writes, &mut by_key);
-        let of_key = place(&mut writes, by_key);
+        let writes_by_key = place(&mut writes, by_key);
         let counted = CountedAcks::from_run(run);
         let follower = |(index, node)| {
-            let follower = TracedFollower::of(run, node, &arrived, writes.len(), &counted);
+            let follower = TracedFollower::new(run, node, &arrived, writes.len(), &counted);
             let arrivals = writes.iter().enumerate().map(|(index, write)| follower.arrival(index, write.row));
             (arrivals.collect::<Packed<Arrival>>(), follower.into_events(index, &writes))
         };
         let (arrivals, followers) = NodeId::followers(run.manifest.config.followers).enumerate().map(follower).unzip();
         WriteCopies::set_arrivals(&mut writes, arrivals);
-        Self { run, writes, of_key, source: Source::Traces(followers), tally: OnceCell::new() }
+        Self { run, writes, writes_by_key, source: Source::Traces(followers), tally: OnceCell::new() }
     }
 
-    /// By what clients saw, whatever traces there are.
+    /// Uses only polling results, even if traces exist.
     pub(crate) fn by_reads(run: &'a RunData) -> Self {
         let index: HashMap<WriteId, usize> =
             run.writes.iter().enumerate().map(|(index, row)| (row.write, index)).collect();
         let early = EarlyFollower::all(run);
-        let is_believed = |node: NodeId| early.iter().all(|of| of.follower != node);
-        let mut followers: Vec<SeenFollower> = NodeId::followers(run.manifest.config.followers)
-            .map(|node| SeenFollower::of(run, node, is_believed(node), &index))
+        let is_trusted = |node: NodeId| early.iter().all(|early| early.follower != node);
+        let mut followers: Vec<PolledFollower> = NodeId::followers(run.manifest.config.followers)
+            .map(|node| PolledFollower::new(run, node, is_trusted(node), &index))
             .collect();
-        // A reader may have heard the version of a write whose client had no answer.
+        // A poll may reveal the version of a write whose client got no response.
         let mut writes = writes_of(run, run.reads.iter().filter_map(|row| row.write.zip(row.version)));
         let capabilities = run.manifest.capabilities();
         let by_key = if capabilities.versions {
-            by_any_version(&writes, &Terms::of(run))
+            by_any_version(&writes, &Terms::new(run))
         } else {
             by_clients(&writes, &followers, capabilities.ordered_log)
         };
-        let of_key = place(&mut writes, by_key);
-        let semantics = ReadSemantics::of(&capabilities);
+        let writes_by_key = place(&mut writes, by_key);
+        let semantics = ReadSemantics::new(&capabilities);
         followers.iter_mut().for_each(|follower| follower.rank(|write| writes[write].rank(), semantics));
-        let arrivals =
-            |of: &SeenFollower| writes.iter().enumerate().map(|(index, write)| of.arrival(index, write)).collect();
+        let arrivals = |follower: &PolledFollower| {
+            writes.iter().enumerate().map(|(index, write)| follower.arrival(index, write)).collect()
+        };
         let arrivals = followers.iter().map(arrivals).collect();
         WriteCopies::set_arrivals(&mut writes, arrivals);
-        let shown_later = ShownLater::of(run, &writes);
-        Self { run, writes, of_key, source: Source::Reads(followers, shown_later), tally: OnceCell::new() }
+        let shown_later = VisibilityDelay::new(run, &writes);
+        Self { run, writes, writes_by_key, source: Source::Reads(followers, shown_later), tally: OnceCell::new() }
     }
 
-    /// How many copies of acknowledged writes were seen; `None` of an account by traces.
-    pub(crate) fn sightings(&self) -> Option<Sightings> {
+    /// Returns `None` if the history was built from traces.
+    pub(crate) fn polling_coverage(&self) -> Option<PollingCoverage> {
         let Source::Reads(followers, _) = &self.source else { return None };
-        let mut sightings = Sightings::default();
+        let mut coverage = PollingCoverage::default();
         for (index, write) in self.writes.iter().enumerate().filter(|(_, write)| write.acknowledged_us().is_some()) {
             for (follower, arrival) in followers.iter().zip(write.arrivals()) {
-                sightings.copies += 1;
-                sightings.hidden += u64::from(follower.is_hidden(index, write));
+                coverage.copies += 1;
+                coverage.hidden += u64::from(follower.is_hidden(index, write));
                 if let Some((earliest_us, latest_us)) = arrival.earliest_us.zip(arrival.latest_us) {
-                    sightings.resolved += 1;
-                    sightings.widths_us.push(latest_us - earliest_us);
+                    coverage.resolved += 1;
+                    coverage.widths_us.push(latest_us - earliest_us);
                 }
             }
         }
-        Some(sightings)
+        Some(coverage)
     }
 
-    /// How many followers a write, by index, had certainly reached by then, and how many it may have reached, whatever they
-    /// showed.
+    /// Bounds the number of followers that a write had reached by `at_us`, whether or not it was visible yet.
     pub(crate) fn reached(&self, index: usize, at_us: Micros) -> (u32, u32) {
         let write = &self.writes[index];
         let (certainly, possibly) = write.reached(at_us);
@@ -177,21 +174,21 @@ impl<'a> Copies<'a> {
         }
     }
 
-    /// Everything that changes what followers hold or what clients know, in order.
+    /// All events in chronological order.
     pub(crate) fn events(&self) -> impl Iterator<Item = (Micros, Event)> {
         let mut streams = match &self.source {
             Source::Traces(followers) => followers.iter().flat_map(|follower| follower.streams(&self.writes)).collect(),
             Source::Reads(followers, _) => {
                 let mut events = Vec::new();
                 for (index, follower) in followers.iter().enumerate() {
-                    follower.add_events(index, &self.writes, &self.of_key, &mut events);
+                    follower.add_events(index, &self.writes, &self.writes_by_key, &mut events);
                 }
                 vec![in_order(events)]
             }
         };
-        let mut by_answer: Vec<&WriteCopies<'_>> = self.writes.iter().collect();
-        by_answer.sort_by_key(|write| write.acknowledged_us());
-        streams.push(Box::new(by_answer.into_iter().filter_map(|write| {
+        let mut by_ack_time: Vec<&WriteCopies<'_>> = self.writes.iter().collect();
+        by_ack_time.sort_by_key(|write| write.acknowledged_us());
+        streams.push(Box::new(by_ack_time.into_iter().filter_map(|write| {
             let (at_us, place) = write.acknowledged_us().zip(write.place())?;
             Some((at_us, Event::Acknowledge { key: place.key, place: place.place }))
         })));
@@ -206,14 +203,14 @@ impl<'a> Copies<'a> {
         };
         Replay::new(
             self.run.manifest.config.followers.get() as usize,
-            self.of_key.iter().map(|of_key| of_key.iter().map(write)),
+            self.writes_by_key.iter().map(|indices| indices.iter().map(write)),
             self.run.manifest.config.network.order == ReplicationOrder::Version,
             self.run.manifest.last_ack_us(),
         )
-        .of_log(self.run.manifest.capabilities().ordered_log)
+        .with_ordered_log(self.run.manifest.capabilities().ordered_log)
     }
 
-    /// The run played to its end, which is done once.
+    /// The results of replaying the entire run, computed once.
     pub(crate) fn tally(&self) -> &Tally {
         self.tally.get_or_init(|| {
             let mut replay = self.replay();
@@ -222,31 +219,31 @@ impl<'a> Copies<'a> {
         })
     }
 
-    /// The write at a place among the writes of a key.
+    /// The write at the given position among the writes to a key.
     pub(crate) fn write(&self, key: usize, place: usize) -> Option<&WriteCopies<'a>> {
-        self.writes.get(*self.of_key.get(key)?.get(place)?)
+        self.writes.get(*self.writes_by_key.get(key)?.get(place)?)
     }
 }
 
-/// The client's record of each write, by number in the plan. `told` has the versions that clients did not hear.
-fn writes_of(run: &RunData, told: impl Iterator<Item = (WriteId, Version)>) -> Vec<WriteCopies<'_>> {
+/// The workload's writes in ID order. `known_versions` supplies versions that were missing from responses.
+fn writes_of(run: &RunData, known_versions: impl Iterator<Item = (WriteId, Version)>) -> Vec<WriteCopies<'_>> {
     let mut writes: Vec<_> = run.writes.iter().map(|row| WriteCopies::new(row, row.version)).collect();
     let by_number = run.writes_by_number();
-    for (index, version) in told.filter_map(|(write, version)| Some((by_number.get(write.get())?, version))) {
+    for (index, version) in known_versions.filter_map(|(write, version)| Some((by_number.get(write.get())?, version))) {
         writes[index].version = run.writes[index].version.or(Some(version));
     }
     writes
 }
 
-/// The index of the write of each row of arrivals. The leader may die with its trace before it answers a client. Its followers then
-/// tell of a write that has no number in the plan, but a place in the leader's order: such writes are added.
+/// Maps each arrival row to a write index. If the leader crashes before responding, an arrival's version may match no
+/// client record. Such writes are appended to `writes` so that they have a position in the leader's order.
 fn writes_of_arrivals<'a>(
     run: &RunData,
     terms: &Terms,
     writes: &mut Vec<WriteCopies<'a>>,
     by_key: &mut ByKey<'a>,
 ) -> Packed<usize> {
-    // Term and version name a write, except for the few in `others`, which differ in their keys.
+    // Term and version normally identify a write. `others` holds the exceptions, which also need the key.
     let mut by_term = vec![RowIndex::up_to(writes.len()); terms.last() as usize + 1];
     let mut others: HashMap<(u32, Version, Key), usize> = HashMap::new();
     for &(term, version, index) in by_key.values().flatten() {

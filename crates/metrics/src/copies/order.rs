@@ -1,21 +1,21 @@
-//! The order of the writes of each key: by the leader's numbers, or where there are none by what clients know.
+//! Orders the writes to each key by version or, without versions, by client observations.
 
 use std::collections::BTreeMap;
 
 use super::observations::Observations;
-use super::seen::SeenFollower;
+use super::seen::PolledFollower;
 use super::write::{PlaceInOrder, WriteCopies};
 use labctl_core::data::{FaultEvent, RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, RowIndex, Version};
 
-/// By key: the term, the number and the index of each write whose number is known.
+/// The (term, version, write index) of each versioned write, grouped by key.
 pub(super) type ByKey<'a> = BTreeMap<&'a str, Vec<(u32, Version, usize)>>;
 
-/// When which leader was in office: one that was restarted counts its versions from 1 again.
+/// The times of leader restarts. Each restart begins a new term, in which versions start from 1 again.
 pub(crate) struct Terms(Vec<Micros>);
 
 impl Terms {
-    pub(crate) fn of(run: &RunData) -> Self {
+    pub(crate) fn new(run: &RunData) -> Self {
         let restarts = run.faults.iter().filter(|row| row.node.is_leader() && row.kind == FaultEvent::Restart);
         Self(restarts.map(|row| row.begun_us).collect())
     }
@@ -29,24 +29,24 @@ impl Terms {
     }
 }
 
-/// Gives the writes of each key their places, by term and version; returns their indices by key and place.
+/// Assigns each write its position by term and version. Returns the write indices of each key in that order.
 pub(super) fn place(writes: &mut [WriteCopies<'_>], by_key: ByKey<'_>) -> Vec<Vec<usize>> {
     let mut order: Vec<&(u32, Version, usize)> = by_key.values().flatten().collect();
     order.sort_unstable();
     let overall = RowIndex::new(writes.len(), order.into_iter().map(|(_, _, index)| *index as u64));
-    let mut of_key = Vec::with_capacity(by_key.len());
-    for (key, mut of_one) in by_key.into_values().enumerate() {
-        of_one.sort_unstable();
-        for (place, (_, _, index)) in of_one.iter().enumerate() {
+    let mut writes_by_key = Vec::with_capacity(by_key.len());
+    for (key, mut key_writes) in by_key.into_values().enumerate() {
+        key_writes.sort_unstable();
+        for (place, (_, _, index)) in key_writes.iter().enumerate() {
             let overall = overall.get(*index as u64).unwrap_or_default();
             writes[*index].set_place(PlaceInOrder { key, place, overall });
         }
-        of_key.push(of_one.iter().map(|(_, _, index)| *index).collect());
+        writes_by_key.push(key_writes.iter().map(|(_, _, index)| *index).collect());
     }
-    of_key
+    writes_by_key
 }
 
-/// The writes of each key, by the leader's numbers.
+/// Groups the versioned writes by key.
 pub(super) fn by_version<'a>(writes: &[WriteCopies<'a>], terms: &Terms) -> ByKey<'a> {
     let mut by_key = ByKey::new();
     for (index, write) in writes.iter().enumerate() {
@@ -58,42 +58,44 @@ pub(super) fn by_version<'a>(writes: &[WriteCopies<'a>], terms: &Terms) -> ByKey
     by_key
 }
 
-/// The same of a leader that may number the writes of each key by themselves: then it gives two writes the same number.
+/// Like [`by_version`], but also supports per-key version sequences, which are detected by duplicate versions.
 pub(super) fn by_any_version<'a>(writes: &[WriteCopies<'a>], terms: &Terms) -> ByKey<'a> {
     let mut by_key = by_version(writes, terms);
     let mut numbers: Vec<(u32, Version)> =
         by_key.values().flatten().map(|(term, version, _)| (*term, *version)).collect();
     numbers.sort_unstable();
     if numbers.windows(2).any(|pair| pair[0] == pair[1]) {
-        for of_one in by_key.values_mut() {
-            of_one.sort_unstable();
-            *of_one = numbered_by_start(of_one.iter().map(|(term, _, index)| (*term, *index)), writes);
+        for key_writes in by_key.values_mut() {
+            key_writes.sort_unstable();
+            *key_writes = numbered_by_start(key_writes.iter().map(|(term, _, index)| (*term, *index)), writes);
         }
     }
     by_key
 }
 
-/// The writes of each key whose order is known, by their clients and by what followers showed.
-pub(super) fn by_clients<'a>(writes: &[WriteCopies<'a>], followers: &[SeenFollower], is_log: bool) -> ByKey<'a> {
+/// Orders writes using client timing and polling results. Writes whose order is unknown are omitted.
+pub(super) fn by_clients<'a>(writes: &[WriteCopies<'a>], followers: &[PolledFollower], is_log: bool) -> ByKey<'a> {
     let mut spans: BTreeMap<&str, Vec<Span>> = BTreeMap::new();
     for (index, write) in writes.iter().enumerate() {
-        spans.entry(&write.row.key).or_default().push(Span::of(index, write.row));
+        spans.entry(&write.row.key).or_default().push(Span::new(index, write.row));
     }
-    let of_key = |(key, spans)| {
-        let answers: Vec<&Observations> = followers.iter().filter_map(|follower| follower.answers(key)).collect();
+    let order_key = |(key, spans)| {
+        let observations: Vec<&Observations> =
+            followers.iter().filter_map(|follower| follower.observations(key)).collect();
         let is_before = |a: usize, b: usize| {
-            let shown = answers.iter().filter_map(|answers| Some(answers.period_of(a)? < answers.period_of(b)?));
+            let shown = observations
+                .iter()
+                .filter_map(|observations| Some(observations.period_of(a)? < observations.period_of(b)?));
             let mut shown = shown.filter(|_| is_log);
             let first = shown.next()?;
             shown.all(|other| other == first).then_some(first)
         };
         (key, numbered_by_start(known_order(spans, is_before).into_iter().map(|index| (0, index)), writes))
     };
-    spans.into_iter().map(of_key).collect()
+    spans.into_iter().map(order_key).collect()
 }
 
-/// Numbers the writes of one key, given in their order, so that they stand among those of other keys by when their clients
-/// sent them.
+/// Assigns synthetic versions that preserve the given order within a key, and order different keys by start time.
 fn numbered_by_start(
     in_order: impl Iterator<Item = (u32, usize)>,
     writes: &[WriteCopies<'_>],
@@ -107,7 +109,7 @@ fn numbered_by_start(
     numbered.collect()
 }
 
-/// A write by its index, and from when to when it may have been carried out.
+/// A write's index and the interval in which it may have taken effect.
 #[derive(Debug, Clone, Copy)]
 struct Span {
     write: usize,
@@ -116,47 +118,48 @@ struct Span {
 }
 
 impl Span {
-    fn of(write: usize, row: &WriteRow) -> Self {
-        // A write without an answer may still be carried out.
+    fn new(write: usize, row: &WriteRow) -> Self {
+        // A write without a response may take effect at any later time.
         let to_us = if row.outcome == WriteOutcome::Unknown { Micros::MAX } else { row.end() };
         Self { write, from_us: row.start_us, to_us }
     }
 }
 
-/// The writes of a key whose order is known, oldest first. One that was over before another began is the older one.
-/// Of two that were under way together `is_before` says it, if anybody saw it.
+/// The writes whose position is known, oldest first. Non-overlapping writes are ordered by time, and concurrent writes
+/// by `is_before`.
 fn known_order(mut spans: Vec<Span>, is_before: impl Fn(usize, usize) -> Option<bool>) -> Vec<usize> {
     spans.sort_by_key(|span| (span.from_us, span.write));
     let mut order = Vec::with_capacity(spans.len());
     let mut rest = spans.as_slice();
     while let Some(first) = rest.first() {
-        // Writes that were under way together, or each with one of the others.
+        // Take the next group of transitively overlapping writes.
         let mut to_us = first.to_us;
-        let together = rest.iter().take_while(|span| {
+        let overlapping = rest.iter().take_while(|span| {
             let overlaps = span.write == first.write || span.from_us < to_us;
             to_us = to_us.max(if overlaps { span.to_us } else { Micros::MIN });
             overlaps
         });
-        let (together, others) = rest.split_at(together.count());
-        order.extend(sorted(together, &is_before));
+        let (overlapping, others) = rest.split_at(overlapping.count());
+        order.extend(sorted(overlapping, &is_before));
         rest = others;
     }
     order
 }
 
-/// Those of a few writes whose order among themselves is known.
-fn sorted(together: &[Span], is_before: &impl Fn(usize, usize) -> Option<bool>) -> Vec<usize> {
+/// Sorts a group of overlapping writes, omitting those whose position is unknown.
+fn sorted(overlapping: &[Span], is_before: &impl Fn(usize, usize) -> Option<bool>) -> Vec<usize> {
     let before = |a: &Span, b: &Span| match (a.to_us <= b.from_us, b.to_us <= a.from_us) {
         (true, _) => Some(true),
         (_, true) => Some(false),
         _ => is_before(a.write, b.write),
     };
-    // The number of older writes is the place, if it is known of all and no two contradict each other.
+    // A write's position is its number of predecessors, provided that all comparisons are known and consistent.
     let place = |span: &Span| -> Option<usize> {
-        let others = together.iter().filter(|other| other.write != span.write);
+        let others = overlapping.iter().filter(|other| other.write != span.write);
         others.map(|other| before(other, span).map(usize::from)).sum()
     };
-    let mut placed: Vec<(usize, usize)> = together.iter().filter_map(|span| Some((place(span)?, span.write))).collect();
+    let mut placed: Vec<(usize, usize)> =
+        overlapping.iter().filter_map(|span| Some((place(span)?, span.write))).collect();
     placed.sort_unstable();
     let is_clear = placed.windows(2).all(|pair| pair[0].0 < pair[1].0);
     if is_clear { placed.into_iter().map(|(_, write)| write).collect() } else { Vec::new() }
@@ -181,21 +184,21 @@ mod tests {
     }
 
     #[test]
-    fn writes_one_after_the_other_are_in_that_order() {
+    fn sequential_writes_are_ordered_by_time() {
         assert_eq!(order(&[(20, 30), (0, 10), (10, 15)], &[]), [1, 2, 0]);
     }
 
     #[test]
-    fn of_writes_that_were_under_way_together_only_what_was_seen_tells_the_order() {
+    fn concurrent_writes_are_ordered_only_by_observation() {
         assert_eq!(order(&[(0, 10), (5, 15), (20, 30)], &[]), [2]);
         assert_eq!(order(&[(0, 10), (5, 15), (20, 30)], &[(1, 0)]), [1, 0, 2]);
-        // The first is over before the third begins; of the second nothing is known.
+        // The first write precedes the third, but the second overlaps both.
         assert_eq!(order(&[(0, 10), (5, 25), (20, 30), (40, 50)], &[]), [3]);
         assert_eq!(order(&[(0, 10), (5, 25), (20, 30)], &[(0, 1), (1, 2)]), [0, 1, 2]);
     }
 
     #[test]
-    fn what_contradicts_itself_gives_no_order() {
+    fn contradictory_observations_give_no_order() {
         assert_eq!(order(&[(0, 10), (0, 10), (0, 10)], &[(0, 1), (1, 2), (2, 0)]), [0_usize; 0]);
     }
 }

@@ -1,19 +1,19 @@
-//! Plays arrivals, deaths and acknowledgements in order and counts who holds what.
+//! Replays arrivals, crashes and acknowledgements to count the copies of each write over time.
 //!
-//! A follower holds one write of each key. Where a trace is lost it may be one of several: the
-//! candidates. Every count is kept twice, of what is certain and of what is possible.
+//! A follower stores one write per key. When the evidence is incomplete, there are several candidates for that write,
+//! so every count has a lower and an upper bound.
 
 use super::events::{AtAck, CountOverTime, Event, Losses, Tally};
 use crate::statistics::bounds::Bounds;
 use labctl_core::model::{Micros, NodeId};
 
-/// What a follower holds of one key: one of several candidates, each the place of a write plus one,
-/// 0 for nothing, and when it was taken up at the latest.
+/// The candidates for one key on one follower. Each is a one-based write position (0 for no value) and the latest time
+/// at which it can have been applied.
 #[derive(Debug, Clone, Default)]
 struct Held {
     least: usize,
     most: usize,
-    /// What was last seen.
+    /// The position that was last observed.
     shown: usize,
     candidates: Vec<(usize, Micros)>,
 }
@@ -23,28 +23,28 @@ struct Write {
     /// How many writes of any key came before it.
     overall: u32,
     copies: Bounds<usize>,
-    /// Whether its client hears of its quorum sooner or later.
+    /// Whether the write is eventually acknowledged.
     will_be_acknowledged: bool,
     is_acknowledged: bool,
     is_overwritten: bool,
 }
 
-/// A run that is being played.
+/// The state of a replay in progress.
 pub(crate) struct Replay {
     is_by_version: bool,
-    /// Whether followers take up one log in its order.
+    /// Whether followers apply a single log in order.
     is_log: bool,
     load_us: Micros,
     now_us: Micros,
-    /// By key, then place.
+    /// Indexed by key and position.
     writes: Vec<Vec<Write>>,
     /// By follower, then key.
     held: Vec<Vec<Held>>,
-    /// By follower: the newest write that it has certainly, and possibly, received, counted from 1.
+    /// For each follower, bounds on the one-based global position of the newest write received.
     newest: Vec<Bounds<usize>>,
-    /// By follower: how many faults keep it from being asked.
-    away: Vec<u32>,
-    /// By follower: acknowledged writes that it does not hold.
+    /// For each follower, the number of active faults that make it unreachable.
+    outages: Vec<u32>,
+    /// For each follower, the number of acknowledged writes that it lacks.
     lacking: Vec<Bounds<u64>>,
     /// How many writes have been acknowledged.
     pub(crate) acknowledged: u64,
@@ -53,8 +53,7 @@ pub(crate) struct Replay {
 }
 
 impl Replay {
-    /// `writes` says by key, then place, how many writes of any key came before each, and whether it
-    /// will be acknowledged.
+    /// `writes` yields each key's writes in order, as (global position, whether the write is eventually acknowledged).
     pub(crate) fn new(
         followers: usize,
         writes: impl ExactSizeIterator<Item: IntoIterator<Item = (usize, bool)>>,
@@ -74,23 +73,22 @@ impl Replay {
             now_us: Micros::ZERO,
             held: vec![vec![nothing; writes.len()]; followers],
             newest: vec![Bounds::default(); followers],
-            away: vec![0; followers],
+            outages: vec![0; followers],
             lacking: vec![Bounds::default(); followers],
             acknowledged: 0,
             by_copies: vec![Bounds::default(); followers + 1],
             tally: Tally { by_copies: vec![CountOverTime::default(); followers + 1], ..Tally::default() },
-            writes: writes.map(|of_key| of_key.into_iter().map(write).collect()).collect(),
+            writes: writes.map(|key_writes| key_writes.into_iter().map(write).collect()).collect(),
         }
     }
 
-    /// The same of followers that take up one log in its order.
-    pub(crate) fn of_log(self, is_log: bool) -> Self {
+    /// Sets whether followers apply a single log in order.
+    pub(crate) fn with_ordered_log(self, is_log: bool) -> Self {
         Self { is_log, ..self }
     }
 
-    /// Plays the next event.
     pub(crate) fn play(&mut self, at_us: Micros, event: Event) {
-        self.pass(at_us);
+        self.advance_to(at_us);
         match event {
             Event::Arrive { follower, key, place } => {
                 let Held { least, most, .. } = self.held[follower][key];
@@ -101,14 +99,14 @@ impl Replay {
                 let candidates = &mut self.held[follower][key].candidates;
                 candidates.retain(|(_, latest_us)| *latest_us > at_us);
                 candidates.push((place + 1, at_us));
-                self.settle(follower, key);
+                self.update_counts(follower, key);
             }
             Event::MayArrive { follower, key, place, latest_us } => {
                 self.receive(follower, key, place, false);
                 let held = &mut self.held[follower][key];
                 if !self.is_by_version || place + 1 > held.least {
                     held.candidates.push((place + 1, latest_us));
-                    self.settle(follower, key);
+                    self.update_counts(follower, key);
                 }
             }
             Event::MustHaveArrived { follower, key, place, earliest_us } => {
@@ -122,42 +120,42 @@ impl Replay {
                 if candidates.is_empty() {
                     candidates.push((place + 1, at_us));
                 }
-                self.settle(follower, key);
+                self.update_counts(follower, key);
             }
             Event::Shown { follower, key, least, most } => self.show(at_us, follower, key, [least, most]),
             Event::MayEmpty { follower } => self.empty(follower, None),
             Event::Emptied { follower } | Event::Started { follower } => self.empty(follower, Some(at_us)),
-            Event::Leave { follower } => self.away[follower] += 1,
-            Event::Return { follower } => self.away[follower] = self.away[follower].saturating_sub(1),
+            Event::Leave { follower } => self.outages[follower] += 1,
+            Event::Return { follower } => self.outages[follower] = self.outages[follower].saturating_sub(1),
             Event::Acknowledge { key, place } => self.acknowledge(key, place),
         }
     }
 
-    /// Lets the rest of the load pass.
+    /// Advances to the end of the load and returns the results.
     pub(crate) fn finish(mut self) -> Tally {
-        self.pass(Micros::MAX);
+        self.advance_to(Micros::MAX);
         Tally { in_the_end: self.by_copies, ..self.tally }
     }
 
-    /// What the leader's death would cost now.
+    /// The writes that an immediate failover would lose.
     pub(crate) fn losses(&self) -> Losses {
-        let able = (0..self.held.len()).filter(|follower| self.away[*follower] == 0);
-        let Some(best) = able.clone().map(|follower| self.newest[follower].lower).max() else {
+        let reachable = (0..self.held.len()).filter(|follower| self.outages[*follower] == 0);
+        let Some(best) = reachable.clone().map(|follower| self.newest[follower].lower).max() else {
             let all = Bounds::exactly(self.acknowledged as f64);
             return Losses { most_advanced: all, random: all };
         };
-        let (count, lacking) = (able.clone().count(), able.clone().map(|follower| self.lacking[follower]));
+        let (count, lacking) = (reachable.clone().count(), reachable.clone().map(|follower| self.lacking[follower]));
         let sum = Bounds::<u64> {
-            lower: lacking.clone().map(|of| of.lower).sum(),
-            upper: lacking.clone().map(|of| of.upper).sum(),
+            lower: lacking.clone().map(|bounds| bounds.lower).sum(),
+            upper: lacking.clone().map(|bounds| bounds.upper).sum(),
         };
         let most_advanced = if !self.is_log {
-            let is_certain = able.clone().all(|follower| self.newest[follower].exact().is_some());
-            let candidates = able.filter(|follower| self.newest[*follower].upper >= best);
+            let is_certain = reachable.clone().all(|follower| self.newest[follower].exact().is_some());
+            let candidates = reachable.filter(|follower| self.newest[*follower].upper >= best);
             let lacking = candidates.take(if is_certain { 1 } else { count }).map(|follower| self.lacking[follower]);
             lacking.reduce(|a, b| Bounds { lower: a.lower.min(b.lower), upper: a.upper.max(b.upper) })
         } else if count == self.held.len() {
-            // The most advanced follower of a log lacks what all of them lack.
+            // The follower with the longest log lacks only the writes that every follower lacks.
             self.by_copies.first().copied()
         } else {
             lacking.reduce(|a, b| Bounds { lower: a.lower.min(b.lower), upper: a.upper.min(b.upper) })
@@ -168,10 +166,11 @@ impl Replay {
         }
     }
 
-    /// Key, place and number of copies of each acknowledged write that may be on no follower now.
+    /// The key, position and copy count of each acknowledged write that may currently be on no follower.
     pub(crate) fn unprotected(&self) -> impl Iterator<Item = (usize, usize, Bounds<usize>)> {
-        let of_key = self.writes.iter().enumerate();
-        let writes = of_key.flat_map(|(key, of_key)| of_key.iter().enumerate().map(move |(place, w)| (key, place, w)));
+        let key_writes = self.writes.iter().enumerate();
+        let writes = key_writes
+            .flat_map(|(key, key_writes)| key_writes.iter().enumerate().map(move |(place, w)| (key, place, w)));
         let lost = writes.filter(|(_, _, write)| write.is_acknowledged && write.copies.lower == 0);
         lost.map(|(key, place, write)| (key, place, write.copies))
     }
@@ -182,27 +181,27 @@ impl Replay {
         self.writes[key][place].copies
     }
 
-    /// Followers, by index, that can be asked now.
+    /// The followers that are currently reachable.
     pub(crate) fn survivors(&self) -> impl Iterator<Item = NodeId> {
-        (0..).zip(&self.away).filter(|(_, away)| **away == 0).map(|(index, _)| NodeId::Follower(index))
+        (0..).zip(&self.outages).filter(|(_, outages)| **outages == 0).map(|(index, _)| NodeId::Follower(index))
     }
 
-    fn pass(&mut self, to_us: Micros) {
+    fn advance_to(&mut self, to_us: Micros) {
         let from_us = self.now_us;
         self.now_us = from_us.max(to_us);
         if to_us <= from_us || from_us > self.load_us {
             return;
         }
         let lasted_us = (to_us.min(self.load_us) - from_us).get() as f64;
-        for (course, now) in self.tally.by_copies.iter_mut().zip(&self.by_copies) {
-            course.add(now.map(|writes| writes as f64), from_us, lasted_us);
+        for (history, now) in self.tally.by_copies.iter_mut().zip(&self.by_copies) {
+            history.add(now.map(|writes| writes as f64), from_us, lasted_us);
         }
         let losses = self.losses();
         self.tally.most_advanced.add(losses.most_advanced, from_us, lasted_us);
         self.tally.random.add(losses.random, from_us, lasted_us);
     }
 
-    /// Notes that a follower has received a write, or may have.
+    /// Records a certain or possible arrival.
     fn receive(&mut self, follower: usize, key: usize, place: usize, is_certain: bool) {
         let number = self.writes[key][place].overall as usize + 1;
         let newest = &mut self.newest[follower];
@@ -212,7 +211,7 @@ impl Replay {
         }
     }
 
-    /// What was shown is held, or what may have taken its place since the question.
+    /// Narrows the candidates to the observed value and any write that may have replaced it since the poll.
     fn show(&mut self, at_us: Micros, follower: usize, key: usize, places: [usize; 2]) {
         let [least, most] = places;
         if least == most {
@@ -225,10 +224,10 @@ impl Replay {
         let candidates = &mut self.held[follower][key].candidates;
         candidates.retain(|(_, latest_us)| *latest_us > at_us);
         candidates.extend(places.map(|place| (place, at_us)));
-        self.settle(follower, key);
+        self.update_counts(follower, key);
     }
 
-    /// Notes that a write replaced what a follower had held, counted from 1, if that was a newer one.
+    /// Counts an overwrite if the write at `place` is older than the stored write at one-based position `held`.
     fn replace(&mut self, key: usize, held: usize, place: usize) {
         if held <= place + 1 {
             return;
@@ -241,17 +240,17 @@ impl Replay {
         }
     }
 
-    /// A follower may have lost everything, or has by `emptied_us`.
+    /// Erases a follower's store: certainly if `emptied_us` is set, and otherwise only possibly.
     fn empty(&mut self, follower: usize, emptied_us: Option<Micros>) {
         for key in 0..self.writes.len() {
             let held = &mut self.held[follower][key];
             if emptied_us.is_some() {
                 held.candidates.clear();
             }
-            // What comes after a death replaces nothing.
+            // The first arrival after a crash is not an overwrite.
             held.shown = 0;
             held.candidates.push((0, emptied_us.unwrap_or(Micros::MAX)));
-            self.settle(follower, key);
+            self.update_counts(follower, key);
         }
         self.newest[follower].lower = 0;
         if emptied_us.is_some() {
@@ -259,8 +258,8 @@ impl Replay {
         }
     }
 
-    /// Brings every count up to date with a follower's candidates for a key.
-    fn settle(&mut self, follower: usize, key: usize) {
+    /// Updates all counts after a follower's candidates for a key have changed.
+    fn update_counts(&mut self, follower: usize, key: usize) {
         let held = &mut self.held[follower][key];
         let (least, most) = (held.least, held.most);
         let places = || held.candidates.iter().map(|(place, _)| *place);
@@ -270,8 +269,8 @@ impl Replay {
         self.recount(follower, key, (most, now.1), false);
     }
 
-    /// Counts what a follower holds now, or holds no more, since its write of a key has another place: what is certain, or what
-    /// is possible.
+    /// Updates copy counts when a stored position moves from `before` to `after`. `is_certain` selects the lower bound
+    /// rather than the upper.
     fn recount(&mut self, follower: usize, key: usize, (before, after): (usize, usize), is_certain: bool) {
         let has_gained = after > before;
         for place in before.min(after)..before.max(after) {
@@ -283,7 +282,7 @@ impl Replay {
             if is_acknowledged {
                 self.count(old, false);
                 self.count(new, true);
-                // What it certainly holds it cannot lack.
+                // The lower bound on stored writes determines the upper bound on missing writes.
                 let Bounds { lower, upper } = &mut self.lacking[follower];
                 let lacking = if is_certain { upper } else { lower };
                 *lacking = if has_gained { lacking.saturating_sub(1) } else { *lacking + 1 };
@@ -291,14 +290,14 @@ impl Replay {
         }
     }
 
-    /// Adds a write to the count of writes with this number of copies, or takes it out.
+    /// Adds a write to, or removes it from, the histogram of copy counts.
     fn count(&mut self, copies: Bounds<usize>, is_added: bool) {
         let step = |count: &mut u64| *count = if is_added { *count + 1 } else { count.saturating_sub(1) };
-        // Between two changes of one copy the ends may be the wrong way round.
+        // The bounds are updated one at a time, so they may be temporarily reversed.
         let (least, most) = (copies.lower.min(copies.upper), copies.lower.max(copies.upper));
-        self.by_copies.iter_mut().take(most + 1).skip(least).for_each(|of| step(&mut of.upper));
-        if let Some(of) = self.by_copies.get_mut(least).filter(|_| least == most) {
-            step(&mut of.lower);
+        self.by_copies.iter_mut().take(most + 1).skip(least).for_each(|bounds| step(&mut bounds.upper));
+        if let Some(bounds) = self.by_copies.get_mut(least).filter(|_| least == most) {
+            step(&mut bounds.lower);
         }
     }
 
@@ -314,7 +313,7 @@ impl Replay {
             let lacking = &mut self.lacking[follower];
             lacking.upper += u64::from(!has.lower);
             lacking.lower += u64::from(!has.upper);
-            if self.away[follower] == 0 {
+            if self.outages[follower] == 0 {
                 at_ack.asked += 1;
                 at_ack.asked_held.lower += usize::from(has.lower);
                 at_ack.asked_held.upper += usize::from(has.upper);

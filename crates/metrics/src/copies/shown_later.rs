@@ -1,8 +1,8 @@
-//! Followers that store a write and show it later.
+//! Allows for a delay between a write's arrival at a follower and its visibility to reads.
 //!
-//! A follower may acknowledge a write before readers see it there: it applies writes in the background, or its log shows
-//! nothing behind a message that is still missing. A leader that waited for such a follower has kept its promise. So a write
-//! that was not shown in time speaks against its leader only if the followers show what they have sooner than that.
+//! A follower may acknowledge a write before exposing it, because it applies writes in the background or has a gap in
+//! its log. The leader has still honoured its quorum. Late visibility therefore counts as a violation only if it
+//! exceeds the delay that followers could plausibly add.
 
 use std::time::Duration;
 
@@ -12,20 +12,19 @@ use super::write::{Arrival, WriteCopies};
 use labctl_core::data::RunData;
 use labctl_core::model::{Micros, NodeId, TimeSpan};
 
-/// How much later than it received a write a follower may have shown it.
-pub(super) struct ShownLater {
-    /// At most so long. `None` if no follower ever showed a write.
+/// An upper bound on the time between a write's arrival and its visibility.
+pub(super) struct VisibilityDelay {
+    /// The maximum delay. `None` if no write was ever observed on a follower.
     within: Option<TimeSpan>,
-    /// Of a log, by follower, then by write: from when on the follower showed every message before this one. `None` if it never
-    /// did, or the place of the message is not known.
+    /// For a log, the time by which all earlier messages were visible, indexed by follower and write. An entry is
+    /// `None` if that never happened or the message's position is unknown.
     without_gap_us: Option<Vec<Vec<Option<Micros>>>>,
 }
 
-impl ShownLater {
-    /// Of followers that were read. All run the same program: none takes longer to show what it has than it took, at best, from
-    /// a client's write until a follower showed it, without the shortest delay of the link between. A quarter of it is added, since it
-    /// does not always take the same time.
-    pub(super) fn of(run: &RunData, writes: &[WriteCopies<'_>]) -> Self {
+impl VisibilityDelay {
+    /// Estimates the delay from polling results. All followers run the same program, so it is at most the shortest
+    /// observed time from write to visibility, minus the minimum link delay. A 25% margin allows for variation.
+    pub(super) fn new(run: &RunData, writes: &[WriteCopies<'_>]) -> Self {
         let links = run.manifest.config.network.links(run.manifest.config.followers.get());
         let link_us = links.iter().map(|link| Duration::from_secs_f64(link.write.quantile_ms(0.0) / 1_000.0));
         let link_us: Vec<TimeSpan> = link_us.map(TimeSpan::from).collect();
@@ -42,37 +41,39 @@ impl ShownLater {
         }
     }
 
-    /// How many followers may have had a write by then, whatever they showed.
+    /// The maximum number of followers that could have received a write by `at_us`, whether or not it was visible.
     pub(super) fn may_have_reached(&self, index: usize, write: &WriteCopies<'_>, at_us: Micros) -> u32 {
         let may_have = |(follower, arrival): (usize, Arrival)| {
             let Some(within) = self.within else { return true };
-            let whole_us = match &self.without_gap_us {
-                Some(of) => of.get(follower).and_then(|of| *of.get(index)?),
+            let contiguous_us = match &self.without_gap_us {
+                Some(times) => times.get(follower).and_then(|times| *times.get(index)?),
                 None => Some(at_us),
             };
-            // What hides behind a gap until the end may have been there all the time.
-            whole_us.is_none_or(|whole_us| arrival.earliest_us.is_some_and(|us| us <= whole_us.max(at_us) + within))
+            // A message behind a gap that never closes may have arrived at any time.
+            contiguous_us.is_none_or(|contiguous_us| {
+                arrival.earliest_us.is_some_and(|us| us <= contiguous_us.max(at_us) + within)
+            })
         };
         write.arrivals().enumerate().map(|arrival| u32::from(may_have(arrival))).sum()
     }
 }
 
-/// By the order of the leader's log.
+/// Computes when each message's predecessors in the leader's log were all visible.
 fn without_gap_us(run: &RunData, writes: &[WriteCopies<'_>]) -> Vec<Vec<Option<Micros>>> {
     let by_value: HashMap<&str, usize> =
         writes.iter().enumerate().map(|(index, write)| (write.row.value.as_str(), index)).collect();
     let mut log: Vec<(&String, &String)> =
         run.settled.get(&NodeId::Leader).into_iter().flat_map(|dump| &dump.store).collect();
     log.sort_by_key(|(place, _)| (place.len(), *place));
-    let of_follower = |follower: usize| {
-        let mut whole_us = vec![None; writes.len()];
+    let for_follower = |follower: usize| {
+        let mut contiguous_us = vec![None; writes.len()];
         let mut before_us = Some(Micros::MIN);
         for index in log.iter().filter_map(|(_, value)| by_value.get(value.as_str())) {
-            whole_us[*index] = before_us;
+            contiguous_us[*index] = before_us;
             let shown_us = writes[*index].arrivals().nth(follower).and_then(|arrival| arrival.latest_us);
             before_us = before_us.zip(shown_us).map(|(a, b)| a.max(b));
         }
-        whole_us
+        contiguous_us
     };
-    (0..run.manifest.config.followers.get() as usize).map(of_follower).collect()
+    (0..run.manifest.config.followers.get() as usize).map(for_follower).collect()
 }

@@ -1,4 +1,4 @@
-//! One write: when its copies arrived, its place in the leader's order, and which write a value comes from.
+//! A write's arrival times and position in the leader's order, and the lookup of writes by value.
 
 use std::rc::Rc;
 
@@ -33,16 +33,16 @@ impl Arrival {
         Self { earliest_us: Some(earliest_us), latest_us: None }
     }
 
-    /// Whether it is known when it arrived, or that it never did.
+    /// Whether the exact arrival time is known, or the write is known never to have arrived.
     pub(crate) fn is_exact(self) -> bool {
         self.earliest_us == self.latest_us
     }
 }
 
-/// A write's place in the leader's order.
+/// A write's position in the leader's order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct PlaceInOrder {
-    /// The number of its key.
+    /// The index of the write's key.
     pub(crate) key: usize,
     /// How many writes of that key came before it.
     pub(crate) place: usize,
@@ -54,9 +54,9 @@ pub(crate) struct PlaceInOrder {
 #[derive(Debug)]
 pub(crate) struct WriteCopies<'a> {
     pub(crate) row: &'a WriteRow,
-    /// The leader's number, from its answer or its trace.
+    /// The version from the response or the leader's trace.
     pub(crate) version: Option<Version>,
-    /// A [`PlaceInOrder`] in half the room.
+    /// A [`PlaceInOrder`] stored as `u32` values to halve its size.
     place: Option<[u32; 3]>,
     /// The arrivals of all writes, by follower, and the index of this write in them.
     arrivals: Option<(Rc<Vec<Packed<Arrival>>>, usize)>,
@@ -67,7 +67,7 @@ impl<'a> WriteCopies<'a> {
         Self { row, version, place: None, arrivals: None }
     }
 
-    /// Gives writes their arrivals, which are by follower and then in the order of `writes`.
+    /// Attaches arrival times, which are indexed by follower and then by write.
     pub(super) fn set_arrivals(writes: &mut [Self], arrivals: Vec<Packed<Arrival>>) {
         let arrivals = Rc::new(arrivals);
         for (index, write) in writes.iter_mut().enumerate() {
@@ -91,29 +91,30 @@ impl<'a> WriteCopies<'a> {
         self.place = Some([key, place, overall].map(|number| number as u32));
     }
 
-    /// Its place among the writes of its key, counted from 1; 0 if that is not known.
+    /// The write's one-based position among the writes to its key, or 0 if unknown.
     pub(super) fn rank(&self) -> usize {
         self.place().map_or(0, |place| place.place + 1)
     }
 
-    /// When the client heard that the quorum was reached; `None` if it was not acknowledged.
+    /// When the client received the acknowledgement, if the write succeeded.
     pub(crate) fn acknowledged_us(&self) -> Option<Micros> {
         (self.row.outcome == WriteOutcome::Ok).then(|| self.row.end())
     }
 
-    /// Whether it is known of every follower when the write arrived there, or that it never did.
+    /// Whether the arrival at every follower is known exactly.
     pub(crate) fn is_exact(&self) -> bool {
         self.arrivals().all(Arrival::is_exact)
     }
 
-    /// How many followers it had certainly reached by then, and how many it may have reached.
+    /// The lower and upper bound on the number of followers that the write had reached by `at_us`.
     pub(crate) fn reached(&self, at_us: Micros) -> (u32, u32) {
         let by = |time: Option<Micros>| u32::from(time.is_some_and(|time| time <= at_us));
-        self.arrivals()
-            .fold((0, 0), |(certainly, possibly), one| (certainly + by(one.latest_us), possibly + by(one.earliest_us)))
+        self.arrivals().fold((0, 0), |(certainly, possibly), arrival| {
+            (certainly + by(arrival.latest_us), possibly + by(arrival.earliest_us))
+        })
     }
 
-    /// When it had reached every follower.
+    /// The arrival at the last follower.
     pub(crate) fn everywhere(&self) -> Arrival {
         let later = |a: Option<Micros>, b: Option<Micros>| Some(a?.max(b?));
         let last = |a: Arrival, b: Arrival| Arrival {
@@ -124,17 +125,16 @@ impl<'a> WriteCopies<'a> {
     }
 }
 
-/// The writes of the values that nodes hold. Values are unique to a write. Nodes hold one value of each key, where a run may
-/// have a thousand writes of it: only values that are held are indexed.
+/// Maps stored values to the writes that produced them. Each write has a unique value. Only values present in a dump
+/// are indexed, because most have been overwritten.
 pub(crate) struct WrittenValues<'a> {
     run: &'a RunData,
-    /// By name, see [`RunData::name_of`], and value; `None` of a value that no client wrote.
+    /// Keyed by [`RunData::name_of`] and value. The entry is `None` if no client wrote the value.
     writes: HashMap<(&'a str, &'a str), Option<&'a WriteRow>>,
 }
 
 impl<'a> WrittenValues<'a> {
-    /// Of everything that these dumps hold.
-    pub(crate) fn of(run: &'a RunData, dumps: impl IntoIterator<Item = &'a StoreDump>) -> Self {
+    pub(crate) fn new(run: &'a RunData, dumps: impl IntoIterator<Item = &'a StoreDump>) -> Self {
         let mut writes: HashMap<(&str, &str), Option<&WriteRow>> = HashMap::new();
         for (key, value) in dumps.into_iter().flat_map(|dump| &dump.store) {
             writes.insert((run.name_of(key, value), value.as_str()), None);
@@ -147,7 +147,7 @@ impl<'a> WrittenValues<'a> {
         Self { run, writes }
     }
 
-    /// The write of this value of this key; `None` of one that no client wrote, or no node holds.
+    /// The write that produced this value. `None` if no client wrote it or it is in none of the dumps.
     pub(crate) fn find(&self, key: &str, value: &str) -> Option<&'a WriteRow> {
         self.writes.get(&(self.run.name_of(key, value), value)).copied().flatten()
     }

@@ -9,7 +9,7 @@ use labctl_core::config::Pacing;
 use labctl_core::data::{LoadCost, RunData};
 use labctl_core::model::{Micros, TimeSpan, uniform_ms};
 
-/// The runs of the lab at every W under a leader of some kind.
+/// Builds a run at every W with the given leader behaviour.
 fn runs(configure: impl Fn(&mut Experiment), leader: impl Fn(&Drawn<'_>) -> LeaderAnswer) -> Vec<RunData> {
     (1..=5).map(|w| RunBuilder::new(w).configure(&configure).load(&leader).build()).collect()
 }
@@ -27,7 +27,7 @@ fn faults(runs: &[RunData]) -> Vec<LeaderDefect> {
 }
 
 #[test]
-fn a_right_leader_has_nothing() {
+fn a_correct_leader_has_no_defects() {
     for seed in 0..10 {
         assert_eq!(found(&runs(|config| config.seed = seed, right_leader)), []);
         let batch = |config: &mut Experiment| (config.seed, config.workload.pacing) = (seed, Pacing::Batch);
@@ -36,14 +36,14 @@ fn a_right_leader_has_nothing() {
 }
 
 #[test]
-fn what_the_software_takes_over_a_fast_network_is_no_fault() {
+fn overhead_on_a_fast_network_is_not_a_defect() {
     let fast = |config: &mut Experiment| config.network.delay = uniform_ms(0, 20).unwrap();
     let right = |drawn: &Drawn<'_>| LeaderAnswer::after(drawn.sorted_us[drawn.quorum - 1] + 1_500);
     assert_eq!(found(&runs(fast, right)), []);
 }
 
 #[test]
-fn waiting_for_everyone_is_flat_and_slow() {
+fn detects_waiting_for_all_followers() {
     let runs = runs(|_| {}, |drawn| LeaderAnswer::after(drawn.sorted_us[4] + 1_500));
     let found = found(&runs);
     assert_eq!(faults(&runs), [LeaderDefect::WaitsForAll]);
@@ -56,22 +56,22 @@ fn waiting_for_everyone_is_flat_and_slow() {
 }
 
 #[test]
-fn waiting_for_no_one_is_flat_and_fast() {
+fn detects_waiting_for_no_followers() {
     assert_eq!(faults(&runs(|_| {}, |_| LeaderAnswer::after(1_800))), [LeaderDefect::WaitsForNone]);
 }
 
 #[test]
-fn counting_the_leader_itself_as_an_acknowledgement_is_below_theory() {
+fn detects_a_leader_that_counts_itself() {
     let one_less =
         |drawn: &Drawn<'_>| LeaderAnswer::after(drawn.quorum.checked_sub(2).map_or(0, |i| drawn.sorted_us[i]) + 1_500);
     let runs = runs(|_| {}, one_less);
     assert_eq!(faults(&runs), [LeaderDefect::FewerThanW]);
     let sentence = &found(&runs)[0].sentence;
-    assert!(sentence.contains("the leader answers with fewer than W"), "{sentence}");
+    assert!(sentence.contains("the leader responds with fewer than W"), "{sentence}");
 }
 
 #[test]
-fn a_leader_that_never_waits_for_more_than_two_is_like_two() {
+fn detects_a_quorum_capped_at_two() {
     let capped = |drawn: &Drawn<'_>| LeaderAnswer::after(drawn.sorted_us[drawn.quorum.min(2) - 1] + 1_500);
     let runs = runs(|_| {}, capped);
     assert_eq!(faults(&runs), [LeaderDefect::FewerThanW]);
@@ -81,41 +81,41 @@ fn a_leader_that_never_waits_for_more_than_two_is_like_two() {
 }
 
 #[test]
-fn a_leader_that_is_merely_slow_is_not_accused_at_whatever_latency() {
-    // Its answers queue for a time of their own after the quorum, so that latency is flat in W and every follower has a write
-    // when it is acknowledged.
+fn a_slow_leader_is_not_a_false_positive() {
+    // Responses are delayed after the quorum is reached. Latency is therefore independent of W, and every follower has
+    // each write by the time it is acknowledged.
     for flat_ms in [1_000, 1_200, 2_000] {
         assert_eq!(found(&runs(|_| {}, |_| LeaderAnswer::after(flat_ms * 1_000))), [], "{flat_ms} ms");
     }
-    // It is short of something where writes are fast.
-    let short = |drawn: &Drawn<'_>| {
+    // The leader is saturated only at low W, where writes are fast.
+    let saturated = |drawn: &Drawn<'_>| {
         let missing_us = 500_000 - 1_000_000 * drawn.quorum.min(3) as u64 / 6;
         LeaderAnswer::after(drawn.sorted_us[drawn.quorum - 1] + missing_us)
     };
-    assert_eq!(found(&runs(|_| {}, short)), []);
+    assert_eq!(found(&runs(|_| {}, saturated)), []);
 }
 
 #[test]
-fn long_latencies_of_a_busy_machine_speak_of_no_leader() {
+fn cpu_saturation_is_not_a_false_positive() {
     let mut runs = runs(|_| {}, |drawn| LeaderAnswer::after(drawn.sorted_us[4] + 1_500));
     assert_eq!(faults(&runs), [LeaderDefect::WaitsForAll]);
     runs[2].manifest.load_cost = Some(LoadCost { cpu_us: TimeSpan::new(1), machine_busy: Some(0.84) });
     assert_eq!(found(&runs), []);
-    // It makes no write faster than its acknowledgements.
+    // CPU load cannot explain a write that completes before its acknowledgements arrive.
     let mut runs = self::runs(|_| {}, |_| LeaderAnswer::after(1_800));
     runs[2].manifest.load_cost = Some(LoadCost { cpu_us: TimeSpan::new(1), machine_busy: Some(1.0) });
     assert_eq!(faults(&runs), [LeaderDefect::WaitsForNone]);
 }
 
 #[test]
-fn copies_that_do_not_take_the_delays_of_the_experiment_are_no_hasty_leader() {
+fn shorter_than_configured_delays_are_not_a_false_positive() {
     let run =
         |quorum| (0..40).fold(RunBuilder::new(quorum), |run, write| run.write_with_delays(write, 2_000, &[900; 5]));
     let runs: Vec<RunData> = (1..=5).map(|quorum| run(quorum).build()).collect();
     assert_eq!(found(&runs), []);
 }
 
-/// Reaches only those followers whose copies arrive before the quorum's last.
+/// A leader that cancels outstanding replication once it reaches the quorum.
 fn cancelling(drawn: &Drawn<'_>) -> LeaderAnswer {
     let latency_us = drawn.sorted_us[drawn.quorum - 1];
     let late = (0..drawn.delays_us.len()).filter(|follower| drawn.delays_us[*follower] > latency_us);
@@ -123,7 +123,7 @@ fn cancelling(drawn: &Drawn<'_>) -> LeaderAnswer {
 }
 
 #[test]
-fn cancelling_at_the_quorum_leaves_out_n_less_w_of_n() {
+fn detects_cancellation_at_the_quorum() {
     let runs = runs(|_| {}, cancelling);
     assert_eq!(faults(&runs), [LeaderDefect::CancelsAtQuorum]);
     let readings = &found(&runs)[0].readings;
@@ -132,12 +132,12 @@ fn cancelling_at_the_quorum_leaves_out_n_less_w_of_n() {
 }
 
 #[test]
-fn cancelling_shows_in_missing_keys_where_there_is_no_trace() {
-    let once_a_key = |config: &mut Experiment| {
+fn detects_cancellation_from_missing_keys_without_a_trace() {
+    let once_per_key = |config: &mut Experiment| {
         config.workload.keys = 400.try_into().unwrap();
         config.workload.writes = 400.try_into().unwrap();
     };
-    let mut runs = runs(once_a_key, cancelling);
+    let mut runs = runs(once_per_key, cancelling);
     for run in &mut runs {
         run.replication.clear();
         run.arrivals.clear();
@@ -152,7 +152,7 @@ fn losses_that_do_not_depend_on_w_are_not_cancellation() {
 }
 
 #[test]
-fn without_an_injected_delay_or_a_latency_there_is_nothing_to_say() {
+fn reports_nothing_without_delays_or_acknowledged_writes() {
     let constant = |config: &mut Experiment| config.network.delay = uniform_ms(0, 0).unwrap();
     assert_eq!(faults(&runs(constant, |_| LeaderAnswer::after(700))), []);
     let mut failed = runs(|_| {}, right_leader);
@@ -164,7 +164,7 @@ fn without_an_injected_delay_or_a_latency_there_is_nothing_to_say() {
 }
 
 #[test]
-fn a_single_quorum_is_enough_for_what_does_not_compare() {
+fn some_defects_are_detected_from_a_single_quorum() {
     let run = RunBuilder::new(3).load(|_| LeaderAnswer::after(2_000)).build();
     assert_eq!(faults(&[run]), [LeaderDefect::WaitsForNone]);
     let run = RunBuilder::new(2).load(cancelling).build();
@@ -172,11 +172,11 @@ fn a_single_quorum_is_enough_for_what_does_not_compare() {
 }
 
 #[test]
-fn writes_that_met_a_fault_do_not_speak_of_the_leader() {
+fn ignores_writes_affected_by_a_fault() {
     use labctl_core::data::{FaultEvent, FaultRow};
     use labctl_core::model::NodeId;
-    // At W = 1 every write that meets the fault takes two seconds; at W = 5 none does.
-    let pinned = |run: &mut RunData| {
+    // At W = 1, every write affected by the fault takes two extra seconds. Other quorums are unaffected.
+    let add_fault = |run: &mut RunData| {
         let (begun_us, ended_us) = (1_000_000, 2_000_000);
         run.faults = [(FaultEvent::Pause, begun_us), (FaultEvent::Resume, ended_us)]
             .map(|(kind, at)| FaultRow {
@@ -199,7 +199,7 @@ fn writes_that_met_a_fault_do_not_speak_of_the_leader() {
     };
     let mut runs = runs(|_| {}, right_leader);
     let without = evidence(&runs);
-    runs.iter_mut().for_each(pinned);
+    runs.iter_mut().for_each(add_fault);
     assert_eq!(found(&runs), []);
     assert!(runs[0].writes.iter().any(|row| row.latency_us > TimeSpan::new(2_000_000)));
     assert!(evidence(&runs)[0].mean.unwrap().n < without[0].mean.unwrap().n);

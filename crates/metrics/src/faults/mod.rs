@@ -1,5 +1,4 @@
-//! What the faults of a run did: to the writes that met them, to the copies, and to what was
-//! left at the end.
+//! The effects of injected faults on writes, replication messages and the final state.
 
 use std::collections::BTreeMap;
 
@@ -16,21 +15,21 @@ use labctl_core::model::{Micros, NodeId, WriteId};
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 
-/// What the faults of one run did.
+/// The effects of one run's faults.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct FaultFigures {
     /// W.
     pub quorum: u32,
-    /// Each fault as it came about, in the order in which they began.
+    /// The faults, in order of start time.
     pub spells: Vec<Spell>,
-    /// Writes that were under way at any time of any of them, each counted once.
+    /// The number of writes in flight during at least one fault.
     pub met: u64,
-    /// Those among them that were not acknowledged.
+    /// The number of affected writes that were not acknowledged.
     pub missed: u64,
-    /// What became of the followers that came back, by follower.
+    /// The final state of each follower that recovered from a fault.
     pub returned: Vec<Returned>,
-    /// What the leader's death cost; `None` if it lived, or the system does not tell what arrived where.
+    /// The writes lost with the leader. `None` if the leader did not fail or the system has no trace.
     pub leader_loss: Option<LeaderLoss>,
 }
 
@@ -38,131 +37,126 @@ pub struct FaultFigures {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Spell {
-    /// Whom it met.
+    /// The affected node.
     pub node: NodeId,
     /// Its kind: `kill`, `stop`, `pause`, `partition`, `slow` or another.
     pub kind: FaultEvent,
-    /// How: the signal, from whom the node was cut off, or what was added.
+    /// The signal sent, the peers that the node was partitioned from, or the delay added.
     pub detail: Option<String>,
-    /// When it began to be brought about, in milliseconds from the run's start.
+    /// When the injection began, in milliseconds since the start of the run.
     pub begun_ms: f64,
-    /// When the node was back; absent where it never was.
+    /// When the node recovered. Absent for a permanent fault.
     pub ended_ms: Option<f64>,
-    /// The writes that were under way at any time of it.
+    /// The writes in flight during the fault.
     pub writes: Met,
-    /// Copies for the node that were sent, or begun and never sent, meanwhile and were lost.
-    /// Absent where the leader's trace is lost.
+    /// Replication messages to the node that were lost during the fault, including those never sent. Absent if the
+    /// leader's trace is missing.
     pub lost_copies: Option<LostCopies>,
 }
 
-/// How the writes ended that a fault met.
+/// The outcomes of the writes in flight during a fault.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Met {
-    /// With their quorum.
+    /// Writes that reached their quorum.
     pub ok: u64,
-    /// Without it.
+    /// Writes that did not reach their quorum.
     pub failed: u64,
-    /// Without an answer.
+    /// Writes without a response.
     pub unknown: u64,
-    /// How soon those that failed did, from the fault's beginning or their own start, whichever
-    /// was later.
+    /// The time to failure, measured from the start of the fault or of the write, whichever was later.
     pub failed_after: Option<Spread>,
-    /// How soon those that failed did once the copy that put the quorum out of reach had been
-    /// sent: at once where the refusal is certain, at the replication timeout where it is not.
+    /// The time to failure, measured from sending the message whose loss made the quorum unreachable. A refused message
+    /// fails immediately, while a dropped one fails at the replication timeout.
     pub failed_after_sent: Option<Spread>,
-    /// As `failed_after`, for those without an answer.
+    /// Like `failed_after`, for writes without a response.
     pub unknown_after: Option<Spread>,
 }
 
-/// Times in milliseconds.
+/// The minimum, median and maximum of a set of times, in milliseconds.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Spread {
-    /// The least.
     pub min_ms: f64,
     pub median_ms: f64,
-    /// The greatest.
     pub max_ms: f64,
 }
 
-/// Copies that did not get through, by what the leader saw of them.
+/// Lost replication messages, by the outcome that the leader recorded.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
 pub struct LostCopies {
-    /// Refused: the loss was certain at once.
+    /// Messages that failed immediately.
     pub failed: u64,
-    /// Unanswered until the replication timeout.
+    /// Messages that got no response before the replication timeout.
     pub timeout: u64,
 }
 
-/// A follower that was down, frozen, cut off or slow, and is no more.
+/// A follower that recovered from a fault.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Returned {
     pub follower: NodeId,
-    /// Its pairs at the end against the leader's; absent where either could not be asked, or
-    /// replications were still in flight.
+    /// The follower's final values compared with the leader's. Absent if either node was unreachable or replication had
+    /// not finished.
     pub pairs: Option<Counts>,
-    /// Pairs without a value, or that differ because the newest write was lost or erased: what it
-    /// never made good.
+    /// Keys that were never repaired: they are missing, or their newest write was lost or erased.
     pub missed: u64,
-    /// Pairs that differ because an older write arrived last, as may happen without any fault.
+    /// Keys that differ because writes arrived out of order, which can also happen without faults.
     pub overtaken: u64,
-    /// Whether it has made good all it missed; absent where its pairs are not known, or the trace
-    /// does not say why one of them differs.
+    /// Whether the follower recovered all missed writes. Absent if its final state or the cause of a mismatch is
+    /// unknown.
     pub caught_up: Option<bool>,
 }
 
 impl FaultFigures {
-    /// The figures of a run; `None` of one in which nothing was broken.
+    /// Returns `None` if no faults were injected.
     pub fn of(run: &RunData, consistency: &RunConsistency) -> Option<Self> {
-        let spells = spells(run);
-        let met: Vec<&WriteRow> = run.writes.iter().filter(|row| spells.iter().any(|span| span.meets(row))).collect();
+        let spells = fault_spans(run);
+        let met: Vec<&WriteRow> = run.writes.iter().filter(|row| spells.iter().any(|span| span.affects(row))).collect();
         let death = spells.iter().find(|span| span.row.node.is_leader() && span.row.kind.ends_the_node());
         let death = death.filter(|_| Need::Trace.is_met(run));
-        let is_back = |node: NodeId| spells.iter().any(|span| span.row.node == node && span.ended_us.is_some());
-        let returned = consistency.settled.followers.iter().filter(|follower| is_back(follower.follower));
+        let has_recovered = |node: NodeId| spells.iter().any(|span| span.row.node == node && span.ended_us.is_some());
+        let returned = consistency.settled.followers.iter().filter(|follower| has_recovered(follower.follower));
         (!spells.is_empty()).then(|| Self {
             quorum: run.manifest.quorum.get(),
             met: met.len() as u64,
             missed: met.iter().filter(|row| row.outcome != WriteOutcome::Ok).count() as u64,
-            returned: returned.map(|follower| Returned::of(run, follower, consistency)).collect(),
-            leader_loss: death.map(|death| LeaderLoss::of(run, death.row.begun_us)),
-            spells: spells.iter().map(|span| Spell::of(run, span)).collect(),
+            returned: returned.map(|follower| Returned::new(run, follower, consistency)).collect(),
+            leader_loss: death.map(|death| LeaderLoss::new(run, death.row.begun_us)),
+            spells: spells.iter().map(|span| Spell::new(run, span)).collect(),
         })
     }
 }
 
-/// Tells the writes that met no fault: all of them in a run without any.
+/// Returns a predicate that selects the writes not affected by any fault.
 pub(crate) fn undisturbed(run: &RunData) -> impl Fn(&WriteRow) -> bool {
-    let spells = spells(run);
-    move |row| !spells.iter().any(|span| span.meets(row))
+    let spells = fault_spans(run);
+    move |row| !spells.iter().any(|span| span.affects(row))
 }
 
-/// A fault's rows put together: what began it and what ended it. Times are microseconds.
+/// A fault's injection event and the time of its recovery.
 struct Span<'a> {
     row: &'a FaultRow,
     ended_us: Option<Micros>,
 }
 
 impl Span<'_> {
-    /// Whether any of these times, both ends among them, is within the fault.
+    /// Whether the closed interval overlaps the fault.
     fn overlaps(&self, from_us: Micros, to_us: Micros) -> bool {
         to_us >= self.row.begun_us && self.ended_us.is_none_or(|ended_us| from_us <= ended_us)
     }
 
-    /// Whether a write was under way at any time of the fault. In virtual time the answer that lets write 30 start, and the
-    /// fault that waits for that start, have the same microsecond: an acknowledged write that only touches the fault has not
-    /// met it.
-    fn meets(&self, row: &WriteRow) -> bool {
+    /// Whether a write was in flight during the fault. An acknowledged write that only touches the fault's boundary
+    /// does not count: in virtual time, a response can trigger a fault in the same microsecond.
+    fn affects(&self, row: &WriteRow) -> bool {
         let only_touches = row.end() == self.row.begun_us || Some(row.start_us) == self.ended_us;
         self.overlaps(row.start_us, row.end()) && !(row.outcome == WriteOutcome::Ok && only_touches)
     }
 }
 
-/// Pairs each beginning with the next end of its kind at its node.
-fn spells(run: &RunData) -> Vec<Span<'_>> {
+/// Pairs each fault with the next matching recovery event on the same node.
+fn fault_spans(run: &RunData) -> Vec<Span<'_>> {
     let rows = &run.faults;
     let end = |after: usize, node: NodeId, kind| {
         rows.iter().skip(after + 1).find(|row| row.node == node && row.kind == kind).map(|row| row.ended_us)
@@ -172,15 +166,14 @@ fn spells(run: &RunData) -> Vec<Span<'_>> {
 }
 
 impl Returned {
-    /// What a follower that came back holds at the end.
-    fn of(run: &RunData, follower: &FollowerConsistency, consistency: &RunConsistency) -> Self {
+    fn new(run: &RunData, follower: &FollowerConsistency, consistency: &RunConsistency) -> Self {
         let is_known = run.manifest.settled && consistency.settled.has_leader();
         let pairs = follower.counts.filter(|_| is_known);
         let own = consistency.settled.differing().filter(|cell| pairs.is_some() && cell.follower == follower.follower);
         let (mut missed, mut overtaken, mut unexplained) = (0, 0, 0);
         for cell in own {
             match (cell.state, cell.cause) {
-                // No older write leaves a key empty.
+                // Reordering cannot cause a missing key.
                 (CellState::Missing, _) | (_, Some(Cause::Lost { .. } | Cause::Erased { .. })) => missed += 1,
                 (_, Some(Cause::Overtaken { .. })) => overtaken += 1,
                 (_, Some(Cause::Lagging { .. } | Cause::Unknown) | None) => unexplained += 1,
@@ -195,40 +188,40 @@ impl Returned {
 }
 
 impl Spell {
-    fn of(run: &RunData, span: &Span<'_>) -> Self {
+    fn new(run: &RunData, span: &Span<'_>) -> Self {
         Self {
             node: span.row.node,
             kind: span.row.kind,
             detail: span.row.detail.clone(),
             begun_ms: span.row.begun_us.as_ms(),
             ended_ms: span.ended_us.map(Micros::as_ms),
-            writes: Met::of(run, span),
-            lost_copies: (!run.replication.is_empty()).then(|| LostCopies::of(run, span)),
+            writes: Met::new(run, span),
+            lost_copies: (!run.replication.is_empty()).then(|| LostCopies::new(run, span)),
         }
     }
 }
 
 impl Met {
-    fn of(run: &RunData, span: &Span<'_>) -> Self {
-        let met: Vec<&WriteRow> = run.writes.iter().filter(|row| span.meets(row)).collect();
+    fn new(run: &RunData, span: &Span<'_>) -> Self {
+        let met: Vec<&WriteRow> = run.writes.iter().filter(|row| span.affects(row)).collect();
         let with = |outcome| met.iter().filter(move |row| row.outcome == outcome);
         let after = |outcome| {
             let times = with(outcome).map(|row| row.end() - row.start_us.max(span.row.begun_us));
-            Spread::of(&times.collect::<Sample>())
+            Spread::new(&times.collect::<Sample>())
         };
         Self {
             ok: with(WriteOutcome::Ok).count() as u64,
             failed: with(WriteOutcome::Failed).count() as u64,
             unknown: with(WriteOutcome::Unknown).count() as u64,
             failed_after: after(WriteOutcome::Failed),
-            failed_after_sent: Spread::of(&failed_after_sent(run, with(WriteOutcome::Failed))),
+            failed_after_sent: Spread::new(&failed_after_sent(run, with(WriteOutcome::Failed))),
             unknown_after: after(WriteOutcome::Unknown),
         }
     }
 }
 
-/// From the sending of the copy that put each write's quorum out of reach to its refusal: with N
-/// followers and a quorum of W that is the (N - W + 1)-th of the copies that were lost.
+/// For each failed write, the time from sending the (N - W + 1)-th lost message to the failure. That message made the
+/// quorum unreachable.
 fn failed_after_sent<'a>(run: &RunData, failed: impl Iterator<Item = &'a &'a WriteRow>) -> Sample {
     let mut sent: BTreeMap<WriteId, Vec<Option<Micros>>> = BTreeMap::new();
     let is_lost =
@@ -239,56 +232,57 @@ fn failed_after_sent<'a>(run: &RunData, failed: impl Iterator<Item = &'a &'a Wri
     let (followers, quorum) = (run.manifest.config.followers.get(), run.manifest.quorum.get());
     let spare = followers.checked_sub(quorum);
     let after = |row: &WriteRow| {
-        // One that was never sent, its delay being longer than the timeout, has no such time.
-        let mut of_write: Vec<Micros> = sent.get(&row.write)?.iter().copied().collect::<Option<_>>()?;
-        of_write.sort_unstable();
-        Some(row.end() - *of_write.get(spare? as usize)?)
+        // A message whose delay exceeded the timeout was never sent and has no send time.
+        let mut send_times: Vec<Micros> = sent.get(&row.write)?.iter().copied().collect::<Option<_>>()?;
+        send_times.sort_unstable();
+        Some(row.end() - *send_times.get(spare? as usize)?)
     };
     failed.filter_map(|row| after(row)).collect()
 }
 
 impl Spread {
-    fn of(sample: &Sample) -> Option<Self> {
+    fn new(sample: &Sample) -> Option<Self> {
         Some(Self { min_ms: sample.min_ms()?, median_ms: sample.quantile_ms(0.5)?, max_ms: sample.max_ms()? })
     }
 }
 
 impl LostCopies {
-    /// Lost copies for the node, or for every follower where it is the leader, that were on
-    /// their way at any time of the fault.
-    fn of(run: &RunData, span: &Span<'_>) -> Self {
+    /// Counts the lost messages in transit to the node during the fault. A leader fault affects the messages to all
+    /// followers.
+    fn new(run: &RunData, span: &Span<'_>) -> Self {
         let started: BTreeMap<WriteId, Micros> = run.writes.iter().map(|row| (row.write, row.start_us)).collect();
         let limit_us = run.manifest.config.network.replication_timeout_s.span();
-        let meets = |row: &ReplicationRow| {
+        let affects = |row: &ReplicationRow| {
             let begun_us = started.get(&row.write).copied().unwrap_or_default();
             (span.row.node.is_leader() || span.row.node == row.follower)
                 && span.overlaps(row.sent_us.unwrap_or(begun_us), begun_us + limit_us)
         };
-        let count = |outcome| run.replication.iter().filter(meets).filter(|row| row.outcome == outcome).count() as u64;
+        let count =
+            |outcome| run.replication.iter().filter(affects).filter(|row| row.outcome == outcome).count() as u64;
         Self { failed: count(ReplicationOutcome::Failed), timeout: count(ReplicationOutcome::Timeout) }
     }
 }
 
-/// The planned steps that were never carried out because the load was over before their time, as
-/// in "kill f1 at 60s", in the order of the configuration.
+/// Describes the fault events that were skipped because the load ended first, e.g. "kill f1 at 60s". They are in
+/// configuration order.
 pub fn faults_left_out(run: &RunData) -> Vec<String> {
     let mut rows: Vec<(NodeId, FaultEvent)> = run.faults.iter().map(|row| (row.node, row.kind)).collect();
     let mut was_done = |node: NodeId, kind: FaultEvent| {
-        let place = rows.iter().position(|row| *row == (node, kind));
-        place.map(|place| rows.remove(place)).is_some()
+        let index = rows.iter().position(|row| *row == (node, kind));
+        index.map(|index| rows.remove(index)).is_some()
     };
-    let mut left_out = Vec::new();
+    let mut skipped = Vec::new();
     for fault in &run.manifest.config.faults {
         let (begin, end) = (fault.beginning().event, fault.ending().event);
         let has_begun = was_done(fault.node, begin);
         if !has_begun {
-            left_out.push(format!("{begin} {} at {}", fault.node, fault.at));
+            skipped.push(format!("{begin} {} at {}", fault.node, fault.at));
         }
         if let Some(until) = fault.until
             && !(has_begun && was_done(fault.node, end))
         {
-            left_out.push(format!("{end} {} at {until}", fault.node));
+            skipped.push(format!("{end} {} at {until}", fault.node));
         }
     }
-    left_out
+    skipped
 }

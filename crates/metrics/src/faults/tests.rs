@@ -3,7 +3,7 @@ use crate::fixture::RunBuilder;
 use crate::statistics::bounds::Bounds;
 use labctl_core::model::{NodeId, TimeSpan, Version, WriteId};
 
-/// Writes at 0, 10, 20 and 30 s, each answered after 40 ms, as quick to each of five followers.
+/// Writes at 0, 10, 20 and 30 s, each with a latency of 40 ms and equal delays to all five followers.
 fn run() -> RunData {
     (0..4).fold(RunBuilder::new(1), |run, write| run.write_with_delays(write, 40_000, &[20_000; 5])).build()
 }
@@ -31,7 +31,7 @@ fn without_faults_there_are_no_figures() {
 }
 
 #[test]
-fn a_fault_lasts_from_its_beginning_to_the_end_of_its_kind_at_its_node() {
+fn a_fault_lasts_until_its_matching_recovery_event() {
     let mut run = run();
     run.faults = vec![
         row(1, "f1", FaultEvent::Kill),
@@ -54,10 +54,10 @@ fn a_fault_lasts_from_its_beginning_to_the_end_of_its_kind_at_its_node() {
 }
 
 #[test]
-fn writes_are_met_while_they_are_under_way_and_fail_from_then_on() {
+fn counts_writes_in_flight_during_a_fault() {
     let mut run = run();
-    // Write 1 begins at 10 s, meets the fault 15 ms later and ends 25 ms after that; write 2 begins
-    // within it; write 3 comes after it.
+    // The fault begins 15 ms into write 1, which ends 25 ms later. Write 2 starts during the fault, and write 3 after
+    // it.
     run.faults = vec![row(10, "f5", FaultEvent::Kill), row(25, "f5", FaultEvent::Restart)];
     run.faults[0].begun_us += Micros::new(15_000);
     run.writes[1].outcome = WriteOutcome::Failed;
@@ -73,9 +73,8 @@ fn writes_are_met_while_they_are_under_way_and_fail_from_then_on() {
 }
 
 #[test]
-fn a_refusal_is_timed_from_the_copy_that_made_it_certain() {
-    // Of five followers two are lost to write 1, sent at 10.010 s and 10.030 s. The second leaves
-    // W = 4 out of reach.
+fn failure_is_timed_from_the_message_that_made_the_quorum_unreachable() {
+    // Two of write 1's five messages are lost, sent at 10.010 s and 10.030 s. The second loss makes W = 4 unreachable.
     let mut run = run();
     run.manifest.quorum = 4.try_into().unwrap();
     run.faults = vec![row(9, "f5", FaultEvent::Kill)];
@@ -97,7 +96,7 @@ fn a_refusal_is_timed_from_the_copy_that_made_it_certain() {
 }
 
 #[test]
-fn lost_copies_are_those_of_the_node_on_their_way_meanwhile() {
+fn counts_messages_lost_during_the_fault() {
     let mut run = run();
     run.faults = vec![row(9, "f5", FaultEvent::Pause), row(21, "f5", FaultEvent::Resume)];
     for lost in run
@@ -109,33 +108,33 @@ fn lost_copies_are_those_of_the_node_on_their_way_meanwhile() {
         lost.outcome =
             if lost.write == WriteId::new(2) { ReplicationOutcome::Failed } else { ReplicationOutcome::Timeout };
     }
-    // Of f5's four, write 0 was given up before the fault and write 3 came after it.
+    // Write 0 timed out before the fault and write 3 started after it, so only two of f5's messages count.
     assert_eq!(figures(&run).spells[0].lost_copies, Some(LostCopies { failed: 1, timeout: 1 }));
     run.replication.clear();
     assert_eq!(figures(&run).spells[0].lost_copies, None);
 }
 
 #[test]
-fn a_follower_that_came_back_is_judged_by_what_it_holds() {
+fn checks_the_final_state_of_a_recovered_follower() {
     let mut run = run();
     run.faults =
         vec![row(1, "f5", FaultEvent::Kill), row(2, "f5", FaultEvent::Restart), row(3, "f1", FaultEvent::Kill)];
-    let of = |run: &RunData| figures(run).returned;
-    assert_eq!(of(&run).len(), 1);
-    assert_eq!((of(&run)[0].follower, of(&run)[0].caught_up), (NodeId::Follower(4), Some(true)));
+    let recovered = |run: &RunData| figures(run).returned;
+    assert_eq!(recovered(&run).len(), 1);
+    assert_eq!((recovered(&run)[0].follower, recovered(&run)[0].caught_up), (NodeId::Follower(4), Some(true)));
     let held = run.settled.get_mut(&NodeId::Follower(4)).unwrap();
     held.store.remove("k1");
-    let returned = of(&run).remove(0);
+    let returned = recovered(&run).remove(0);
     assert_eq!(returned.caught_up, Some(false));
     assert_eq!(returned.pairs.map(|pairs| (pairs.matching, pairs.missing)), Some((3, 1)));
     assert_eq!((returned.missed, returned.overtaken), (1, 0));
     run.manifest.settled = false;
-    assert_eq!(of(&run)[0].caught_up, None);
+    assert_eq!(recovered(&run)[0].caught_up, None);
 }
 
 #[test]
-fn what_an_older_write_overtook_does_not_count_against_catching_up() {
-    // Write 1 and, sent later but sooner there, write 11 of the same key.
+fn reordering_does_not_count_as_failure_to_catch_up() {
+    // Write 11 has the same key as write 1. It is sent later but reaches f5 first.
     let mut run = RunBuilder::new(1)
         .write_with_delays(1, 40_000, &[20_000, 20_000, 20_000, 20_000, 200_000_000])
         .write_with_delays(11, 40_000, &[20_000; 5])
@@ -144,7 +143,7 @@ fn what_an_older_write_overtook_does_not_count_against_catching_up() {
     let returned = figures(&run).returned.remove(0);
     assert_eq!((returned.pairs.map(Counts::differing), returned.overtaken, returned.missed), (Some(1), 1, 0));
     assert_eq!(returned.caught_up, Some(true));
-    // Nor is anything concluded where the trace does not say why.
+    // Without a trace, the cause is unknown and the result is inconclusive.
     run.arrivals.clear();
     run.replication.clear();
     assert_eq!(figures(&run).returned[0].caught_up, None);
@@ -159,12 +158,12 @@ fn a_write_that_meets_two_faults_is_counted_once() {
 }
 
 #[test]
-fn the_leader_takes_with_it_what_no_survivor_holds() {
+fn a_leader_failure_loses_writes_that_no_survivor_holds() {
     let mut run = run();
     run.faults = vec![row(25, "leader", FaultEvent::Kill)];
     run.settled.remove(&NodeId::Leader);
     run.replication.clear();
-    // Version 2 got nowhere, version 3 to f3 alone; write 3 has no answer, but was stored.
+    // Version 2 reached no follower, and version 3 reached only f3. Write 3 got no response but was stored.
     run.arrivals.edit().retain(|row| {
         row.version != Version::new(2) && (row.version != Version::new(3) || row.follower == NodeId::Follower(2))
     });
@@ -174,7 +173,7 @@ fn the_leader_takes_with_it_what_no_survivor_holds() {
     assert_eq!((loss.acknowledged, loss.survivors.len(), loss.turned_up), (3, 5, 1));
     let lost = |loss: &LeaderLoss| loss.lost.iter().map(|lost| (lost.write.get(), lost.arrived)).collect::<Vec<_>>();
     assert_eq!((lost(&loss), loss.union), (vec![(1, 0)], Bounds::exactly(1)));
-    // All have received the newest write, which has no answer; the first of them lacks two others.
+    // Every follower has the newest write, so f1 is promoted. It lacks two other writes.
     assert_eq!((loss.most_advanced, loss.random), (Bounds::exactly(2.0), Bounds::exactly(9.0 / 5.0)));
     // An older write of the key replaces it on f3.
     run.writes[0].key = "k2".into();
@@ -182,7 +181,7 @@ fn the_leader_takes_with_it_what_no_survivor_holds() {
         (row.key, row.at_us) = ("k2".into(), Micros::new(29_000_000));
     }
     assert_eq!(lost(&figures(&run).leader_loss.unwrap()), [(1, 0), (2, 1)]);
-    // Dead itself, f3 takes nothing over, and what it had received is not known.
+    // Once f3 has crashed too, it cannot be promoted and its trace is lost.
     run.faults.push(row(26, "f3", FaultEvent::Kill));
     run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(2));
     let loss = figures(&run).leader_loss.unwrap();
@@ -190,19 +189,19 @@ fn the_leader_takes_with_it_what_no_survivor_holds() {
 }
 
 #[test]
-fn an_acknowledged_write_that_only_touches_a_fault_has_not_met_it() {
+fn an_acknowledged_write_adjacent_to_a_fault_is_unaffected() {
     // Write 1 ends as the fault begins, and write 2 begins as it ends.
     let mut run = run();
     let (begun_us, ended_us) = (run.writes[1].end(), run.writes[2].start_us);
     run.faults = vec![row(10, "f5", FaultEvent::Kill), row(20, "f5", FaultEvent::Restart)];
     (run.faults[0].begun_us, run.faults[1].ended_us) = (begun_us, ended_us);
     assert_eq!(figures(&run).met, 0);
-    // The fault is why it was cut off.
+    // An unacknowledged write is assumed to have been interrupted by the fault.
     run.writes[1].outcome = WriteOutcome::Unknown;
     assert_eq!((figures(&run).met, figures(&run).missed), (1, 1));
 }
 
-fn left_out(done: &[(&str, FaultEvent)]) -> Vec<String> {
+fn skipped(done: &[(&str, FaultEvent)]) -> Vec<String> {
     let mut run = RunBuilder::new(1).build();
     run.manifest.config.faults = [
         r#"{"at":4,"node":"f1","kind":"kill","until":8}"#,
@@ -222,9 +221,9 @@ fn left_out(done: &[(&str, FaultEvent)]) -> Vec<String> {
 }
 
 #[test]
-fn what_was_not_done_is_named_beginning_or_end() {
+fn lists_skipped_faults_and_recoveries() {
     use FaultEvent::{Heal, Kill, Partition, Restart};
-    assert!(left_out(&[("f1", Kill), ("f2", Partition), ("f1", Restart), ("f2", Heal)]).is_empty());
-    assert_eq!(left_out(&[("f1", Kill), ("f2", Partition), ("f2", Heal)]), ["restart f1 at write 8"]);
-    assert_eq!(left_out(&[("f1", Kill), ("f1", Restart)]), ["partition f2 at 60s", "heal f2 at 61s"]);
+    assert!(skipped(&[("f1", Kill), ("f2", Partition), ("f1", Restart), ("f2", Heal)]).is_empty());
+    assert_eq!(skipped(&[("f1", Kill), ("f2", Partition), ("f2", Heal)]), ["restart f1 at write 8"]);
+    assert_eq!(skipped(&[("f1", Kill), ("f1", Restart)]), ["partition f2 at 60s", "heal f2 at 61s"]);
 }

@@ -1,4 +1,4 @@
-//! The latency of a run's writes, beside what theory predicts.
+//! Measured and predicted write latency.
 
 use serde::Serialize;
 
@@ -9,28 +9,28 @@ use crate::statistics::descriptive::{Dependence, Mean, Quantile, Sample, Series}
 use labctl_core::data::{RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, TimeSpan};
 
-/// Latency at one quorum. Only acknowledged writes have one; the others are counted.
+/// Latency at one quorum. The statistics cover acknowledged writes, and other writes are only counted.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Latency {
     /// W.
     pub quorum: u32,
-    /// Acknowledged writes: what the figures are made from.
+    /// The sample size: the number of acknowledged writes.
     pub n: u64,
     /// Writes that missed their quorum.
     pub failed: u64,
-    /// Writes without an answer.
+    /// Writes without a response.
     pub unknown: u64,
-    /// Writes whose answer a fault cut off while they were under way. Where there are any, the
-    /// slow writes are missing among those acknowledged, and the figures are withheld.
+    /// Writes that a fault interrupted in flight. If there are any, the sample is biased towards fast writes and its
+    /// statistics are not reported.
     pub cut_off: u64,
-    /// The least that the mean may be then: each write that was cut off counts as long as it had
-    /// waited. `None` where nothing was cut off.
+    /// A lower bound on the mean, which counts each interrupted write with the time it had waited. `None` if no write
+    /// was interrupted.
     pub mean_at_least_ms: Option<f64>,
-    /// Writes that met a fault and were not acknowledged. Where there are any, the figures are of
-    /// the writes that the faults spared, not of a random part of all.
+    /// Unacknowledged writes that overlapped a fault. If there are any, the acknowledged writes are not a random
+    /// sample.
     pub missed_in_fault: u64,
-    /// Whether latencies of neighbouring writes depend on each other.
+    /// The autocorrelation of the latencies.
     pub dependence: Dependence,
     pub mean: Option<Mean>,
     pub median: Option<Quantile>,
@@ -42,7 +42,7 @@ pub struct Latency {
     pub min_ms: Option<f64>,
     /// The slowest write, in milliseconds.
     pub max_ms: Option<f64>,
-    /// The same figures by theory, for software that takes no time.
+    /// The predicted statistics, assuming no overhead.
     pub predicted: Option<PredictedFigures>,
     /// Why there is no prediction.
     pub not_predicted: Option<NotPredicted>,
@@ -52,17 +52,16 @@ pub struct Latency {
 }
 
 impl Latency {
-    /// The figures of one run.
     pub fn of(run: &RunData) -> Self {
         let count = |outcome| run.writes.iter().filter(|write| write.outcome == outcome).count() as u64;
         let series = latency_series(run, |_| true);
         let sample = series.sample();
-        let prediction = with_actual_delays(run).and_then(|met| Prediction::new(&met, awaited(run)));
+        let prediction = with_actual_delays(run).and_then(|actual| Prediction::new(&actual, awaited(run)));
         let missed = run.writes.iter().filter(|row| row.outcome != WriteOutcome::Ok);
         let is_undisturbed = undisturbed(run);
         let cut_off = cut_off_us(run);
-        let is_whole = cut_off.is_empty();
-        let quantile = |p| series.quantile(p).filter(|_| is_whole);
+        let is_complete = cut_off.is_empty();
+        let quantile = |p| series.quantile(p).filter(|_| is_complete);
         Self {
             quorum: run.manifest.quorum.get(),
             n: sample.len() as u64,
@@ -70,14 +69,14 @@ impl Latency {
             unknown: count(WriteOutcome::Unknown),
             cut_off: cut_off.len() as u64,
             missed_in_fault: missed.filter(|row| !is_undisturbed(row)).count() as u64,
-            mean_at_least_ms: (!is_whole).then(|| mean_at_least_ms(sample, &cut_off)).flatten(),
+            mean_at_least_ms: (!is_complete).then(|| mean_at_least_ms(sample, &cut_off)).flatten(),
             dependence: series.dependence(),
-            mean: series.mean().filter(|_| is_whole),
+            mean: series.mean().filter(|_| is_complete),
             median: quantile(0.5),
             p95: quantile(0.95),
             p99: quantile(0.99),
             min_ms: sample.min_ms(),
-            max_ms: sample.max_ms().filter(|_| is_whole),
+            max_ms: sample.max_ms().filter(|_| is_complete),
             predicted: prediction.as_ref().ok().map(Prediction::figures),
             not_predicted: prediction.as_ref().err().copied(),
             prediction,
@@ -85,18 +84,16 @@ impl Latency {
     }
 }
 
-/// The latencies of those acknowledged writes that `is_meant` picks, in the order in which the
-/// writes started.
-pub(crate) fn latency_series(run: &RunData, is_meant: impl Fn(&WriteRow) -> bool) -> Series {
-    let ok = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok && is_meant(row));
+/// The latencies of the acknowledged writes that `include` selects, in start order.
+pub(crate) fn latency_series(run: &RunData, include: impl Fn(&WriteRow) -> bool) -> Series {
+    let ok = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok && include(row));
     let mut rows: Vec<&WriteRow> = ok.collect();
     rows.sort_by_key(|row| (row.start_us, row.write));
     let latencies: Vec<Micros> = rows.iter().map(|row| row.latency_us.into()).collect();
     Series::new(&latencies, are_writes_dependent(run))
 }
 
-/// How long each write had waited, in microseconds, when a fault began while it was under way
-/// and it was then not acknowledged.
+/// For each write that a fault interrupted, the time it had been in flight when the fault began.
 pub(crate) fn cut_off_us(run: &RunData) -> Vec<TimeSpan> {
     let begun_us: Vec<Micros> =
         run.faults.iter().filter(|row| row.kind.ended_by().is_some()).map(|row| row.begun_us).collect();
@@ -107,7 +104,7 @@ pub(crate) fn cut_off_us(run: &RunData) -> Vec<TimeSpan> {
     run.writes.iter().filter(|row| row.outcome != WriteOutcome::Ok).filter_map(waited_us).collect()
 }
 
-/// The mean over acknowledged writes and those cut off, which would have taken longer still.
+/// A lower bound on the mean, since the interrupted writes would have taken longer.
 fn mean_at_least_ms(acknowledged: &Sample, cut_off_us: &[TimeSpan]) -> Option<f64> {
     let n = acknowledged.len() as f64;
     let waited_ms: f64 = cut_off_us.iter().map(|us| us.as_ms()).sum();
@@ -146,10 +143,10 @@ mod tests {
     }
 
     #[test]
-    fn figures_that_lack_the_writes_a_fault_cut_off_are_withheld_and_bounded() {
+    fn interrupted_writes_replace_the_statistics_with_a_lower_bound() {
         let mut run =
             (0..3).fold(RunBuilder::new(1), |run, i| run.write_with_delays(i, 10_000 * (i + 1), &[1; 5])).build();
-        // The third starts at 2 us and has waited 20 ms when the leader dies.
+        // The third write has been in flight for 20 ms when the leader is killed.
         run.writes[2].outcome = WriteOutcome::Unknown;
         let start_us = run.writes[2].start_us;
         run.faults = vec![fault(start_us + TimeSpan::new(20_000), LEADER, FaultEvent::Kill)];
@@ -170,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_that_is_slow_all_along_is_part_of_the_prediction() {
+    fn the_prediction_includes_a_permanently_slow_follower() {
         let slow = Fault {
             at: Trigger::Write(0),
             node: NodeId::Follower(2),
@@ -179,7 +176,7 @@ mod tests {
         };
         let mut run = RunBuilder::new(4).configure(|config| config.faults = vec![slow.clone()]).build();
         run.faults = vec![fault(Micros::new(-5), "f3", FaultEvent::Slow)];
-        // Without f3 the slowest of the other four is waited for: 1000 * 4 / 5 ms.
+        // f3 is always last, so the write waits for the slowest of the other four: 1000 * 4 / 5 ms.
         let predicted = Latency::of(&run).predicted.unwrap();
         assert!((predicted.mean_ms - 800.0).abs() < 5.0 && predicted.simulated.is_some(), "{predicted:?}");
         run.faults[0].kind = FaultEvent::Partition;
@@ -188,28 +185,28 @@ mod tests {
     }
 
     #[test]
-    fn writes_that_a_fault_took_are_counted_beside_those_it_spared() {
+    fn counts_failures_during_a_fault() {
         let mut run = (0..4).fold(RunBuilder::new(1), |run, i| run.write_with_delays(i * 100, 10_000, &[1; 5])).build();
         run.writes[1].outcome = WriteOutcome::Failed;
         run.writes[2].outcome = WriteOutcome::Failed;
         let start_us = run.writes[2].start_us;
         run.faults = vec![fault(start_us - TimeSpan::new(50), "f5", FaultEvent::Kill)];
-        // The one that failed before the fault is no work of its.
+        // The write that failed before the fault is not attributed to it.
         assert_eq!(Latency::of(&run).missed_in_fault, 1);
     }
 
     #[test]
-    fn a_system_that_waits_for_no_follower_is_predicted_as_at_w_nought() {
+    fn a_system_that_ignores_the_quorum_is_predicted_as_w_zero() {
         let ordered = |config: &mut Experiment| config.network.link = Some(LinkOrder::Ordered);
         let builder = RunBuilder::new(3).delay_ms(20, 20).configure(ordered);
         let mut run = without_trace(builder.write_with_delays(0, 5_700, &[20_000; 5]).build());
-        assert_eq!(Latency::of(&run).predicted.map(|of| of.mean_ms), Some(20.0));
+        assert_eq!(Latency::of(&run).predicted.map(|predicted| predicted.mean_ms), Some(20.0));
         run.manifest.system.as_mut().unwrap().capabilities.ignores_quorum = true;
-        assert_eq!(Latency::of(&run).predicted.map(|of| of.mean_ms), Some(0.0));
+        assert_eq!(Latency::of(&run).predicted.map(|predicted| predicted.mean_ms), Some(0.0));
     }
 
     #[test]
-    fn no_prediction_comes_with_its_reason() {
+    fn a_missing_prediction_has_a_reason() {
         let latency = Latency::of(&RunBuilder::new(6).build());
         assert_eq!((latency.n, latency.mean, latency.predicted), (0, None, None));
         assert_eq!(latency.not_predicted, Some(NotPredicted::QuorumBeyondFollowers));

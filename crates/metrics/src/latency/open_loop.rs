@@ -1,4 +1,4 @@
-//! Whether the writes of an open loop started when they were to, and how many were in flight.
+//! Schedule adherence and concurrency of open-loop workloads.
 
 use serde::Serialize;
 
@@ -7,44 +7,44 @@ use labctl_core::config::Pacing;
 use labctl_core::data::{RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, TimeSpan};
 
-/// How writes of an open loop started.
+/// How closely an open-loop workload kept to its schedule.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct OpenLoop {
-    /// How many writes were to start in a second.
+    /// The target rate in writes per second.
     pub rate_per_s: u32,
-    /// How much later than intended a write was sent, in milliseconds: the median.
+    /// The median delay between a write's scheduled and actual start, in milliseconds.
     pub late_p50_ms: f64,
-    /// The 99th percentile of that.
+    /// The 99th percentile of the start delay.
     pub late_p99_ms: f64,
-    /// The greatest.
+    /// The maximum start delay.
     pub late_max_ms: f64,
     /// Writes that were sent more than [`LATE_MS`] later than intended.
     pub late: u64,
-    /// Those of them that found as many in flight as `concurrency` allows.
+    /// Late writes that were blocked by the `concurrency` limit.
     pub held_up: u64,
-    /// Whether one write in a hundred or more was late: then latencies tell of the client as well.
+    /// Whether at least 1% of the writes were late, in which case the latencies partly reflect the client.
     pub is_late: bool,
 }
 
-/// Milliseconds from which on a write of an open loop counts as sent too late.
+/// The start delay, in milliseconds, above which a write counts as late.
 pub const LATE_MS: u32 = 5;
 
-/// The share of late writes from which on a run tells of its client.
+/// The fraction of late writes at which the client is considered to affect the results.
 const LATE_SHARE: f64 = 0.01;
 
 impl OpenLoop {
-    /// `None` of a closed loop.
-    pub(crate) fn of(run: &RunData) -> Option<Self> {
+    /// Returns `None` for a closed-loop workload.
+    pub(crate) fn new(run: &RunData) -> Option<Self> {
         let rate = run.manifest.config.workload.rate_per_s.filter(|_| is_open(run))?;
         let late_by: Sample = run.writes.iter().map(WriteRow::late_by).collect();
         let is_late = |row: &&WriteRow| row.late_by() > TimeSpan::from(LATE_MS * 1_000);
         let late: Vec<&WriteRow> = run.writes.iter().filter(is_late).collect();
         let (sent, ended) = sent_and_ended(run);
         let allowed = run.manifest.config.workload.concurrency.get() as usize;
-        let found =
+        let in_flight_at =
             |at: Micros| sent.partition_point(|us| *us < at) - ended.partition_point(|us| *us <= at).min(sent.len());
-        let held_up = late.iter().filter(|row| found(row.start_us) >= allowed).count();
+        let held_up = late.iter().filter(|row| in_flight_at(row.start_us) >= allowed).count();
         Some(Self {
             rate_per_s: rate.get(),
             late_p50_ms: late_by.quantile_ms(0.5)?,
@@ -56,7 +56,7 @@ impl OpenLoop {
         })
     }
 
-    /// Whether too many writes had to wait for others to end for latency to be that of single writes.
+    /// Whether the concurrency limit blocked enough writes to distort the latencies.
     pub(crate) fn is_held_up(&self, writes: usize) -> bool {
         self.held_up as f64 >= LATE_SHARE * writes as f64 && self.held_up > 0
     }
@@ -75,27 +75,26 @@ fn is_open(run: &RunData) -> bool {
     run.manifest.config.workload.pacing == Pacing::Open
 }
 
-/// Most writes of a run that were under way together: by the plan of a closed loop, which keeps as many in flight, and as
-/// it came about in an open one.
-pub(crate) fn at_once(run: &RunData) -> u32 {
+/// The configured concurrency of a closed loop, or the observed peak of an open loop.
+pub(crate) fn peak_concurrency(run: &RunData) -> u32 {
     if !is_open(run) {
         return run.manifest.config.workload.concurrency.get();
     }
     let (sent, ended) = sent_and_ended(run);
     let mut ended = ended.into_iter().peekable();
-    let (mut under_way, mut most) = (0, 1);
+    let (mut in_flight, mut peak) = (0, 1);
     for at_us in sent {
-        under_way += 1;
-        while under_way > 0 && ended.next_if(|us| *us <= at_us).is_some() {
-            under_way -= 1;
+        in_flight += 1;
+        while in_flight > 0 && ended.next_if(|us| *us <= at_us).is_some() {
+            in_flight -= 1;
         }
-        most = most.max(under_way);
+        peak = peak.max(in_flight);
     }
-    most
+    peak
 }
 
-/// Whether the acknowledged writes of the second half of an open loop took at least twice as long as those of the first, by
-/// their medians: as in a queue that grows, because more comes in than is served.
+/// Whether median latency at least doubled from the first half of the run to the second, which indicates a growing
+/// queue.
 pub(crate) fn has_growing_latency(run: &RunData) -> bool {
     let mut ok: Vec<&WriteRow> = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok).collect();
     ok.sort_by_key(|row| (row.start_us, row.write));
@@ -110,7 +109,7 @@ pub(crate) mod tests {
     use super::*;
     use crate::fixture::{RunBuilder, right_leader};
 
-    /// A run of an open loop, ten writes a second: how late each write is sent, and how long it takes from then on.
+    /// An open-loop run at ten writes per second, given each write's start delay and service time.
     pub(crate) fn open(late_and_taken_ms: &[(u64, u64)], concurrency: i64) -> RunData {
         let write = |run: RunBuilder, (write, (late, taken)): (u64, &(u64, u64))| {
             run.write_with_delays(write, (late + taken) * 1_000, &[taken * 1_000; 5])
@@ -131,22 +130,22 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn writes_of_an_open_loop_are_counted_while_they_are_in_flight() {
+    fn measures_peak_concurrency() {
         // 250 ms each, one every 100 ms: the third begins before the first ends.
-        assert_eq!(at_once(&open(&[(0, 250); 10], 1_000)), 3);
-        assert_eq!(at_once(&open(&[(0, 50); 10], 1_000)), 1);
+        assert_eq!(peak_concurrency(&open(&[(0, 250); 10], 1_000)), 3);
+        assert_eq!(peak_concurrency(&open(&[(0, 50); 10], 1_000)), 1);
     }
 
     #[test]
-    fn a_late_write_is_held_up_if_no_more_were_allowed_in_flight() {
-        let of = |late: &[(u64, u64)], concurrency| OpenLoop::of(&open(late, concurrency)).unwrap();
-        let punctual = of(&[(0, 50); 10], 1_000);
+    fn counts_writes_blocked_by_the_concurrency_limit() {
+        let analyze = |late: &[(u64, u64)], concurrency| OpenLoop::new(&open(late, concurrency)).unwrap();
+        let punctual = analyze(&[(0, 50); 10], 1_000);
         assert_eq!((punctual.late, punctual.held_up, punctual.is_late, punctual.late_max_ms), (0, 0, false, 0.0));
-        // The second waits for the first; the fourth is late by itself.
+        // The second write is blocked by the first. The fourth is late without being blocked.
         let late = [(0, 150), (50, 20), (0, 20), (6, 20)];
-        let measured = of(&late, 1);
+        let measured = analyze(&late, 1);
         assert_eq!((measured.late, measured.held_up, measured.is_late, measured.late_max_ms), (2, 1, true, 50.0));
-        assert!(measured.is_held_up(4) && !of(&late, 2).is_held_up(4));
-        assert_eq!(OpenLoop::of(&RunBuilder::new(1).load(right_leader).build()), None);
+        assert!(measured.is_held_up(4) && !analyze(&late, 2).is_held_up(4));
+        assert_eq!(OpenLoop::new(&RunBuilder::new(1).load(right_leader).build()), None);
     }
 }

@@ -1,4 +1,4 @@
-//! One write's life: from the client's request to the last follower.
+//! The timeline of one write, from the client's request to its arrival at the last follower.
 
 use serde::Serialize;
 
@@ -6,40 +6,40 @@ use crate::copies::{Account, Arrival, Copies};
 use labctl_core::data::{ArrivalRow, ReplicationOutcome, ReplicationRow, RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, NodeId, Version, WriteId};
 
-/// Which write of a run.
+/// The criterion for choosing an example write.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Exemplar {
-    /// The acknowledged write of median latency, the lower of two.
+    /// The acknowledged write with the median latency. With an even count, the lower median is used.
     Median,
     /// The slowest acknowledged write.
     Worst,
 }
 
-/// The life of one write. Times are milliseconds from its client's request.
+/// The timeline of one write. Times are milliseconds since the client's request.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct WriteLife {
     /// W.
     pub quorum: u32,
-    /// Why this write.
+    /// The reason that this write was chosen.
     pub exemplar: Exemplar,
-    /// Its number in the plan.
+    /// The write's index in the workload.
     pub write: WriteId,
     /// The key written.
     pub key: String,
-    /// The leader's number, where it is known.
+    /// The version assigned by the leader, if known.
     pub version: Option<Version>,
-    /// When the client had its answer.
+    /// When the client received the response.
     pub latency_ms: f64,
-    /// When the leader had the W-th acknowledgement, by its trace; `None` at W = 0.
+    /// When the leader received the W-th acknowledgement, according to its trace. `None` at W = 0.
     pub quorum_ms: Option<f64>,
-    /// Its way to each follower, by index.
+    /// The replication to each follower, in index order.
     pub followers: Vec<FollowerLeg>,
 }
 
-/// A write's way to one follower. Times are milliseconds from its client's request.
+/// The replication of a write to one follower. Times are milliseconds since the client's request.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct FollowerLeg {
@@ -48,13 +48,13 @@ pub struct FollowerLeg {
     pub delay_ms: Option<f64>,
     /// When the leader sent it, after the delay.
     pub sent_ms: Option<f64>,
-    /// When the follower had it, if that is known; an acknowledgement alone does not tell.
+    /// When the write arrived, if the exact time is known.
     pub arrived_ms: Option<f64>,
-    /// Whether the follower took it up, or kept something newer.
+    /// Whether the follower applied the write rather than keeping a newer one.
     pub applied: Option<bool>,
-    /// When the leader had the acknowledgement.
+    /// When the leader received the acknowledgement.
     pub acked_ms: Option<f64>,
-    /// How the replication ended; `None` where the trace does not say.
+    /// The outcome of the replication, if it was traced.
     #[cfg_attr(feature = "schema", schemars(schema_with = "labctl_core::model::schema::maybe_outcome"))]
     pub outcome: Option<ReplicationOutcome>,
     /// 1 for the first follower to acknowledge, 2 for the second, and so on.
@@ -63,8 +63,8 @@ pub struct FollowerLeg {
     pub in_quorum: bool,
 }
 
-/// The lives of a run's median and worst acknowledged writes, or nothing if no write was
-/// acknowledged. Of equally slow writes it is the earliest.
+/// The timelines of a run's median and slowest acknowledged writes. A tie for slowest goes to the earliest write. Empty
+/// if no write was acknowledged.
 pub fn write_lives(account: &Account<'_>) -> Vec<WriteLife> {
     let (run, copies) = (account.run, account.copies());
     let mut ok: Vec<&WriteRow> = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok).collect();
@@ -73,25 +73,25 @@ pub fn write_lives(account: &Account<'_>) -> Vec<WriteLife> {
     let slowest = ok.last().map(|row| row.latency_us);
     let worst = ok.iter().find(|row| Some(row.latency_us) == slowest);
     let exemplars = [(Exemplar::Median, median), (Exemplar::Worst, worst)];
-    exemplars.into_iter().filter_map(|(exemplar, row)| Some(life(run, copies, exemplar, row?))).collect()
+    exemplars.into_iter().filter_map(|(exemplar, row)| Some(timeline(run, copies, exemplar, row?))).collect()
 }
 
-fn life(run: &RunData, copies: &Copies<'_>, exemplar: Exemplar, row: &WriteRow) -> WriteLife {
+fn timeline(run: &RunData, copies: &Copies<'_>, exemplar: Exemplar, row: &WriteRow) -> WriteLife {
     let replications: Vec<ReplicationRow> = run.replication.iter().filter(|leg| leg.write == row.write).collect();
-    let account = copies.writes.iter().find(|write| write.row.write == row.write);
-    let version = account.and_then(|write| write.version);
+    let replicated = copies.writes.iter().find(|write| write.row.write == row.write);
+    let version = replicated.and_then(|write| write.version);
     let quorum = run.manifest.quorum.get();
     let start_us = row.start_us;
     let mut acks_us: Vec<(Micros, NodeId)> =
         replications.iter().filter_map(|leg| Some((leg.acked_us?, leg.follower))).collect();
     acks_us.sort_unstable();
     let rank = |follower: NodeId| {
-        let place = acks_us.iter().position(|(_, of)| *of == follower)?;
+        let place = acks_us.iter().position(|(_, node)| *node == follower)?;
         u32::try_from(place + 1).ok()
     };
     let leg = |(index, follower): (usize, NodeId)| {
         let sent = replications.iter().find(|leg| leg.follower == follower);
-        let arrival = account.and_then(|write| write.arrivals().nth(index)).unwrap_or(Arrival::NEVER);
+        let arrival = replicated.and_then(|write| write.arrivals().nth(index)).unwrap_or(Arrival::NEVER);
         let exact_us = arrival.earliest_us.filter(|_| arrival.is_exact());
         let is_estimated = run.manifest.clocks.contains_key(&follower);
         let is_arrival = |row: &ArrivalRow| {
@@ -139,18 +139,22 @@ mod tests {
     }
 
     #[test]
-    fn the_median_and_the_worst_write_are_told() {
-        let lives = write_lives(&Account::of(&run(3)));
-        let told: Vec<_> = lives.iter().map(|life| (life.exemplar, life.write.get(), life.latency_ms)).collect();
-        assert_eq!(told, [(Exemplar::Median, 0, 35.0), (Exemplar::Worst, 2, 45.0)]);
-        assert_eq!((lives[1].key.as_str(), lives[1].version, lives[1].quorum), ("k2", Some(Version::new(3)), 3));
+    fn selects_the_median_and_the_slowest_write() {
+        let timelines = write_lives(&Account::of(&run(3)));
+        let selected: Vec<_> =
+            timelines.iter().map(|timeline| (timeline.exemplar, timeline.write.get(), timeline.latency_ms)).collect();
+        assert_eq!(selected, [(Exemplar::Median, 0, 35.0), (Exemplar::Worst, 2, 45.0)]);
+        assert_eq!(
+            (timelines[1].key.as_str(), timelines[1].version, timelines[1].quorum),
+            ("k2", Some(Version::new(3)), 3)
+        );
     }
 
     #[test]
     fn acknowledgements_are_ranked_and_the_first_w_make_the_quorum() {
-        let life = &write_lives(&Account::of(&run(3)))[1];
-        assert_eq!(life.quorum_ms, Some(30.0));
-        let legs: Vec<_> = life.followers.iter().map(|leg| (leg.follower, leg.ack_rank, leg.in_quorum)).collect();
+        let timeline = &write_lives(&Account::of(&run(3)))[1];
+        assert_eq!(timeline.quorum_ms, Some(30.0));
+        let legs: Vec<_> = timeline.followers.iter().map(|leg| (leg.follower, leg.ack_rank, leg.in_quorum)).collect();
         let expected = [
             (NodeId::Follower(0), Some(5), false),
             (NodeId::Follower(1), Some(1), true),
@@ -159,7 +163,7 @@ mod tests {
             (NodeId::Follower(4), Some(3), true),
         ];
         assert_eq!(legs, expected);
-        let f1 = &life.followers[0];
+        let f1 = &timeline.followers[0];
         assert_eq!(
             (f1.delay_ms, f1.sent_ms, f1.arrived_ms, f1.acked_ms),
             (Some(50.0), Some(50.0), Some(50.0), Some(50.0))
@@ -168,9 +172,9 @@ mod tests {
     }
 
     #[test]
-    fn quorum_nought_waits_for_nobody() {
-        let life = &write_lives(&Account::of(&run(0)))[0];
-        assert_eq!((life.quorum_ms, life.followers.iter().any(|leg| leg.in_quorum)), (None, false));
+    fn quorum_zero_waits_for_no_follower() {
+        let timeline = &write_lives(&Account::of(&run(0)))[0];
+        assert_eq!((timeline.quorum_ms, timeline.followers.iter().any(|leg| leg.in_quorum)), (None, false));
     }
 
     #[test]
@@ -186,21 +190,27 @@ mod tests {
     }
 
     #[test]
-    fn without_a_trace_only_the_clients_side_is_told() {
+    fn without_a_trace_only_client_times_are_known() {
         let mut run = run(2);
         run.arrivals.clear();
         run.replication.clear();
-        let life = &write_lives(&Account::of(&run))[0];
-        assert_eq!((life.latency_ms, life.quorum_ms, life.followers.len()), (35.0, None, 5));
-        assert!(life.followers.iter().all(|leg| leg.outcome.is_none() && leg.delay_ms.is_none()));
+        let timeline = &write_lives(&Account::of(&run))[0];
+        assert_eq!((timeline.latency_ms, timeline.quorum_ms, timeline.followers.len()), (35.0, None, 5));
+        assert!(timeline.followers.iter().all(|leg| leg.outcome.is_none() && leg.delay_ms.is_none()));
     }
 
     #[test]
-    fn equally_slow_writes_and_single_ones_and_none() {
+    fn handles_ties_single_writes_and_empty_runs() {
         let same = (0..4).fold(RunBuilder::new(1), |run, i| run.write_with_delays(i, 9_000, &[1_000; 5])).build();
-        assert_eq!(write_lives(&Account::of(&same)).iter().map(|life| life.write.get()).collect::<Vec<_>>(), [1, 0]);
-        let one = RunBuilder::new(1).write_with_delays(7, 9_000, &[1_000; 5]).build();
-        assert_eq!(write_lives(&Account::of(&one)).iter().map(|life| life.write.get()).collect::<Vec<_>>(), [7, 7]);
+        assert_eq!(
+            write_lives(&Account::of(&same)).iter().map(|timeline| timeline.write.get()).collect::<Vec<_>>(),
+            [1, 0]
+        );
+        let single = RunBuilder::new(1).write_with_delays(7, 9_000, &[1_000; 5]).build();
+        assert_eq!(
+            write_lives(&Account::of(&single)).iter().map(|timeline| timeline.write.get()).collect::<Vec<_>>(),
+            [7, 7]
+        );
         assert_eq!(write_lives(&Account::of(&RunBuilder::new(1).build())), []);
     }
 }

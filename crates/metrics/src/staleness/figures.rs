@@ -1,4 +1,4 @@
-//! What is told of staleness at one write quorum.
+//! The result types of the staleness analysis.
 
 use serde::Serialize;
 
@@ -12,24 +12,24 @@ use crate::statistics::proportion::Chance;
 pub struct Staleness {
     /// W.
     pub quorum: u32,
-    /// Acknowledged writes: what the figures from the trace are made of.
+    /// The sample size: the number of acknowledged writes.
     pub n: u64,
-    /// Acknowledged writes of which it is not known of some follower when they arrived there, or
-    /// whether: of these the figures are told for the earliest and for the latest that may have been.
+    /// Acknowledged writes with an uncertain arrival at some follower. Results are then given for both the earliest and
+    /// the latest possible arrivals.
     pub not_exact: u64,
-    /// What predictions come from; absent where every write must fail.
+    /// The prediction method. Absent if there is no prediction.
     pub basis: Option<Basis>,
-    /// What writes take by the model; absent where reads take no time.
+    /// The write latency in the model. Absent if reads are instantaneous.
     pub write_latency: Option<ModelLatency>,
-    /// The reads of the experiment: each number of followers, each way to choose them.
+    /// The results for each configured read quorum and read strategy.
     pub reads: Vec<ReadStaleness>,
-    /// The chance at the acknowledgement for reads from 1, 2, ... random followers.
+    /// The probability of a stale read at the acknowledgement, for R = 1, 2, ... random followers.
     pub at_ack: Vec<StaleAtAck>,
-    /// The chance over time for the first of `reads`.
+    /// The visibility curve for the first entry of `reads`.
     pub curve: Curve,
 }
 
-/// What a prediction comes from.
+/// The method used to predict staleness.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
@@ -38,7 +38,7 @@ pub enum Basis {
     ClosedForm,
     /// A seeded simulation of the WARS model.
     MonteCarlo {
-        /// Writes that were drawn.
+        /// The number of simulated writes.
         #[cfg_attr(feature = "schema", schemars(range(min = 1)))]
         trials: u32,
     },
@@ -48,98 +48,96 @@ pub enum Basis {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ReadStaleness {
-    /// R: how many answers the reader waits for.
+    /// R: the number of responses that the read waits for.
     #[cfg_attr(feature = "schema", schemars(range(min = 1)))]
     pub replicas: u32,
-    /// How it chooses them.
+    /// The read strategy.
     pub reader: Reader,
-    /// Whether neighbouring writes depend on each other in when a read finds them; absent without data.
+    /// The autocorrelation of the writes' visibility times. Absent without data.
     pub dependence: Option<Dependence>,
-    /// From the trace; of copies that are not exactly known, as if they had come as early as possible.
+    /// The estimate from the trace, assuming the earliest possible arrivals.
     pub from_trace: Option<Visibility>,
-    /// As if they had come as late as possible; absent where all are exactly known.
+    /// The estimate assuming the latest possible arrivals. Absent if all arrivals are exact.
     pub at_latest: Option<Visibility>,
-    /// From the distributions of delays alone.
+    /// The prediction from the delay distributions.
     pub predicted: Option<Visibility>,
-    /// At the times that the experiment names.
+    /// The visibility at each time configured in the experiment.
     pub at: Vec<SeenAt>,
-    /// What reads take, by the model; absent where they take no time.
+    /// The read latency in the model. Absent if reads are instantaneous.
     pub latency: Option<ModelLatency>,
 }
 
-/// How a reader reads from R of N followers. It takes the newest version among the answers.
+/// A strategy for reading from R of N followers. The read returns the newest version among the responses.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reader {
-    /// It asks R followers at random and waits for all of them.
+    /// Query R random followers and wait for all of them.
     Random,
-    /// It asks all N followers and takes the first R answers, as Dynamo does and PBS assumes.
+    /// Query all N followers and use the first R responses, as in Dynamo and the Probabilistically Bounded Staleness
+    /// (PBS) model.
     First,
 }
 
-/// The t-visibility of one read.
+/// The t-visibility of one kind of read.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Visibility {
-    /// The chance that a read at the acknowledgement does not return the write.
+    /// The probability that a read starting at the acknowledgement misses the write.
     pub stale_at_ack: Chance,
-    /// From when on half of the reads return it; absent where they never do.
+    /// The time until 50% of reads return the write. Absent if that never happens.
     pub p50: Option<VisibleAfter>,
-    /// From when on 90 % of reads return it; absent where they never do.
+    /// The time until 90% of reads return the write. Absent if that never happens.
     pub p90: Option<VisibleAfter>,
-    /// From when on 99 % of reads return it; absent where they never do.
+    /// The time until 99% of reads return the write. Absent if that never happens.
     pub p99: Option<VisibleAfter>,
-    /// From when on 99.9 % of reads return it; absent where they never do.
+    /// The time until 99.9% of reads return the write. Absent if that never happens.
     pub p999: Option<VisibleAfter>,
 }
 
-/// From when on some share of reads returns a write.
+/// The time until a given fraction p of reads return a write.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct VisibleAfter {
-    /// Milliseconds after the acknowledgement; absent where there are too few pairs of a write and a
-    /// follower to say, at least 4 / (1 - share).
+    /// Milliseconds after the acknowledgement. Absent if there are fewer than 4 / (1 - p) write-follower pairs.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0)))]
     pub ms: Option<f64>,
-    /// Its 95 % interval; without an end where the data do not give it. Without `ms` the lower end
-    /// is what it is at least.
+    /// The 95% confidence interval. The lower bound may be available even if `ms` is absent.
     pub interval_ms: Interval,
 }
 
-/// The chance that a read from R random followers, begun at the acknowledgement, is stale.
+/// The probability that a read from R random followers is stale if it starts at the acknowledgement.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct StaleAtAck {
     /// R.
     #[cfg_attr(feature = "schema", schemars(range(min = 1)))]
     pub replicas: u32,
-    /// That the write has not arrived at any of them, from the trace: the write alone.
+    /// The probability that the write has reached none of the queried followers, ignoring other writes.
     pub misses_write: Option<Bounds<f64>>,
-    /// That each of them holds something older, or nothing: deaths of followers, newer writes of the
-    /// key that came sooner and older ones that came later are all counted. Of followers that can be
-    /// asked at that instant. Absent where reads take time.
+    /// The probability that every queried follower returns an older version or no value. This accounts for crashes and
+    /// other writes to the key, and excludes unreachable followers. Absent unless reads are instantaneous.
     pub returns_older: Option<Bounds<f64>>,
-    /// From the distributions of delays alone.
+    /// The prediction from the delay distributions.
     pub predicted: Option<Chance>,
 }
 
-/// The chance that a read returns a write some time after its acknowledgement.
+/// The probability that a read returns a write at a given time after its acknowledgement.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct SeenAt {
     /// Milliseconds after the acknowledgement at which the read begins.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0)))]
     pub at_ms: f64,
-    /// From the trace, as in [`ReadStaleness`].
+    /// The estimate from the trace, assuming the earliest possible arrivals.
     pub from_trace: Option<Chance>,
-    /// At the latest; absent where all is exactly known.
+    /// The estimate assuming the latest possible arrivals. Absent if all arrivals are exact.
     pub at_latest: Option<Chance>,
-    /// From the distributions of delays alone.
+    /// The prediction from the delay distributions.
     pub predicted: Option<Chance>,
 }
 
-/// What reads or writes take by the model.
+/// Read or write latency in the model.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct ModelLatency {
@@ -153,15 +151,15 @@ pub struct ModelLatency {
     pub p999_ms: Option<f64>,
 }
 
-/// The chance that a read returns a write, against the time since its acknowledgement.
+/// The probability that a read returns a write, as a function of the time since its acknowledgement.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct Curve {
-    /// From the trace, as in [`ReadStaleness`]; empty without data.
+    /// The estimate from the trace, assuming the earliest possible arrivals. Empty without data.
     pub from_trace: Vec<CurvePoint>,
-    /// At the latest; empty where all is exactly known.
+    /// The estimate assuming the latest possible arrivals. Empty if all arrivals are exact.
     pub at_latest: Vec<CurvePoint>,
-    /// From the distributions of delays alone; empty without a prediction.
+    /// The prediction from the delay distributions. Empty if there is none.
     pub predicted: Vec<CurvePoint>,
 }
 
@@ -172,7 +170,7 @@ pub struct CurvePoint {
     /// Milliseconds after the acknowledgement.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0)))]
     pub ms: f64,
-    /// The chance.
+    /// The probability that the read returns the write.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0, max = 1.0)))]
     pub seen: f64,
 }

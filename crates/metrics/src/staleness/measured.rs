@@ -1,4 +1,4 @@
-//! t-visibility of the writes of a run, from its trace.
+//! Estimates t-visibility from a run's arrival times.
 
 use rand::rngs::ChaCha8Rng;
 
@@ -10,29 +10,27 @@ use crate::statistics::descriptive::{Dependence, Interval, Series, t_quantile};
 use crate::statistics::proportion::Chance;
 use labctl_core::model::{Micros, Packed, TimeSpan, pack_fields};
 
-/// Reads that are drawn in all, where reads take time.
+/// The total number of reads to simulate when reads are not instantaneous.
 const READS: usize = 200_000;
 
-/// Most reads that are drawn after one write.
-const MOST_READS: usize = 2_000;
+const MAX_READS_PER_WRITE: usize = 2_000;
 
-/// The chance that a read returns a write, averaged over a run's writes: a step wherever it
-/// grows.
+/// A step function giving the probability that a read returns a write, averaged over a run's writes.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Steps {
     writes: u64,
     followers: u64,
-    /// Whether the chance at the acknowledgement only repeats how many acknowledgements it waits for.
+    /// Whether the probability at t = 0 follows directly from W.
     is_identity: bool,
-    /// Whether neighbouring writes depend on each other in when a read finds them.
+    /// The autocorrelation of the writes' visibility times.
     dependence: Option<Dependence>,
     /// Ascending.
     at_us: Vec<TimeSpan>,
-    /// The chances of all writes together and their squares, from each step on.
+    /// At each step, the sum and the sum of squares of the per-write probabilities.
     sums: Vec<(f64, f64)>,
 }
 
-/// When a write's chance grows, and by how much.
+/// An increase in one write's probability of being visible.
 #[derive(Debug, Clone, Copy, PartialEq)]
 struct Gain {
     at_us: TimeSpan,
@@ -40,8 +38,8 @@ struct Gain {
     by: f64,
 }
 
-/// When each follower had each acknowledged write, in order of start, by one end of its arrival:
-/// after the acknowledgement, negative before it, [`Micros::MAX`] never.
+/// For each acknowledged write in start order, its arrival at each follower relative to the acknowledgement. `end`
+/// selects the lower or upper bound. [`Micros::MAX`] means that the write never arrived.
 pub(super) fn leads(
     writes: &[WriteCopies<'_>],
     end: fn(Arrival) -> Option<Micros>,
@@ -53,7 +51,7 @@ pub(super) fn leads(
     })
 }
 
-/// A write reached one more follower, which makes `reached` of them, this long after its acknowledgement.
+/// The time after its acknowledgement at which a write arrived at its `reached`-th follower.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct RankedArrival {
     at_us: TimeSpan,
@@ -62,7 +60,7 @@ struct RankedArrival {
 }
 pack_fields!(RankedArrival: at_us, write, reached);
 
-/// All arrivals of some writes, for reads that take no time.
+/// The sorted arrivals of a set of writes, used for instantaneous reads.
 pub(super) struct RankedArrivals {
     writes: usize,
     followers: usize,
@@ -70,8 +68,8 @@ pub(super) struct RankedArrivals {
     arrivals: Packed<RankedArrival>,
 }
 
-/// How many arrivals are sorted at a time, which bounds the memory of those that are not packed.
-const SORTED_AT_ONCE: usize = 1 << 18;
+/// Arrivals are sorted in chunks of this size to limit the memory used by unpacked rows.
+const SORT_CHUNK: usize = 1 << 18;
 
 impl RankedArrivals {
     pub(super) fn new(leads: impl ExactSizeIterator<Item = Vec<Micros>>) -> Self {
@@ -86,7 +84,7 @@ impl RankedArrivals {
                 write,
                 reached,
             }));
-            if unsorted.len() >= SORTED_AT_ONCE || write + 1 == writes {
+            if unsorted.len() >= SORT_CHUNK || write + 1 == writes {
                 unsorted.sort_unstable();
                 sorted.push(unsorted.drain(..).collect());
             }
@@ -94,19 +92,21 @@ impl RankedArrivals {
         Self { writes, followers, arrivals: merged(sorted.iter().map(Packed::iter), |arrival| arrival.at_us).collect() }
     }
 
-    /// Reads from R followers: exact over all choices of followers. The first of R random ones to have the write is the j-th of all N
-    /// to have it with chance C(N - j, R - 1) / C(N, R).
+    /// The exact visibility over all choices of R followers. The fastest of R random followers is the j-th fastest of
+    /// all N with probability C(N - j, R - 1) / C(N, R).
     pub(super) fn steps(&self, replicas: u32, is_identity: bool, are_dependent: Option<bool>) -> Steps {
         let n = self.followers as u64;
-        let chances: Vec<f64> = (1..=n).map(|j| binomial(n - j, replicas - 1) / binomial(n, replicas)).collect();
-        let gain = |RankedArrival { at_us, write, reached }| Gain { at_us, write, by: chances[reached - 1] };
-        Steps { is_identity, ..Steps::of(self.writes, self.followers, self.arrivals.iter().map(gain), are_dependent) }
+        let probabilities: Vec<f64> = (1..=n).map(|j| binomial(n - j, replicas - 1) / binomial(n, replicas)).collect();
+        let gain = |RankedArrival { at_us, write, reached }| Gain { at_us, write, by: probabilities[reached - 1] };
+        Steps {
+            is_identity,
+            ..Steps::from_gains(self.writes, self.followers, self.arrivals.iter().map(gain), are_dependent)
+        }
     }
 }
 
 impl Steps {
-    /// Reads whose messages take time, drawn at random after each write: for each reader and
-    /// number of followers R.
+    /// Simulates delayed reads after each write, for every read strategy and read quorum.
     pub(super) fn drawn(
         leads: &[Vec<Micros>],
         replicas: &[u32],
@@ -114,7 +114,7 @@ impl Steps {
         rng: &mut ChaCha8Rng,
         are_dependent: Option<bool>,
     ) -> Vec<(Reader, u32, Self)> {
-        let reads = (READS / leads.len().max(1)).clamp(1, MOST_READS);
+        let reads = (READS / leads.len().max(1)).clamp(1, MAX_READS_PER_WRITE);
         let kinds = path.kinds(replicas);
         let mut gains: Vec<Vec<Gain>> = vec![Vec::new(); kinds.len()];
         let followers = leads.first().map_or(0, Vec::len);
@@ -130,13 +130,14 @@ impl Steps {
         }
         let steps = |((reader, replicas), mut gains): (_, Vec<Gain>)| {
             gains.sort_unstable_by_key(|gain| (gain.at_us, gain.write));
-            (reader, replicas, Self::of(leads.len(), followers, gains.iter().copied(), are_dependent))
+            (reader, replicas, Self::from_gains(leads.len(), followers, gains.iter().copied(), are_dependent))
         };
         kinds.into_iter().zip(gains).map(steps).collect()
     }
 
-    /// Adds up gains that are sorted by time. `are_dependent` as in [`Series::new`]; `None` of drawn writes, which never are.
-    fn of(
+    /// Accumulates gains sorted by time. `are_dependent` is passed to [`Series::new`], and is `None` for simulated
+    /// writes, which are independent.
+    fn from_gains(
         writes: usize,
         followers: usize,
         gains: impl DoubleEndedIterator<Item = Gain> + Clone,
@@ -144,13 +145,13 @@ impl Steps {
     ) -> Self {
         let dependence = are_dependent.map(|are_dependent| dependence(writes, gains.clone(), are_dependent));
         let mut steps = Self { writes: writes as u64, followers: followers as u64, dependence, ..Self::default() };
-        let mut chances = vec![0.0_f64; writes];
+        let mut probabilities = vec![0.0_f64; writes];
         let (mut sum, mut squares) = (0.0, 0.0);
         for Gain { at_us, write, by } in gains {
-            let Some(chance) = chances.get_mut(write) else { continue };
-            squares += by * (2.0 * *chance + by);
+            let Some(probability) = probabilities.get_mut(write) else { continue };
+            squares += by * (2.0 * *probability + by);
             sum += by;
-            *chance += by;
+            *probability += by;
             if steps.at_us.last() == Some(&at_us) {
                 steps.sums.pop();
             } else {
@@ -162,8 +163,7 @@ impl Steps {
     }
 }
 
-/// Whether neighbouring writes depend on each other, by how long each is missed on average. Where it
-/// is missed for good, that is as long as the latest that came.
+/// The autocorrelation of each write's mean time to visibility. Infinite times are capped at the latest arrival.
 fn dependence(writes: usize, gains: impl DoubleEndedIterator<Item = Gain> + Clone, are_dependent: bool) -> Dependence {
     let latest_us = gains.clone().next_back().map_or(0.0, |gain| gain.at_us.get() as f64);
     let mut missed_us = vec![latest_us; writes];
@@ -178,18 +178,18 @@ impl Visible for Steps {
     fn seen(&self, t_us: TimeSpan) -> Option<Chance> {
         let passed = self.at_us.partition_point(|at_us| *at_us <= t_us);
         let (sum, squares) = passed.checked_sub(1).and_then(|last| self.sums.get(last)).copied().unwrap_or((0.0, 0.0));
-        let chance = Chance::of_mean(self.writes, sum, squares)?;
+        let probability = Chance::of_mean(self.writes, sum, squares)?;
         Some(if self.is_identity && t_us == TimeSpan::ZERO || self.is_dependent() {
-            Chance { standard_error: None, interval: Interval::OPEN, ..chance }
+            Chance { standard_error: None, interval: Interval::OPEN, ..probability }
         } else {
-            chance
+            probability
         })
     }
 
-    /// Student's: the score interval of a chance near 1 ends nearer above it than where it is reached.
-    fn margins(&self, chance: &Chance) -> Option<[f64; 2]> {
-        let half = chance.standard_error? * t_quantile(self.writes as f64 - 1.0)?;
-        Some([half.min(chance.value), half.min(1.0 - chance.value)])
+    /// Uses Student's margins, because the score interval's upper margin is too small near a probability of 1.
+    fn margins(&self, probability: &Chance) -> Option<[f64; 2]> {
+        let half = probability.standard_error? * t_quantile(self.writes as f64 - 1.0)?;
+        Some([half.min(probability.value), half.min(1.0 - probability.value)])
     }
 
     fn is_identity(&self) -> bool {

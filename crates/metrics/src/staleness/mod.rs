@@ -1,9 +1,8 @@
-//! How stale reads from followers are: the chance that a read begun t after a write's
-//! acknowledgement would find it, from the trace and predicted. No read is made.
+//! Stale reads: the probability that a read starting t after a write's acknowledgement returns that write. It is
+//! estimated from arrival times and predicted from the delay distributions, without issuing reads.
 //!
-//! As in PBS a write counts alone: it is missed where it has not arrived yet. What a newer write of
-//! its key makes up for, and an older one that comes later undoes, is left out; [`StaleAtAck`] gives
-//! both figures at the acknowledgement.
+//! As in Probabilistically Bounded Staleness (PBS), each write is considered in isolation: a read misses it if it has
+//! not yet arrived. Other writes to the same key are ignored, except in [`StaleAtAck::returns_older`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -15,7 +14,7 @@ pub use self::figures::{
 use self::measured::{RankedArrivals, Steps, leads};
 pub use self::visibility::is_enough;
 use self::visibility::{ClosedForm, Visible, binomial};
-use self::wars::{Kind, MOST_REPLICAS, Setup};
+use self::wars::{Kind, MAX_REPLICAS, Setup};
 use crate::copies::{AtAck, Copies};
 use crate::evidence::are_writes_dependent;
 use crate::prediction::theory::with_actual_delays;
@@ -35,16 +34,17 @@ mod tests;
 mod visibility;
 mod wars;
 
-/// Most writes that are drawn where reads take no time: each tells of every choice of followers.
-const MOST_AVERAGED: u32 = 20_000;
+/// The limit on simulated writes for instantaneous reads. Fewer are needed because each write covers every choice of
+/// followers.
+const MAX_INSTANT_TRIALS: u32 = 20_000;
 
-/// Parts of a curve.
-const CURVE_PARTS: u64 = 80;
+/// The number of segments in a curve.
+const CURVE_SEGMENTS: u64 = 80;
 
 impl Staleness {
-    /// The staleness that reads of one run's writes would have had.
+    /// Estimates the staleness that reads would have had during a run.
     pub fn of(run: &RunData) -> Self {
-        Self::from_copies(&Copies::of(run))
+        Self::from_copies(&Copies::new(run))
     }
 
     pub(super) fn from_copies(copies: &Copies<'_>) -> Self {
@@ -53,28 +53,30 @@ impl Staleness {
         let all = setup.all_replicas();
         let acked = copies.writes.iter().filter(|write| write.acknowledged_us().is_some());
         let (n, not_exact) = (acked.clone().count() as u64, acked.filter(|write| !write.is_exact()).count() as u64);
-        // The model of single writes does not know that a late copy holds up those behind it.
-        let met = with_actual_delays(run).ok().filter(|met| met.link_order() == LinkOrder::Independent);
-        let predicted = met.map(|met| Predicted::of(&Setup::new(&met, run.manifest.quorum), &all)).unwrap_or_default();
+        // The per-write model does not cover head-of-line blocking on ordered links.
+        let actual = with_actual_delays(run).ok().filter(|actual| actual.link_order() == LinkOrder::Independent);
+        let predicted =
+            actual.map(|actual| Predicted::new(&Setup::new(&actual, run.manifest.quorum), &all)).unwrap_or_default();
         let held = setup.wars.path.is_instant().then(|| &copies.tally().at_ack);
         let averaged =
             |end| ByKind::averaged(&setup, leads(&copies.writes, end), &all, Some(are_writes_dependent(run)));
         let at_latest = if not_exact == 0 { ByKind::default() } else { averaged(|arrival| arrival.latest_us) };
         let sources = [averaged(|arrival| arrival.earliest_us), at_latest, predicted.chances];
-        let asked = setup.wars.path.kinds(&setup.replicas);
+        let configured = setup.wars.path.kinds(&setup.replicas);
         let (mut reads, mut at_ack, mut curve) = (BTreeMap::new(), Vec::new(), Curve::default());
-        // One kind at a time: the steps of a long run take tens of megabytes each.
+        // Process one kind of read at a time, because each step function of a long run takes tens of megabytes.
         for kind @ (reader, replicas) in setup.wars.path.kinds(&all) {
-            let chances = sources.each_ref().map(|source| source.get(kind, asked.contains(&kind)));
+            let chances = sources.each_ref().map(|source| source.get(kind, configured.contains(&kind)));
             let chances = chances.each_ref().map(Option::as_deref);
-            if let Some(place) = asked.iter().position(|asked| *asked == kind) {
-                let latency = predicted.read_latencies.iter().find(|(of, _)| *of == kind).map(|(_, of)| *of);
+            if let Some(place) = configured.iter().position(|configured| *configured == kind) {
+                let latency =
+                    predicted.read_latencies.iter().find(|(other, _)| *other == kind).map(|(_, latency)| *latency);
                 reads.insert(place, ReadStaleness::new(kind, &setup.at_ms, chances, latency));
             }
-            if asked.first() == Some(&kind) {
-                curve = Curve::of(chances);
+            if configured.first() == Some(&kind) {
+                curve = Curve::new(chances);
             }
-            if reader == Reader::Random && replicas <= setup.followers.min(MOST_REPLICAS) {
+            if reader == Reader::Random && replicas <= setup.followers.min(MAX_REPLICAS) {
                 at_ack.push(StaleAtAck::new(replicas, chances, held));
             }
         }
@@ -92,8 +94,8 @@ impl Staleness {
     }
 }
 
-/// How long after a write's acknowledgement, in milliseconds, a read from one random follower
-/// must begin to return it with chance `p`, 0 to 1; `None` without a closed form.
+/// The milliseconds after an acknowledgement until a read from one random follower returns the write with probability
+/// `p`. `None` if there is no closed form.
 pub fn predicted_visible_ms(experiment: &Experiment, quorum: Quorum, p: f64) -> Option<f64> {
     if experiment.link_order() == LinkOrder::Ordered {
         return None;
@@ -103,13 +105,13 @@ pub fn predicted_visible_ms(experiment: &Experiment, quorum: Quorum, p: f64) -> 
     form.visible_us(p).map(TimeSpan::as_ms)
 }
 
-/// By kind of read: the chance that it returns a write.
+/// The visibility function for each kind of read.
 #[derive(Default)]
 enum ByKind {
     #[default]
     Unknown,
     Listed(Vec<(Kind, Rc<dyn Visible>)>),
-    /// Of reads that take no time; computed on request.
+    /// Instantaneous reads, whose functions are computed on demand.
     Instant {
         arrivals: RankedArrivals,
         is_identity: bool,
@@ -117,11 +119,11 @@ enum ByKind {
     },
 }
 
-/// The chance of one kind of read: if copies came as early as they may have, if as late, and predicted.
-type Chances<'a> = [Option<&'a (dyn Visible + 'static)>; 3];
+/// The visibility of one kind of read: with the earliest arrivals, with the latest arrivals, and as predicted.
+type Estimates<'a> = [Option<&'a (dyn Visible + 'static)>; 3];
 
 impl ByKind {
-    /// Averages what is known of single writes: of those of a run, or of drawn ones, which do not depend on each other.
+    /// Averages visibility over measured or simulated writes.
     fn averaged(
         setup: &Setup,
         leads: impl ExactSizeIterator<Item = Vec<Micros>>,
@@ -144,11 +146,13 @@ impl ByKind {
         Self::Listed(steps.map(|(reader, replicas, steps)| ((reader, replicas), Rc::new(steps) as _)).collect())
     }
 
-    /// Only intervals need to know whether writes depend on each other, which takes as long to find out as the rest.
+    /// Skips the autocorrelation test unless `has_intervals` is set, because the test doubles the cost.
     fn get(&self, kind: Kind, has_intervals: bool) -> Option<Rc<dyn Visible>> {
         match self {
             Self::Unknown => None,
-            Self::Listed(all) => all.iter().find(|(of, _)| *of == kind).map(|(_, chance)| Rc::clone(chance)),
+            Self::Listed(all) => {
+                all.iter().find(|(other, _)| *other == kind).map(|(_, probability)| Rc::clone(probability))
+            }
             Self::Instant { arrivals, is_identity, are_dependent } => {
                 Some(Rc::new(arrivals.steps(kind.1, *is_identity, are_dependent.filter(|_| has_intervals))))
             }
@@ -156,18 +160,18 @@ impl ByKind {
     }
 }
 
-/// What theory says; nothing where every write must fail.
+/// The model's predictions. Empty if no write can succeed.
 #[derive(Default)]
 struct Predicted {
     chances: ByKind,
     basis: Option<Basis>,
-    /// Absent where reads take no time.
+    /// Absent if reads are instantaneous.
     write_latency: Option<ModelLatency>,
     read_latencies: Vec<(Kind, ModelLatency)>,
 }
 
 impl Predicted {
-    fn of(setup: &Setup, replicas: &[u32]) -> Self {
+    fn new(setup: &Setup, replicas: &[u32]) -> Self {
         let wars = &setup.wars;
         if wars.quorum > setup.followers {
             return Self::default();
@@ -182,7 +186,7 @@ impl Predicted {
         let mut rng = named_stream(setup.seed, "analysis: staleness");
         let trials = setup.affordable_trials();
         if wars.path.is_instant() {
-            let trials = trials.min(MOST_AVERAGED);
+            let trials = trials.min(MAX_INSTANT_TRIALS);
             let leads = wars.leads(trials, &mut rng);
             let basis = (!leads.is_empty()).then_some(Basis::MonteCarlo { trials });
             let chances = ByKind::averaged(setup, leads.into_iter(), replicas, None);
@@ -196,8 +200,8 @@ impl Predicted {
         let read_latencies = latencies.filter(|(_, latencies)| latencies.max_ms() > Some(0.0));
         Self {
             basis: Some(Basis::MonteCarlo { trials }),
-            write_latency: Some(ModelLatency::of(&simulated.writes)),
-            read_latencies: read_latencies.map(|(kind, latencies)| (kind, ModelLatency::of(&latencies))).collect(),
+            write_latency: Some(ModelLatency::new(&simulated.writes)),
+            read_latencies: read_latencies.map(|(kind, latencies)| (kind, ModelLatency::new(&latencies))).collect(),
             chances: ByKind::Listed(
                 simulated.reads.into_iter().map(|reads| (reads.kind, Rc::new(reads) as _)).collect(),
             ),
@@ -206,18 +210,18 @@ impl Predicted {
 }
 
 impl ModelLatency {
-    fn of(latencies: &Sample) -> Self {
+    fn new(latencies: &Sample) -> Self {
         let at = |p| latencies.quantile_ms(p);
         Self { median_ms: at(0.5), p99_ms: at(0.99), p999_ms: at(0.999) }
     }
 }
 
 impl ReadStaleness {
-    fn new(kind: Kind, at_ms: &[f64], chances: Chances<'_>, latency: Option<ModelLatency>) -> Self {
-        let [from_trace, at_latest, predicted] = chances.map(|of| of.and_then(Visible::figures));
+    fn new(kind: Kind, at_ms: &[f64], chances: Estimates<'_>, latency: Option<ModelLatency>) -> Self {
+        let [from_trace, at_latest, predicted] = chances.map(|curve| curve.and_then(Visible::figures));
         let seen_at = |at_ms: &f64| {
             let after = TimeSpan::new((at_ms * 1000.0).round() as u64);
-            let [from_trace, at_latest, predicted] = chances.map(|of| of.and_then(|of| of.seen(after)));
+            let [from_trace, at_latest, predicted] = chances.map(|curve| curve.and_then(|curve| curve.seen(after)));
             SeenAt { at_ms: *at_ms, from_trace, at_latest, predicted }
         };
         Self {
@@ -234,9 +238,10 @@ impl ReadStaleness {
 }
 
 impl StaleAtAck {
-    fn new(replicas: u32, chances: Chances<'_>, held: Option<&Packed<AtAck>>) -> Self {
-        let [earliest, latest, predicted] = chances.map(|of| Some(of?.seen(TimeSpan::ZERO)?.complement()));
-        let misses_write = |chance: Chance| Bounds { lower: chance.value, upper: latest.unwrap_or(chance).value };
+    fn new(replicas: u32, chances: Estimates<'_>, held: Option<&Packed<AtAck>>) -> Self {
+        let [earliest, latest, predicted] = chances.map(|curve| Some(curve?.seen(TimeSpan::ZERO)?.complement()));
+        let misses_write =
+            |probability: Chance| Bounds { lower: probability.value, upper: latest.unwrap_or(probability).value };
         Self {
             replicas,
             misses_write: earliest.map(misses_write),
@@ -246,32 +251,32 @@ impl StaleAtAck {
     }
 }
 
-/// The chance that each of R random followers that can be asked holds something older, averaged over
-/// the writes: exact over all choices of followers. A write is left out if no follower could be asked.
+/// The mean probability that R random reachable followers all hold an older value, computed exactly over all choices.
+/// Writes with no reachable follower are excluded.
 fn returns_older(at_ack: &Packed<AtAck>, replicas: u32) -> Option<Bounds<f64>> {
-    let chance = |of: &AtAck, held: usize| {
-        let (asked, without) = (of.asked as u64, (of.asked - held) as u64);
+    let probability = |state: &AtAck, held: usize| {
+        let (asked, without) = (state.asked as u64, (state.asked - held) as u64);
         let replicas = u64::from(replicas).min(asked);
         binomial(without, replicas) / binomial(asked, replicas)
     };
     let (mut writes, mut sum) = (0, Bounds::<f64>::default());
-    for of in at_ack.iter().filter(|of| of.asked > 0) {
+    for state in at_ack.iter().filter(|state| state.asked > 0) {
         writes += 1;
-        sum.lower += chance(&of, of.asked_held.upper);
-        sum.upper += chance(&of, of.asked_held.lower);
+        sum.lower += probability(&state, state.asked_held.upper);
+        sum.upper += probability(&state, state.asked_held.lower);
     }
     (writes > 0).then(|| sum.map(|sum| sum / f64::from(writes)))
 }
 
 impl Curve {
-    /// All curves until reads that miss a write are rare in each.
-    fn of(chances: [Option<&dyn Visible>; 3]) -> Self {
-        let end_us = |of: &dyn Visible| of.visible_us(0.999).unwrap_or_else(|| of.last_us());
+    /// Samples the curves until all of them reach 99.9% or stop rising.
+    fn new(chances: [Option<&dyn Visible>; 3]) -> Self {
+        let end_us = |curve: &dyn Visible| curve.visible_us(0.999).unwrap_or_else(|| curve.last_us());
         let end_us = chances.into_iter().flatten().map(end_us).max().unwrap_or_default();
         let times_us: BTreeSet<TimeSpan> =
-            (0..=CURVE_PARTS).map(|part| TimeSpan::new(end_us.get() * part / CURVE_PARTS)).collect();
-        let points = |of: Option<&dyn Visible>| {
-            let point = |t_us: &TimeSpan| Some(CurvePoint { ms: t_us.as_ms(), seen: of?.seen(*t_us)?.value });
+            (0..=CURVE_SEGMENTS).map(|part| TimeSpan::new(end_us.get() * part / CURVE_SEGMENTS)).collect();
+        let points = |curve: Option<&dyn Visible>| {
+            let point = |t_us: &TimeSpan| Some(CurvePoint { ms: t_us.as_ms(), seen: curve?.seen(*t_us)?.value });
             times_us.iter().filter_map(point).collect()
         };
         let [from_trace, at_latest, predicted] = chances.map(points);

@@ -1,4 +1,4 @@
-//! Writes and reads of an experiment, drawn at random: the WARS model.
+//! Monte Carlo simulation of writes and reads using the WARS model.
 
 use std::collections::BTreeSet;
 
@@ -13,13 +13,13 @@ use crate::statistics::proportion::Chance;
 use labctl_core::config::Experiment;
 use labctl_core::model::{Distribution, LinkDelays, Micros, Quorum, TimeSpan};
 
-/// Most numbers of followers R that the chance at the acknowledgement is told of.
-pub(super) const MOST_REPLICAS: u32 = 8;
+/// The largest R for which staleness at the acknowledgement is reported.
+pub(super) const MAX_REPLICAS: u32 = 8;
 
 /// A message that never arrives.
 const NEVER: Micros = Micros::MAX;
 
-/// One kind of read: how it chooses its followers, and how many answers it waits for.
+/// A read strategy and a read quorum R.
 pub(super) type Kind = (Reader, u32);
 
 /// The WARS model of P. Bailis and others, "Probabilistically Bounded Staleness for Practical
@@ -34,28 +34,27 @@ pub(super) struct Wars {
     pub(super) quorum: u32,
     /// R and S.
     pub(super) path: ReadPath,
-    /// From this time after its start on a follower's copy is lost if the write is not there, and
-    /// does not count if its acknowledgement is not back.
+    /// The replication timeout. A write that has not arrived by then is lost, and a later acknowledgement does not
+    /// count.
     pub(super) replication_limit_us: TimeSpan,
-    /// From this time after its start on a write is not acknowledged.
+    /// The request timeout, after which a write is not acknowledged.
     pub(super) request_limit_us: TimeSpan,
 }
 
-/// An experiment at one quorum, as far as staleness depends on them.
+/// The parameters of the staleness analysis at one quorum.
 pub(super) struct Setup {
     pub(super) wars: Wars,
     /// N.
     pub(super) followers: u32,
     /// R, ascending.
     pub(super) replicas: Vec<u32>,
-    /// When else reads begin.
+    /// The configured times after the acknowledgement at which to report visibility.
     pub(super) at_ms: Vec<f64>,
     pub(super) seed: u64,
-    /// The bounds of all delays, where there is a closed form: if all are uniform between the same, and neither acknowledgements
-    /// nor reads take time.
+    /// The delay bounds, if the closed form applies: all links have the same uniform delay, and acknowledgements and
+    /// reads are instantaneous.
     pub(super) uniform_ms: Option<(f64, f64)>,
-    /// Whether what is missed at the acknowledgement only repeats how many acknowledgements a write
-    /// waits for: neither reads nor acknowledgements take time.
+    /// Whether staleness at t = 0 follows directly from W, because acknowledgements and reads are instantaneous.
     pub(super) is_identity: bool,
 }
 
@@ -72,12 +71,12 @@ impl Setup {
             replication_limit_us: network.replication_timeout_s.span(),
             request_limit_us: network.global_request_timeout_s.span(),
         };
-        // A read that asks more followers than there are is one that asks all.
+        // Cap R at the number of followers.
         let followers = config.followers.get();
         let replicas: BTreeSet<u32> = config.reads.replicas.iter().map(|r| r.get().min(followers)).collect();
         let limit_ms = wars.replication_limit_us.min(wars.request_limit_us).as_ms();
         let common = network.common_delay(followers).filter(|_| wars.path.is_instant());
-        let uniform_ms = common.and_then(|of| of.as_uniform_ms().or(of.as_constant_ms().map(|ms| (ms, ms))));
+        let uniform_ms = common.and_then(|delay| delay.as_uniform_ms().or(delay.as_constant_ms().map(|ms| (ms, ms))));
         Self {
             replicas: replicas.into_iter().collect(),
             at_ms: config.reads.at_ms.iter().map(|at| at.get()).collect(),
@@ -89,21 +88,21 @@ impl Setup {
         }
     }
 
-    /// Every R that anything is told of, ascending.
+    /// Every R that is reported, in ascending order.
     pub(super) fn all_replicas(&self) -> Vec<u32> {
-        let few = 1..=self.followers.min(MOST_REPLICAS);
+        let few = 1..=self.followers.min(MAX_REPLICAS);
         self.replicas.iter().copied().chain(few).collect::<BTreeSet<u32>>().into_iter().collect()
     }
 
-    /// How many trials give useful chances in well under half a second.
+    /// A trial count that gives useful precision in well under half a second.
     pub(super) fn affordable_trials(&self) -> u32 {
         const DRAWS: u32 = 2_000_000;
-        const MOST: u32 = 100_000;
-        (DRAWS / (4 * self.followers.max(1))).min(MOST)
+        const MAX_TRIALS: u32 = 100_000;
+        (DRAWS / (4 * self.followers.max(1))).min(MAX_TRIALS)
     }
 }
 
-/// What came of many trials.
+/// The results of a simulation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Trials {
     /// Latency of each acknowledged write.
@@ -115,14 +114,13 @@ pub(super) struct Trials {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct ReadTrials {
     pub(super) kind: Kind,
-    /// Ascending: how long after the acknowledgement each read has to begin.
+    /// For each read, the earliest start after the acknowledgement at which it would return the write. Sorted.
     waits_us: Vec<TimeSpan>,
     latencies_us: Vec<TimeSpan>,
 }
 
 impl Wars {
-    /// Draws `trials` writes, and after each acknowledged one a read of each kind from each
-    /// number of followers R.
+    /// Simulates `trials` writes. Each acknowledged write is followed by one read per strategy and read quorum.
     pub(super) fn simulate(&self, replicas: &[u32], trials: u32, rng: &mut ChaCha8Rng) -> Trials {
         let kinds = self.path.kinds(replicas);
         let trial = |kind: &Kind| ReadTrials { kind: *kind, waits_us: Vec::new(), latencies_us: Vec::new() };
@@ -142,22 +140,22 @@ impl Wars {
         Trials { writes: latencies_us.into_iter().collect(), reads }
     }
 
-    /// Draws `trials` writes; answers when each follower has each of the acknowledged ones,
-    /// from its acknowledgement on: negative before it, [`Micros::MAX`] never.
+    /// Simulates `trials` writes and returns each acknowledged write's arrival times relative to its acknowledgement.
+    /// [`Micros::MAX`] means that the write never arrived.
     pub(super) fn leads(&self, trials: u32, rng: &mut ChaCha8Rng) -> Vec<Vec<Micros>> {
         (0..trials).filter_map(|_| self.write(rng)).map(|(_, leads_us)| leads_us).collect()
     }
 
-    /// Draws a write; answers its latency and when each follower has it, see [`Self::leads`], if it was acknowledged.
+    /// Simulates one write. If it is acknowledged, returns its latency and its arrival times as in [`Self::leads`].
     fn write(&self, rng: &mut ChaCha8Rng) -> Option<(TimeSpan, Vec<Micros>)> {
-        let mut pick = |way: &Distribution| Micros::from(way.pick_us(rng.next_u64()));
+        let mut pick = |delay: &Distribution| Micros::from(delay.pick_us(rng.next_u64()));
         let in_time = |at_us: Micros| if at_us < self.replication_limit_us.into() { at_us } else { NEVER };
-        let ways = self.links.iter().map(|link| {
-            let there_us = pick(&link.write);
-            let back_us = there_us + link.ack.as_ref().map_or(Micros::ZERO, &mut pick);
-            (in_time(there_us), in_time(back_us))
+        let round_trips = self.links.iter().map(|link| {
+            let arrival_us = pick(&link.write);
+            let ack_us = arrival_us + link.ack.as_ref().map_or(Micros::ZERO, &mut pick);
+            (in_time(arrival_us), in_time(ack_us))
         });
-        let (mut arrived_us, mut acked_us): (Vec<Micros>, Vec<Micros>) = ways.unzip();
+        let (mut arrived_us, mut acked_us): (Vec<Micros>, Vec<Micros>) = round_trips.unzip();
         acked_us.sort_unstable();
         let acknowledged_us = match self.quorum.checked_sub(1) {
             None => Micros::ZERO,
@@ -173,13 +171,12 @@ impl Wars {
 
 #[cfg(test)]
 impl Trials {
-    pub(super) fn of(&self, kind: Kind) -> Option<&ReadTrials> {
-        self.reads.iter().find(|of| of.kind == kind)
+    pub(super) fn find(&self, kind: Kind) -> Option<&ReadTrials> {
+        self.reads.iter().find(|trials| trials.kind == kind)
     }
 }
 
 impl ReadTrials {
-    /// What the reads took.
     pub(super) fn latencies(&self) -> Sample {
         self.latencies_us.iter().copied().collect()
     }
@@ -200,82 +197,84 @@ impl Visible for ReadTrials {
     }
 }
 
-/// How long a read's messages take; what is absent takes no time.
+/// The delays of a read's messages. `None` means no delay.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct ReadPath {
     /// R of WARS: the request, from the reader to a follower.
     pub(super) request: Option<Distribution>,
-    /// S of WARS: the response, back again.
+    /// S of WARS: the response from the follower.
     pub(super) response: Option<Distribution>,
 }
 
 impl ReadPath {
-    /// Whether reads take no time. Then it makes no difference how a [`Reader`] chooses.
+    /// Whether reads are instantaneous, in which case all [`Reader`] strategies are equivalent.
     pub(super) fn is_instant(&self) -> bool {
-        let is_nothing = |way: &Option<Distribution>| way.as_ref().is_none_or(|way| way.as_constant_ms() == Some(0.0));
-        is_nothing(&self.request) && is_nothing(&self.response)
+        let is_zero =
+            |delay: &Option<Distribution>| delay.as_ref().is_none_or(|delay| delay.as_constant_ms() == Some(0.0));
+        is_zero(&self.request) && is_zero(&self.response)
     }
 
-    /// The readers that differ on this path.
+    /// The read strategies that give distinct results.
     fn readers(&self) -> &'static [Reader] {
         if self.is_instant() { &[Reader::Random] } else { &[Reader::Random, Reader::First] }
     }
 
-    /// The kinds of reads from these numbers of followers R.
+    /// All combinations of read strategy and the given read quorums.
     pub(super) fn kinds(&self, replicas: &[u32]) -> Vec<Kind> {
         self.readers().iter().flat_map(|reader| replicas.iter().map(|replicas| (*reader, *replicas))).collect()
     }
 }
 
-/// A read that asks everyone, of which each [`Reader`] hears as much as it waits for.
+/// A simulated read of all followers. Each [`Reader`] strategy uses a subset of the responses.
 pub(super) struct DrawnRead<'a> {
     path: &'a ReadPath,
-    /// Followers, in the order in which each reader counts them.
+    /// The followers, in the order in which the current strategy uses their responses.
     order: Vec<usize>,
-    /// By follower: when the request is there, and when the answer is back.
+    /// The time at which the request reaches each follower.
     request_us: Vec<TimeSpan>,
-    answer_us: Vec<TimeSpan>,
+    response_us: Vec<TimeSpan>,
 }
 
 impl<'a> DrawnRead<'a> {
     pub(super) fn new(path: &'a ReadPath, followers: usize) -> Self {
         let none = vec![TimeSpan::ZERO; followers];
-        Self { path, order: (0..followers).collect(), request_us: none.clone(), answer_us: none }
+        Self { path, order: (0..followers).collect(), request_us: none.clone(), response_us: none }
     }
 
     /// Draws another read.
     pub(super) fn draw(&mut self, rng: &mut ChaCha8Rng) {
-        let mut way =
-            |way: &Option<Distribution>| way.as_ref().map_or(TimeSpan::ZERO, |way| way.pick_us(rng.next_u64()).into());
-        for (request_us, answer_us) in self.request_us.iter_mut().zip(&mut self.answer_us) {
-            *request_us = way(&self.path.request);
-            *answer_us = *request_us + way(&self.path.response);
+        let mut delay = |delay: &Option<Distribution>| {
+            delay.as_ref().map_or(TimeSpan::ZERO, |delay| delay.pick_us(rng.next_u64()).into())
+        };
+        for (request_us, response_us) in self.request_us.iter_mut().zip(&mut self.response_us) {
+            *request_us = delay(&self.path.request);
+            *response_us = *request_us + delay(&self.path.response);
         }
         self.order.shuffle(rng);
     }
 
-    /// Tells of each of these kinds, by index, how long after a moment the read must begin to return a write
-    /// ([`TimeSpan::MAX`]: at no time), and how long it takes. `leads_us` says how long after that moment the write reaches
-    /// each follower ([`Micros::MAX`]: never).
+    /// Calls `record(index, wait, latency)` for each of `kinds`. `wait` is the earliest start at which the read returns
+    /// the write, or [`TimeSpan::MAX`] if it never does. `leads_us` gives the write's arrival at each follower on the
+    /// same time axis.
     pub(super) fn waits(
         &mut self,
         kinds: &[Kind],
         leads_us: &[Micros],
-        mut tell: impl FnMut(usize, TimeSpan, TimeSpan),
+        mut record: impl FnMut(usize, TimeSpan, TimeSpan),
     ) {
         for reader in self.path.readers() {
             if *reader == Reader::First {
-                // Stable: of equals the first is random.
-                self.order.sort_by_key(|follower| self.answer_us[*follower]);
+                // The stable sort keeps ties in random order.
+                self.order.sort_by_key(|follower| self.response_us[*follower]);
             }
             let (mut wait_us, mut latency_us) = (TimeSpan::MAX, TimeSpan::ZERO);
             for (replicas, follower) in (1..).zip(&self.order) {
                 let lead_us = leads_us.get(*follower).copied().unwrap_or(NEVER);
                 let missed_us = lead_us.since(self.request_us[*follower].into());
                 wait_us = wait_us.min(if lead_us == NEVER { TimeSpan::MAX } else { missed_us });
-                latency_us = latency_us.max(self.answer_us[*follower]);
+                latency_us = latency_us.max(self.response_us[*follower]);
                 if let Some(kind) = kinds.iter().position(|kind| *kind == (*reader, replicas)) {
-                    tell(kind, wait_us, latency_us);
+                    record(kind, wait_us, latency_us);
                 }
             }
         }

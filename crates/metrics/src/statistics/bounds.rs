@@ -1,40 +1,39 @@
-//! Figures and times that the data give exactly, or only between two ends.
+//! Values that are known only within bounds.
 
 use serde::Serialize;
 
-/// The ends between which a figure lies; equal where the data give it exactly.
+/// A lower and an upper bound on a value. They are equal if the value is exact.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Bounds_of_{T}"))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
 pub struct Bounds<T> {
-    /// It is at least this.
+    /// The inclusive lower bound.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0)))]
     pub lower: T,
-    /// It is at most this.
+    /// The inclusive upper bound.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0)))]
     pub upper: T,
 }
 
 impl<T: Copy + PartialEq> Bounds<T> {
-    /// A figure that is known exactly.
     pub const fn exactly(value: T) -> Self {
         Self { lower: value, upper: value }
     }
 
-    /// The figure, if the data give it exactly.
+    /// The value, if both bounds are equal.
     pub fn exact(self) -> Option<T> {
         (self.lower == self.upper).then_some(self.lower)
     }
 
-    /// Both ends changed alike, by a function that never falls.
+    /// Applies a non-decreasing function to both bounds.
     pub fn map<U>(self, change: impl Fn(T) -> U) -> Bounds<U> {
         Bounds { lower: change(self.lower), upper: change(self.upper) }
     }
 }
 
-/// Later than any time: the end of a time that may never come.
+/// Infinity: the upper bound for an event that may never happen.
 pub(crate) const NEVER_US: i64 = i64::MAX;
 
-/// A sample of times of which each is only known to lie between two ends: what is certain of them, whatever is true in between.
+/// A sample of interval-censored times. Its results hold wherever the true times fall within their intervals.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct CensoredSample {
     /// Ascending.
@@ -44,7 +43,7 @@ pub(crate) struct CensoredSample {
 }
 
 impl CensoredSample {
-    /// The sample of times that lie between these ends in microseconds, in any order.
+    /// Accepts intervals in microseconds, in any order.
     pub(crate) fn new(times: impl IntoIterator<Item = Bounds<i64>>) -> Self {
         let (mut earliest_us, mut latest_us): (Vec<i64>, Vec<i64>) =
             times.into_iter().map(|time| (time.lower, time.upper)).unzip();
@@ -53,15 +52,14 @@ impl CensoredSample {
         Self { earliest_us, latest_us }
     }
 
-    /// The share of times, 0 to 1, that have come by `at_us`; `None` of an empty sample.
+    /// Bounds on the empirical CDF at `at_us`. `None` if the sample is empty.
     pub(crate) fn share_by(&self, at_us: i64) -> Option<Bounds<f64>> {
         let share = |ends: &[i64]| ends.partition_point(|end_us| *end_us <= at_us) as f64 / ends.len() as f64;
         let bounds = || Bounds { lower: share(&self.latest_us), upper: share(&self.earliest_us) };
         (!self.earliest_us.is_empty()).then(bounds)
     }
 
-    /// The least time by which the share `p`, above 0 and up to 1, of the times has come; `None` of an empty sample. An end
-    /// is [`NEVER_US`] if the share that has come may never reach `p`.
+    /// Bounds on the `p` quantile, for `p` in (0, 1]. An infinite bound is [`NEVER_US`]. `None` if the sample is empty.
     pub(crate) fn quantile(&self, p: f64) -> Option<Bounds<i64>> {
         const ROUNDING: f64 = 1e-9;
         let rank = (p * self.earliest_us.len() as f64 - ROUNDING).ceil().max(1.0) as usize;
@@ -94,22 +92,22 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_sample_says_nothing() {
+    fn an_empty_sample_has_no_statistics() {
         let empty = sample(&[]);
         assert_eq!((empty.share_by(0), empty.quantile(0.5)), (None, None));
     }
 
     #[test]
-    fn a_time_that_may_never_come_leaves_quantiles_open_from_above() {
+    fn right_censoring_leaves_high_quantiles_unbounded() {
         let sample = sample(&[(1, 2), (3, 4), (5, NEVER_US), (OPEN, 2)]);
         assert_eq!(sample.quantile(0.25), Some(Bounds { lower: OPEN, upper: 2 }));
         assert_eq!(sample.quantile(0.75), Some(Bounds { lower: 3, upper: 4 }));
         assert_eq!(sample.quantile(1.0), Some(Bounds { lower: 5, upper: NEVER_US }));
     }
 
-    /// Times, and what is known of each: exact, bounded from one side, from both, or from neither.
+    /// True times paired with exact, one-sided, two-sided or unbounded observations.
     fn observed() -> impl Strategy<Value = Vec<(i64, Bounds<i64>)>> {
-        let one = (0..1_000_i64, 0..200_i64, 0..200_i64, 0..5).prop_map(|(at, early, late, kind)| {
+        let observation = (0..1_000_i64, 0..200_i64, 0..200_i64, 0..5).prop_map(|(at, early, late, kind)| {
             let (lower, upper) = match kind {
                 0 => (at, at),
                 1 => (OPEN, at + late),
@@ -119,12 +117,12 @@ mod tests {
             };
             (at, Bounds { lower, upper })
         });
-        prop::collection::vec(one, 1..60)
+        prop::collection::vec(observation, 1..60)
     }
 
     proptest! {
         #[test]
-        fn the_band_holds_the_empirical_distribution(observed in observed(), p in 0.001..=1.0_f64) {
+        fn the_bounds_contain_the_empirical_distribution(observed in observed(), p in 0.001..=1.0_f64) {
             let sample = CensoredSample::new(observed.iter().map(|(_, time)| *time));
             let mut times: Vec<i64> = observed.iter().map(|(at, _)| *at).collect();
             times.sort_unstable();

@@ -1,4 +1,4 @@
-//! How often the intervals of a report cover what they estimate, over many seeds. Run it with
+//! Measures the coverage of the report's confidence intervals over many seeds. Run it with
 //! `scripts/acceptance/coverage`.
 
 use std::collections::BTreeMap;
@@ -19,18 +19,18 @@ fn seed_count() -> u64 {
     std::env::var("COVERAGE_SEEDS").map_or(20, |count| count.parse().unwrap())
 }
 
-/// Times after the acknowledgement at which the chance of a read is told.
+/// The times after the acknowledgement at which visibility is checked.
 const AT_MS: [f64; 3] = [50.0, 200.0, 500.0];
 
-/// Between these shares an interval of 95 % is as wide as it says; above, it is stated conservative.
-const LEAST: f64 = 0.93;
-const MOST: f64 = 0.97;
+/// The accepted coverage range for a 95% interval. Higher coverage is labelled conservative.
+const MIN_COVERAGE: f64 = 0.93;
+const MAX_COVERAGE: f64 = 0.97;
 
 /// Tallies by kind of interval and W.
 #[derive(Default)]
 struct Coverage(BTreeMap<(usize, &'static str), BTreeMap<u32, Tally>>);
 
-/// How often one kind of interval at one W covered what it estimates.
+/// The coverage of one kind of interval at one W.
 #[derive(Default)]
 struct Tally {
     hits: u64,
@@ -41,8 +41,8 @@ struct Tally {
 }
 
 impl Coverage {
-    /// An end that is absent bounds nothing, so it cannot miss: it is counted by itself. Where both
-    /// are absent there is no interval.
+    /// A missing bound can never exclude the true value, so missing bounds are also counted separately. An interval
+    /// with neither bound is excluded.
     fn count(&mut self, order: usize, kind: &'static str, quorum: u32, interval: Interval, truth: f64) {
         let covers = interval.lower.is_none_or(|low| low <= truth + 1e-9)
             && interval.upper.is_none_or(|high| truth <= high + 1e-9);
@@ -69,8 +69,8 @@ impl Coverage {
         after: Option<VisibleAfter>,
         truth: Option<f64>,
     ) {
-        let at_once = Interval { lower: Some(0.0), upper: Some(0.0) };
-        if let Some((after, truth)) = after.zip(truth).filter(|(after, _)| after.interval_ms != at_once) {
+        let zero = Interval { lower: Some(0.0), upper: Some(0.0) };
+        if let Some((after, truth)) = after.zip(truth).filter(|(after, _)| after.interval_ms != zero) {
             self.count(order, kind, quorum, after.interval_ms, truth);
         }
     }
@@ -95,23 +95,23 @@ impl Tally {
     }
 
     fn is_too_low(&self) -> bool {
-        self.covered() < LEAST - self.margin(LEAST)
+        self.covered() < MIN_COVERAGE - self.margin(MIN_COVERAGE)
     }
 
     fn is_conservative(&self) -> bool {
-        self.covered() > MOST + self.margin(MOST)
+        self.covered() > MAX_COVERAGE + self.margin(MAX_COVERAGE)
     }
 
     fn cell(&self) -> String {
         if self.intervals == 0 {
             return "no interval".to_owned();
         }
-        let absent = [(self.without_lower, "no lower end"), (self.without_upper, "no upper end")];
+        let absent = [(self.without_lower, "no lower bound"), (self.without_upper, "no upper bound")];
         let absent = absent.iter().filter(|(count, _)| *count > 0).map(|(count, what)| {
             if *count == self.intervals { format!(", {what}") } else { format!(", {what} in {count}") }
         });
-        let of = self.intervals + self.without_both;
-        let none = (self.without_both > 0).then(|| format!(", none in {} of {of}", self.without_both));
+        let total = self.intervals + self.without_both;
+        let none = (self.without_both > 0).then(|| format!(", none in {} of {total}", self.without_both));
         let verdict = if self.is_too_low() {
             ", TOO LOW"
         } else if self.is_conservative() {
@@ -132,15 +132,15 @@ fn coverage_of_every_interval() {
     base.reads.at_ms = AT_MS.map(|ms| Millis::try_from(ms).unwrap()).into();
     let expected: Vec<Expected> = base.quorums.iter().map(|w| Expected::simulate(&base, *w, 2_000)).collect();
     for seed in 0..seed_count() {
-        // Seeds apart from those that tests and examples use.
+        // Avoid the seeds that other tests and examples use.
         let config = Experiment { seed: 10_000 + seed, ..base.clone() };
         let name = "quorum".parse().unwrap();
         let run = |w: &_| simulate(&name, &config, *w, &CancellationToken::new()).unwrap();
         let runs: Vec<RunData> = config.quorums.iter().map(run).collect();
-        of_experiment(&mut coverage, &ExperimentFigures::with_trials(&runs, |_| None).unwrap(), &expected);
-        runs.iter().for_each(|run| of_lag(&mut coverage, &Lag::of(run)));
-        runs.iter().for_each(|run| of_staleness(&mut coverage, &Staleness::of(run)));
-        of_overhead(&mut coverage, seed);
+        check_experiment(&mut coverage, &ExperimentFigures::with_trials(&runs, |_| None).unwrap(), &expected);
+        runs.iter().for_each(|run| check_lag(&mut coverage, &Lag::of(run)));
+        runs.iter().for_each(|run| check_staleness(&mut coverage, &Staleness::of(run)));
+        check_overhead(&mut coverage, seed);
     }
     println!("| interval | W = 1 | 2 | 3 | 4 | 5 |\n| --- | ---: | ---: | ---: | ---: | ---: |");
     for ((_, kind), by_quorum) in &coverage.0 {
@@ -148,14 +148,14 @@ fn coverage_of_every_interval() {
             (1..=5).map(|quorum| by_quorum.get(&quorum).map(Tally::cell).unwrap_or_default()).collect();
         println!("| {kind} | {} |", cells.join(" | "));
     }
-    // The bound is 93 % less two standard errors of that many seeds. Of cells that truly cover 93 %, one in 40
-    // comes out below it; of those that cover 95 %, hardly any.
-    let too_low: Vec<_> = coverage.0.iter().filter(|(_, of)| of.values().any(Tally::is_too_low)).collect();
+    // The threshold is 93% minus two standard errors. One in 40 cells with a true coverage of 93% falls below it, and
+    // almost none with 95%.
+    let too_low: Vec<_> = coverage.0.iter().filter(|(_, tallies)| tallies.values().any(Tally::is_too_low)).collect();
     let kinds: Vec<&str> = too_low.iter().map(|((_, kind), _)| *kind).collect();
     assert!(kinds.is_empty(), "these cover in less than 93 % of the runs: {kinds:?}");
 }
 
-fn of_experiment(coverage: &mut Coverage, experiment: &ExperimentFigures, expected: &[Expected]) {
+fn check_experiment(coverage: &mut Coverage, experiment: &ExperimentFigures, expected: &[Expected]) {
     for (run, expected) in experiment.runs.iter().zip(expected) {
         let (w, latency) = (run.quorum(), &run.latency);
         let predicted = latency.predicted.unwrap();
@@ -177,7 +177,7 @@ fn of_experiment(coverage: &mut Coverage, experiment: &ExperimentFigures, expect
         let median_ms = 1000.0 * (1.0 - 0.5_f64.powf(0.2));
         coverage.quantile(9, "paired step: median", pair.to, pair.median, median_ms);
     }
-    // One run in 1,000 is taken to be under load though it is not, and its cost is withheld.
+    // The cost is missing in about one run in 1,000, when the autocorrelation test gives a false positive.
     if let Some(cost) = experiment.cost_per_ack {
         coverage.count(10, "cost of each further acknowledgement", 5, cost.interval_ms, cost.predicted_ms.unwrap());
     }
@@ -193,10 +193,10 @@ fn of_experiment(coverage: &mut Coverage, experiment: &ExperimentFigures, expect
     }
 }
 
-fn of_lag(coverage: &mut Coverage, lag: &Lag) {
+fn check_lag(coverage: &mut Coverage, lag: &Lag) {
     // At W = 5 no follower lags, and every interval is the point 0.
     if let (Some(mean), Some(predicted)) =
-        (lag.figures.mean, lag.predicted.and_then(|of| of.whole()).filter(|_| lag.quorum < 5))
+        (lag.figures.mean, lag.predicted.and_then(|prediction| prediction.whole()).filter(|_| lag.quorum < 5))
     {
         coverage.count(4, "lag: mean", lag.quorum, mean.interval_ms, predicted.mean_ms);
         coverage.quantile(5, "lag: median", lag.quorum, lag.figures.median, predicted.median_ms);
@@ -205,8 +205,8 @@ fn of_lag(coverage: &mut Coverage, lag: &Lag) {
     }
 }
 
-/// What reads from one random follower would find, against the closed form.
-fn of_staleness(coverage: &mut Coverage, staleness: &Staleness) {
+/// Compares reads from one random follower with the closed form.
+fn check_staleness(coverage: &mut Coverage, staleness: &Staleness) {
     let (w, read) = (staleness.quorum, &staleness.reads[0]);
     let (Some(found), Some(truth)) = (&read.from_trace, &read.predicted) else { return };
     let ms = |after: Option<VisibleAfter>| after.and_then(|after| after.ms);
@@ -214,19 +214,19 @@ fn of_staleness(coverage: &mut Coverage, staleness: &Staleness) {
     coverage.visible(31, "staleness: by 90 %", w, found.p90, ms(truth.p90));
     coverage.visible(32, "staleness: by 99 %", w, found.p99, ms(truth.p99));
     coverage.visible(33, "staleness: by 99.9 % (at least)", w, found.p999, ms(truth.p999));
-    // At the acknowledgement itself the chance is an identity, and by the greatest delay it is 1.
+    // Skip the trivial cases: at t = 0 the probability follows from W, and after the maximum delay it is 1.
     let between = read.at.iter().filter(|at| at.at_ms > 0.0 && at.predicted.is_some_and(|p| p.value < 1.0 - 1e-6));
     for at in between {
         let truth = at.predicted.map(|chance| chance.value);
-        coverage.chance(34, "staleness: chance at each time of the table", w, at.from_trace, truth);
+        coverage.chance(34, "staleness: probability at each time of the table", w, at.from_trace, truth);
     }
 }
 
-/// Overheads of a hundred writes that do not wait for each other: skewed, around 1 ms.
-fn of_overhead(coverage: &mut Coverage, seed: u64) {
+/// Checks 100 independent overheads from a skewed distribution with a mean near 1 ms.
+fn check_overhead(coverage: &mut Coverage, seed: u64) {
     let mut rng = named_stream(seed, "analysis: coverage");
-    let mut own = || Micros::new(500 + (exponential_ms(&mut rng, 0.7) * 1000.0) as i64);
-    let series = Series::new(&std::array::from_fn::<_, 100, _>(|_| own()), false);
+    let mut draw = || Micros::new(500 + (exponential_ms(&mut rng, 0.7) * 1000.0) as i64);
+    let series = Series::new(&std::array::from_fn::<_, 100, _>(|_| draw()), false);
     let truth = |p: f64| 0.5 - 0.7 * (1.0 - p).ln();
     coverage.quantile(16, "overhead of 100 writes: median", 1, series.quantile(0.5), truth(0.5));
     coverage.quantile(17, "overhead of 100 writes: p95", 1, series.quantile(0.95), truth(0.95));

@@ -10,7 +10,7 @@ use labctl_core::model::{Micros, NodeId, TimeSpan, Version};
 
 mod coverage;
 
-/// Something that a crash, a hand or a foreign leader may have done to a run directory.
+/// Corruption that a crash, a manual edit or a third-party leader could cause in a run directory.
 #[derive(Debug, Clone)]
 enum Damage {
     NoWrites,
@@ -144,14 +144,14 @@ fn inflict(run: &mut RunData, damage: &Damage) {
     }
 }
 
-/// Everything this module can say of some runs, as text.
-fn everything(runs: &[RunData], others: &[RunData]) -> String {
+/// Runs the analyses and returns their debug output.
+fn analyze_all(runs: &[RunData], others: &[RunData]) -> String {
     let experiment = ExperimentFigures::with_trials(runs, |_| Some(2)).unwrap();
-    let one = |run: &RunData| {
+    let analyze = |run: &RunData| {
         let evidence = LeaderEvidence::of(run, &Latency::of(run), &RunConsistency::of(run));
         (evidence, Lag::of(run), Durability::of(run), write_lives(&Account::of(run)))
     };
-    let each: Vec<_> = runs.iter().map(one).collect();
+    let each: Vec<_> = runs.iter().map(analyze).collect();
     let evidence: Vec<LeaderEvidence> = each.iter().map(|(evidence, ..)| *evidence).collect();
     let found = diagnose(&experiment.config, &evidence);
     let claims = claims(&experiment, std::slice::from_ref(&experiment));
@@ -170,22 +170,22 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
-    fn nothing_in_a_run_directory_makes_a_panic_or_a_nan(damages in prop::collection::vec((0..3_usize, damage()), 0..12)) {
-        let whole: Vec<RunData> = [0, 2, 5].map(small).into();
-        let mut damaged = whole.clone();
+    fn corrupt_runs_never_cause_a_panic_or_nan(damages in prop::collection::vec((0..3_usize, damage()), 0..12)) {
+        let intact: Vec<RunData> = [0, 2, 5].map(small).into();
+        let mut damaged = intact.clone();
         for (run, damage) in &damages {
             inflict(&mut damaged[*run], damage);
         }
-        let text = everything(&damaged, &whole);
+        let text = analyze_all(&damaged, &intact);
         prop_assert!(!text.contains("NaN") && !text.contains("inf"), "{}", text);
-        prop_assert_eq!(text, everything(&damaged, &whole));
+        prop_assert_eq!(text, analyze_all(&damaged, &intact));
     }
 }
 
 #[test]
-fn quorums_beyond_the_followers_and_single_writes_are_only_special_cases() {
+fn handles_quorums_above_n_and_single_writes() {
     let single = |quorum| RunBuilder::new(quorum).write_with_delays(0, 9_000, &[1_000; 5]).build();
     let runs: Vec<RunData> = [0, 1, 5, 6, 99].map(single).into();
-    let text = everything(&runs, &runs);
+    let text = analyze_all(&runs, &runs);
     assert!(!text.contains("NaN") && !text.contains("inf"), "{text}");
 }

@@ -1,5 +1,5 @@
-//! Intervals for differences of latency figures by resampling: Efron and Tibshirani, "An
-//! Introduction to the Bootstrap" (1993), chapters 8 and 13.
+//! Bootstrap confidence intervals for latency differences. See Efron and Tibshirani, "An Introduction to the Bootstrap"
+//! (1993), chapters 8 and 13.
 
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
@@ -10,44 +10,42 @@ use labctl_core::model::Micros;
 /// Mean, median, p95 and p99.
 pub(super) const FIGURES: usize = 4;
 
-/// The quantiles among the figures, after the mean.
 const QUANTILES: [f64; FIGURES - 1] = [0.5, 0.95, 0.99];
 
-/// Figures of one sample or resample, in milliseconds.
-pub(super) type Figures = [f64; FIGURES];
+/// The mean, median, p95 and p99 of a sample, in milliseconds.
+pub(super) type Statistics = [f64; FIGURES];
 
 /// Two samples to be resampled.
 pub(super) struct Bootstrap {
     left: Side,
     right: Side,
-    /// The samples' values belong together one by one.
+    /// Whether values at the same index form a pair.
     paired: bool,
 }
 
 impl Bootstrap {
-    /// Samples in microseconds; paired ones have to be as long as each other.
+    /// Paired samples must have equal lengths.
     pub(super) fn new(left_us: &[Micros], right_us: &[Micros], paired: bool) -> Self {
         Self { left: Side::new(left_us), right: Side::new(right_us), paired }
     }
 
-    /// The left sample's own figures; `None` of an empty one.
-    pub(super) fn left(&self) -> Option<Figures> {
-        self.left.own_figures()
+    /// The statistics of the left sample, or `None` if it is empty.
+    pub(super) fn left(&self) -> Option<Statistics> {
+        self.left.sample_statistics()
     }
 
-    /// The right sample's own figures; `None` of an empty one.
-    pub(super) fn right(&self) -> Option<Figures> {
-        self.right.own_figures()
+    /// The statistics of the right sample, or `None` if it is empty.
+    pub(super) fn right(&self) -> Option<Statistics> {
+        self.right.sample_statistics()
     }
 
-    /// How many resamples: 2,000 of small samples, and of large ones, whose intervals are
-    /// narrow, as many as take a fraction of a second.
+    /// Uses 2,000 resamples for small samples. Large samples have narrow intervals, so they use fewer to finish within
+    /// a second.
     pub(super) fn affordable_resamples(&self) -> usize {
         (2_000_000 / self.left.len().max(self.right.len()).max(1)).clamp(200, 2_000)
     }
 
-    /// The 95 % percentile intervals of the figures' differences, right less left; without
-    /// ends where a sample has fewer than two values.
+    /// The 95% percentile intervals of right minus left. They are unbounded if either sample has fewer than two values.
     pub(super) fn intervals(&self, resamples: usize, mut rng: ChaCha8Rng) -> [Interval; FIGURES] {
         if self.left.len().min(self.right.len()) < 2 {
             return [Interval::OPEN; FIGURES];
@@ -56,7 +54,7 @@ impl Bootstrap {
         let (mut left, mut right) = (self.left.resample(), self.right.resample());
         for _ in 0..resamples {
             self.draw(&mut left, &mut right, &mut rng);
-            let (left, right) = (left.figures(), right.figures());
+            let (left, right) = (left.statistics(), right.statistics());
             for (figure, differences) in differences.iter_mut().enumerate() {
                 differences.push(right[figure] - left[figure]);
             }
@@ -89,22 +87,21 @@ fn interval(mut values: Vec<f64>) -> Interval {
     Interval { lower: values.get(beyond).copied(), upper: values.iter().nth_back(beyond).copied() }
 }
 
-/// One sample.
 struct Side {
     sorted_us: Vec<Micros>,
-    /// Where each value of the sample is in the sorted one.
-    places: Vec<usize>,
+    /// The index in `sorted_us` of each original value.
+    ranks: Vec<usize>,
 }
 
 impl Side {
     fn new(values_us: &[Micros]) -> Self {
         let mut order: Vec<usize> = (0..values_us.len()).collect();
         order.sort_by_key(|index| values_us[*index]);
-        let mut places = vec![0; order.len()];
-        for (place, index) in order.iter().enumerate() {
-            places[*index] = place;
+        let mut ranks = vec![0; order.len()];
+        for (position, index) in order.iter().enumerate() {
+            ranks[*index] = position;
         }
-        Self { sorted_us: order.iter().map(|index| values_us[*index]).collect(), places }
+        Self { sorted_us: order.iter().map(|index| values_us[*index]).collect(), ranks }
     }
 
     fn len(&self) -> usize {
@@ -112,14 +109,14 @@ impl Side {
     }
 
     fn resample(&self) -> Resample<'_> {
-        Resample { side: self, counts: vec![0; self.len()], up_to: vec![0; self.len()] }
+        Resample { side: self, counts: vec![0; self.len()], cumulative: vec![0; self.len()] }
     }
 
     /// The sample is the resample that takes each value once.
-    fn own_figures(&self) -> Option<Figures> {
+    fn sample_statistics(&self) -> Option<Statistics> {
         let mut once = self.resample();
         once.counts.fill(1);
-        (self.len() > 0).then(|| once.figures())
+        (self.len() > 0).then(|| once.statistics())
     }
 }
 
@@ -127,20 +124,20 @@ impl Side {
 struct Resample<'a> {
     side: &'a Side,
     counts: Vec<u64>,
-    up_to: Vec<u64>,
+    cumulative: Vec<u64>,
 }
 
 impl Resample<'_> {
     fn take(&mut self, index: usize) {
-        self.counts[self.side.places[index]] += 1;
+        self.counts[self.side.ranks[index]] += 1;
     }
 
-    /// Of as many values as the sample has, at least one.
-    fn figures(&mut self) -> Figures {
+    /// Requires a non-empty resample of the same size as the sample.
+    fn statistics(&mut self) -> Statistics {
         let (mut taken, mut sum_us) = (0, 0_i128);
-        for ((count, up_to), us) in self.counts.iter().zip(&mut self.up_to).zip(&self.side.sorted_us) {
+        for ((count, cumulative), us) in self.counts.iter().zip(&mut self.cumulative).zip(&self.side.sorted_us) {
             taken += count;
-            *up_to = taken;
+            *cumulative = taken;
             sum_us += i128::from(*count) * i128::from(us.get());
         }
         let mean_ms = sum_us as f64 / taken as f64 / 1000.0;
@@ -158,7 +155,7 @@ impl Resample<'_> {
 
     /// The value with this rank, from 0.
     fn ranked_us(&self, rank: u64) -> Micros {
-        let place = self.up_to.partition_point(|up_to| *up_to <= rank);
-        self.side.sorted_us[place]
+        let position = self.cumulative.partition_point(|cumulative| *cumulative <= rank);
+        self.side.sorted_us[position]
     }
 }

@@ -1,4 +1,4 @@
-//! Two sets of runs side by side: what changed, and whether by more than chance.
+//! Compares two sets of runs and estimates whether the differences are significant.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ pub struct Comparison {
     pub left: ExperimentName,
     /// The right runs' experiment.
     pub right: ExperimentName,
-    /// What differs in configuration and circumstances, by path. Times and quorums do not count.
+    /// Differences in configuration and environment, sorted by path. Timestamps and quorums are ignored.
     pub conditions: Vec<ConditionDifference>,
     /// Quorums that only the left has.
     pub only_left: Vec<u32>,
@@ -46,14 +46,14 @@ pub struct RunComparison {
     pub left_n: u64,
     /// Acknowledged writes on the right.
     pub right_n: u64,
-    /// Whether both acknowledged the same writes, which met the same delays: resamples then
-    /// keep them together, and the intervals are free of the delays' chance.
+    /// Whether both runs acknowledged the same writes with the same delays. If so, they are resampled in pairs, which
+    /// removes delay noise from the intervals.
     pub paired: bool,
-    /// Whether latencies of neighbouring writes depend on each other on either side, or their
-    /// differences do. Resampling would take them as independent: there are no intervals then.
+    /// Whether either run's latencies, or their differences, are autocorrelated. If so, there are no intervals, because
+    /// the bootstrap assumes independence.
     pub is_dependent: bool,
-    /// Whether a fault cut off writes on either side. The slow ones are then missing among those
-    /// acknowledged, and there are no figures.
+    /// Whether a fault interrupted writes in either run. If so, latency is not compared, because the slowest writes are
+    /// missing from the sample.
     pub is_cut_off: bool,
     /// Mean latency.
     pub mean: Shift,
@@ -65,44 +65,39 @@ pub struct RunComparison {
     pub p99: Shift,
     /// The followers' agreement with their leaders, pair by pair.
     pub pairs: PairAgreement,
-    /// Acknowledged writes that no node on the left holds in the end, nor a newer one of the key; `None`
-    /// if no node could be asked.
+    /// Acknowledged writes in the left run for which no node ends up with that value or a newer one. `None` if no node
+    /// was reachable.
     pub left_lost: Option<Bounds<u64>>,
-    /// The same on the right.
+    /// The equivalent of `left_lost` for the right run.
     pub right_lost: Option<Bounds<u64>>,
 }
 
-/// How one figure differs. Times are milliseconds.
+/// The change in one latency statistic, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Shift {
-    /// The figure on the left.
     pub left_ms: Option<f64>,
-    /// The figure on the right.
     pub right_ms: Option<f64>,
-    /// Right less left.
+    /// Right minus left.
     pub difference_ms: Option<f64>,
-    /// The bootstrap's 95 % percentile interval of the difference. No resample is slower than the
-    /// slowest write that was seen, so an end is absent if it rests on an end that the interval of
-    /// the figure itself lacks on that side.
+    /// The 95% bootstrap percentile interval of the difference. Resampling cannot go beyond the observed values, so a
+    /// bound is omitted if the corresponding bound of either run's own interval is unknown.
     pub interval_ms: Interval,
 }
 
-/// Which pairs of follower and key ended different from their leader, on either side.
+/// Compares the divergent follower-key pairs of two runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct PairAgreement {
-    /// What can be said of the left run.
     pub left_verdict: Verdict,
-    /// What can be said of the right run.
     pub right_verdict: Verdict,
-    /// Pairs that could be judged on both sides.
+    /// Pairs that could be checked in both runs.
     pub judged: u64,
     /// Pairs that are in the same state on both.
     pub agreeing: u64,
     /// Pairs that differ from their leader on both sides.
     pub diverged_both: u64,
-    /// Pairs that differ from their leader on the left alone.
+    /// Pairs that diverged only in the left run.
     pub diverged_left: u64,
-    /// Pairs that differ from their leader on the right alone.
+    /// Pairs that diverged only in the right run.
     pub diverged_right: u64,
     /// Each pair that is not in the same state on both sides, by follower, then key.
     pub disagreeing: Vec<PairDisagreement>,
@@ -113,13 +108,11 @@ pub struct PairAgreement {
 pub struct PairDisagreement {
     pub follower: NodeId,
     pub key: String,
-    /// Its state on the left.
     pub left: CellState,
-    /// Its state on the right.
     pub right: CellState,
 }
 
-/// Compares two sets of runs, each of one experiment; `None` where one has none.
+/// Compares two sets of runs, each from one experiment. Returns `None` if either set is empty.
 pub fn compare(left: &[RunData], right: &[RunData]) -> Option<Comparison> {
     let (left, right) = (by_quorum(left), by_quorum(right));
     let (first_left, first_right) = (left.values().next()?, right.values().next()?);
@@ -144,10 +137,11 @@ fn by_quorum(runs: &[RunData]) -> BTreeMap<Quorum, &RunData> {
 impl RunComparison {
     fn between(left: &RunData, right: &RunData) -> Self {
         let (left_us, right_us) = (latencies(left), latencies(right));
-        let writes = Paired::between(&Pairable::of_any(left), &Pairable::of_any(right));
+        let writes = Paired::between(&Pairable::from_any_run(left), &Pairable::from_any_run(right));
         let paired = writes.is_paired() && [left_us.len(), right_us.len()].iter().all(|n| *n as u64 == writes.n);
         let series = [left, right].map(|run| latency_series(run, |_| true));
-        let is_dependent = writes.dependence.is_dependent || series.iter().any(|of| of.dependence().is_dependent);
+        let is_dependent =
+            writes.dependence.is_dependent || series.iter().any(|series| series.dependence().is_dependent);
         let is_cut_off = [left, right].into_iter().any(|run| !cut_off_us(run).is_empty());
         let rng = named_stream(left.manifest.seed, &format!("analysis: compare at {}", left.manifest.quorum));
         let bootstrap = Bootstrap::new(&left_us, &right_us, paired);
@@ -155,9 +149,9 @@ impl RunComparison {
             (true, _) => [Shift::NONE; FIGURES],
             (false, true) => shifts(&bootstrap, [Interval::OPEN; FIGURES]),
             (false, false) => {
-                let [left, right] = series.each_ref().map(own_intervals);
+                let [left, right] = series.each_ref().map(single_run_intervals);
                 let intervals = bootstrap.intervals(bootstrap.affordable_resamples(), rng);
-                shifts(&bootstrap, std::array::from_fn(|i| intervals[i].given(left[i], right[i])))
+                shifts(&bootstrap, std::array::from_fn(|i| intervals[i].supported_by(left[i], right[i])))
             }
         };
         Self {
@@ -183,10 +177,9 @@ impl Shift {
 }
 
 impl Interval {
-    /// This interval of a difference, right less left, as far as the figures' own intervals have the
-    /// ends on which it rests: how high the difference may be takes how high the right figure may be
-    /// and how low the left one.
-    fn given(self, left: Self, right: Self) -> Self {
+    /// Drops the bounds of a difference (right minus left) that the individual intervals cannot support. The upper
+    /// bound requires an upper bound for `right` and a lower bound for `left`, and vice versa.
+    fn supported_by(self, left: Self, right: Self) -> Self {
         Self {
             lower: self.lower.filter(|_| right.lower.is_some() && left.upper.is_some()),
             upper: self.upper.filter(|_| right.upper.is_some() && left.lower.is_some()),
@@ -194,8 +187,8 @@ impl Interval {
     }
 }
 
-/// The intervals that a report gives the figures of one run.
-fn own_intervals(series: &Series) -> [Interval; FIGURES] {
+/// The confidence intervals of a single run, as shown in its report.
+fn single_run_intervals(series: &Series) -> [Interval; FIGURES] {
     let quantile = |p| series.quantile(p).map_or(Interval::OPEN, |quantile| quantile.interval_ms);
     [series.mean().map_or(Interval::OPEN, |mean| mean.interval_ms), quantile(0.5), quantile(0.95), quantile(0.99)]
 }
@@ -224,10 +217,10 @@ impl PairAgreement {
         let judged: Vec<(&Cell, CellState)> =
             cells.filter_map(|cell| Some((cell, *states.get(&(cell.follower, cell.key.as_str()))?))).collect();
         let diverged = |on_left: bool, on_right: bool| {
-            let is_meant = |(left, right): &&(&Cell, CellState)| {
+            let is_match = |(left, right): &&(&Cell, CellState)| {
                 (left.state != CellState::Match, *right != CellState::Match) == (on_left, on_right)
             };
-            judged.iter().filter(is_meant).count() as u64
+            judged.iter().filter(is_match).count() as u64
         };
         let disagreeing = judged.iter().filter(|(left, right)| left.state != *right);
         let disagreeing = disagreeing.map(|(cell, right)| PairDisagreement {

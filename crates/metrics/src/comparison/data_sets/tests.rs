@@ -20,7 +20,7 @@ fn slower_leader(drawn: &Drawn<'_>) -> LeaderAnswer {
 }
 
 #[test]
-fn a_run_is_like_itself() {
+fn a_run_does_not_differ_from_itself() {
     let runs = lab(42, right_leader);
     let comparison = compare(&runs, &runs).unwrap();
     assert_eq!(
@@ -48,7 +48,7 @@ fn a_run_is_like_itself() {
 }
 
 #[test]
-fn with_the_same_delays_three_milliseconds_are_seen_exactly() {
+fn pairing_detects_a_three_millisecond_shift_exactly() {
     let comparison = compare(&lab(42, right_leader), &lab(42, slower_leader)).unwrap();
     let mean = comparison.runs[2].mean;
     assert!(comparison.runs[2].paired);
@@ -58,7 +58,7 @@ fn with_the_same_delays_three_milliseconds_are_seen_exactly() {
 }
 
 #[test]
-fn with_other_delays_they_drown_in_chance() {
+fn unpaired_noise_hides_a_three_millisecond_shift() {
     let comparison = compare(&lab(42, right_leader), &lab(43, slower_leader)).unwrap();
     let run = &comparison.runs[2];
     assert!(!run.paired);
@@ -74,7 +74,7 @@ fn with_other_delays_they_drown_in_chance() {
 }
 
 #[test]
-fn pairs_that_differ_are_named() {
+fn lists_pairs_that_differ() {
     let arrival = lab(42, right_leader);
     let versioned: Vec<RunData> = (1..=5)
         .map(|w| {
@@ -99,7 +99,7 @@ fn pairs_that_differ_are_named() {
 }
 
 #[test]
-fn what_driving_the_load_took_is_no_condition() {
+fn cpu_usage_is_not_a_condition() {
     let [mut left, mut right] = [0, 0].map(|_| lab(42, right_leader));
     for (runs, cpu_us) in [(&mut left, 1_000), (&mut right, 2_000)] {
         let cost = LoadCost { cpu_us: TimeSpan::new(cpu_us), machine_busy: None };
@@ -109,7 +109,7 @@ fn what_driving_the_load_took_is_no_condition() {
 }
 
 #[test]
-fn conditions_that_only_one_side_has_are_named_too() {
+fn lists_conditions_present_on_only_one_side() {
     let mut right = lab(42, right_leader);
     right[0].manifest.backend.engine = Some("29.1".to_owned());
     right[0].manifest.started = Some("2027-01-01T00:00:00Z".to_owned());
@@ -129,7 +129,7 @@ fn quorums_without_a_counterpart_are_listed() {
 }
 
 #[test]
-fn runs_without_a_latency_or_with_one_have_no_interval() {
+fn fewer_than_two_latencies_give_no_interval() {
     let none = [RunBuilder::new(1).build()];
     let one = [RunBuilder::new(1).write_with_delays(0, 9_000, &[1; 5]).build()];
     let comparison = compare(&none, &one).unwrap();
@@ -142,7 +142,7 @@ fn runs_without_a_latency_or_with_one_have_no_interval() {
 }
 
 #[test]
-fn latencies_that_depend_on_each_other_have_no_interval_as_if_they_did_not() {
+fn correlated_latencies_give_no_interval() {
     let run = |extra_us: u64| {
         let latency_us = |write| 20_000 + write / 25 % 2 * 50_000 + write * 37 % 100 * 10 + extra_us;
         let run = (0..200).fold(RunBuilder::new(1), |run, i| run.write_with_delays(i, latency_us(i), &[1_000; 5]));
@@ -159,13 +159,13 @@ fn latencies_that_depend_on_each_other_have_no_interval_as_if_they_did_not() {
 }
 
 #[test]
-fn an_interval_that_the_report_of_one_run_withholds_is_in_no_comparison() {
+fn an_unbounded_interval_stays_unbounded_in_a_comparison() {
     let (left, mut right) = (lab(42, right_leader), lab(43, slower_leader));
     let p99 = compare(&left, &right).unwrap().runs[2].p99;
     assert_eq!(Sample::from_iter(latencies(&left[2])).quantile(0.99).unwrap().interval_ms.upper, None);
     assert!(p99.difference_ms.is_some());
     assert_eq!(p99.interval_ms, Interval::OPEN);
-    // The kill cuts the answer to the last write off.
+    // The kill interrupts the last write.
     let (start_us, latency_us) = (right[2].writes[99].start_us, right[2].writes[99].latency_us);
     right[2].writes[99].outcome = WriteOutcome::Unknown;
     let begun_us = start_us + TimeSpan::new(latency_us.get() / 2);
@@ -177,7 +177,7 @@ fn an_interval_that_the_report_of_one_run_withholds_is_in_no_comparison() {
 }
 
 #[test]
-fn intervals_cover_the_difference_as_often_as_they_say() {
+fn intervals_have_nominal_coverage() {
     let mut rng = ChaCha8Rng::seed_from_u64(11);
     let trials = 200;
     let mut covered = [0; 2];
@@ -191,13 +191,13 @@ fn intervals_cover_the_difference_as_often_as_they_say() {
                 usize::from((intervals[figure].lower.unwrap()..=intervals[figure].upper.unwrap()).contains(&100.0));
         }
     }
-    // 95 % less four standard errors of 1.5 %, and a little for the bootstrap's own error.
+    // Expect 95% minus four standard errors of 1.5%, with a small allowance for bootstrap error.
     assert!(covered.iter().all(|count| *count >= 176), "{covered:?}");
 }
 
 proptest! {
     #[test]
-    fn a_samples_figures_are_those_of_its_description(values in prop::collection::vec(0..10_000_000_i64, 1..80)) {
+    fn bootstrap_statistics_match_sample_statistics(values in prop::collection::vec(0..10_000_000_i64, 1..80)) {
         let values: Vec<Micros> = values.into_iter().map(Micros::new).collect();
         let figures = Bootstrap::new(&values, &[], false).left().unwrap();
         let sample: Sample = values.iter().copied().collect();

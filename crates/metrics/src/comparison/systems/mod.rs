@@ -1,7 +1,7 @@
-//! Systems side by side: what each of them costs and keeps in one network, under one load.
+//! Compares the performance and safety of several systems under the same network and workload.
 //!
-//! A figure that the runs of a system do not give has its reason in its place. What differs between the systems beside
-//! what they are is told first: figures that rest on it are not comparable.
+//! An unavailable metric is replaced by the reason. Differences in conditions are listed, because they make the
+//! affected metrics incomparable.
 
 use std::collections::BTreeSet;
 
@@ -23,50 +23,51 @@ mod run;
 mod tests;
 mod throughput;
 
-/// Systems side by side.
+/// A comparison of several systems.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 pub struct SideBySide {
-    /// What differs between the systems, by path, beside what they are; left out if nothing does.
+    /// The conditions that differ between the systems, sorted by path. Omitted if empty.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<DifferingCondition>,
     pub systems: Vec<ComparedSystem>,
-    /// Writes a second without delays, by load, W and system; left out if no run tells them.
+    /// Throughput without injected delays, by workload, W and system. Omitted if it was not measured.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub throughput: Vec<Throughput>,
 }
 
-/// One system among several.
+/// One system in a comparison.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ComparedSystem {
     /// The experiment that measured it.
     pub experiment: ExperimentName,
-    /// Its name.
+    /// The system's name.
     pub system: String,
-    /// Its version; `None` if it told none, and of runs that were saved before that was kept.
+    /// The system's version. `None` if it was not reported or the data predate this field.
     pub version: Option<String>,
-    /// What differs from the first system so that figures which rest on it are not comparable.
+    /// The categories of conditions that differ from those of the first system. Metrics that depend on them are not
+    /// comparable.
     pub differs_in: BTreeSet<Concern>,
     /// Its runs, by W.
     pub runs: Vec<SystemRun>,
 }
 
 impl SideBySide {
-    /// Of systems, the first of which the others are held against. `all` are all runs at hand, also those of other
-    /// experiments and further rounds: what the systems do without delays, and what is lost with their leaders.
+    /// Compares each system with the first. `all` contains every available run, including other experiments and rounds,
+    /// and supplies the throughput and failover results.
     pub fn of(systems: &[&ExperimentFigures], all: &[&RunFigures]) -> Self {
         let throughput = throughputs(all);
-        let manifests: Vec<Manifest> = systems.iter().filter_map(|of| of.manifest()).collect();
+        let manifests: Vec<Manifest> = systems.iter().filter_map(|experiment| experiment.manifest()).collect();
         let conditions = differing(&manifests);
-        let compared = systems.iter().enumerate().map(|(index, of)| {
-            let differs = |one: &&DifferingCondition| one.values.first() != one.values.get(index);
+        let compared = systems.iter().enumerate().map(|(index, experiment)| {
+            let differs = |condition: &&DifferingCondition| condition.values.first() != condition.values.get(index);
             ComparedSystem {
-                experiment: of.name.clone(),
-                system: of.system_name().to_owned(),
-                version: of.system.as_ref().and_then(version),
-                differs_in: conditions.iter().filter(differs).map(|one| one.concern).collect(),
-                runs: of.runs.iter().map(|run| SystemRun::of(run, &throughput, all)).collect(),
+                experiment: experiment.name.clone(),
+                system: experiment.system_name().to_owned(),
+                version: experiment.system.as_ref().and_then(version),
+                differs_in: conditions.iter().filter(differs).map(|condition| condition.concern).collect(),
+                runs: experiment.runs.iter().map(|run| SystemRun::from_run(run, &throughput, all)).collect(),
             }
         });
         Self { systems: compared.collect(), throughput, conditions }
@@ -87,20 +88,21 @@ impl ExperimentFigures {
         Some(Manifest { config: self.config.clone(), ..first.manifest.clone() })
     }
 
-    /// Whether another system can stand beside this one: under the same load and faults, and in the same network. A system
-    /// that waits for a majority cannot be put into every network, since its followers follow from W: behind links that
-    /// never change it stands beside systems behind others of that kind.
+    /// Whether `other` measured a different system under the same workload, faults and network.
+    ///
+    /// A majority-based system cannot use an identical network, because its follower count depends on W. It is
+    /// comparable if both networks have constant delays.
     pub fn is_comparable(&self, other: &Self) -> bool {
         let (this, that) = (&self.config, &other.config);
         let is_other = self.system_name() != other.system_name();
         let is_same_load = (&this.workload, &this.faults) == (&that.workload, &that.faults);
-        is_other && is_same_load && (network(this) == network(that) || are_in_networks_of_their_own(this, that))
+        is_other && is_same_load && (network(this) == network(that) || have_comparable_constant_delays(this, that))
     }
 }
 
-/// In which network an experiment runs: its delays, the order that its links keep, its followers, and whether these follow from W.
+/// The network's delays, link order and follower count, and whether that count depends on W.
 fn network(config: &Experiment) -> (Network, Option<LinkOrder>, Followers, bool) {
-    // Left out of the file, the order is as the system has it. Without delays no message is late, and it changes nothing.
+    // Use the effective link order. It is irrelevant without delays.
     let order = has_delays(config).then(|| config.link_order());
     (Network { link: None, ..config.network.clone() }, order, config.followers, config.followers_by_quorum.0)
 }
@@ -109,10 +111,10 @@ fn has_delays(config: &Experiment) -> bool {
     config.network.has_delays(config.followers.get())
 }
 
-/// Whether only one system changes its followers with W, and both have constant delays. Links without delays stand beside
-/// others without delays only.
-fn are_in_networks_of_their_own(this: &Experiment, that: &Experiment) -> bool {
-    let is_constant = |of: &Experiment| of.network.has_constant_delays(of.followers.get());
+/// Whether exactly one system varies its follower count with W and both have constant delays. Either both or neither
+/// must have zero delay.
+fn have_comparable_constant_delays(this: &Experiment, that: &Experiment) -> bool {
+    let is_constant = |experiment: &Experiment| experiment.network.has_constant_delays(experiment.followers.get());
     this.followers_by_quorum.0 != that.followers_by_quorum.0
         && is_constant(this)
         && is_constant(that)

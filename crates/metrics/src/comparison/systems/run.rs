@@ -1,4 +1,4 @@
-//! One run of a system among several.
+//! The metrics of one run in a comparison of systems.
 
 use serde::Serialize;
 
@@ -13,31 +13,28 @@ use crate::statistics::bounds::Bounds;
 use crate::statistics::descriptive::{Mean, Quantile};
 use labctl_core::config::ExperimentName;
 
-/// A figure, or the reason why it is withheld, as a clause without a full stop.
+/// A value, or the reason that it is unavailable.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Known_of_{T}"))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum Known<T> {
-    /// The figure.
     Value(T),
-    /// There is none.
+    /// The value is unavailable.
     Withheld {
-        /// Why.
+        /// The reason, as a clause without a full stop.
         withheld: String,
     },
 }
 
 impl<T> Known<T> {
-    /// The figure, or this reason.
     fn or(figure: Option<T>, why: impl ToString) -> Self {
-        Self::of(figure.ok_or(why))
+        Self::from_result(figure.ok_or(why))
     }
 
-    fn of(figure: Result<T, impl ToString>) -> Self {
+    fn from_result(figure: Result<T, impl ToString>) -> Self {
         figure.map_or_else(|why| Self::Withheld { withheld: why.to_string() }, Self::Value)
     }
 
-    /// The figure.
     pub const fn value(&self) -> Option<&T> {
         match self {
             Self::Value(value) => Some(value),
@@ -45,7 +42,7 @@ impl<T> Known<T> {
         }
     }
 
-    /// Why there is none.
+    /// The reason that the value is unavailable.
     pub fn withheld(&self) -> Option<&str> {
         match self {
             Self::Value(_) => None,
@@ -54,7 +51,7 @@ impl<T> Known<T> {
     }
 }
 
-/// One run of a system among several.
+/// The metrics of one run in a comparison of systems.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct SystemRun {
@@ -64,42 +61,41 @@ pub struct SystemRun {
     pub followers: u32,
     /// Acknowledged writes.
     pub n: u64,
-    /// Their mean latency.
+    /// The mean latency of acknowledged writes.
     pub mean_ms: Option<f64>,
-    /// The mean that is predicted of the network.
+    /// The mean latency predicted from the network delays.
     pub predicted_mean_ms: Option<f64>,
-    /// Their latency.
+    /// The latency of acknowledged writes.
     pub latency: Known<SystemLatency>,
-    /// Why it has no intervals; left out if it has.
+    /// The reason that latency has no confidence intervals. Omitted if it has them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub no_interval: Option<String>,
-    /// What is predicted of the network, for software that takes no time.
+    /// The latency predicted from the network delays, assuming no overhead.
     pub predicted: Option<PredictedFigures>,
-    /// What the system's software adds to the delays.
+    /// The system's overhead on top of the network delays.
     pub own_cost: Known<OwnCost>,
-    /// Writes a second without delays.
+    /// Writes per second without injected delays.
     pub throughput_per_s: Known<f64>,
-    /// The chance, 0 to 1, that a read from one random follower at the acknowledgement misses the write.
+    /// The probability that a read from a random follower misses a write at the moment it is acknowledged.
     pub stale_at_ack: Known<Bounds<f64>>,
-    /// Pairs of follower and key that did not match when the last write was answered.
+    /// Follower values that differed from the leader when the last write completed.
     pub behind_at_last_ack: Known<u64>,
-    /// What can be said of its replicas.
+    /// The run's consistency verdict.
     pub verdict: Verdict,
-    /// Pairs of follower and key.
+    /// The number of follower-key pairs compared.
     pub pairs: u64,
-    /// Those that differed once nothing was in flight; `None` where that is not known.
+    /// Follower values that differed after replication finished, if known.
     pub diverged: Option<u64>,
-    /// Acknowledged writes that no node holds in the end, nor a newer one of the key; `None` if no
-    /// node could be asked.
+    /// Acknowledged writes for which no node ends up with that value or a newer one. `None` if no node was reachable.
     pub lost: Option<Bounds<u64>>,
-    /// The most acknowledged writes that would have been lost at any instant had the leader died, and the most advanced
-    /// follower taken its place.
+    /// The number of acknowledged writes that a leader failure at the worst moment would have lost, assuming promotion
+    /// of the most up-to-date follower.
     pub would_be_lost: Known<Bounds<f64>>,
-    /// Acknowledged writes that were lost where the leader did die.
+    /// Acknowledged writes lost in an actual leader failure.
     pub lost_with_leader: Known<LossAtLeaderDeath>,
 }
 
-/// Latency of acknowledged writes. An end that the run does not give is absent.
+/// The latency of acknowledged writes. Confidence bounds that cannot be estimated are absent.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct SystemLatency {
@@ -111,30 +107,29 @@ pub struct SystemLatency {
     pub p99: Quantile,
 }
 
-/// What the leader's death cost a system whose most advanced follower took its place.
+/// The writes lost in a failover to the most up-to-date follower.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct LossAtLeaderDeath {
-    /// The experiment in which it died.
+    /// The experiment in which the leader failed.
     pub experiment: ExperimentName,
-    /// Acknowledged writes that the follower does not hold, nor a newer one of their key.
+    /// Acknowledged writes for which the new leader has neither that value nor a newer one.
     pub lost: Bounds<u64>,
     /// Acknowledged writes of that run.
     pub acknowledged: u64,
 }
 
 impl SystemRun {
-    pub(super) fn of(figures: &RunFigures, throughput: &[Throughput], all: &[&RunFigures]) -> Self {
-        let of_arrivals = |needs: &[Need], figure: fn(&ArrivalFigures) -> Option<Bounds<f64>>| {
+    pub(super) fn from_run(figures: &RunFigures, throughput: &[Throughput], all: &[&RunFigures]) -> Self {
+        let from_arrivals = |needs: &[Need], figure: fn(&ArrivalFigures) -> Option<Bounds<f64>>| {
             let unknown = "no acknowledged write has a known arrival at every follower";
             let known = || Known::or(figures.arrivals.as_ref().and_then(figure), unknown);
-            let withheld = needs.iter().find_map(|need| figures.withheld.iter().find(|of| of.need() == *need));
+            let withheld = needs.iter().find_map(|need| figures.withheld.iter().find(|reason| reason.need() == *need));
             withheld.map_or_else(known, |why| Known::or(None, why))
         };
         let without_delays =
-            format!("no run of this system at this W without delays and with {MIN_WRITES} writes or more is here");
-        let dead_leader =
-            "no run of this system at this W behind these delays is here in which the leader died for good";
+            format!("this system has no run at this W without delays and with at least {MIN_WRITES} writes");
+        let dead_leader = "this system has no run at this W with these delays in which the leader failed permanently";
         Self {
             quorum: figures.quorum(),
             followers: figures.manifest.config.followers.get(),
@@ -144,89 +139,90 @@ impl SystemRun {
             latency: latency(&figures.latency),
             no_interval: figures.latency.dependence.is_dependent.then(|| NO_INTERVAL.to_owned()),
             predicted: figures.latency.predicted,
-            own_cost: Known::of(OwnCost::of(figures)),
+            own_cost: Known::from_result(OwnCost::from_run(figures)),
             throughput_per_s: Known::or(fastest(figures, throughput), without_delays),
-            stale_at_ack: of_arrivals(&[Need::Arrivals], |of| of.staleness.at_ack.first()?.misses_write),
+            stale_at_ack: from_arrivals(&[Need::Arrivals], |arrivals| arrivals.staleness.at_ack.first()?.misses_write),
             behind_at_last_ack: Known::or(
                 figures.summary.behind_at_last_ack,
-                "the leader could not be asked when the last write was answered",
+                "the leader was unreachable when the last write completed",
             ),
             verdict: figures.consistency.verdict,
             pairs: figures.consistency.settled.total.pairs(),
             diverged: figures.summary.diverged,
             lost: figures.survival.lost,
-            would_be_lost: of_arrivals(&[Need::Received, Need::Arrivals], |of| {
-                Some(of.durability.as_ref()?.loss.most_advanced.max_writes)
+            would_be_lost: from_arrivals(&[Need::Received, Need::Arrivals], |arrivals| {
+                Some(arrivals.durability.as_ref()?.loss.most_advanced.max_writes)
             }),
             lost_with_leader: Known::or(lost_with_leader(figures, all), dead_leader),
         }
     }
 }
 
-const NO_INTERVAL: &str = "latencies of one run depend on each other, so that only several runs give an interval";
+const NO_INTERVAL: &str = "latencies within a run are correlated, so a confidence interval requires several runs";
 
-fn latency(of: &Latency) -> Known<SystemLatency> {
-    let figures = || Some(SystemLatency { mean: of.mean?, median: of.median?, p95: of.p95?, p99: of.p99? });
-    let why = match of.n {
+fn latency(latency: &Latency) -> Known<SystemLatency> {
+    let figures =
+        || Some(SystemLatency { mean: latency.mean?, median: latency.median?, p95: latency.p95?, p99: latency.p99? });
+    let why = match latency.n {
         0 => "no write was acknowledged",
-        _ => "a fault cut off writes, and the slow ones are missing among those that were acknowledged",
+        _ => "a fault interrupted the slowest writes, so the acknowledged writes are a biased sample",
     };
     Known::or(figures(), why)
 }
 
-/// The system's median of writes a second without delays, of the load with the most writes at a time.
+/// The system's median throughput without delays, at the highest concurrency measured.
 fn fastest(run: &RunFigures, throughput: &[Throughput]) -> Option<f64> {
-    let own = throughput.iter().filter(|of| of.is_of(run));
-    own.max_by_key(|of| of.concurrency).map(|of| of.median_per_s)
+    let own = throughput.iter().filter(|result| result.matches(run));
+    own.max_by_key(|result| result.concurrency).map(|result| result.median_per_s)
 }
 
-/// What was lost in the first run of the same system in which the leader died, behind the same delays.
+/// The loss in the first failover run with the same system, quorum and delays.
 fn lost_with_leader(run: &RunFigures, all: &[&RunFigures]) -> Option<LossAtLeaderDeath> {
     let links = |run: &RunFigures| run.manifest.config.network.links(run.manifest.config.followers.get());
-    let is_meant = |other: &&&RunFigures| {
-        let is_same_system =
-            other.manifest.quorum == run.manifest.quorum && SystemUnderTest::of(other) == SystemUnderTest::of(run);
+    let is_match = |other: &&&RunFigures| {
+        let is_same_system = other.manifest.quorum == run.manifest.quorum
+            && SystemUnderTest::from_run(other) == SystemUnderTest::from_run(run);
         is_same_system && links(other) == links(run)
     };
-    std::iter::once(&run).chain(all).filter(is_meant).find_map(|other| {
+    std::iter::once(&run).chain(all).filter(is_match).find_map(|other| {
         let FailoverFigures { lost, acknowledged, .. } = *other.failover.as_ref()?;
         Some(LossAtLeaderDeath { experiment: other.manifest.experiment.clone(), lost: lost?, acknowledged })
     })
 }
 
-/// The time that a system adds to what the network takes: its own work, and what writes wait for each other.
+/// The latency that a system adds to the network delay through processing and queueing.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct OwnCost {
-    /// What it rests on.
+    /// The estimation method.
     pub basis: OwnCostBasis,
-    /// The time in milliseconds, between two ends where chance in the delays is not told apart from it.
+    /// The overhead in milliseconds. This is a range if it cannot be separated from random variation in the delays.
     pub ms: Bounds<f64>,
 }
 
-/// What the time that a system adds is known from.
+/// The method used to estimate a system's overhead.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OwnCostBasis {
-    /// The median latency less the W-th smallest delay, which never changes.
+    /// The median latency minus the W-th smallest constant delay.
     ConstantDelay,
-    /// The median of each write's latency less the W-th smallest of its own delays.
+    /// The median, over all writes, of latency minus the write's W-th smallest delay.
     WriteByWrite,
-    /// The mean latency less the middle 95 % of the means of simulated runs, whose software takes no time.
+    /// The mean latency minus the central 95% range of means from simulated runs without overhead.
     SimulatedRuns,
 }
 
-/// Half of the last digit that is told.
+/// Half of the last displayed digit.
 const ROUNDING_MS: f64 = 0.005;
 
 impl OwnCost {
-    /// Of one run, or why it is not known. Software takes no negative time: what is left of a latency below the delays is no time
-    /// of its own.
-    fn of(figures: &RunFigures) -> Result<Self, String> {
+    /// Estimates the overhead, which cannot be negative. Returns a reason if it is unknown or if latency is below the
+    /// network delay.
+    fn from_run(figures: &RunFigures) -> Result<Self, String> {
         let cost = Self::beyond_delays(figures)?;
         if cost.ms.upper < -ROUNDING_MS {
-            return Err("its writes took less time than the delays of its network".to_owned());
+            return Err("the measured latency is below the configured network delay".to_owned());
         }
         Ok(Self { ms: cost.ms.map(|ms| ms.max(0.0)), ..cost })
     }
@@ -234,7 +230,8 @@ impl OwnCost {
     fn beyond_delays(figures: &RunFigures) -> Result<Self, String> {
         let latency = &figures.latency;
         let Some(predicted) = latency.predicted else {
-            let why = latency.not_predicted.map_or_else(String::new, |why| format!("nothing is predicted: {why}"));
+            let why =
+                latency.not_predicted.map_or_else(String::new, |why| format!("there is no prediction because {why}"));
             return Self::write_by_write(figures, why);
         };
         if let (PredictionMethod::Exact, Some(median)) = (predicted.method, latency.median) {
@@ -246,16 +243,16 @@ impl OwnCost {
             let ms = Bounds { lower: mean.value_ms - upper, upper: mean.value_ms - lower };
             return Ok(Self { basis: OwnCostBasis::SimulatedRuns, ms });
         }
-        let why = "the delays that each write met are not known, nor how far chance in them goes";
+        let why = "neither the delays of individual writes nor their variation between runs is known";
         Self::write_by_write(figures, why.to_owned())
     }
 
-    /// Of the same writes as the latency beside it, or not at all.
+    /// Fails unless the overhead is known for every write in the latency sample.
     fn write_by_write(figures: &RunFigures, unknown: String) -> Result<Self, String> {
         let RunFigures { latency, overhead, .. } = figures;
         let median = overhead.p50.ok_or(unknown)?;
         if latency.median.is_none() || overhead.n < latency.n {
-            return Err(format!("it is known of {} of the {} acknowledged writes alone", overhead.n, latency.n));
+            return Err(format!("overhead is known for only {} of the {} acknowledged writes", overhead.n, latency.n));
         }
         Ok(Self { basis: OwnCostBasis::WriteByWrite, ms: Bounds::exactly(median.value_ms) })
     }

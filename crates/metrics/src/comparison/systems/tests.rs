@@ -21,8 +21,8 @@ fn run(system: &str, quorum: u32, delay_ms: u32) -> RunData {
     run
 }
 
-/// A run of enough writes without delays, that began at this second of the day.
-fn still(system: &str, quorum: u32, second: u32) -> RunData {
+/// A run without delays that is long enough to measure throughput. It starts at the given second.
+fn baseline(system: &str, quorum: u32, second: u32) -> RunData {
     let mut run = run(system, quorum, 0);
     run.manifest.config.workload.writes = i64::from(MIN_WRITES).try_into().unwrap();
     run.manifest.started = Some(format!("2026-01-01T00:00:{second:02}Z"));
@@ -44,58 +44,57 @@ fn throughputs(runs: &[&RunData]) -> Vec<Throughput> {
 }
 
 #[test]
-fn each_figure_has_a_value_or_a_reason() {
+fn each_metric_has_a_value_or_a_reason() {
     let (lab, other) = (run("lab", 2, 20), without_trace(run("other", 2, 20)));
-    let beside = side_by_side(&[&[lab], &[other]], &[]);
-    let [lab, other] = [0, 1].map(|index| beside.systems[index].at(2).unwrap());
-    assert_eq!(lab.latency.value().map(|of| (of.median.value_ms, of.p99.value_ms)), Some((23.0, 23.0)));
+    let comparison = side_by_side(&[&[lab], &[other]], &[]);
+    let [lab, other] = [0, 1].map(|index| comparison.systems[index].at(2).unwrap());
+    assert_eq!(lab.latency.value().map(|latency| (latency.median.value_ms, latency.p99.value_ms)), Some((23.0, 23.0)));
     assert_eq!(
-        lab.own_cost.value().map(|of| (of.basis, of.ms)),
+        lab.own_cost.value().map(|cost| (cost.basis, cost.ms)),
         Some((OwnCostBasis::ConstantDelay, Bounds::exactly(3.0)))
     );
     assert_eq!(
         (lab.stale_at_ack.value(), lab.would_be_lost.value()),
         (Some(&Bounds::exactly(0.0)), Some(&Bounds::exactly(0.0)))
     );
-    assert!(lab.throughput_per_s.withheld().unwrap().starts_with("no run of this system at this W without delays"));
-    assert!(lab.lost_with_leader.withheld().unwrap().contains("in which the leader died"));
+    assert!(lab.throughput_per_s.withheld().unwrap().starts_with("this system has no run at this W without delays"));
+    assert!(lab.lost_with_leader.withheld().unwrap().contains("in which the leader failed"));
     assert_eq!(
         lab.no_interval.as_deref(),
-        Some("latencies of one run depend on each other, so that only several runs give an interval")
+        Some("latencies within a run are correlated, so a confidence interval requires several runs")
     );
-    // A system that keeps no trace and was not asked tells neither when a copy came nor what would have been lost.
-    let why =
-        "`store` does not tell when a copy was sent, arrived or was acknowledged, and its followers were not asked";
+    // Without a trace or polling, neither staleness nor potential loss can be computed.
+    let why = "`store` provides no replication trace and its followers were not polled";
     assert_eq!((other.stale_at_ack.withheld(), other.would_be_lost.withheld()), (Some(why), Some(why)));
     assert_eq!(other.own_cost.value(), lab.own_cost.value());
 }
 
 #[test]
-fn latencies_are_withheld_where_there_are_none() {
+fn latency_is_unavailable_without_acknowledged_writes() {
     let mut none = run("lab", 2, 20);
     none.writes.iter_mut().for_each(|row| row.outcome = labctl_core::data::WriteOutcome::Failed);
-    let beside = side_by_side(&[&[none]], &[]);
-    assert_eq!(beside.systems[0].runs[0].latency.withheld(), Some("no write was acknowledged"));
-    let text = serde_json::to_value(&beside).unwrap()["systems"][0]["runs"][0]["latency"].clone();
+    let comparison = side_by_side(&[&[none]], &[]);
+    assert_eq!(comparison.systems[0].runs[0].latency.withheld(), Some("no write was acknowledged"));
+    let text = serde_json::to_value(&comparison).unwrap()["systems"][0]["runs"][0]["latency"].clone();
     assert_eq!(text, serde_json::json!({"withheld": "no write was acknowledged"}));
 }
 
 #[test]
-fn what_chance_in_the_delays_hides_is_bounded_by_simulated_runs() {
+fn simulated_runs_bound_the_overhead_under_random_delays() {
     let mut jitter = run("lab", 2, 20);
     jitter.manifest.config.network.delay = uniform_ms(0, 40).unwrap();
-    let beside = side_by_side(&[&[jitter]], &[]);
-    let cost = *beside.systems[0].runs[0].own_cost.value().unwrap();
+    let comparison = side_by_side(&[&[jitter]], &[]);
+    let cost = *comparison.systems[0].runs[0].own_cost.value().unwrap();
     assert!(cost.basis == OwnCostBasis::SimulatedRuns && cost.ms.lower < cost.ms.upper, "{cost:?}");
     let mut lab = RunBuilder::new(2).load(right_leader).build();
     lab.writes[0].latency_us += TimeSpan::new(1);
-    let beside = side_by_side(&[&[lab]], &[]);
-    let cost = beside.systems[0].runs[0].own_cost.value().map(|of| (of.basis, of.ms.exact()));
+    let comparison = side_by_side(&[&[lab]], &[]);
+    let cost = comparison.systems[0].runs[0].own_cost.value().map(|cost| (cost.basis, cost.ms.exact()));
     assert_eq!(cost, Some((OwnCostBasis::WriteByWrite, Some(1.5))));
 }
 
 #[test]
-fn what_the_software_added_is_told_of_the_writes_whose_latency_stands_beside_it() {
+fn overhead_and_latency_must_cover_the_same_writes() {
     let cost = |run: RunData| side_by_side(&[&[run]], &[]).systems[0].runs[0].own_cost.clone();
     let mut lab = RunBuilder::new(2).load(right_leader).build();
     let at_us = lab.writes[50].start_us;
@@ -103,22 +102,22 @@ fn what_the_software_added_is_told_of_the_writes_whose_latency_stands_beside_it(
     lab.faults = vec![row(FaultEvent::Pause), row(FaultEvent::Resume)];
     lab.faults[1].ended_us = at_us + TimeSpan::new(1);
     let why = cost(lab).withheld().unwrap().to_owned();
-    assert!(why.ends_with("of the 100 acknowledged writes alone"), "{why}");
+    assert!(why.ends_with("of the 100 acknowledged writes"), "{why}");
 }
 
 #[test]
-fn software_takes_no_negative_time() {
+fn overhead_is_never_negative() {
     let cost = |latency_us: u64| {
         let mut run = run("lab", 2, 20);
         run.writes.iter_mut().for_each(|row| row.latency_us = TimeSpan::new(latency_us));
         side_by_side(&[&[run]], &[]).systems[0].runs[0].own_cost.clone()
     };
     assert_eq!(cost(19_999).value().map(|cost| cost.ms), Some(Bounds::exactly(0.0)));
-    assert_eq!(cost(5_000).withheld(), Some("its writes took less time than the delays of its network"));
+    assert_eq!(cost(5_000).withheld(), Some("the measured latency is below the configured network delay"));
 }
 
 #[test]
-fn what_differs_is_told_by_what_it_bears_on() {
+fn differences_are_categorized() {
     type Change = fn(&mut RunData);
     let changes: [(Concern, Change); 6] = [
         (Concern::System, |_| ()),
@@ -131,27 +130,33 @@ fn what_differs_is_told_by_what_it_bears_on() {
     for (concern, change) in changes {
         let mut other = run("other", 2, 20);
         change(&mut other);
-        let beside = side_by_side(&[&[run("lab", 2, 20)], &[other]], &[]);
-        assert_eq!(beside.systems[0].differs_in, BTreeSet::new());
-        assert_eq!(beside.systems[1].differs_in, BTreeSet::from([Concern::System, concern]));
-        assert!(beside.conditions.iter().all(|one| one.values.len() == 2 && one.values[0] != one.values[1]));
+        let comparison = side_by_side(&[&[run("lab", 2, 20)], &[other]], &[]);
+        assert_eq!(comparison.systems[0].differs_in, BTreeSet::new());
+        assert_eq!(comparison.systems[1].differs_in, BTreeSet::from([Concern::System, concern]));
+        assert!(
+            comparison
+                .conditions
+                .iter()
+                .all(|condition| condition.values.len() == 2 && condition.values[0] != condition.values[1])
+        );
     }
 }
 
 #[test]
-fn the_order_of_links_is_the_one_they_keep_and_not_the_one_that_is_written_down() {
+fn compares_the_effective_link_order() {
     let mut other = run("other", 2, 20);
     other.manifest.config.network.link = None;
-    let told = |run: RunData| side_by_side(&[&[self::run("lab", 2, 20)], &[run]], &[]).systems[1].differs_in.clone();
-    // The lab's node would have independent links.
-    assert!(told(other).contains(&Concern::Network));
+    let differences =
+        |run: RunData| side_by_side(&[&[self::run("lab", 2, 20)], &[run]], &[]).systems[1].differs_in.clone();
+    // labnode defaults to independent links.
+    assert!(differences(other).contains(&Concern::Network));
     let mut same = run("other", 2, 20);
     same.manifest.config.network.link = Some(LinkOrder::Ordered);
-    assert!(!told(same).contains(&Concern::Network));
+    assert!(!differences(same).contains(&Concern::Network));
 }
 
 #[test]
-fn a_system_that_waits_for_a_majority_stands_beside_others_behind_links_that_never_change() {
+fn majority_systems_are_comparable_under_constant_delays() {
     let constant = |ms: &str| format!("constant({ms})").parse::<Distribution>().unwrap();
     let figures = |name: &str, change: &dyn Fn(&mut Experiment)| {
         let mut run = run(name, 2, 20);
@@ -159,34 +164,34 @@ fn a_system_that_waits_for_a_majority_stands_beside_others_behind_links_that_nev
         ExperimentFigures::with_trials([&run], |_| None).unwrap()
     };
     let lab = figures("lab", &|_| ());
-    let is_beside = |name: &str, change: &dyn Fn(&mut Experiment)| {
+    let is_comparable = |name: &str, change: &dyn Fn(&mut Experiment)| {
         let other = figures(name, change);
         lab.is_comparable(&other)
     };
-    assert!(is_beside("other", &|_| ()));
-    assert!(!is_beside("lab", &|_| ()), "the same system");
-    assert!(!is_beside("other", &|config| config.network.delay = constant("50")), "another network");
-    assert!(!is_beside("other", &|config| config.workload.keys = 7.try_into().unwrap()), "another load");
+    assert!(is_comparable("other", &|_| ()));
+    assert!(!is_comparable("lab", &|_| ()), "the same system");
+    assert!(!is_comparable("other", &|config| config.network.delay = constant("50")), "another network");
+    assert!(!is_comparable("other", &|config| config.workload.keys = 7.try_into().unwrap()), "another load");
     let majority = |config: &mut Experiment| {
         config.followers_by_quorum = FollowersByQuorum(true);
         config.followers = 4.try_into().unwrap();
         config.network.delay = constant("50");
     };
-    assert!(is_beside("other", &majority));
+    assert!(is_comparable("other", &majority));
     for delay in [uniform_ms(0, 50).unwrap(), constant("0")] {
         let other = |config: &mut Experiment| {
             majority(config);
             config.network.delay = delay.clone();
         };
-        assert!(!is_beside("other", &other), "{delay}");
+        assert!(!is_comparable("other", &other), "{delay}");
     }
 }
 
 #[test]
-fn rounds_of_one_system_are_told_in_their_order_with_their_median() {
-    // The later rounds take longer: 333, 250 and 200 writes a second, one at a time.
+fn reports_rounds_in_order_with_their_median() {
+    // Each round is slower than the last: 333, 250 and 200 sequential writes per second.
     let round = |system: &str, second: u32, slower_us: u64| {
-        let mut run = still(system, 2, second);
+        let mut run = baseline(system, 2, second);
         run.writes.iter_mut().for_each(|row| {
             row.latency_us += TimeSpan::new(slower_us);
             row.start_us = (row.write.get() * row.latency_us.get()).into();
@@ -195,30 +200,30 @@ fn rounds_of_one_system_are_told_in_their_order_with_their_median() {
     };
     let in_turn = [round("a", 5, 2_000), round("b", 2, 0), round("a", 1, 0), round("b", 4, 0), round("a", 3, 1_000)];
     let all: Vec<&RunData> = in_turn.iter().collect();
-    let told = throughputs(&all);
-    let [a, b] = told.as_slice() else { panic!("{told:?}") };
+    let results = throughputs(&all);
+    let [a, b] = results.as_slice() else { panic!("{results:?}") };
     let rates: Vec<u64> = a.rounds_per_s.iter().map(|rate| rate.round() as u64).collect();
     assert_eq!((rates.as_slice(), a.median_per_s.round(), a.latency_ms), (&[333, 250, 200][..], 250.0, 4.0));
     assert_eq!((a.system.as_str(), a.in_turn, b.in_turn, a.not_acknowledged), ("a", Some(true), Some(true), 0));
     let apart = [round("a", 1, 0), round("a", 2, 0), round("b", 3, 0), round("b", 4, 0)];
-    let told = throughputs(&apart.iter().collect::<Vec<_>>());
-    assert_eq!(told.iter().map(|of| of.in_turn).collect::<Vec<_>>(), [Some(false), Some(true)]);
-    // The run behind delays takes the figure of its own system.
-    let beside = side_by_side(&[&[run("a", 2, 20)], &[run("c", 2, 20)]], &in_turn);
-    assert_eq!(beside.systems[0].runs[0].throughput_per_s.value().map(|rate| rate.round()), Some(250.0));
-    assert!(beside.systems[1].runs[0].throughput_per_s.value().is_none());
+    let results = throughputs(&apart.iter().collect::<Vec<_>>());
+    assert_eq!(results.iter().map(|throughput| throughput.in_turn).collect::<Vec<_>>(), [Some(false), Some(true)]);
+    // A run with delays reports the baseline throughput of the same system.
+    let comparison = side_by_side(&[&[run("a", 2, 20)], &[run("c", 2, 20)]], &in_turn);
+    assert_eq!(comparison.systems[0].runs[0].throughput_per_s.value().map(|rate| rate.round()), Some(250.0));
+    assert!(comparison.systems[1].runs[0].throughput_per_s.value().is_none());
 }
 
 #[test]
-fn a_throughput_takes_real_time_no_delays_no_faults_and_enough_writes() {
+fn throughput_requires_real_time_no_delays_and_enough_writes() {
     let changes: [fn(&mut RunData); 3] = [
         |run| run.manifest.config.workload.writes = i64::from(MIN_WRITES - 1).try_into().unwrap(),
         |run| run.manifest.config.network.delay = uniform_ms(0, 1).unwrap(),
         |run| run.manifest.backend.name = labctl_core::model::VIRTUAL_TIME.to_owned(),
     ];
-    assert_eq!(throughputs(&[&still("a", 1, 0)]).len(), 1);
+    assert_eq!(throughputs(&[&baseline("a", 1, 0)]).len(), 1);
     for (i, change) in changes.into_iter().enumerate() {
-        let mut run = still("a", 1, 0);
+        let mut run = baseline("a", 1, 0);
         change(&mut run);
         assert_eq!(throughputs(&[&run]), [], "change {i}");
     }

@@ -1,4 +1,4 @@
-//! Writes a second without delays, of several systems that ran in turn.
+//! The throughput of several systems, measured in interleaved rounds without injected delays.
 
 use std::cmp::Reverse;
 
@@ -10,10 +10,10 @@ use labctl_core::config::ExperimentName;
 use labctl_core::data::HostFacts;
 use labctl_core::model::SystemFacts;
 
-/// Fewest writes of a run that tells a throughput: opening connections would weigh too much in a shorter one.
+/// The minimum number of writes for a throughput measurement. Connection setup would distort a shorter run.
 pub const MIN_WRITES: u32 = 1_000;
 
-/// Writes a second of one system at one W under one load, round by round.
+/// The throughput of one system at one W under one workload.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Throughput {
@@ -21,35 +21,34 @@ pub struct Throughput {
     pub experiment: ExperimentName,
     /// The system's name.
     pub system: String,
-    /// Its version; `None` if it told none.
+    /// The system's version, if reported.
     pub version: Option<String>,
     /// W.
     pub quorum: u32,
     /// N.
     pub followers: u32,
-    /// Writes at a time.
+    /// The number of concurrent writes.
     pub concurrency: u32,
     pub keys: u32,
-    /// Writes of a round.
+    /// Writes per round.
     pub writes: u32,
-    /// Acknowledged writes a second, by round.
+    /// Acknowledged writes per second in each round.
     pub rounds_per_s: Vec<f64>,
-    /// Their median.
+    /// The median of `rounds_per_s`.
     pub median_per_s: f64,
     /// The median over the rounds of a round's median latency, in milliseconds.
     pub latency_ms: f64,
-    /// Writes of all rounds that were not acknowledged.
+    /// Unacknowledged writes across all rounds.
     pub not_acknowledged: u64,
-    /// Rounds during which labctl or the machine stood still, and which may be slow for that.
+    /// Rounds that may have been slowed by a pause of labctl or the machine.
     pub rounds_with_gaps: u32,
-    /// Whether no other system ran a later round under this load before this one's earlier round. `None` of one round,
-    /// and where no time of day is kept.
+    /// Whether the rounds were interleaved with those of other systems under the same workload. `None` if there is only
+    /// one round or system, or no start times were recorded.
     pub in_turn: Option<bool>,
     #[serde(skip)]
     under_test: SystemUnderTest,
 }
 
-/// One round.
 struct Round {
     started: Option<Timestamp>,
     rate_per_s: f64,
@@ -59,8 +58,8 @@ struct Round {
 }
 
 impl Round {
-    /// Of a run without faults, whose median latency is that of all acknowledged writes.
-    fn of(run: &RunFigures) -> Option<Self> {
+    /// The run must have no faults, so that its median latency covers all acknowledged writes.
+    fn from_run(run: &RunFigures) -> Option<Self> {
         Some(Self {
             started: run.manifest.started.as_deref().and_then(|started| started.parse().ok()),
             rate_per_s: run.load?.rate_per_s,
@@ -71,49 +70,50 @@ impl Round {
     }
 }
 
-/// Of those of the runs that have neither delays nor faults, and enough writes: by load, the one with the most writes at a time
-/// first, then by W and experiment. Runs of one experiment, system and W are rounds.
+/// Groups the eligible runs into rounds by experiment, system and W. The result is sorted by descending concurrency,
+/// then by workload, W and experiment.
 pub(super) fn throughputs(runs: &[&RunFigures]) -> Vec<Throughput> {
     let mut series: Vec<(&RunFigures, Vec<Round>)> = Vec::new();
-    for run in runs.iter().filter(|run| tells_throughput(run)) {
-        let Some(round) = Round::of(run) else { continue };
+    for run in runs.iter().filter(|run| measures_throughput(run)) {
+        let Some(round) = Round::from_run(run) else { continue };
         match series.iter_mut().find(|(first, _)| are_rounds(first, run)) {
             Some((_, rounds)) => rounds.push(round),
             None => series.push((run, vec![round])),
         }
     }
     series.iter_mut().for_each(|(_, rounds)| rounds.sort_by_key(|round| round.started));
-    let in_turn = (0..series.len()).map(|index| is_in_turn(&series, index));
+    let in_turn = (0..series.len()).map(|index| is_interleaved(&series, index));
     let mut all: Vec<Throughput> =
-        series.iter().zip(in_turn).map(|((run, rounds), in_turn)| Throughput::of(run, rounds, in_turn)).collect();
-    all.sort_by_key(|of| (Reverse(of.concurrency), of.load(), of.quorum, of.experiment.clone()));
+        series.iter().zip(in_turn).map(|((run, rounds), in_turn)| Throughput::from_run(run, rounds, in_turn)).collect();
+    all.sort_by_key(|result| (Reverse(result.concurrency), result.load(), result.quorum, result.experiment.clone()));
     all
 }
 
-fn tells_throughput(run: &RunFigures) -> bool {
+fn measures_throughput(run: &RunFigures) -> bool {
     let config = &run.manifest.config;
-    let is_still =
+    let is_baseline =
         !config.network.has_delays(config.followers.get()) && config.faults.is_empty() && run.faults.is_none();
     // In virtual time a write without delays takes no time.
-    is_still && config.workload.writes.get() >= MIN_WRITES && !run.manifest.backend.is_virtual_time()
+    is_baseline && config.workload.writes.get() >= MIN_WRITES && !run.manifest.backend.is_virtual_time()
 }
 
 /// Whether two runs are rounds of one experiment, system and W.
 fn are_rounds(a: &RunFigures, b: &RunFigures) -> bool {
-    let (one, other) = (&a.manifest, &b.manifest);
-    (&one.experiment, one.quorum, one.config.followers) == (&other.experiment, other.quorum, other.config.followers)
+    let (first, second) = (&a.manifest, &b.manifest);
+    (&first.experiment, first.quorum, first.config.followers)
+        == (&second.experiment, second.quorum, second.config.followers)
         && load(a) == load(b)
-        && SystemUnderTest::of(a) == SystemUnderTest::of(b)
+        && SystemUnderTest::from_run(a) == SystemUnderTest::from_run(b)
 }
 
-/// Under which load: writes at a time, keys, writes.
+/// The workload as (concurrency, keys, writes).
 fn load(run: &RunFigures) -> (u32, u32, u32) {
     let workload = &run.manifest.config.workload;
     (workload.concurrency.get(), workload.keys.get(), workload.writes.get())
 }
 
 impl Throughput {
-    fn of(run: &RunFigures, rounds: &[Round], in_turn: Option<bool>) -> Self {
+    fn from_run(run: &RunFigures, rounds: &[Round], in_turn: Option<bool>) -> Self {
         let (manifest, (concurrency, keys, writes)) = (&run.manifest, load(run));
         Self {
             experiment: manifest.experiment.clone(),
@@ -130,36 +130,36 @@ impl Throughput {
             not_acknowledged: rounds.iter().map(|round| round.not_acknowledged).sum(),
             rounds_with_gaps: rounds.iter().map(|round| u32::from(round.has_gaps)).sum(),
             in_turn,
-            under_test: SystemUnderTest::of(run),
+            under_test: SystemUnderTest::from_run(run),
         }
     }
 
-    /// Under which load: writes at a time, keys, writes.
+    /// The workload as (concurrency, keys, writes).
     pub const fn load(&self) -> (u32, u32, u32) {
         (self.concurrency, self.keys, self.writes)
     }
 
-    /// Whether it is of the program that a run measured, at the run's quorum.
-    pub(super) fn is_of(&self, run: &RunFigures) -> bool {
-        self.quorum == run.manifest.quorum.get() && self.under_test == SystemUnderTest::of(run)
+    /// Whether this result is for the same system and quorum as `run`.
+    pub(super) fn matches(&self, run: &RunFigures) -> bool {
+        self.quorum == run.manifest.quorum.get() && self.under_test == SystemUnderTest::from_run(run)
     }
 }
 
 /// Whether each round of a series began after the earlier rounds of all others under the same load at the same W.
-fn is_in_turn(series: &[(&RunFigures, Vec<Round>)], index: usize) -> Option<bool> {
+fn is_interleaved(series: &[(&RunFigures, Vec<Round>)], index: usize) -> Option<bool> {
     let (own, rounds) = series.get(index)?;
-    let is_beside = |run: &RunFigures| load(run) == load(own) && run.manifest.quorum == own.manifest.quorum;
-    let others = series.iter().enumerate().filter(|(other, (run, _))| *other != index && is_beside(run));
+    let is_comparable = |run: &RunFigures| load(run) == load(own) && run.manifest.quorum == own.manifest.quorum;
+    let others = series.iter().enumerate().filter(|(second, (run, _))| *second != index && is_comparable(run));
     let mut others = others.peekable();
     others.peek().filter(|_| rounds.len() > 1)?;
-    let mut is_in_turn = true;
+    let mut is_interleaved = true;
     for (earlier, later) in others.flat_map(|(_, (_, theirs))| theirs.iter().zip(rounds.iter().skip(1))) {
-        is_in_turn &= earlier.started? < later.started?;
+        is_interleaved &= earlier.started? < later.started?;
     }
-    Some(is_in_turn)
+    Some(is_interleaved)
 }
 
-/// The middle value, or the mean of the two in the middle; 0 of none.
+/// The median, or 0 if there are no values.
 fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut sorted: Vec<f64> = values.collect();
     sorted.sort_by(f64::total_cmp);
@@ -170,7 +170,7 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
     }
 }
 
-/// A version of a system, where its nodes ran, and the machine: one run may tell a figure of another only if all are the same.
+/// A system's version, backend and host. Metrics from different runs can be combined only if all of these match.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct SystemUnderTest {
     system: Option<(String, String)>,
@@ -180,8 +180,7 @@ pub(super) struct SystemUnderTest {
 }
 
 impl SystemUnderTest {
-    /// What a run measured.
-    pub(super) fn of(run: &RunFigures) -> Self {
+    pub(super) fn from_run(run: &RunFigures) -> Self {
         let manifest = &run.manifest;
         Self {
             system: manifest.system.as_ref().map(|system| (system.name.clone(), system.version.clone())),
@@ -192,7 +191,6 @@ impl SystemUnderTest {
     }
 }
 
-/// The version that a system told.
 pub(super) fn version(system: &SystemFacts) -> Option<String> {
     Some(system.version.clone()).filter(|version| !version.is_empty())
 }

@@ -24,7 +24,7 @@ fn fault(node: &str, kind: FaultEvent, begun_us: i64, ended_us: i64) -> FaultRow
     }
 }
 
-/// Five writes a second apart to keys of their own, each after 10 ms on f1, ... 50 ms on f5.
+/// Five writes to distinct keys, one second apart. Each reaches f1 after 10 ms, f2 after 20 ms, and so on.
 fn run() -> RunData {
     let delays_us = vec![10_000, 20_000, 30_000, 40_000, 50_000];
     let planned = |write: u64| Planned {
@@ -38,7 +38,7 @@ fn run() -> RunData {
     (0..5).map(planned).fold(RunBuilder::new(1), RunBuilder::write).build()
 }
 
-/// Takes away what died with f5 at 2.5 s.
+/// Kills f5 at 2.5 s and restarts it at 3.5 s, discarding its earlier trace.
 fn kill_f5(run: &mut RunData) {
     run.faults = vec![
         fault("f5", FaultEvent::Kill, 2_500_000, 2_501_000),
@@ -54,11 +54,11 @@ fn kill_f5(run: &mut RunData) {
 }
 
 fn f5(run: &RunData) -> Vec<Arrival> {
-    Copies::of(run).writes.iter().map(|write| write.arrivals().nth(4).unwrap()).collect()
+    Copies::new(run).writes.iter().map(|write| write.arrivals().nth(4).unwrap()).collect()
 }
 
 #[test]
-fn an_acknowledgement_proves_an_arrival_and_a_refusal_that_there_was_none() {
+fn the_leaders_trace_bounds_arrivals_at_a_crashed_follower() {
     let mut run = run();
     kill_f5(&mut run);
     for row in run
@@ -72,20 +72,20 @@ fn an_acknowledgement_proves_an_arrival_and_a_refusal_that_there_was_none() {
     let between =
         |write: i64| Arrival::between(Micros::new(write * 1_000_000 + 50_000), Micros::new(write * 1_000_000 + 50_700));
     assert_eq!(f5(&run), [between(0), between(1), between(2), Arrival::NEVER, Arrival::at(Micros::new(4_050_000))]);
-    // In the end f5 holds the last write alone.
+    // f5 ends with only the last write.
     let durability = Durability::of(&run);
     let settled: Vec<_> = durability.exposure.iter().map(|state| state.settled_writes).collect();
     assert_eq!(settled, [0, 0, 0, 0, 4, 1].map(Bounds::exactly));
 }
 
 #[test]
-fn what_was_on_its_way_when_its_follower_died_may_have_arrived() {
+fn a_write_in_flight_during_a_crash_may_have_arrived() {
     let mut run = run();
     kill_f5(&mut run);
     let mut copies = run.replication.edit();
-    let under_way =
+    let in_flight =
         copies.iter_mut().find(|row| row.follower == NodeId::Follower(4) && row.write == WriteId::new(2)).unwrap();
-    (under_way.acked_us, under_way.outcome) = (None, ReplicationOutcome::Failed);
+    (in_flight.acked_us, in_flight.outcome) = (None, ReplicationOutcome::Failed);
     drop(copies);
     assert_eq!(f5(&run)[2], Arrival::perhaps(Micros::new(2_050_000)));
     run.replication.clear();
@@ -93,7 +93,7 @@ fn what_was_on_its_way_when_its_follower_died_may_have_arrived() {
 }
 
 #[test]
-fn a_catch_up_counts_when_it_comes_and_may_have_come_where_a_trace_is_lost() {
+fn catch_up_arrivals_are_exact_with_a_trace_and_possible_without() {
     let mut run = run();
     kill_f5(&mut run);
     run.manifest.config.network.catch_up = CatchUp::Snapshot;
@@ -107,7 +107,7 @@ fn a_catch_up_counts_when_it_comes_and_may_have_come_where_a_trace_is_lost() {
     };
     run.arrivals.push(caught_up);
     assert_eq!(f5(&run)[3], Arrival::at(Micros::new(3_600_000)));
-    // Killed again, its second life leaves no trace either.
+    // A second kill also destroys the second incarnation's trace.
     run.faults.push(fault("f5", FaultEvent::Kill, 3_900_000, 3_900_000));
     run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(4));
     assert_eq!(f5(&run)[3], Arrival::perhaps(Micros::new(3_500_000)));
@@ -130,7 +130,7 @@ fn a_leader_that_is_restarted_counts_from_one_again() {
         (row.version, row.key) =
             (if row.version > Version::new(3) { Version::new(row.version.get() - 3) } else { row.version }, "k".into());
     }
-    let copies = Copies::of(&run);
+    let copies = Copies::new(&run);
     let places: Vec<_> = copies.writes.iter().map(|write| write.place().unwrap().place).collect();
     assert_eq!(places, [0, 1, 2, 3, 4]);
     assert_eq!(copies.writes[3].arrivals().next().unwrap(), Arrival::at(Micros::new(3_010_000)));
@@ -138,7 +138,7 @@ fn a_leader_that_is_restarted_counts_from_one_again() {
 }
 
 #[test]
-fn a_trace_that_lacks_records_proves_no_absence() {
+fn an_incomplete_trace_does_not_prove_non_arrival() {
     let mut run = run();
     run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(4));
     run.replication.clear();
@@ -155,7 +155,7 @@ fn contains<T: PartialOrd + Copy>(bounds: Bounds<T>, exact: Bounds<T>) -> bool {
     bounds.lower <= exact.lower && exact.upper <= bounds.upper
 }
 
-/// As [`contains`], of figures that are sums in another order.
+/// Like [`contains`], with a tolerance for floating-point rounding.
 fn nearly_contains(bounds: Bounds<f64>, exact: Bounds<f64>) -> bool {
     bounds.lower <= exact.lower + 1e-9 && exact.upper <= bounds.upper + 1e-9
 }
@@ -178,9 +178,8 @@ fn histories() -> impl Strategy<Value = Vec<Planned>> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
-    /// Whatever evidence is lost, what the whole of it says lies within the bounds.
     #[test]
-    fn bounds_hold_what_the_whole_evidence_says(
+    fn bounds_from_partial_traces_contain_the_exact_values(
         writes in histories(),
         quorum in 0..=3_u32,
         by_version: bool,
@@ -190,9 +189,9 @@ proptest! {
     ) {
         let order = if by_version { ReplicationOrder::Version } else { ReplicationOrder::Arrival };
         let builder = RunBuilder::new(quorum).configure(|config| config.network.order = order);
-        let whole = writes.into_iter().fold(builder, RunBuilder::write).build();
-        let mut partial = whole.clone();
-        // Acknowledgements are later than arrivals, and their copies were sent earlier.
+        let complete = writes.into_iter().fold(builder, RunBuilder::write).build();
+        let mut partial = complete.clone();
+        // Widen the interval between sending and acknowledgement around each arrival.
         for row in partial.replication.edit().iter_mut() {
             row.acked_us = row.acked_us.map(|at_us| at_us + TimeSpan::new(late_us));
             row.sent_us = row.sent_us.map(|at_us| at_us - TimeSpan::new(5));
@@ -205,7 +204,7 @@ proptest! {
         if leader_too {
             partial.replication.clear();
         }
-        let (exact, bounded) = (Durability::of(&whole), Durability::of(&partial));
+        let (exact, bounded) = (Durability::of(&complete), Durability::of(&partial));
         for (exact, bounded) in exact.exposure.iter().zip(&bounded.exposure) {
             prop_assert!(nearly_contains(bounded.mean_writes, exact.mean_writes), "{exact:?} {bounded:?}");
             prop_assert!(contains(bounded.max_writes, exact.max_writes), "{exact:?} {bounded:?}");
@@ -217,10 +216,10 @@ proptest! {
             nearly_contains(bounded.loss.most_advanced.mean_writes, exact.loss.most_advanced.mean_writes),
             "{:?} {:?}", exact.loss, bounded.loss
         );
-        let (exact, bounded) = (Lag::of(&whole), Lag::of(&partial));
+        let (exact, bounded) = (Lag::of(&complete), Lag::of(&partial));
         prop_assert!(contains(bounded.never_everywhere, exact.never_everywhere));
         prop_assert!(nearly_contains(bounded.behind_at_ack.unwrap(), exact.behind_at_ack.unwrap()));
-        let (exact, bounded) = (Staleness::of(&whole), Staleness::of(&partial));
+        let (exact, bounded) = (Staleness::of(&complete), Staleness::of(&partial));
         for (exact, bounded) in exact.at_ack.iter().zip(&bounded.at_ack) {
             prop_assert!(nearly_contains(bounded.misses_write.unwrap(), exact.misses_write.unwrap()));
             prop_assert!(nearly_contains(bounded.returns_older.unwrap(), exact.returns_older.unwrap()));
@@ -229,8 +228,8 @@ proptest! {
 }
 
 #[test]
-fn a_copy_that_was_acknowledged_in_the_microsecond_of_its_followers_death_died_with_it() {
-    // f1 alone has write 2 when its client hears, and is killed then: f2 gets it 10 ms later.
+fn a_copy_acknowledged_at_the_instant_of_a_crash_is_lost() {
+    // Only f1 has write 2 at its acknowledgement, and f1 is killed at that instant. f2 receives it 10 ms later.
     let mut run = run();
     run.faults = vec![fault("f1", FaultEvent::Kill, 2_010_000, 2_010_000)];
     run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(0));
@@ -251,7 +250,7 @@ fn a_copy_that_was_acknowledged_in_the_microsecond_of_its_followers_death_died_w
 }
 
 #[test]
-fn an_acknowledgement_that_came_after_a_death_had_left_before_it() {
+fn an_acknowledgement_received_after_a_crash_was_sent_before_it() {
     let mut run = run();
     run.faults = vec![fault("f5", FaultEvent::Kill, 2_050_100, 2_050_200)];
     run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(4));
@@ -269,8 +268,8 @@ fn an_acknowledgement_that_came_after_a_death_had_left_before_it() {
 
 #[test]
 fn a_newer_write_without_an_answer_covers_an_older_one() {
-    // The leader dies with its trace before it answers the last write, which is to the key of the
-    // one before; f5 never gets that one.
+    // The last two writes have the same key, and f5 misses the first of them. The leader crashes and loses its trace
+    // before responding to the second.
     let mut run = run();
     run.replication.clear();
     (run.writes[4].outcome, run.writes[4].version) = (WriteOutcome::Unknown, None);
@@ -283,7 +282,7 @@ fn a_newer_write_without_an_answer_covers_an_older_one() {
 }
 
 #[test]
-fn versions_may_count_each_key_by_itself() {
+fn supports_per_key_version_sequences() {
     let planned = |write: u64| Planned {
         write,
         key: format!("k{}", write % 2),
@@ -300,16 +299,17 @@ fn versions_may_count_each_key_by_itself() {
         row.version = Some(Version::new(row.write.get() / 2 + 1));
     }
     assert_eq!(places(&run), expected);
-    // The leader took the last two writes of k0 the other way round, and its numbers win.
+    // The leader reordered the last two writes to k0. Its versions take precedence over client timing.
     (run.writes[2].version, run.writes[4].version) = (run.writes[4].version, run.writes[2].version);
     assert_eq!(places(&run).iter().map(|place| place.unwrap().place).collect::<Vec<_>>(), [0, 0, 2, 1, 1, 2]);
 }
 
 #[test]
-fn the_most_advanced_follower_of_a_log_lacks_what_nobody_holds() {
+fn promoting_the_longest_log_loses_only_unreplicated_writes() {
     // f1 has the first of two writes, and f2 may have both, one or none.
     let losses = |is_log| {
-        let mut replay = Replay::new(2, [[(0, true)], [(1, true)]].into_iter(), false, Micros::MAX).of_log(is_log);
+        let mut replay =
+            Replay::new(2, [[(0, true)], [(1, true)]].into_iter(), false, Micros::MAX).with_ordered_log(is_log);
         let may_arrive = |key| Event::MayArrive { follower: 1, key, place: 0, latest_us: Micros::MAX };
         let acknowledge = |key| Event::Acknowledge { key, place: 0 };
         let arrive = Event::Arrive { follower: 0, key: 0, place: 0 };
@@ -323,7 +323,7 @@ fn the_most_advanced_follower_of_a_log_lacks_what_nobody_holds() {
 }
 
 #[test]
-fn the_last_dumps_tell_what_never_arrived_from_a_leader_that_is_gone() {
+fn final_dumps_prove_non_arrival_after_a_permanent_leader_failure() {
     let mut run = without_trace(run());
     run.manifest.settled = false;
     run.settled.remove(&NodeId::Leader);

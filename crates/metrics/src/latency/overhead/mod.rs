@@ -1,11 +1,11 @@
-//! What the software itself costs: measured latency minus the delay that was injected. How many writes were under way, how many
-//! were answered a second, and whether the cluster, labctl or its machine was saturated.
+//! Overhead (measured latency minus injected delay), throughput, and saturation of the cluster, the client or the
+//! machine.
 
 use serde::Serialize;
 
 use crate::evidence::{Need, are_writes_dependent};
 use crate::faults::undisturbed;
-use crate::latency::open_loop::{OpenLoop, at_once, has_growing_latency};
+use crate::latency::open_loop::{OpenLoop, has_growing_latency, peak_concurrency};
 use crate::statistics::descriptive::{Dependence, Quantile, Sample, Series};
 use labctl_core::config::{Experiment, Pacing};
 use labctl_core::data::{LoadCost, ReplicationRow, RunData, WriteOutcome, WriteRow};
@@ -15,36 +15,33 @@ use labctl_core::model::{Micros, TimeSpan, WriteId};
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 
-/// One acknowledged write's latency beyond the W-th smallest of its own drawn delays, there and
-/// back.
+/// One acknowledged write's latency minus its W-th smallest injected round-trip delay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WriteOverhead {
-    /// The write's number in the plan.
     pub write: WriteId,
-    /// When it started.
     pub start_us: Micros,
     /// The W-th smallest delay drawn for it; 0 at W = 0.
     pub injected_us: TimeSpan,
-    /// Latency less that delay; negative where the leader did not wait for it.
+    /// Latency minus `injected_us`. Negative if the leader responded early.
     pub overhead_us: Micros,
 }
 
-/// The overhead of a run's acknowledged writes, free of the chance in the delays. Writes that
-/// met a fault are left out: what they waited for was not the software.
+/// The overhead of a run's acknowledged writes. Subtracting each write's own delay removes the noise of random delays.
+/// Writes affected by a fault are excluded.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Overhead {
     /// W.
     pub quorum: u32,
-    /// Writes that the figures are made from.
+    /// The sample size.
     pub n: u64,
-    /// Acknowledged writes left out because not all of their delays are stored.
+    /// Acknowledged writes excluded because some of their delays were not recorded.
     pub without_trace: u64,
-    /// Whether overheads of neighbouring writes depend on each other.
+    /// The autocorrelation of the overheads.
     pub dependence: Dependence,
-    /// The share of these writes' latency, 0 to 1, that was overhead.
+    /// Total overhead as a fraction of total latency.
     pub share_of_latency: Option<f64>,
-    /// The first writes beside the others; `None` of too few.
+    /// The overhead of the first writes compared with the rest. `None` if there are too few writes.
     pub warm_up: Option<WarmUp>,
     /// The median.
     pub p50: Option<Quantile>,
@@ -52,27 +49,27 @@ pub struct Overhead {
     pub p95: Option<Quantile>,
     /// The 99th percentile.
     pub p99: Option<Quantile>,
-    /// The least, in milliseconds.
+    /// The minimum, in milliseconds.
     pub min_ms: Option<f64>,
-    /// The greatest, in milliseconds.
+    /// The maximum, in milliseconds.
     pub max_ms: Option<f64>,
 }
 
-/// What the first writes cost, which find connections not yet open and caches empty.
+/// The overhead of the first writes, which open connections and run with cold caches.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct WarmUp {
-    /// The first writes of the plan: as many as are under way together.
+    /// The number of warm-up writes, which equals the concurrency.
     pub n: u64,
-    /// Their median overhead in milliseconds.
+    /// The median overhead of the warm-up writes, in milliseconds.
     pub p50_ms: f64,
-    /// That of all others.
+    /// The median overhead of the remaining writes, in milliseconds.
     pub rest_p50_ms: f64,
 }
 
 impl WarmUp {
-    /// Of overheads by write.
-    fn of(overheads: &[WriteOverhead], concurrency: usize) -> Option<Self> {
+    /// `overheads` must be sorted by write ID.
+    fn new(overheads: &[WriteOverhead], concurrency: usize) -> Option<Self> {
         let (first, rest) =
             overheads.split_at_checked(concurrency).filter(|(first, rest)| rest.len() >= first.len())?;
         let median =
@@ -82,11 +79,10 @@ impl WarmUp {
 }
 
 impl Overhead {
-    /// The overhead figures of one run.
     pub fn of(run: &RunData) -> Self {
         let overheads = write_overheads(run);
         let ok = acknowledged(run).count();
-        let concurrency = at_once(run);
+        let concurrency = peak_concurrency(run);
         let latency_us: f64 =
             overheads.iter().map(|write| write.overhead_us.get() as f64 + write.injected_us.get() as f64).sum();
         let overhead_us: f64 = overheads.iter().map(|write| write.overhead_us.get() as f64).sum();
@@ -102,7 +98,7 @@ impl Overhead {
             without_trace: (ok - sample.len()) as u64,
             dependence: series.dependence(),
             share_of_latency,
-            warm_up: WarmUp::of(&overheads, concurrency as usize),
+            warm_up: WarmUp::new(&overheads, concurrency as usize),
             p50: series.quantile(0.5),
             p95: series.quantile(0.95),
             p99: series.quantile(0.99),
@@ -112,39 +108,37 @@ impl Overhead {
     }
 }
 
-/// From this share of overhead in the latency on, writes mostly wait for each other.
+/// The overhead fraction at which queueing is considered to dominate latency.
 const SATURATED: f64 = 0.5;
 
-/// Whether several writes of a run were under way together and took longer than twice the delays
-/// that were injected: then most of a write's latency is waiting for the others. Not so in an open loop whose latency
-/// does not grow: there it may be the software's own time.
+/// Whether concurrent writes took at least twice their injected delay, which indicates queueing. In an open loop,
+/// latency must also grow, since a constant overhead may be processing time.
 fn is_saturated(run: &RunData, share_of_latency: Option<f64>) -> bool {
     let Experiment { network, followers, .. } = &run.manifest.config;
-    // At W = 0 a write waits for no delay: all of its latency is overhead, however short.
-    let is_told = run.manifest.quorum.get() > 0 || !network.has_delays(followers.get());
+    // At W = 0, all latency is overhead, so the fraction is meaningless.
+    let is_meaningful = run.manifest.quorum.get() > 0 || !network.has_delays(followers.get());
     let is_mostly_overhead = share_of_latency.is_some_and(|share| share >= SATURATED);
-    is_told
+    is_meaningful
         && is_mostly_overhead
         && match run.manifest.config.workload.pacing {
             Pacing::Open => has_growing_latency(run),
-            Pacing::Window | Pacing::Batch => at_once(run) > 1,
+            Pacing::Window | Pacing::Batch => peak_concurrency(run) > 1,
         }
 }
 
-/// Acknowledged writes that met no fault.
+/// Acknowledged writes not affected by a fault.
 fn acknowledged(run: &RunData) -> impl Iterator<Item = &WriteRow> {
     let undisturbed = undisturbed(run);
     run.writes.iter().filter(move |write| write.outcome == WriteOutcome::Ok && undisturbed(write))
 }
 
-/// The overhead of each acknowledged write whose delays are all in the trace and that met no
-/// fault, by write.
+/// The overhead of each acknowledged, fully traced write that no fault affected, sorted by write ID.
 pub fn write_overheads(run: &RunData) -> Vec<WriteOverhead> {
     let quorum = run.manifest.quorum.get() as usize;
     let followers = run.manifest.config.followers.get() as usize;
     let network = &run.manifest.config.network;
     let has_ack_delays = network.links(run.manifest.config.followers.get()).iter().any(|link| link.ack.is_some());
-    // Old files lack the acknowledgements' delays: 0 only if the experiment has none.
+    // Older files lack acknowledgement delays. Assume 0 only if the experiment configures none.
     let drawn_us = |row: &ReplicationRow| {
         let ack_us = row.ack_delay_us.or((!has_ack_delays).then_some(TimeSpan::ZERO))?;
         Some(row.delay_us + ack_us)
@@ -169,76 +163,75 @@ pub fn write_overheads(run: &RunData) -> Vec<WriteOverhead> {
         .collect()
 }
 
-/// The load of one run. In a closed loop the rate is what latency lets through: writes in flight
-/// = rate times latency (J. D. C. Little, "A proof for the queuing formula: L = λW", Operations
-/// Research 9 (1961), 383-387).
+/// The concurrency and throughput of one run. In a closed loop, latency determines throughput by Little's law: writes
+/// in flight = rate times latency (J. D. C. Little, "A proof for the queuing formula: L = λW", Operations Research 9
+/// (1961), 383-387).
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Load {
-    /// Most writes under way together: by the plan of a closed loop, as it came about in an open one.
+    /// The configured concurrency of a closed loop, or the observed peak of an open loop.
     #[cfg_attr(feature = "schema", schemars(range(min = 1)))]
     pub concurrency: u32,
-    /// Writes under way, on average from the first start to the last answer.
+    /// The mean number of writes in flight between the first request and the last response.
     pub in_flight: f64,
-    /// Acknowledged writes a second.
+    /// Acknowledged writes per second.
     pub rate_per_s: f64,
-    /// Whether several writes were under way together and took longer than twice the delays
-    /// that were injected: then most of a write's latency is waiting for the others. In an open loop latency has to
-    /// have grown too, as where writes queue. `None` if the system does not tell the delays of a write.
+    /// Whether queueing dominated latency: concurrent writes took at least twice their injected delay and, in an open
+    /// loop, latency grew. `None` if per-write delays are unknown.
     pub is_saturated: Option<bool>,
-    /// Whether writes started when they were to; absent of a closed loop.
+    /// Schedule adherence. Absent for a closed loop.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub open_loop: Option<OpenLoop>,
-    /// What driving the load took; absent if the run does not say.
+    /// The CPU cost of generating the load, if recorded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub driver: Option<DriverCost>,
 }
 
-/// What driving the load took of the machine.
+/// The CPU cost of generating the load.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct DriverCost {
-    /// Processor time of labctl for each write, in microseconds.
+    /// labctl's CPU time per write, in microseconds.
     pub cpu_us_per_write: f64,
-    /// The share of one processor that labctl kept busy; its load runs on one.
+    /// labctl's CPU usage as a fraction of one core. The load generator is single-threaded.
     pub of_a_processor: f64,
-    /// Whether that was [`CLIENT_BOUND`] or more.
+    /// Whether labctl's CPU usage reached [`CLIENT_BOUND`].
     pub is_bound: bool,
-    /// The share of all processors' time, 0 to 1, in which they were busy with whatever ran there. `None` if unknown.
+    /// CPU utilization of the whole machine, from 0 to 1, if known.
     pub machine_busy: Option<f64>,
-    /// Whether that was [`MACHINE_SATURATED`] or more.
+    /// Whether the machine's utilization reached [`MACHINE_SATURATED`].
     pub is_machine_saturated: Option<bool>,
 }
 
-/// From this share of one processor on labctl bounds what it measures.
+/// The fraction of one core at which labctl is considered the bottleneck.
 pub const CLIENT_BOUND: f64 = 0.8;
 
-/// From this share on the machine's processors are part of what a run waits for.
+/// The CPU utilization at which contention is considered to affect latency.
 pub const MACHINE_SATURATED: f64 = 0.8;
 
 impl Load {
-    /// The load of a run with this overhead; `None` of one that took no time.
+    /// Returns `None` if the run took no time.
     pub fn of(run: &RunData, overhead: &Overhead) -> Option<Self> {
         let end = run.writes.iter().map(WriteRow::end).max()?;
         let start = run.writes.iter().map(|row| row.start_us).min()?;
         let duration_us = (end - start).get() as f64;
-        // In an open loop latency counts from when a write was to start: before it was sent, nothing was in flight.
+        // Open-loop latency includes the wait before sending, when the write is not yet in flight.
         let in_flight_us = |row: &WriteRow| row.latency_us.get() as f64 - row.late_by().get() as f64;
         let latency_us: f64 = run.writes.iter().map(in_flight_us).sum();
         let ok = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok).count();
         (duration_us > 0.0).then(|| Self {
-            concurrency: at_once(run),
+            concurrency: peak_concurrency(run),
             in_flight: latency_us / duration_us,
             rate_per_s: ok as f64 / (duration_us / 1e6),
             is_saturated: Need::Delays.is_met(run).then(|| is_saturated(run, overhead.share_of_latency)),
-            open_loop: OpenLoop::of(run),
-            driver: run.manifest.load_cost.map(|cost| DriverCost::of(cost, run)),
+            open_loop: OpenLoop::new(run),
+            driver: run.manifest.load_cost.map(|cost| DriverCost::new(cost, run)),
         })
     }
 }
 
 impl DriverCost {
-    fn of(cost: LoadCost, run: &RunData) -> Self {
+    fn new(cost: LoadCost, run: &RunData) -> Self {
         let (cpu_us, load_us) = (cost.cpu_us.get() as f64, run.manifest.load_us.get() as f64);
         let of_a_processor = if load_us > 0.0 { cpu_us / load_us } else { 0.0 };
         Self {

@@ -9,7 +9,7 @@ fn run(quorum: u32) -> RunData {
 }
 
 #[test]
-fn is_latency_less_the_wth_smallest_delay() {
+fn is_latency_minus_the_wth_smallest_delay() {
     for (quorum, expected_ms) in [(0, 32.5), (1, 22.5), (2, 12.5), (3, 2.5), (4, -7.5), (5, -17.5)] {
         let overhead = Overhead::of(&run(quorum));
         assert_eq!(overhead.p50.map(|q| q.value_ms), Some(expected_ms), "W = {quorum}");
@@ -28,23 +28,23 @@ fn a_write_with_a_gap_in_its_trace_is_counted_not_used() {
 }
 
 #[test]
-fn the_delays_of_acknowledgements_are_the_stored_ones() {
+fn uses_recorded_acknowledgement_delays() {
     let mut run = run(1);
     run.manifest.config.network.ack_delay = Some("uniform(0,50)".parse().unwrap());
-    // There and back: 51, 31, 41, 22, 31 ms.
+    // The round trips are 51, 31, 41, 22 and 31 ms.
     for (row, ack_ms) in run.replication.edit().iter_mut().zip([1, 21, 1, 2, 1]) {
         row.ack_delay_us = Some(TimeSpan::new(ack_ms * 1_000));
     }
     let overheads = write_overheads(&run);
     assert_eq!((overheads[0].injected_us, overheads[0].overhead_us), (TimeSpan::new(22_000), Micros::new(10_500)));
-    // A file from before they were kept: they are not drawn anew.
+    // Older files lack acknowledgement delays, which must not be regenerated.
     run.replication.edit()[0].ack_delay_us = None;
     let overhead = Overhead::of(&run);
     assert_eq!((overhead.n, overhead.without_trace, overhead.p50), (0, 1, None));
 }
 
 #[test]
-fn the_first_writes_are_told_apart() {
+fn reports_warm_up_separately() {
     let latency_us = |write| if write < 10 { 3_750 } else { 2_120 };
     let writes = (0..40).fold(RunBuilder::new(1), |run, i| run.write_with_delays(i, latency_us(i), &[1_000; 5]));
     let overhead = Overhead::of(&writes.build());
@@ -54,12 +54,12 @@ fn the_first_writes_are_told_apart() {
 }
 
 #[test]
-fn latency_at_w_nought_shows_no_queue_where_copies_are_delayed() {
+fn overhead_at_w_zero_is_not_saturation_with_delayed_links() {
     let run = |max_ms| {
         (0..40).fold(RunBuilder::new(0).delay_ms(0, max_ms), |run, i| run.write_with_delays(i, 300, &[9_000; 5]))
     };
-    let [delayed, still] = [run(1_000).build(), run(0).build()];
-    assert_eq!((is_saturated(&delayed, Some(1.0)), is_saturated(&still, Some(1.0))), (false, true));
+    let [delayed, undelayed] = [run(1_000).build(), run(0).build()];
+    assert_eq!((is_saturated(&delayed, Some(1.0)), is_saturated(&undelayed, Some(1.0))), (false, true));
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn writes_in_flight_are_rate_times_latency() {
 
 #[test]
 fn a_write_of_an_open_loop_is_in_flight_from_when_it_was_sent() {
-    // Ten writes of 50 ms each, the last of which ends 1,350 ms after the first was to start.
+    // Ten writes of 50 ms each. The last ends 1,350 ms after the first was scheduled.
     let load = load(&open(&[(400, 50); 10], 1_000));
     assert!((load.in_flight - 500.0 / 1_350.0).abs() < 1e-9, "{load:?}");
 }
@@ -114,7 +114,7 @@ fn an_open_loop_is_saturated_if_its_latency_grows() {
 }
 
 #[test]
-fn the_cost_of_driving_is_held_against_its_limits() {
+fn compares_cpu_usage_with_the_thresholds() {
     let mut run = RunBuilder::new(1).load(right_leader).build();
     assert_eq!(load(&run).driver, None);
     let load_us = run.manifest.load_us.get();

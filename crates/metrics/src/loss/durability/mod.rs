@@ -1,5 +1,5 @@
-//! What the leader's death would have cost at each instant of the load, and whether an
-//! acknowledgement meant what it promised.
+//! Estimates the writes that a leader failure would lose at each instant of the load, and checks that acknowledged
+//! writes had reached W followers.
 
 use serde::Serialize;
 
@@ -13,103 +13,103 @@ use labctl_core::model::{Micros, Quorum, ReplicationOrder, TimeSpan, WriteId, na
 #[cfg(test)]
 mod tests;
 
-/// Simulated runs, at most: each is replayed.
-const MOST_TRIALS: u32 = 200;
+/// The limit on simulated runs, each of which needs a full replay.
+const MAX_TRIALS: u32 = 200;
 
-/// How much later than the acknowledgement a copy may seem to arrive before that is a breach:
-/// the nodes' clocks are one on one machine, and known to about this much otherwise.
+/// How long after an acknowledgement a write may appear to arrive without counting as a violation. This allows for
+/// clock error between machines.
 pub(crate) const CLOCK_TOLERANCE: TimeSpan = TimeSpan::new(1_000);
 
-/// The acknowledged writes that have exactly this number of copies.
+/// The acknowledged writes that have a given number of copies.
 ///
-/// A follower holds a copy of a write while it holds that write or a newer one of its key. The
-/// leader's own is not counted: it is what would be lost. A killed follower holds nothing.
+/// A follower counts as a copy while it holds the write or a newer write to the same key. The leader is not counted,
+/// because it is assumed to fail. A killed follower holds nothing.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Exposure {
-    /// How many followers hold a copy: 0 is what would be lost with the leader.
+    /// The number of followers that hold a copy. Writes with 0 copies would be lost with the leader.
     pub copies: u32,
-    /// Writes in that state, averaged over every instant of the load.
+    /// The time-weighted mean number of such writes during the load.
     pub mean_writes: Bounds<f64>,
-    /// The most writes in that state at any instant of the load.
+    /// The maximum number of such writes during the load.
     pub max_writes: Bounds<u64>,
-    /// The first instant at which there may have been `max_writes`, in milliseconds from the run's start.
+    /// When the upper bound of `max_writes` was first reached, in milliseconds since the start of the run.
     pub max_at_ms: f64,
-    /// Writes in that state once nothing was in flight.
+    /// The number of such writes after replication finished.
     pub settled_writes: Bounds<u64>,
 }
 
-/// Acknowledged writes that would be lost if the leader died at an instant of the load and a
-/// follower took its place as it is. Copies that wait for their injected delay die with the leader;
-/// on a real network what has been sent would still arrive.
+/// The acknowledged writes that an immediate failover would lose. Messages still waiting for their injected delay count
+/// as lost, although a real network would deliver messages already sent.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Loss {
-    /// Averaged over every instant of the load.
+    /// The time-weighted mean during the load.
     pub mean_writes: Bounds<f64>,
-    /// The most at any instant of the load.
+    /// The maximum during the load.
     pub max_writes: Bounds<f64>,
 }
 
-/// The loss by who takes the leader's place: a follower that could be asked at that instant.
+/// The estimated loss under each failover policy. Only reachable followers can be promoted.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct LossAtDeath {
-    /// The follower that has received the newest write, the first by name of several.
+    /// Promote the follower with the newest write. Ties go to the lowest-numbered follower.
     pub most_advanced: Loss,
-    /// A random one: the mean over all of them.
+    /// Promote a random follower. The loss is the mean over all candidates.
     pub random: Loss,
-    /// Nobody alone: what any follower holds is put together. Equal to the writes on no follower.
+    /// Merge all followers' data. Only writes that are on no follower are lost.
     pub union: Loss,
 }
 
-/// What could have been lost at one quorum.
+/// One run's exposure to data loss.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Durability {
     /// W.
     pub quorum: u32,
-    /// Acknowledged writes whose version is known: what the figures are made of.
+    /// Acknowledged writes with a known version. The estimates cover only these writes.
     pub acknowledged: u64,
     /// Acknowledged writes whose version is not known.
     pub without_version: u64,
     /// By number of copies, from 0 to N.
     pub exposure: Vec<Exposure>,
-    /// Acknowledged writes lost with the leader.
+    /// The acknowledged writes that a leader failure would lose.
     pub loss: LossAtDeath,
-    /// The same by the model, see [`Self::with_model`]; absent where something was broken, and of loads
-    /// too large to simulate.
+    /// The loss predicted by the model; see [`Self::with_model`]. Absent if there were faults or the workload is too
+    /// large to simulate.
     pub expected_loss: Option<ExpectedLoss>,
-    /// Acknowledged writes that an older one is known to have replaced on some follower.
+    /// Acknowledged writes known to have been overwritten by an older write on at least one follower.
     pub overwritten_writes: u64,
-    /// Copies of acknowledged writes that were so replaced.
+    /// The number of such overwrites across all followers.
     pub overwritten_copies: u64,
-    /// Acknowledged writes that fewer than W followers held (it or a newer one) when the client heard
-    /// of the quorum: an older write had replaced it, or its follower had died.
+    /// Writes that had fewer than W copies when they were acknowledged, because of an out-of-order overwrite or a
+    /// follower crash.
     pub held_by_fewer: Bounds<u64>,
-    /// Acknowledged writes of which it is known whether they had reached W followers.
+    /// Acknowledged writes with enough evidence to check that they had reached W followers.
     pub checked: u64,
-    /// Acknowledged writes of which the traces do not say.
+    /// Acknowledged writes that could not be checked.
     pub unchecked: u64,
-    /// What broke the promise that an acknowledged write has reached W followers at least.
+    /// The quorum violation, if any write was acknowledged before reaching W followers.
     pub breach: Option<GuaranteeBreach>,
 }
 
-/// Acknowledged writes had reached fewer than W followers.
+/// A quorum violation: writes were acknowledged before they had reached W followers.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, thiserror::Error)]
 #[error(
-    "{writes} of the {checked} acknowledged writes that could be checked had reached fewer than W = {quorum} followers when acknowledged, \
-     first write {}, which had reached at most {} at {:.1} ms", .first.write, .first.copies, .first.acknowledged_ms
+    "{writes} of the {checked} acknowledged writes that could be checked had reached fewer than W = {quorum} \
+     followers when acknowledged; \
+     the first was write {}, which had reached at most {} at {:.1} ms", .first.write, .first.copies, .first.acknowledged_ms
 )]
 pub struct GuaranteeBreach {
     /// W.
     pub quorum: u32,
-    /// How many writes.
+    /// The number of writes acknowledged too early.
     pub writes: u64,
-    /// Of how many that could be checked.
+    /// The number of writes checked.
     pub checked: u64,
-    /// The first of them, by number.
+    /// The violating write with the lowest ID.
     pub first: BreachedWrite,
 }
 
@@ -117,15 +117,15 @@ pub struct GuaranteeBreach {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct BreachedWrite {
-    /// Its number in the plan.
+    /// The write's index in the workload.
     pub write: WriteId,
-    /// When its client heard of the quorum, in milliseconds from the run's start.
+    /// When the client received the acknowledgement, in milliseconds since the start of the run.
     pub acknowledged_ms: f64,
-    /// Followers that it had reached then, at most.
+    /// The upper bound on the number of followers reached by that time.
     pub copies: u32,
 }
 
-/// The loss over runs of the model that differ in their seed alone.
+/// The distribution of failover loss across simulated runs with different seeds.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct ExpectedLoss {
@@ -136,24 +136,23 @@ pub struct ExpectedLoss {
     pub most_advanced: LossExpectation,
     /// If a random follower takes over.
     pub random: LossExpectation,
-    /// If what all followers hold is put together.
+    /// If all followers' data are merged.
     pub union: LossExpectation,
 }
 
-/// Acknowledged writes lost, over runs of the model.
+/// The number of acknowledged writes lost, across simulated runs.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct LossExpectation {
-    /// A run's mean over every instant of its load.
+    /// The distribution of each run's time-weighted mean.
     pub mean_writes: Expectation,
-    /// The most at any instant of a run's load.
+    /// The distribution of each run's maximum.
     pub max_writes: Expectation,
 }
 
 impl Durability {
-    /// What could have been lost in one run.
     pub fn of(run: &RunData) -> Self {
-        Self::from_copies(&Copies::of(run))
+        Self::from_copies(&Copies::new(run))
     }
 
     pub(crate) fn from_copies(copies: &Copies<'_>) -> Self {
@@ -199,22 +198,22 @@ impl Durability {
         }
     }
 
-    /// With what the model says of runs that differ in their seed: one run's loss is one draw.
+    /// Adds the distribution of loss across seeds, since a single run is only one sample.
     pub fn with_model(self, run: &RunData) -> Self {
-        Self { expected_loss: ExpectedLoss::of(&run.manifest.config, run.manifest.quorum), ..self }
+        Self { expected_loss: ExpectedLoss::simulate(&run.manifest.config, run.manifest.quorum), ..self }
     }
 
-    /// Whether every acknowledged write that could be checked had reached W followers.
+    /// Checks that acknowledged writes had reached W followers, where the evidence allows.
     ///
     /// # Errors
-    /// With what broke the promise.
+    ///
+    /// Returns the violation if any write was acknowledged too early.
     pub fn guarantee(&self) -> Result<(), GuaranteeBreach> {
         self.breach.map_or(Ok(()), Err)
     }
 }
 
-/// "Acknowledged means that W followers have received it", write by write: of how many it is not known, and those of which it is
-/// not so.
+/// Checks each acknowledged write against the quorum. Returns the number that could not be checked, and the violations.
 fn breached_writes(quorum: u32, copies: &Copies<'_>) -> (u64, Vec<BreachedWrite>) {
     let (mut unchecked, mut breached) = (0, Vec::new());
     for (index, write) in copies.writes.iter().enumerate() {
@@ -231,43 +230,43 @@ fn breached_writes(quorum: u32, copies: &Copies<'_>) -> (u64, Vec<BreachedWrite>
 }
 
 impl ExpectedLoss {
-    /// `None` of a run with faults, which the model does not know, and of loads too large to simulate.
-    fn of(experiment: &Experiment, quorum: Quorum) -> Option<Self> {
+    /// Returns `None` if the experiment has faults, which are not modelled, or is too large to simulate.
+    fn simulate(experiment: &Experiment, quorum: Quorum) -> Option<Self> {
         if !experiment.faults.is_empty() {
             return None;
         }
-        let trials = Expected::affordable_trials(experiment)?.min(MOST_TRIALS);
+        let trials = Expected::affordable_trials(experiment)?.min(MAX_TRIALS);
         let model = Model::new(experiment, quorum);
         let mut rng = named_stream(experiment.seed, "analysis: expected loss");
         let mut scratch = model.scratch();
         let followers = experiment.followers.get() as usize;
         let is_by_version = experiment.network.order == ReplicationOrder::Version;
-        // By run: the mean and the most, for each that may take over.
+        // For each run, the mean and maximum loss under each failover policy.
         let mut losses: Vec<[(f64, f64); 3]> = Vec::new();
         for _ in 0..trials {
             let load_us = model.run(&mut scratch, &mut rng).load_us;
-            let mut of_key = vec![Vec::new(); model.keys()];
+            let mut writes_by_key = vec![Vec::new(); model.keys()];
             let mut events: Vec<(Micros, Event)> = Vec::new();
-            for ((index, write), key) in scratch.writes().enumerate().zip(model.of_key.iter().copied()) {
-                let place = of_key[key].len();
-                of_key[key].push((index, write.acknowledged_us.is_some()));
+            for ((index, write), key) in scratch.writes().enumerate().zip(model.write_keys.iter().copied()) {
+                let place = writes_by_key[key].len();
+                writes_by_key[key].push((index, write.acknowledged_us.is_some()));
                 for (follower, at_us) in write.arrivals() {
-                    // Whether it then takes effect the order of the followers says.
+                    // These events let the replay decide whether the follower applies the write.
                     events.push((at_us, Event::MayArrive { follower, key, place, latest_us: at_us }));
                     events.push((at_us, Event::MustHaveArrived { follower, key, place, earliest_us: at_us }));
                 }
                 events.extend(write.acknowledged_us.map(|at_us| (at_us, Event::Acknowledge { key, place })));
             }
             events.sort_by_key(|(at_us, event)| (*at_us, matches!(event, Event::Acknowledge { .. })));
-            let mut replay = Replay::new(followers, of_key.into_iter(), is_by_version, load_us);
+            let mut replay = Replay::new(followers, writes_by_key.into_iter(), is_by_version, load_us);
             events.into_iter().for_each(|(at_us, event)| replay.play(at_us, event));
             let tally = replay.finish();
             let counts = [tally.most_advanced, tally.random, tally.on_no_follower()];
             losses.push(counts.map(|count| (count.mean(load_us).upper, count.most.upper)));
         }
         let expectation = |which: usize| LossExpectation {
-            mean_writes: Expectation::of(losses.iter().map(|of_run| of_run[which].0).collect()),
-            max_writes: Expectation::of(losses.iter().map(|of_run| of_run[which].1).collect()),
+            mean_writes: Expectation::from_values(losses.iter().map(|run| run[which].0).collect()),
+            max_writes: Expectation::from_values(losses.iter().map(|run| run[which].1).collect()),
         };
         Some(Self { trials, most_advanced: expectation(0), random: expectation(1), union: expectation(2) })
     }

@@ -29,10 +29,10 @@ fn exactly(state: &Exposure) -> (f64, u64, u64) {
 }
 
 #[test]
-fn a_lone_write_climbs_from_w_copies_to_n() {
+fn a_single_write_goes_from_w_copies_to_n() {
     let load_until = planned(1, "other", 60, [1, 1, 1, 1, 1]);
     let run = RunBuilder::new(2).write(planned(0, "k", 0, STAIRS)).write(load_until).build();
-    // Acknowledged at 20 with two copies, the other at 61, which is the end of the load.
+    // The first write is acknowledged at 20 us with two copies. The second ends the load at 61 us.
     let durability = Durability::of(&run);
     assert_eq!(run.manifest.load_us, TimeSpan::new(61));
     let expected =
@@ -47,13 +47,13 @@ fn asynchronous_writes_would_be_lost_until_their_first_copy() {
     let run = RunBuilder::new(0).write(planned(0, "k", 0, STAIRS)).write(planned(1, "k2", 20, STAIRS)).build();
     let durability = Durability::of(&run);
     assert_eq!(run.manifest.load_us, TimeSpan::new(20));
-    // The first is without a copy from 0 to 10; the second from 20 on, the end of the load.
+    // The first write has no copy from 0 to 10 us. The second starts at 20 us, when the load ends.
     assert_eq!(exactly(&durability.exposure[0]), (0.5, 1, 0));
     assert_eq!(durability.guarantee(), Ok(()));
 }
 
 #[test]
-fn an_older_write_takes_a_copy_away() {
+fn an_out_of_order_write_removes_a_copy() {
     let older = planned(0, "k", 0, [900, 1, 1, 1, 1]);
     let newer = planned(1, "k", 10, [5, 5, 5, 5, 5]);
     let run = RunBuilder::new(1).write(older.clone()).write(newer.clone()).build();
@@ -69,33 +69,35 @@ fn an_older_write_takes_a_copy_away() {
 }
 
 #[test]
-fn an_ideal_leader_keeps_its_promise_at_every_quorum() {
+fn a_correct_leader_honours_every_quorum() {
     for quorum in 0..=5 {
         let durability = Durability::of(&RunBuilder::new(quorum).load(right_leader).build());
         assert_eq!((durability.checked, durability.unchecked, durability.guarantee()), (100, 0, Ok(())));
-        let thinner = &durability.exposure[..quorum as usize];
-        assert!(quorum == 5 || thinner.iter().all(|state| state.max_writes.upper <= durability.overwritten_writes));
+        let below_quorum = &durability.exposure[..quorum as usize];
+        assert!(
+            quorum == 5 || below_quorum.iter().all(|state| state.max_writes.upper <= durability.overwritten_writes)
+        );
     }
 }
 
 #[test]
-fn a_leader_that_answers_early_breaks_its_promise() {
+fn an_early_response_violates_the_quorum() {
     let run = RunBuilder::new(3).load(|drawn| LeaderAnswer::after(drawn.sorted_us[1])).build();
     let breach = Durability::of(&run).guarantee().unwrap_err();
     assert_eq!((breach.quorum, breach.checked), (3, 100));
-    // Only where the third copy came within the tolerance is nothing seen.
+    // A violation goes undetected only if the third copy arrives within the clock tolerance.
     assert!(breach.writes >= 95, "{breach}");
     assert_eq!(breach.first.copies, 2);
     assert!(
         breach.to_string().contains(
-            "had reached fewer than W = 3 followers when acknowledged, first write 0, which had reached at most 2 at"
+            "had reached fewer than W = 3 followers when acknowledged; the first was write 0, which had reached at most 2 at"
         ),
         "{breach}"
     );
 }
 
 #[test]
-fn a_gap_in_the_trace_is_no_breach() {
+fn a_missing_trace_is_not_a_violation() {
     let mut run = RunBuilder::new(3).write(planned(0, "k", 0, STAIRS)).build();
     run.arrivals.clear();
     assert_eq!(Durability::of(&run).checked, 1, "the leader's own trace shows the acknowledgements");
@@ -104,17 +106,17 @@ fn a_gap_in_the_trace_is_no_breach() {
     assert_eq!((durability.checked, durability.unchecked, durability.breach), (0, 1, None));
 }
 
-/// Seeds, and the most acknowledged writes on no follower at an instant, recomputed from the raw files.
-/// At seeds 2, 6 and 8 one of them was on f5 alone when f5 was killed, in the microsecond of its answer.
+/// Pairs of seed and peak number of unreplicated acknowledged writes, recomputed from the raw files. With seeds 2, 6
+/// and 8, one write was only on f5, which was killed in the microsecond of the acknowledgement.
 const CRASHES: [(u64, u64); 7] = [(2, 4), (4, 1), (5, 0), (6, 2), (8, 1), (9, 1), (10, 0)];
 
-/// An experiment as it is committed.
+/// Loads a built-in experiment.
 fn committed(name: &str) -> labctl_core::config::Experiment {
     labctl_run::catalog::config().unwrap().experiments.remove(&name.parse().unwrap()).unwrap()
 }
 
 #[test]
-fn a_killed_follower_held_what_it_acknowledged_and_holds_nothing_afterwards() {
+fn a_killed_follower_loses_its_copies() {
     for (seed, expected) in CRASHES {
         let mut experiment = committed("follower-crash");
         experiment.seed = seed;
@@ -124,20 +126,20 @@ fn a_killed_follower_held_what_it_acknowledged_and_holds_nothing_afterwards() {
     }
 }
 
-/// An older write replaced one of two copies before the client heard of it.
+/// An older write overwrites one of the two copies before the client receives the acknowledgement.
 #[test]
-fn to_have_reached_w_followers_is_not_to_be_held_by_them() {
+fn a_write_can_reach_w_followers_but_be_held_by_fewer() {
     let older = planned(0, "k", 0, [15, 900, 900, 900, 900]);
     let newer = planned(1, "k", 10, [1, 20, 30, 40, 50]);
     let durability = Durability::of(&RunBuilder::new(2).write(older).write(newer).build());
     assert_eq!((durability.checked, durability.breach), (2, None));
-    // f1 held the newer from 11 to 15 us; at 30, when f2 had it too, only that one did.
+    // f1 held the newer write from 11 to 15 us. At the acknowledgement at 30 us, only f2 held it.
     assert_eq!(durability.held_by_fewer, Bounds::exactly(1));
 }
 
 /// The first write is only on f1, the second only on f2, which is the most advanced.
 #[test]
-fn who_takes_the_leaders_place_decides_what_is_lost() {
+fn loss_depends_on_which_follower_is_promoted() {
     let lost = |followers: [usize; 4]| followers.map(|f| (f, ReplicationOutcome::Failed)).into_iter().collect();
     let first = Planned { lost: lost([1, 2, 3, 4]), ..planned(0, "a", 0, [0, 9, 9, 9, 9]) };
     let second = Planned { lost: lost([0, 2, 3, 4]), ..planned(1, "b", 0, [9, 0, 9, 9, 9]) };
@@ -150,23 +152,23 @@ fn who_takes_the_leaders_place_decides_what_is_lost() {
 }
 
 #[test]
-fn the_model_loses_what_runs_of_other_seeds_lose() {
+fn the_model_matches_simulated_runs() {
     let mut experiment = labctl_core::config::Experiment::default();
     let (name, quorum) = ("quorum".parse().unwrap(), 1.try_into().unwrap());
-    let expected = ExpectedLoss::of(&experiment, quorum).unwrap();
+    let expected = ExpectedLoss::simulate(&experiment, quorum).unwrap();
     let mut losses = Vec::new();
     for seed in 0..20 {
         experiment.seed = seed;
         let run = simulate(&name, &experiment, quorum, &CancellationToken::new()).unwrap();
         losses.push(Durability::of(&run).loss);
     }
-    for (model, of) in [
+    for (model, select) in [
         (expected.most_advanced, (|loss| loss.most_advanced) as fn(&LossAtDeath) -> Loss),
         (expected.random, |loss| loss.random),
         (expected.union, |loss| loss.union),
     ] {
-        let runs = losses.iter().map(|loss| of(loss).mean_writes.exact().unwrap()).collect();
-        let runs = crate::Expectation::of(runs);
+        let runs = losses.iter().map(|loss| select(loss).mean_writes.exact().unwrap()).collect();
+        let runs = crate::Expectation::from_values(runs);
         let error = runs.standard_error.hypot(model.mean_writes.standard_error);
         assert!((runs.mean - model.mean_writes.mean).abs() <= 4.0 * error, "{runs:?} {model:?}");
     }
@@ -183,7 +185,7 @@ fn without_a_write_there_is_nothing_to_lose() {
     assert_eq!((durability.acknowledged, durability.without_version), (0, 1));
 }
 
-/// The number of copies of a write at an instant, from what every follower holds then.
+/// Counts a write's copies at one instant by brute force.
 fn copies_of(run: &RunData, row: &labctl_core::data::WriteRow, at_us: Micros) -> usize {
     let holds = |follower: u32| {
         let name = NodeId::Follower(follower);
@@ -195,7 +197,7 @@ fn copies_of(run: &RunData, row: &labctl_core::data::WriteRow, at_us: Micros) ->
     (0..5).filter(|follower| holds(*follower) >= Some(row.version.unwrap())).count()
 }
 
-/// The same of each acknowledged write.
+/// The copy count of each acknowledged write at one instant.
 fn copies_at(run: &RunData, at_us: Micros) -> Vec<usize> {
     let acknowledged = |row: &&labctl_core::data::WriteRow| row.end() <= at_us;
     run.writes.iter().filter(acknowledged).map(|row| copies_of(run, row, at_us)).collect()
@@ -217,7 +219,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn the_replay_counts_what_each_instant_shows(writes in histories(), quorum in 0..=5_u32, by_version: bool) {
+    fn the_replay_matches_a_brute_force_count(writes in histories(), quorum in 0..=5_u32, by_version: bool) {
         let order = if by_version { ReplicationOrder::Version } else { ReplicationOrder::Arrival };
         let builder = RunBuilder::new(quorum).configure(|config| config.network.order = order);
         let run = writes.into_iter().fold(builder, RunBuilder::write).build();

@@ -1,11 +1,10 @@
-//! What the leader's death cost: acknowledged writes that no survivor holds; and once a follower had taken its place, those that
-//! it does not hold, and the time without a leader.
+//! Measures the lost writes and the downtime caused by an actual leader failure.
 
 use hashbrown::HashSet;
 use serde::Serialize;
 
 use crate::copies::{Copies, WrittenValues};
-use crate::loss::survival::{Held, WriteOrder};
+use crate::loss::survival::{StoredWrites, WriteOrder};
 use crate::statistics::bounds::Bounds;
 use labctl_core::config::Experiment;
 use labctl_core::data::{FailoverRecord, FaultEvent, RunData, StoreDump, WriteOutcome, WriteRow};
@@ -15,51 +14,50 @@ use labctl_core::model::{FailoverFacts, FailoverKind, LinkDelays, LinkOrder, Mic
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 
-/// What the leader's death cost one run.
+/// The effects of a failover in one run.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct FailoverFigures {
     /// W.
     pub quorum: u32,
-    /// How the system has a leader again, and what it promises of that.
+    /// The system's failover mechanism and documented guarantee.
     #[serde(flatten)]
     pub facts: FailoverFacts,
-    /// Followers that could be asked after the death.
+    /// Followers that were reachable after the leader failed.
     pub survivors: Vec<NodeId>,
-    /// The one that took the leader's place, or was read in its stead. `None` if none could be asked.
+    /// The follower that became the leader, or was read in its place. `None` if no follower was reachable.
     pub chosen: Option<NodeId>,
-    /// Writes that were acknowledged before the new leader was read: what an elected leader acknowledges afterwards is
-    /// not among them.
+    /// The number of writes acknowledged before the new leader's store was read.
     pub acknowledged: u64,
-    /// Writes that were under way when the leader died: sent before, and without an answer until then.
+    /// Writes in flight when the leader failed.
     pub waiting: u64,
-    /// Acknowledged writes that the chosen node holds neither, nor a newer one of their key. `None` if what it holds is not
-    /// known.
+    /// Acknowledged writes for which the new leader has neither that value nor a newer one. `None` if its store could
+    /// not be read.
     pub lost: Option<Bounds<u64>>,
-    /// These writes, by number.
+    /// The lost writes, sorted by ID.
     pub lost_writes: Vec<FailoverLoss>,
-    /// Writes without an answer that the chosen node holds all the same. `None` if it could not be asked.
+    /// Writes that got no response but are present on the new leader. `None` if its store could not be read.
     pub turned_up: Option<u64>,
-    /// From the order to end the leader until a follower had been promoted or elected, in milliseconds.
+    /// The time from injecting the fault to the promotion or election, in milliseconds.
     pub promoted_after_ms: Option<f64>,
-    /// From that order until the new leader had acknowledged its first write, in milliseconds.
+    /// The time from injecting the fault to the new leader's first acknowledgement, in milliseconds.
     pub leaderless_ms: Option<f64>,
-    /// What readers of the survivors do not find. `None` of a system with a leader, where they ask that.
+    /// Writes missed by reads from the surviving nodes. Only set for leaderless systems.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missed: Option<MissedByReaders>,
-    /// Why there is no more to tell.
+    /// The reason that the results are incomplete.
     pub error: Option<String>,
 }
 
-/// Acknowledged writes that readers do not find once the node that took them is dead.
+/// The number of acknowledged writes that reads miss after the coordinator has failed.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct MissedByReaders {
-    /// Who asks one survivor, on average.
+    /// The mean when reading from one survivor.
     pub one: f64,
-    /// Who asks the survivor that lacks most.
+    /// The maximum when reading from one survivor.
     pub worst: u64,
-    /// Who asks the worst majority of all nodes. `None` if too few survive.
+    /// The worst case when reading from a majority of all nodes. `None` if no majority survives.
     pub quorum: Option<u64>,
 }
 
@@ -67,22 +65,22 @@ pub struct MissedByReaders {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct FailoverLoss {
-    /// Its number in the plan.
+    /// The write's index in the workload.
     pub write: WriteId,
     pub key: String,
-    /// When its client heard of the quorum, in milliseconds from the run's start.
+    /// When the client received the acknowledgement, in milliseconds since the start of the run.
     pub acknowledged_ms: f64,
-    /// False if the node holds a write of the key that was under way together with this one: that may be the newer one.
+    /// False if the node holds a concurrent write to the same key, which may be newer.
     pub is_certain: bool,
 }
 
 impl FailoverFigures {
-    /// Of one run. `None` if no leader died in it for whom a follower was to step in.
+    /// Returns `None` if the run had no failover.
     pub fn of(run: &RunData) -> Option<Self> {
         let FailoverRecord { died_us, facts, survivors, chosen, promoted_us, first_ack_us, held, error } =
             run.failover.as_ref()?;
         let rows = |outcome| run.writes.iter().filter(move |row| row.outcome == outcome);
-        // It was read right after its first acknowledgement.
+        // The new leader's store was read immediately after its first acknowledgement.
         let acknowledged: Vec<&WriteRow> =
             rows(WriteOutcome::Ok).filter(|row| first_ack_us.is_none_or(|read_us| row.end() <= read_us)).collect();
         let has_leader = facts.kind != FailoverKind::AnyNode;
@@ -91,11 +89,11 @@ impl FailoverFigures {
             true => held.iter().collect(),
             false => run.settled.iter().filter(|(node, _)| !node.is_leader()).map(|(_, dump)| dump).collect(),
         };
-        let holds: Vec<Held<'_>> =
-            dumps.iter().map(|dump| Held::of(dump, run, &WrittenValues::of(run, [*dump]))).collect();
-        let order = WriteOrder::of(run, None);
+        let stored: Vec<StoredWrites<'_>> =
+            dumps.iter().map(|dump| StoredWrites::new(dump, run, &WrittenValues::new(run, [*dump]))).collect();
+        let order = WriteOrder::new(run, None);
         let lost = |row: &&WriteRow| {
-            let lacking = holds.iter().map(|holds| holds.lacks(run, row, &order));
+            let lacking = stored.iter().map(|stored| stored.lacks(run, row, &order));
             let is_missing = lacking.reduce(|a, b| Bounds { lower: a.lower && b.lower, upper: a.upper && b.upper })?;
             is_missing.upper.then(|| FailoverLoss {
                 write: row.write,
@@ -129,35 +127,35 @@ impl FailoverFigures {
             promoted_after_ms: after_ms(promoted_us),
             leaderless_ms: after_ms(first_ack_us),
             lost_writes,
-            missed: (!has_leader).then(|| missed(run, &acknowledged, &holds, &order)).flatten(),
+            missed: (!has_leader).then(|| missed(run, &acknowledged, &stored, &order)).flatten(),
             error: error.clone(),
         })
     }
 
     /// Whether the system promises that no acknowledged write is lost at this W.
     pub fn promises_none_lost(&self) -> bool {
-        self.facts.none_lost_from.is_some_and(|least| self.quorum >= least)
+        self.facts.none_lost_from.is_some_and(|minimum| self.quorum >= minimum)
     }
 
-    /// Whether the system has a new leader, and was not only read.
+    /// Whether a follower actually took over, as opposed to only being read.
     pub fn has_new_leader(&self) -> bool {
         self.facts.kind != FailoverKind::ReadBack && self.chosen.is_some()
     }
 }
 
-/// What readers of these survivors do not find. `None` without any.
+/// Counts the writes that reads from the survivors miss. `None` if there are no survivors.
 fn missed(
     run: &RunData,
     acknowledged: &[&WriteRow],
-    survivors: &[Held<'_>],
+    survivors: &[StoredWrites<'_>],
     order: &WriteOrder<'_>,
 ) -> Option<MissedByReaders> {
-    let lacks = |holds: &Held<'_>, row: &WriteRow| holds.lacks(run, row, order).upper;
-    let count = |holds| acknowledged.iter().filter(|row| lacks(holds, row)).count() as u64;
+    let lacks = |stored: &StoredWrites<'_>, row: &WriteRow| stored.lacks(run, row, order).upper;
+    let count = |stored| acknowledged.iter().filter(|row| lacks(stored, row)).count() as u64;
     let missing: Vec<u64> = survivors.iter().map(count).collect();
     let majority = (run.manifest.config.followers.get() as usize).div_ceil(2) + 1;
-    // All that such a reader asks may be those that lack the write.
-    let is_missed = |row: &&&WriteRow| survivors.iter().filter(|holds| lacks(holds, row)).count() >= majority;
+    // In the worst case, every node in the read quorum lacks the write.
+    let is_missed = |row: &&&WriteRow| survivors.iter().filter(|stored| lacks(stored, row)).count() >= majority;
     Some(MissedByReaders {
         one: missing.iter().sum::<u64>() as f64 / missing.len() as f64,
         worst: missing.iter().copied().max()?,
@@ -165,71 +163,68 @@ fn missed(
     })
 }
 
-/// Whether the follower that is read in the leader's stead has all before the newest write it has.
+/// Whether the follower that is read in place of the leader has a gap-free prefix of the writes.
 fn is_read_in_order(run: &RunData, kind: FailoverKind) -> bool {
     kind == FailoverKind::ReadBack
         && keeps_order(&run.manifest.config)
         && run.faults.iter().all(|row| row.node.is_leader())
 }
 
-/// Whether a follower of the lab that has a write has all before it, too: links are ordered, and lose nothing.
+/// Whether links are ordered and lossless, so that a labnode follower with one write also has all earlier writes.
 pub fn keeps_order(config: &Experiment) -> bool {
     let limit_ms = config.network.replication_timeout_s.secs() * 1000.0;
     let is_in_time = |link: &LinkDelays| match link.write.upper_bound_ms() {
-        Some(most_ms) => most_ms < limit_ms,
-        // Not once in the life of a cluster.
+        Some(max_ms) => max_ms < limit_ms,
+        // With this probability, a timeout is not expected in a cluster's lifetime.
         None => link.write.survival(limit_ms) < 1e-15,
     };
     config.link_order() == LinkOrder::Ordered && config.network.links(config.followers.get()).iter().all(is_in_time)
 }
 
-/// What the leader's death cost: acknowledged writes that its successor does not hold, once
-/// everything that was sent has arrived, and before any leader writes again.
+/// The acknowledged writes lost in a leader failure. They are counted after all sent messages have arrived and before
+/// any leader accepts new writes.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct LeaderLoss {
     /// Acknowledged writes whose version is known.
     pub acknowledged: u64,
-    /// Followers that could be asked then.
+    /// Followers that were reachable at that time.
     pub survivors: Vec<NodeId>,
-    /// Lost if the survivor that has received the newest write is promoted, the first by name of
-    /// several.
+    /// The loss if the survivor with the newest write is promoted. Ties go to the lowest-numbered follower.
     pub most_advanced: Bounds<f64>,
-    /// Lost on average if a random survivor is promoted.
+    /// The mean loss if a random survivor is promoted.
     pub random: Bounds<f64>,
-    /// Lost if what all followers hold is put together.
+    /// The loss if all followers' data are merged.
     pub union: Bounds<u64>,
-    /// Acknowledged writes that no follower is known to hold, nor a newer one of the same key; by
-    /// number.
+    /// Acknowledged writes for which no follower is known to have that value or a newer one, sorted by ID.
     pub lost: Vec<LostWrite>,
-    /// Writes without an answer that some survivor holds all the same in the end.
+    /// Writes that got no response but are present on a survivor.
     pub turned_up: u64,
 }
 
-/// An acknowledged write that went with the leader.
+/// An acknowledged write that was lost with the leader.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct LostWrite {
-    /// Its number in the plan.
+    /// The write's index in the workload.
     pub write: WriteId,
     pub key: String,
-    /// The leader's number.
+    /// The version assigned by the leader.
     pub version: Version,
-    /// When its client heard of the quorum, in milliseconds from the run's start.
+    /// When the client received the acknowledgement, in milliseconds since the start of the run.
     pub acknowledged_ms: f64,
-    /// Followers on which it had arrived before it was replaced there, or they died.
+    /// The number of followers that received the write and then lost it to an overwrite or a crash.
     pub arrived: u64,
     /// Whether it is certain that no follower holds it.
     pub is_certain: bool,
 }
 
 impl LeaderLoss {
-    /// Of a run whose leader died at this moment.
-    pub(crate) fn of(run: &RunData, died_us: Micros) -> Self {
-        // What it had sent may arrive until it is started again, or for good.
+    pub(crate) fn new(run: &RunData, died_us: Micros) -> Self {
+        // Count arrivals until the leader restarts, if it does.
         let restarts = run.faults.iter().filter(|row| row.node.is_leader() && row.kind == FaultEvent::Restart);
         let until_us = restarts.map(|row| row.begun_us).find(|begun_us| *begun_us >= died_us).unwrap_or(Micros::MAX);
-        let copies = Copies::of(run);
+        let copies = Copies::new(run);
         let mut replay = copies.replay();
         for (at_us, event) in copies.events().take_while(|(at_us, _)| *at_us < until_us) {
             replay.play(at_us, event);

@@ -3,8 +3,8 @@ use crate::fixture::{RunBuilder, without_trace};
 use labctl_core::data::SurvivorRow;
 use labctl_core::model::TimeSpan;
 
-/// Three writes of one key, one after the other, and a leader that dies a second after the last began. The most advanced
-/// follower holds `value`.
+/// Three sequential writes to one key. The leader fails one second after the last starts, and the promoted follower
+/// holds `value`.
 fn run(value: Option<(&str, u64)>) -> RunData {
     let writes = [0, 10, 20].into_iter();
     let mut run = writes.fold(RunBuilder::new(1), |run, i| run.write_with_delays(i, 9_000, &[8_000; 5])).build();
@@ -31,7 +31,7 @@ fn run(value: Option<(&str, u64)>) -> RunData {
 
 fn lost(run: &RunData) -> Vec<(u64, bool)> {
     let figures = FailoverFigures::of(run).unwrap();
-    figures.lost_writes.iter().map(|of| (of.write.get(), of.is_certain)).collect()
+    figures.lost_writes.iter().map(|lost| (lost.write.get(), lost.is_certain)).collect()
 }
 
 #[test]
@@ -43,25 +43,25 @@ fn a_write_is_lost_if_the_new_leader_has_neither_it_nor_a_newer_one_of_its_key()
     ] {
         let run = run(held);
         assert_eq!(lost(&run), expected);
-        assert_eq!(lost(&without_trace(run)), expected, "by the order of the clients");
+        assert_eq!(lost(&without_trace(run)), expected, "ordered by client timing");
     }
 }
 
 #[test]
-fn of_writes_without_numbers_that_were_under_way_together_either_may_be_the_newer() {
+fn loss_of_concurrent_unversioned_writes_is_uncertain() {
     let mut run = run(Some(("v10", 2)));
-    // Now the last one begins before the one before it has ended.
+    // Make the last two writes concurrent.
     run.writes[2].start_us = run.writes[1].start_us;
-    assert_eq!(lost(&run), [(20, true)], "numbers tell");
+    assert_eq!(lost(&run), [(20, true)], "versions determine the order");
     run = without_trace(run);
     assert_eq!(lost(&run), [(20, false)]);
     assert_eq!(FailoverFigures::of(&run).unwrap().lost, Some(Bounds { lower: 0, upper: 1 }));
 }
 
 #[test]
-fn times_count_from_the_order_to_end_the_leader() {
+fn failover_times_start_at_the_fault() {
     let mut run = run(Some(("v20", 3)));
-    // The last write had no answer, and arrived all the same.
+    // The last write got no response but was replicated.
     run.writes[2].outcome = WriteOutcome::Unknown;
     run.writes[2].latency_us = TimeSpan::new(5_000_000);
     let figures = FailoverFigures::of(&run).unwrap();
@@ -71,7 +71,7 @@ fn times_count_from_the_order_to_end_the_leader() {
 }
 
 #[test]
-fn what_the_new_leader_acknowledges_once_it_was_read_is_not_lost() {
+fn writes_acknowledged_after_the_dump_are_excluded() {
     let mut run = run(Some(("v10", 2)));
     run.writes[2].start_us = Micros::new(201_030_600);
     let figures = FailoverFigures::of(&run).unwrap();
@@ -79,7 +79,7 @@ fn what_the_new_leader_acknowledges_once_it_was_read_is_not_lost() {
 }
 
 #[test]
-fn what_no_survivor_told_is_not_known() {
+fn loss_is_unknown_without_survivors() {
     let mut run = run(None);
     let failover = run.failover.as_mut().unwrap();
     (failover.survivors, failover.chosen, failover.held) = (Vec::new(), None, None);
@@ -90,12 +90,12 @@ fn what_no_survivor_told_is_not_known() {
 }
 
 #[test]
-fn over_ordered_links_the_follower_with_the_newest_write_has_all_before_it() {
+fn ordered_lossless_links_guarantee_no_loss() {
     let mut run = run(Some(("v20", 3)));
     let facts = &mut run.failover.as_mut().unwrap().facts;
     (facts.kind, facts.none_lost_from) = (FailoverKind::ReadBack, None);
     let promises = |run: &RunData| FailoverFigures::of(run).unwrap().promises_none_lost();
-    assert!(!promises(&run), "copies overtake each other");
+    assert!(!promises(&run), "writes can arrive out of order");
     run.manifest.config.network.link = Some(LinkOrder::Ordered);
     assert!(promises(&run));
     run.manifest.config.network.delay = labctl_core::model::uniform_ms(0, 2_500).unwrap();

@@ -1,9 +1,9 @@
-//! Acknowledged writes that are gone in the end, by what the nodes hold.
+//! Finds acknowledged writes that are missing from the final dumps.
 //!
-//! Values are unique to a write, so that a database tells which writes it holds even where writes
-//! have no numbers. Which of two writes of a key is the newer one the leader's numbers tell, or else the
-//! clients' clock: one that began after the other had ended. Of writes that were under way together it is
-//! then what the leader holds, unless the leader was ended or started again; of others it is not known.
+//! Each write has a unique value, so a dump identifies its writes even without versions. Two writes to a key are
+//! ordered by version if possible, and otherwise by client timing. Among concurrent unversioned writes, the leader's
+//! value is taken as the newest unless the leader was terminated or restarted. In all other cases their order is
+//! unknown.
 
 use hashbrown::HashMap;
 use serde::Serialize;
@@ -17,10 +17,10 @@ use labctl_core::model::{NodeId, RestartState, Version, WriteId};
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 
-/// Most lost writes that are told one by one.
+/// The maximum number of lost writes to list individually.
 const MAX_LISTED: usize = 1_000;
 
-/// Which acknowledged writes are left in the end.
+/// The acknowledged writes that survived to the end of a run.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Survival {
@@ -30,21 +30,20 @@ pub struct Survival {
     pub acknowledged: u64,
     /// Each node whose database could be read, the leader first.
     pub nodes: Vec<NodeSurvival>,
-    /// Acknowledged writes that none of these nodes holds, nor a newer write of the same key. `None`
-    /// if no node could be asked.
+    /// Acknowledged writes for which no node has that value or a newer one. `None` if no node was reachable.
     pub lost: Option<Bounds<u64>>,
-    /// These writes by number, at most 1,000.
+    /// The first 1,000 lost writes, sorted by ID.
     pub lost_writes: Vec<GoneWrite>,
-    /// Whether the leader came back empty and each follower then takes over what the leader holds.
+    /// Whether the leader restarted empty in a system whose followers then resynchronize from it.
     pub was_leader_emptied: bool,
 }
 
-/// What one node lacks in the end.
+/// The writes missing from one node's final state.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct NodeSurvival {
     pub node: NodeId,
-    /// Acknowledged writes that it does not hold, nor a newer write of the same key.
+    /// Acknowledged writes for which the node has neither that value nor a newer one.
     pub lacking: Bounds<u64>,
 }
 
@@ -52,24 +51,22 @@ pub struct NodeSurvival {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct GoneWrite {
-    /// Its number in the plan.
+    /// The write's index in the workload.
     pub write: WriteId,
     pub key: String,
-    /// When its client heard of the quorum, in milliseconds from the run's start.
+    /// When the client received the acknowledgement, in milliseconds since the start of the run.
     pub acknowledged_ms: f64,
-    /// False if a node holds a write of the key that was under way together with this one: that may
-    /// be the newer one.
+    /// False if the write may still be in flight, or a node holds a concurrent write to the same key that may be newer.
     pub is_certain: bool,
 }
 
 impl Survival {
-    /// Of one run.
     pub fn of(run: &RunData) -> Self {
-        let written = WrittenValues::of(run, run.settled.values());
-        let holders: Vec<(NodeId, Held<'_>)> =
-            run.settled.iter().map(|(node, dump)| (*node, Held::of(dump, run, &written))).collect();
+        let written = WrittenValues::new(run, run.settled.values());
+        let holders: Vec<(NodeId, StoredWrites<'_>)> =
+            run.settled.iter().map(|(node, dump)| (*node, StoredWrites::new(dump, run, &written))).collect();
         let leader = holders.iter().find(|(node, _)| node.is_leader()).map(|(_, held)| held);
-        let order = WriteOrder::of(run, leader);
+        let order = WriteOrder::new(run, leader);
         let is_final = is_final(run);
         let mut nodes: Vec<NodeSurvival> =
             holders.iter().map(|(node, _)| NodeSurvival { node: *node, lacking: Bounds::default() }).collect();
@@ -103,38 +100,37 @@ impl Survival {
     }
 }
 
-/// Counts what is certain, and what is possible. What is still in flight may yet arrive.
-fn add(sum: &mut Bounds<u64>, one: Bounds<bool>, is_final: bool) {
-    sum.lower += u64::from(one.lower && is_final);
-    sum.upper += u64::from(one.upper);
+/// Adds one write to the bounds. A loss is certain only if no more writes can arrive.
+fn add(sum: &mut Bounds<u64>, is_lost: Bounds<bool>, is_final: bool) {
+    sum.lower += u64::from(is_lost.lower && is_final);
+    sum.upper += u64::from(is_lost.upper);
 }
 
-/// Whether nothing can arrive any more: the run had settled, or its leader is gone for good.
+/// Whether no more writes can arrive, because replication finished or the leader failed permanently.
 fn is_final(run: &RunData) -> bool {
     run.manifest.settled || is_gone(run, NodeId::Leader)
 }
 
-/// Whether the leader was started again without what it had held, and followers copy that.
 fn was_leader_emptied(run: &RunData) -> bool {
     run.manifest.capabilities().restart == RestartState::Resync
         && run.faults.iter().any(|row| row.node.is_leader() && row.kind == FaultEvent::Restart)
 }
 
 /// The writes that one node holds.
-pub(crate) struct Held<'a> {
-    /// By name, see [`RunData::name_of`]; `None` of a value that no client wrote.
+pub(crate) struct StoredWrites<'a> {
+    /// Keyed by [`RunData::name_of`]. The entry is `None` if no client wrote the value.
     writes: HashMap<&'a str, Option<&'a WriteRow>>,
     dump: &'a StoreDump,
 }
 
-impl<'a> Held<'a> {
-    /// `written` knows at least the values of this dump.
-    pub(crate) fn of(dump: &'a StoreDump, run: &'a RunData, written: &WrittenValues<'a>) -> Self {
+impl<'a> StoredWrites<'a> {
+    /// `written` must index the values of this dump.
+    pub(crate) fn new(dump: &'a StoreDump, run: &'a RunData, written: &WrittenValues<'a>) -> Self {
         let write = |(key, value): (&'a String, &'a String)| (run.name_of(key, value), written.find(key, value));
         Self { writes: dump.store.iter().map(write).collect(), dump }
     }
 
-    /// Whether the node certainly, and possibly, holds neither this write nor a newer one of its key.
+    /// Whether the node certainly (`lower`) or possibly (`upper`) has neither this write nor a newer one for its key.
     pub(crate) fn lacks(&self, run: &RunData, row: &WriteRow, order: &WriteOrder<'_>) -> Bounds<bool> {
         match self.writes.get(run.name_of(&row.key, &row.value)) {
             Some(Some(held)) if held.write == row.write => Bounds::exactly(false),
@@ -147,17 +143,17 @@ impl<'a> Held<'a> {
     }
 }
 
-/// Which write of a key is the newer one, as far as that is known.
+/// The known partial order of the writes to each key.
 pub(crate) struct WriteOrder<'a> {
-    /// By key, the number of the write that the leader applied last.
+    /// The last write that the leader applied to each key.
     newest: HashMap<&'a str, WriteId>,
     terms: Terms,
 }
 
 impl<'a> WriteOrder<'a> {
-    /// A leader that never lost anything holds what it applied last. Where it holds less than it has
-    /// acknowledged by then, it has lost something, and its word does not count.
-    pub(crate) fn of(run: &RunData, leader: Option<&Held<'a>>) -> Self {
+    /// Takes the leader's values as the newest, except where a later write was acknowledged, which shows that the
+    /// leader lost data.
+    pub(crate) fn new(run: &RunData, leader: Option<&StoredWrites<'a>>) -> Self {
         let ends = |kind: FaultEvent| kind.ends_the_node() || kind == FaultEvent::Restart;
         let was_ended = run.faults.iter().any(|row| row.node.is_leader() && ends(row.kind));
         let held = leader.filter(|_| !was_ended).into_iter().flat_map(|held| &held.writes);
@@ -172,25 +168,25 @@ impl<'a> WriteOrder<'a> {
             last.is_none_or(|last| !began_after(last, held))
         };
         let newest = held.filter(|(_, row)| is_last(row)).map(|(key, row)| (key, row.write)).collect();
-        Self { newest, terms: Terms::of(run) }
+        Self { newest, terms: Terms::new(run) }
     }
 
-    /// The leader's term and its number of a write, by its answer or by a node that holds the write.
+    /// A write's term and version, from its response or from the dump of a node that holds it.
     fn number(&self, row: &WriteRow, holder: Option<&StoreDump>) -> Option<(u32, Version)> {
-        let told = row.version.map(|version| (self.terms.at(row.end()), version));
-        // Of a write without an answer it is not known which leader numbered it, if there were several.
+        let reported = row.version.map(|version| (self.terms.at(row.end()), version));
+        // A dump does not record the term, so its version is usable only if the leader never restarted.
         let held = || Some((0, Version::new(*holder?.versions.get(row.key.as_str())?)));
-        told.or_else(|| held().filter(|_| self.terms.last() == 0))
+        reported.or_else(|| held().filter(|_| self.terms.last() == 0))
     }
 
-    /// Whether one write is certainly, and possibly, newer than another of its key.
+    /// Whether `row` is certainly (`lower`) or possibly (`upper`) newer than `other`.
     fn is_newer_or_may_be(&self, row: &WriteRow, other: &WriteRow) -> Bounds<bool> {
         let newest = self.newest.get(row.key.as_str()).copied();
         Bounds { lower: is_newer(row, other, newest), upper: !is_newer(other, row, newest) }
     }
 }
 
-/// Whether one write is certainly newer than another of its key, of which `newest` was applied last, if that is known.
+/// Whether `newer` is certainly newer than `older`. `newest` is the last write applied to their key, if known.
 fn is_newer(newer: &WriteRow, older: &WriteRow, newest: Option<WriteId>) -> bool {
     match newest {
         Some(newest) if newest == newer.write => true,
@@ -199,8 +195,8 @@ fn is_newer(newer: &WriteRow, older: &WriteRow, newest: Option<WriteId>) -> bool
     }
 }
 
-/// Whether one write began after another had ended. One without an acknowledgement may have been
-/// applied at any time since its start.
+/// Whether `newer` started after `older` completed. An unacknowledged write may take effect at any time after its
+/// start.
 fn began_after(newer: &WriteRow, older: &WriteRow) -> bool {
     let has_ended = older.outcome == WriteOutcome::Ok;
     has_ended && newer.start_us >= older.end()

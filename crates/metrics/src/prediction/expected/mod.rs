@@ -1,10 +1,9 @@
-//! What the model expects of a run: a seeded Monte Carlo of the experiment with its delays and
-//! software that takes no time.
+//! Predicts a run's results by seeded Monte Carlo simulation, using the configured delays and no overhead.
 
 use serde::Serialize;
 
 use self::model::Trial;
-pub(crate) use self::model::{Model, PlayedWrite};
+pub(crate) use self::model::{Model, SimulatedWrite};
 use crate::loss::failover::keeps_order;
 use labctl_core::config::{Arrivals, Concurrency, Experiment, Pacing, Rate, Workload};
 use labctl_core::model::{CatchUp, Quorum, named_stream};
@@ -13,22 +12,22 @@ mod model;
 #[cfg(test)]
 mod tests;
 
-/// The distribution of one figure of a run over the trials.
+/// The distribution of a metric across trials.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Expectation {
     pub mean: f64,
-    /// The mean's standard error, from the number of trials.
+    /// The Monte Carlo standard error of the mean.
     pub standard_error: f64,
-    /// At most 2.5 % of the trials were below.
+    /// The 2.5th percentile.
     pub low: f64,
-    /// At most 2.5 % of the trials were above.
+    /// The 97.5th percentile.
     pub high: f64,
 }
 
 impl Expectation {
-    /// Of at least one value, each finite.
-    pub(crate) fn of(mut values: Vec<f64>) -> Self {
+    /// `values` must be non-empty and finite.
+    pub(crate) fn from_values(mut values: Vec<f64>) -> Self {
         values.sort_by(f64::total_cmp);
         let n = values.len() as f64;
         let mean = values.iter().sum::<f64>() / n;
@@ -44,7 +43,7 @@ impl Expectation {
     }
 }
 
-/// What the model expects of a run at one quorum.
+/// The predicted results of a run at one quorum.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Expected {
@@ -52,81 +51,80 @@ pub struct Expected {
     pub quorum: u32,
     /// Simulated runs.
     pub trials: u32,
-    /// Pairs of follower and key in each.
+    /// Follower-key pairs per run.
     pub pairs: u64,
-    /// Pairs that do not match once nothing is in flight.
+    /// Divergent values after replication finishes.
     pub diverged: Expectation,
-    /// The chance that any pair does not match then.
+    /// The probability that a run ends with at least one divergent value.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0, max = 1.0)))]
     pub chance_of_any: f64,
-    /// Its standard error, from the number of trials.
+    /// The Monte Carlo standard error of `chance_of_any`.
     pub chance_standard_error: f64,
-    /// Pairs that do not match when the last write is answered.
+    /// Follower values that differ from the leader when the last write completes.
     pub behind_at_last_ack: Expectation,
-    /// A run's mean latency over its acknowledged writes in milliseconds; `None` where there
-    /// is a run without any.
+    /// A run's mean latency in milliseconds. `None` if any trial had no acknowledged write.
     pub mean_latency_ms: Option<Expectation>,
-    /// From a run's start to its last answer, in milliseconds.
+    /// The time from the start of a run to its last response, in milliseconds.
     pub load_ms: Expectation,
 }
 
 impl Expected {
-    /// Simulates `trials` runs of the experiment at a quorum, at least one. The delays do not
-    /// depend on the quorum, as in a real run; the same experiment gives the same figures.
+    /// Simulates `trials` runs, and always at least one. The result is deterministic and, as in real runs, the delays
+    /// do not depend on the quorum.
     pub fn simulate(experiment: &Experiment, quorum: Quorum, trials: u32) -> Self {
         let model = Model::new(experiment, quorum);
         let mut rng = named_stream(experiment.seed, "analysis: expected");
         let mut scratch = model.scratch();
         let trials = trials.max(1);
         let runs: Vec<Trial> = (0..trials).map(|_| model.run(&mut scratch, &mut rng)).collect();
-        let expectation = |figure: fn(&Trial) -> f64| Expectation::of(runs.iter().map(figure).collect());
+        let expectation = |figure: fn(&Trial) -> f64| Expectation::from_values(runs.iter().map(figure).collect());
         let n = f64::from(trials);
-        let chance = runs.iter().filter(|run| run.diverged > 0).count() as f64 / n;
+        let probability = runs.iter().filter(|run| run.diverged > 0).count() as f64 / n;
         let latencies: Option<Vec<f64>> = runs.iter().map(Trial::mean_latency_ms).collect();
         Self {
             quorum: quorum.get(),
             trials,
             pairs: model.pairs() as u64,
             diverged: expectation(|run| run.diverged as f64),
-            chance_of_any: chance,
-            chance_standard_error: (chance * (1.0 - chance) / n).sqrt(),
+            chance_of_any: probability,
+            chance_standard_error: (probability * (1.0 - probability) / n).sqrt(),
             behind_at_last_ack: expectation(|run| run.behind_at_last_ack as f64),
-            mean_latency_ms: latencies.map(Expectation::of),
+            mean_latency_ms: latencies.map(Expectation::from_values),
             load_ms: expectation(|run| run.load_us.as_ms()),
         }
     }
 
-    /// How many trials give useful figures in well under half a second: 2,000 of the lab, fewer
-    /// of larger runs, none (`None`) of those where a single trial would take too long, or that
-    /// the model knows nothing of: it brings no follower up to date.
+    /// A trial count that finishes in well under half a second: 2,000 for the lab's workload and fewer for larger ones.
+    /// Returns `None` if the workload is too large or uses catch-up, which is not modelled.
     pub fn affordable_trials(experiment: &Experiment) -> Option<u32> {
         if experiment.network.catch_up != CatchUp::Off {
             return None;
         }
         const DRAWS: u64 = 4_000_000;
-        const FEWEST: u64 = 20;
-        const MOST: u64 = 2_000;
+        const MIN_TRIALS: u64 = 20;
+        const MAX_TRIALS: u64 = 2_000;
         let draws = u64::from(experiment.workload.writes.get()) * u64::from(experiment.followers.get());
-        let trials = (DRAWS / draws).min(MOST);
-        u32::try_from(trials).ok().filter(|_| trials >= FEWEST)
+        let trials = (DRAWS / draws).min(MAX_TRIALS);
+        u32::try_from(trials).ok().filter(|_| trials >= MIN_TRIALS)
     }
 }
 
 /// Simulated runs at a constant rate.
 const STEADY_TRIALS: u32 = 200;
 
-/// What the model expects of a closed loop's writes at a constant rate.
+/// The predicted divergence if a closed-loop workload were issued at a constant rate.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct SteadyLoad {
-    /// Writes that start in a second.
+    /// Writes per second.
     pub rate_per_s: u32,
-    /// Copies that end wrong, on average: the same at every W, since nothing waits for an acknowledgement. So W prevents no
-    /// wrong copy then.
+    /// The mean number of divergent values. It does not depend on W, because no write waits for an earlier
+    /// acknowledgement.
     pub wrong: f64,
 }
 
 impl SteadyLoad {
-    /// Of an experiment that reached this rate. `None` of one whose copies cannot overtake, or whose writes do not wait for answers.
+    /// Simulates the experiment at the given rate. Returns `None` if it is already open-loop, cannot be modelled, or
+    /// cannot diverge.
     pub fn of(experiment: &Experiment, rate_per_s: f64) -> Option<Self> {
         let is_closed = experiment.workload.pacing != Pacing::Open;
         let is_modelled = experiment.faults.is_empty() && Expected::affordable_trials(experiment).is_some();

@@ -1,4 +1,4 @@
-//! One run of the model: who arrives when, and what each follower then holds.
+//! Simulates the arrival times and final follower states of one run.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -15,15 +15,15 @@ use labctl_core::model::{
 /// An arrival that never happens.
 const LOST: Micros = Micros::MAX;
 
-/// An experiment at one quorum, as far as the model knows it. A trial starts at zero.
+/// The model of an experiment at one quorum. Each trial starts at time zero.
 pub(crate) struct Model {
     writes: usize,
     concurrency: usize,
-    /// When each write is to start, by write; empty of a closed loop.
+    /// The scheduled start of each write. Empty for a closed loop.
     intended_us: Vec<Micros>,
     /// The key of each write, by write; keys are numbered in the order in which they are first written.
-    pub(crate) of_key: Vec<usize>,
-    /// By key: its last write.
+    pub(crate) write_keys: Vec<usize>,
+    /// The last write to each key.
     last_write: Vec<usize>,
     followers: usize,
     quorum: usize,
@@ -36,9 +36,9 @@ pub(crate) struct Model {
 
 /// The links, by follower.
 enum Links {
-    /// Each copy has its own delay.
+    /// Each message has an independent delay.
     Independent(Vec<DrawnLink>),
-    /// Copies keep their order. Each trial has its own delays.
+    /// Messages stay in order. The delays are redrawn for each trial.
     Ordered(Vec<LinkDelays>, Option<Duration>),
 }
 
@@ -47,47 +47,47 @@ pub(crate) struct Scratch {
     followers: usize,
     /// By write, then follower.
     arrivals: Vec<Micros>,
-    /// By write: when it started.
+    /// The start time of each write.
     started_us: Vec<Micros>,
-    /// By write: when it was acknowledged; `None` if it was not.
+    /// The acknowledgement time of each write, if it succeeded.
     acknowledged_us: Vec<Option<Micros>>,
-    /// Of one write: there and back.
+    /// The round-trip delays of the current write.
     delays: Vec<TimeSpan>,
     running: BinaryHeap<Reverse<Micros>>,
-    /// Of the run at hand if links are ordered.
+    /// The ordered links of the current trial.
     ordered: Vec<OrderedLink>,
     /// By follower, then key: the write held and when it arrived.
     settled: Vec<Option<(Micros, usize)>>,
     at_last_ack: Vec<Option<(Micros, usize)>>,
 }
 
-/// A write of the run played last.
-pub(crate) struct PlayedWrite<'a> {
+/// A write from the most recent trial.
+pub(crate) struct SimulatedWrite<'a> {
     pub(crate) started_us: Micros,
     /// `None` if it was not acknowledged.
     pub(crate) acknowledged_us: Option<Micros>,
-    /// By follower; later than any moment of a run if it never arrives.
+    /// The arrival time at each follower, or [`Micros::MAX`] if the write is lost.
     pub(crate) arrivals_us: &'a [Micros],
 }
 
-impl PlayedWrite<'_> {
-    /// At which followers, by index, it arrives, and when.
+impl SimulatedWrite<'_> {
+    /// The follower index and time of each arrival.
     pub(crate) fn arrivals(&self) -> impl Iterator<Item = (usize, Micros)> {
         self.arrivals_us.iter().copied().enumerate().filter(|(_, at_us)| *at_us != LOST)
     }
 }
 
 impl Scratch {
-    /// The writes of the run played last.
-    pub(crate) fn writes(&self) -> impl Iterator<Item = PlayedWrite<'_>> {
+    /// The writes of the most recent trial.
+    pub(crate) fn writes(&self) -> impl Iterator<Item = SimulatedWrite<'_>> {
         let times = self.started_us.iter().zip(&self.acknowledged_us);
         times.zip(self.arrivals.chunks_exact(self.followers)).map(|((started_us, acknowledged_us), arrivals_us)| {
-            PlayedWrite { started_us: *started_us, acknowledged_us: *acknowledged_us, arrivals_us }
+            SimulatedWrite { started_us: *started_us, acknowledged_us: *acknowledged_us, arrivals_us }
         })
     }
 }
 
-/// What came of one run.
+/// The results of one simulated run.
 #[derive(Default)]
 pub(crate) struct Trial {
     pub(super) diverged: u64,
@@ -106,13 +106,13 @@ impl Trial {
 impl Model {
     pub(crate) fn new(experiment: &Experiment, quorum: Quorum) -> Self {
         let Experiment { network, workload, followers, seed, .. } = experiment;
-        let (of_key, last_write) = number_keys(&workload.key_numbers(*seed));
+        let (write_keys, last_write) = number_keys(&workload.key_numbers(*seed));
         let links = network.links(followers.get());
         Self {
             writes: workload.writes.get() as usize,
             concurrency: workload.concurrency.get() as usize,
             intended_us: workload.intended_starts(*seed).unwrap_or_default(),
-            of_key,
+            write_keys,
             last_write,
             followers: followers.get() as usize,
             quorum: quorum.get() as usize,
@@ -132,7 +132,7 @@ impl Model {
         self.last_write.len()
     }
 
-    /// Pairs of a follower and a key that is written at all.
+    /// The number of follower-key pairs, counting only keys that are written.
     pub(super) const fn pairs(&self) -> usize {
         self.keys() * self.followers
     }
@@ -151,13 +151,14 @@ impl Model {
         }
     }
 
-    /// The same with this number of writes. Only their times count, not their keys.
+    /// Changes the number of writes. The resulting model supports only [`Self::load`], because the keys are not
+    /// updated.
     pub(crate) fn with_writes(self, writes: usize) -> Self {
         Self { writes, pacing: Pacing::Window, intended_us: Vec::new(), ..self }
     }
 
-    /// Clears what is under way, and draws new delays of ordered links.
-    fn renew(&self, scratch: &mut Scratch, rng: &mut ChaCha8Rng) {
+    /// Clears the in-flight writes and redraws the delays of ordered links.
+    fn reset(&self, scratch: &mut Scratch, rng: &mut ChaCha8Rng) {
         scratch.running.clear();
         if let Links::Ordered(links, coherence) = &self.links {
             let seed = rng.next_u64();
@@ -166,17 +167,17 @@ impl Model {
         }
     }
 
-    /// Plays the load, then looks at the stores.
+    /// Simulates the workload and then compares the stores.
     pub(crate) fn run(&self, scratch: &mut Scratch, rng: &mut ChaCha8Rng) -> Trial {
         let mut trial = self.load(scratch, rng);
         self.inspect(&mut trial, scratch);
         trial
     }
 
-    /// Plays the load.
+    /// Simulates only the timing of the workload.
     pub(crate) fn load(&self, scratch: &mut Scratch, rng: &mut ChaCha8Rng) -> Trial {
         let mut trial = Trial::default();
-        self.renew(scratch, rng);
+        self.reset(scratch, rng);
         let mut batch_start_us = Micros::ZERO;
         for write in 0..self.writes {
             let start_us = match self.pacing {
@@ -206,7 +207,7 @@ impl Model {
         trial
     }
 
-    /// When a write of an open loop is sent that is to start now: once fewer than `concurrency` are in flight.
+    /// The actual send time of an open-loop write, which waits until fewer than `concurrency` writes are in flight.
     fn sent_us(&self, start_us: Micros, scratch: &mut Scratch) -> Micros {
         let mut sent_us = start_us;
         while let Some(Reverse(end_us)) = scratch.running.peek().copied()
@@ -218,7 +219,7 @@ impl Model {
         sent_us
     }
 
-    /// Draws one write's arrivals; returns its latency from where it enters the links, and whether the quorum was reached.
+    /// Simulates one write's arrivals. Returns its latency since `entry_us` and whether it reached the quorum.
     fn replicate(
         &self,
         write: usize,
@@ -229,16 +230,16 @@ impl Model {
         scratch.delays.clear();
         let slots = scratch.arrivals.iter_mut().skip(write * self.followers).take(self.followers);
         for (follower, arrival) in slots.enumerate() {
-            let (arrival_us, answer_us) = match &self.links {
+            let (arrival_us, round_trip_us) = match &self.links {
                 Links::Independent(links) => {
-                    let (arrival_us, answer_us) = links[follower].draw_us(rng);
+                    let (arrival_us, round_trip_us) = links[follower].draw_us(rng);
                     let is_lost = arrival_us >= self.replication_timeout_us;
-                    (if is_lost { LOST } else { entry_us + arrival_us }, answer_us)
+                    (if is_lost { LOST } else { entry_us + arrival_us }, round_trip_us)
                 }
                 Links::Ordered(..) => self.pass(&mut scratch.ordered[follower], entry_us),
             };
             *arrival = arrival_us;
-            scratch.delays.push(answer_us);
+            scratch.delays.push(round_trip_us);
         }
         scratch.delays.sort_unstable();
         let quorum_us = match self.quorum.checked_sub(1) {
@@ -247,14 +248,14 @@ impl Model {
         };
         let limit_us = self.replication_timeout_us.min(self.request_timeout_us);
         match quorum_us {
-            // More acknowledgements than followers are refused at once.
+            // If W exceeds N, the write is rejected immediately.
             None => (TimeSpan::ZERO, false),
             Some(us) => (us.min(limit_us), us < limit_us),
         }
     }
 
-    /// When a copy that enters an ordered link now arrives, and after how long it is acknowledged. A
-    /// copy that is given up before it leaves is lost; one that has left arrives.
+    /// The arrival time and round-trip time of a message on an ordered link. A message that times out while queued is
+    /// lost.
     fn pass(&self, link: &mut OrderedLink, start_us: Micros) -> (Micros, TimeSpan) {
         let arrival_us = Micros::new(link.write.pass(start_us.get()));
         if arrival_us.since(start_us) >= self.replication_timeout_us {
@@ -264,13 +265,12 @@ impl Model {
         (arrival_us, back_us.since(start_us))
     }
 
-    /// Compares what each follower holds, at the last answer and in the end, with the last
-    /// write of each key.
+    /// Counts the follower values that differ from each key's last write, at the last response and in the final state.
     fn inspect(&self, trial: &mut Trial, scratch: &mut Scratch) {
         scratch.settled.fill(None);
         scratch.at_last_ack.fill(None);
         for (write, arrivals) in scratch.arrivals.chunks_exact(self.followers).enumerate() {
-            let pairs = arrivals.iter().zip((self.of_key[write]..).step_by(self.last_write.len()));
+            let pairs = arrivals.iter().zip((self.write_keys[write]..).step_by(self.last_write.len()));
             for (&at_us, pair) in pairs.filter(|(at_us, _)| **at_us != LOST) {
                 self.apply(&mut scratch.settled[pair], at_us, write);
                 if at_us <= trial.load_us {
@@ -279,15 +279,14 @@ impl Model {
             }
         }
         let differing = |held: &[Option<(Micros, usize)>]| {
-            let of_followers =
-                held.chunks_exact(self.last_write.len()).flat_map(|held| held.iter().zip(&self.last_write));
-            of_followers.filter(|(held, last)| held.is_none_or(|(_, write)| write < **last)).count() as u64
+            let values = held.chunks_exact(self.last_write.len()).flat_map(|held| held.iter().zip(&self.last_write));
+            values.filter(|(held, last)| held.is_none_or(|(_, write)| write < **last)).count() as u64
         };
         trial.diverged = differing(&scratch.settled);
         trial.behind_at_last_ack = differing(&scratch.at_last_ack);
     }
 
-    /// Offers a write, newer than all before, to a follower's key.
+    /// Applies a write to a follower's key. Calls must be made in version order.
     fn apply(&self, held: &mut Option<(Micros, usize)>, at_us: Micros, write: usize) {
         let replaces = match (self.order, *held) {
             (ReplicationOrder::Version, _) | (_, None) => true,
@@ -299,7 +298,7 @@ impl Model {
     }
 }
 
-/// The key of each write, numbered anew in the order in which keys are first written, and the last write of each.
+/// Renumbers keys in order of first use. Returns the key of each write and the last write to each key.
 fn number_keys(keys: &[u32]) -> (Vec<usize>, Vec<usize>) {
     let mut numbers: BTreeMap<u32, usize> = BTreeMap::new();
     let mut last_write = Vec::new();
@@ -310,11 +309,11 @@ fn number_keys(keys: &[u32]) -> (Vec<usize>, Vec<usize>) {
         last_write[number] = write;
         number
     };
-    let of_key = keys.iter().enumerate().map(number).collect();
-    (of_key, last_write)
+    let write_keys = keys.iter().enumerate().map(number).collect();
+    (write_keys, last_write)
 }
 
-/// The way to a follower and back, whose delays are drawn for each copy.
+/// A link whose delays are drawn independently for each message.
 struct DrawnLink {
     write: Draw,
     ack: Option<Draw>,
@@ -325,7 +324,7 @@ impl DrawnLink {
         Self { write: Draw::new(link.write), ack: link.ack.map(Draw::new) }
     }
 
-    /// After how long a write arrives, and its acknowledgement is back.
+    /// Draws the one-way delay and the round-trip time.
     fn draw_us(&self, rng: &mut ChaCha8Rng) -> (TimeSpan, TimeSpan) {
         let write_us = self.write.draw_us(rng);
         (write_us, write_us + self.ack.as_ref().map_or(TimeSpan::ZERO, |ack| ack.draw_us(rng)))
@@ -334,7 +333,7 @@ impl DrawnLink {
 
 /// How a delay is drawn.
 enum Draw {
-    /// Evenly from a range of microseconds, which takes less than its distribution does.
+    /// A uniform range in microseconds, which is faster to sample than a general distribution.
     Range(u32, u32),
     Other(Distribution),
 }
@@ -355,7 +354,7 @@ impl Draw {
     }
 }
 
-/// Of at most an hour, which 32 bits hold.
+/// Delays are at most an hour, which fits in 32 bits.
 fn micros(ms: f64) -> u32 {
     (ms * 1000.0).round() as u32
 }

@@ -14,14 +14,14 @@ fn lab(pacing: Pacing) -> Experiment {
     experiment
 }
 
-/// The issue prints means to one decimal or two: half a unit of that, and four standard errors.
-fn assert_about(expectation: Expectation, expected: f64, printed: f64) {
-    let tolerance = 4.0 * expectation.standard_error + printed;
+/// Allows four standard errors plus `rounding`, which is half of the reference value's last digit.
+fn assert_about(expectation: Expectation, expected: f64, rounding: f64) {
+    let tolerance = 4.0 * expectation.standard_error + rounding;
     assert!((expectation.mean - expected).abs() <= tolerance, "{expectation:?} is not {expected}");
 }
 
 #[test]
-fn a_window_diverges_as_the_issue_says() {
+fn window_divergence_matches_the_reference_values() {
     for (w, expected) in (1..).zip([23.1, 12.4, 6.2, 2.7, 0.6]) {
         let simulated = Expected::simulate(&lab(Pacing::Window), quorum(w), 2_000);
         assert_about(simulated.diverged, expected, 0.05);
@@ -37,7 +37,7 @@ fn a_window_diverges_even_at_w_n_in_44_per_cent_of_runs() {
 }
 
 #[test]
-fn a_barrier_diverges_as_the_issue_says() {
+fn barrier_divergence_matches_the_reference_values() {
     for (w, expected) in (1..).zip([8.9, 3.5, 1.2]) {
         assert_about(Expected::simulate(&lab(Pacing::Batch), quorum(w), 2_000).diverged, expected, 0.05);
     }
@@ -46,11 +46,11 @@ fn a_barrier_diverges_as_the_issue_says() {
 }
 
 #[test]
-fn a_barrier_at_four_diverges_as_its_integral_says() {
-    // Only a write's slowest copy can come after the next batch has started. In units of the
-    // delay, a batch lasts as long as the greatest of ten fourth order statistics, each with
-    // distribution F; the slowest copy arrives t after its start, and the next write's copy
-    // is there by then with chance t less the batch: 10 * int 5 t^4 (1 - t) F(t)^9 dt.
+fn barrier_divergence_at_w_4_matches_the_integral() {
+    // Only a write's slowest message can arrive after the next batch starts. With delays scaled to 0..1, a batch's
+    // duration is the maximum of ten fourth order statistics, each with CDF F. If the slowest message arrives at t, the
+    // next write precedes it with probability t minus that duration. The expected count is 10 * int 5 t^4 (1 - t)
+    // F(t)^9 dt.
     let steps = 10_000;
     let integrand = |t: f64| 50.0 * t.powi(4) * (1.0 - t) * (5.0 * t.powi(4) - 4.0 * t.powi(5)).powi(9);
     let exact: f64 = (0..steps).map(|i| integrand((f64::from(i) + 0.5) / f64::from(steps)) / f64::from(steps)).sum();
@@ -84,14 +84,14 @@ fn no_one_is_behind_at_the_last_ack_of_a_barrier_at_w_n() {
 }
 
 #[test]
-fn delays_beyond_the_time_limit_lose_copies_and_fail_writes() {
+fn delays_beyond_the_timeout_lose_messages_and_fail_writes() {
     let mut experiment = lab(Pacing::Batch);
     experiment.network.delay = uniform_ms(0, 2000).unwrap();
     experiment.network.replication_timeout_s = Timeout::try_from(1.0).unwrap();
     let simulated = Expected::simulate(&experiment, quorum(5), 300);
-    // A key ends diverged where the copy of its last write is lost: every second one.
+    // A value diverges if its last write is lost, which happens half of the time.
     assert_about(simulated.diverged, 25.0, 0.0);
-    // Nearly every batch holds a write that gives up after a second.
+    // Nearly every batch contains a write that times out after one second.
     assert!(simulated.load_ms.high <= 10_000.0 && simulated.load_ms.low > 9_900.0);
 }
 
@@ -117,7 +117,7 @@ fn edges_of_the_quorum_and_the_workload() {
 }
 
 #[test]
-fn the_same_experiment_gives_the_same_figures_and_another_seed_others() {
+fn results_are_determined_by_the_seed() {
     let mut experiment = lab(Pacing::Window);
     let first = Expected::simulate(&experiment, quorum(2), 50);
     assert_eq!(first, Expected::simulate(&experiment, quorum(2), 50));
@@ -126,7 +126,7 @@ fn the_same_experiment_gives_the_same_figures_and_another_seed_others() {
 }
 
 #[test]
-fn trials_are_as_many_as_can_be_afforded() {
+fn larger_workloads_get_fewer_trials() {
     let mut experiment = Experiment::default();
     assert_eq!(Expected::affordable_trials(&experiment), Some(2_000));
     experiment.workload.writes = 20_000.try_into().unwrap();

@@ -1,5 +1,4 @@
-//! What latency at a write quorum should be, were the software free: the W-th smallest of
-//! the N injected delays, there and back.
+//! Theoretical latency and lag. Without overhead, a write's latency is the W-th smallest of its N round-trip delays.
 
 use std::borrow::Cow;
 
@@ -18,14 +17,14 @@ mod simulated;
 #[cfg(test)]
 mod tests;
 
-/// A time at a write quorum by theory, without the software's own cost.
+/// The predicted distribution of a latency or lag, excluding overhead.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Prediction {
-    /// Always the same number of milliseconds: no waiting (W = 0), or constant delays.
+    /// A constant number of milliseconds, for W = 0 or constant delays.
     Constant(f64),
-    /// The W-th smallest of N delays with one distribution: exact.
+    /// The exact distribution of the W-th smallest of N identically distributed delays.
     OrderStatistic(OrderStatistic),
-    /// Drawn, where no formula gives it: followers differ, or acknowledgements take time.
+    /// A simulated distribution, used if followers differ, acknowledgements are delayed or links are ordered.
     Simulated(Simulated),
 }
 
@@ -34,46 +33,46 @@ pub enum Prediction {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum NotPredicted {
-    /// Every write fails.
-    #[error("W is more than there are followers: every write fails")]
+    /// W exceeds N, so every write fails.
+    #[error("W exceeds the number of followers, so every write fails")]
     QuorumBeyondFollowers,
-    /// Every write fails, or, of a lag, none reaches every follower.
-    #[error("delays reach a time limit, and nothing is left to predict")]
+    /// Every write times out or, for lag, no write reaches all followers in time.
+    #[error("the delays reach the timeout")]
     Truncated,
-    /// A fault changed the network, or took nodes away, during the load.
-    #[error("a fault changed what the writes met")]
+    /// A fault changed the network or stopped nodes during the load.
+    #[error("a fault changed the conditions during the run")]
     Faults,
-    /// The nodes elected another leader, to which the delays of the network do not lead.
-    #[error("the nodes elected another leader, between which and its followers there are no delays")]
+    /// A new leader was elected, and the configured delays do not apply to its links.
+    #[error("the nodes elected another leader, whose links have no injected delay")]
     AnotherLeader,
-    /// Of a lag: followers show a write only some time after they have acknowledged it.
+    /// Lag cannot be predicted because followers acknowledge writes before making them visible.
     #[error("a follower acknowledges a write before it shows it")]
-    ShownLater,
-    /// Writes of an open loop waited until fewer were in flight.
+    VisibilityDelay,
+    /// The concurrency limit blocked writes in an open loop.
     #[error("as many writes were in flight as `concurrency` allows, and others waited for them to end")]
     HeldUp,
-    /// The system draws no delays of its own.
-    #[error("latencies of one run depend on each other")]
+    /// Latencies are correlated because the system does not inject delays itself.
+    #[error("latencies within a run are correlated")]
     HangsTogether,
 }
 
-/// How a prediction came about.
+/// The method used for a prediction.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PredictionMethod {
-    /// Exact: it is always the same.
+    /// An exact constant.
     Exact,
-    /// Exact: an order statistic of delays with one distribution.
+    /// An exact order statistic of identically distributed delays.
     OrderStatistic,
     Simulated,
 }
 
-/// A prediction's figures, all in milliseconds.
+/// Predicted statistics, in milliseconds.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct PredictedFigures {
-    /// How they came about.
+    /// The prediction method.
     pub method: PredictionMethod,
     pub mean_ms: f64,
     pub median_ms: f64,
@@ -81,38 +80,38 @@ pub struct PredictedFigures {
     pub p95_ms: f64,
     /// The 99th percentile.
     pub p99_ms: f64,
-    /// How they were simulated; exact without.
+    /// Details of the simulation. Absent for an exact prediction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub simulated: Option<MonteCarlo>,
-    /// How much they differ from run to run, where the writes of a run depend on each other.
+    /// The variation between runs, if writes within a run are correlated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run_spread: Option<RunSpread>,
 }
 
-/// The experiment with the delays that a run's copies really met. A follower that was slow from
-/// before the load to its end is one whose way is longer.
+/// The experiment with the delays that actually applied during the run. A `slow` fault that covers the entire load is
+/// treated as extra link delay.
 ///
 /// # Errors
-/// [`NotPredicted::HangsTogether`] of a run whose writes depend on each other, [`NotPredicted::Faults`] of one whose
-/// network changed, or whose nodes stopped, meanwhile, [`NotPredicted::AnotherLeader`] of one whose nodes elected one,
-/// [`NotPredicted::HeldUp`] of an open loop whose writes waited for others.
+///
+/// Fails if the model does not apply: latencies are correlated, another kind of fault occurred, the leader changed, or
+/// the concurrency limit blocked an open loop.
 pub(crate) fn with_actual_delays(run: &RunData) -> Result<Cow<'_, Experiment>, NotPredicted> {
     let config = &run.manifest.config;
-    // On ordered links writes depend on each other as well, and the simulation knows how.
+    // Ordered links also correlate writes, but the simulation models that.
     if are_writes_dependent(run) && config.link_order() == LinkOrder::Independent {
         return Err(NotPredicted::HangsTogether);
     }
-    if OpenLoop::of(run).is_some_and(|load| load.is_held_up(run.writes.len())) {
+    if OpenLoop::new(run).is_some_and(|load| load.is_held_up(run.writes.len())) {
         return Err(NotPredicted::HeldUp);
     }
-    let mut met = Cow::Borrowed(config);
+    let mut actual = Cow::Borrowed(config);
     if run.manifest.capabilities().ordered_log {
-        // A log waits for a slow follower, and no copy is given up.
-        met.to_mut().network.replication_timeout_s = Timeout::MAX;
+        // Log replication waits for a slow follower instead of timing out.
+        actual.to_mut().network.replication_timeout_s = Timeout::MAX;
     }
     if run.faults.is_empty() {
-        let is_led_by_one = run.manifest.leader_changes.is_empty();
-        return if is_led_by_one { Ok(met) } else { Err(NotPredicted::AnotherLeader) };
+        let has_same_leader = run.manifest.leader_changes.is_empty();
+        return if has_same_leader { Ok(actual) } else { Err(NotPredicted::AnotherLeader) };
     }
     for fault in &config.faults {
         let (Some(delay_ms), true, None) = (fault.kind.added_delay_ms(), fault.at.is_before_load(), fault.until) else {
@@ -121,10 +120,11 @@ pub(crate) fn with_actual_delays(run: &RunData) -> Result<Cow<'_, Experiment>, N
         if fault.node.is_leader() {
             return Err(NotPredicted::Faults);
         }
-        let own = met.to_mut().network.follower.entry(fault.node).or_default();
-        own.extra_ms = Millis::try_from(own.extra_ms.get() + f64::from(delay_ms)).map_err(|_| NotPredicted::Faults)?;
+        let link = actual.to_mut().network.follower.entry(fault.node).or_default();
+        link.extra_ms =
+            Millis::try_from(link.extra_ms.get() + f64::from(delay_ms)).map_err(|_| NotPredicted::Faults)?;
     }
-    if run.faults.len() == config.faults.len() { Ok(met) } else { Err(NotPredicted::Faults) }
+    if run.faults.len() == config.faults.len() { Ok(actual) } else { Err(NotPredicted::Faults) }
 }
 
 /// How many acknowledgements a run's writes waited for.
@@ -132,23 +132,23 @@ pub(crate) fn awaited(run: &RunData) -> Quorum {
     if run.manifest.capabilities().ignores_quorum { Quorum::ZERO } else { run.manifest.quorum }
 }
 
-/// How long after its acknowledgement a write reaches the last follower, and how many are
-/// behind when it is acknowledged.
+/// The predicted time from a write's acknowledgement to its arrival at the last follower.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PredictedLag {
-    /// Of writes that reach every follower.
+    /// The lag of the writes that reach every follower.
     pub lag: Result<Prediction, NotPredicted>,
-    /// The share of acknowledged writes, 0 to 1, that do.
+    /// The fraction of acknowledged writes that reach every follower.
     pub everywhere: f64,
     /// The share of followers, 0 to 1, that do not have a write yet when it is acknowledged.
     pub behind: Option<f64>,
 }
 
 impl Prediction {
-    /// Latency of the writes of an experiment that are acknowledged at quorum W.
+    /// Predicts the latency of acknowledged writes at the given quorum.
     ///
     /// # Errors
-    /// Where there are none, see [`NotPredicted`].
+    ///
+    /// Fails if no write can be acknowledged.
     pub fn new(experiment: &Experiment, quorum: Quorum) -> Result<Self, NotPredicted> {
         let Experiment { network, followers, .. } = experiment;
         if quorum.get() == 0 {
@@ -157,8 +157,8 @@ impl Prediction {
         if quorum.get() > followers.get() {
             return Err(NotPredicted::QuorumBeyondFollowers);
         }
-        if let Some(constants) = constant_ways_ms(network, followers.get()) {
-            return Self::of_constants(constants, quorum, network).ok_or(NotPredicted::Truncated);
+        if let Some(constants) = constant_round_trips_ms(network, followers.get()) {
+            return Self::from_constants(constants, quorum, network).ok_or(NotPredicted::Truncated);
         }
         let is_ordered = experiment.link_order() == LinkOrder::Ordered;
         let prediction = match network.common_delay(followers.get()).filter(|_| !is_ordered) {
@@ -172,21 +172,21 @@ impl Prediction {
         prediction.ok_or(NotPredicted::Truncated)
     }
 
-    /// The W-th smallest of constant delays there and back, in whatever order links keep: a link whose
-    /// delay never changes holds nothing up.
-    fn of_constants(mut ways_ms: Vec<f64>, quorum: Quorum, network: &Network) -> Option<Self> {
-        ways_ms.retain(|way_ms| *way_ms < network.replication_timeout_s.secs() * 1000.0);
-        ways_ms.sort_by(f64::total_cmp);
-        let latency_ms = ways_ms.get((quorum.get() as usize).checked_sub(1)?).copied()?;
+    /// The W-th smallest constant round-trip time. Link order is irrelevant, because a constant delay causes no
+    /// head-of-line blocking.
+    fn from_constants(mut round_trips_ms: Vec<f64>, quorum: Quorum, network: &Network) -> Option<Self> {
+        round_trips_ms.retain(|round_trip_ms| *round_trip_ms < network.replication_timeout_s.secs() * 1000.0);
+        round_trips_ms.sort_by(f64::total_cmp);
+        let latency_ms = round_trips_ms.get((quorum.get() as usize).checked_sub(1)?).copied()?;
         (latency_ms < limit_ms(network)).then_some(Self::Constant(latency_ms))
     }
 
-    /// The `rank`-th smallest of `of` delays where it is below a limit, a rank there is; `None`
-    /// where it never is.
-    fn nth_smallest(delay: Distribution, rank: u32, of: u32, limit_ms: f64) -> Option<Self> {
+    /// The `rank`-th smallest of `count` delays, conditional on being below `limit_ms`. `None` if that is impossible.
+    /// `rank` must be in `1..=count`.
+    fn nth_smallest(delay: Distribution, rank: u32, count: u32, limit_ms: f64) -> Option<Self> {
         match delay.as_constant_ms() {
             Some(constant_ms) => (constant_ms < limit_ms).then_some(Self::Constant(constant_ms)),
-            None => OrderStatistic::new(delay, rank, of, limit_ms).map(Self::OrderStatistic),
+            None => OrderStatistic::new(delay, rank, count, limit_ms).map(Self::OrderStatistic),
         }
     }
 
@@ -208,7 +208,7 @@ impl Prediction {
         }
     }
 
-    /// Whether there is a greatest value that the distribution itself sets.
+    /// Whether the distribution is known to have an upper bound.
     pub fn is_bounded(&self) -> bool {
         match self {
             Self::Constant(_) => true,
@@ -217,7 +217,7 @@ impl Prediction {
         }
     }
 
-    /// The figures that summaries hold measurements against.
+    /// The statistics to compare with measurements.
     pub fn figures(&self) -> PredictedFigures {
         let (method, simulated) = match self {
             Self::Constant(_) => (PredictionMethod::Exact, None),
@@ -236,31 +236,30 @@ impl Prediction {
     }
 }
 
-/// The delay of each follower there and back in milliseconds; `None` if any of them changes.
-fn constant_ways_ms(network: &Network, followers: u32) -> Option<Vec<f64>> {
-    let way_ms = |link: LinkDelays| {
+/// Each follower's round-trip time in milliseconds, or `None` unless all are constant.
+fn constant_round_trips_ms(network: &Network, followers: u32) -> Option<Vec<f64>> {
+    let round_trip_ms = |link: LinkDelays| {
         let ack_ms = link.ack.as_ref().map_or(Some(0.0), Distribution::as_constant_ms)?;
         Some(link.write.as_constant_ms()? + ack_ms)
     };
-    network.links(followers).into_iter().map(way_ms).collect()
+    network.links(followers).into_iter().map(round_trip_ms).collect()
 }
 
-/// Neither a copy nor a write may take as long, in milliseconds.
+/// The smaller of the replication and request timeouts, in milliseconds.
 fn limit_ms(network: &Network) -> f64 {
     network.replication_timeout_s.secs().min(network.global_request_timeout_s.secs()) * 1000.0
 }
 
 impl PredictedLag {
-    /// No prediction, for this reason.
     pub(crate) fn none(why: NotPredicted) -> Self {
         Self { lag: Err(why), everywhere: 0.0, behind: None }
     }
 
-    /// Of the writes of an experiment at quorum W.
+    /// Predicts the lag at the given quorum.
     ///
-    /// Exact where all delays are uniform: the greatest less the W-th smallest of N such delays
-    /// has the distribution of the (N - W)-th smallest of N delays from 0 to b - a (David and
-    /// Nagaraja, "Order Statistics", 3rd edition (2003), section 2.5).
+    /// The result is exact for U(a, b) delays: the largest minus the W-th smallest of N delays is distributed as the (N
+    /// - W)-th smallest of N delays from U(0, b - a) (David and Nagaraja, "Order Statistics", 3rd edition (2003),
+    /// section 2.5).
     pub fn new(experiment: &Experiment, quorum: Quorum) -> Self {
         let Experiment { network, followers, .. } = experiment;
         let waited_for = quorum.get();
@@ -278,7 +277,7 @@ impl PredictedLag {
             return Self { lag: Ok(lag), everywhere: 1.0, behind: (!is_constant).then_some(share_of_rest) };
         }
         let simulated = Self::simulated(experiment, quorum);
-        let behind = if tells_apart(network, followers.get()) { Some(share_of_rest) } else { simulated.behind };
+        let behind = if reaches_exactly_w(network, followers.get()) { Some(share_of_rest) } else { simulated.behind };
         Self { behind, ..simulated }
     }
 
@@ -304,13 +303,13 @@ impl PredictedLag {
     }
 }
 
-/// Whether those whose acknowledgements were waited for, and no others, have a write when it is
-/// acknowledged: acknowledgements take no time, and no two copies arrive together.
-fn tells_apart(network: &Network, followers: u32) -> bool {
+/// Whether exactly W followers have a write at its acknowledgement. This requires instantaneous acknowledgements and no
+/// tied arrivals.
+fn reaches_exactly_w(network: &Network, followers: u32) -> bool {
     network.has_instant_acks(followers) && network.links(followers).iter().all(|link| link.write.is_continuous())
 }
 
-/// The lag where a formula gives it: no delay reaches a limit, and all are one or uniform.
+/// The closed form for lag, which requires constant or uniform delays below the timeouts.
 fn exact(delay: &Distribution, waited_for: u32, followers: u32, network: &Network) -> Option<Prediction> {
     let constant = delay.as_constant_ms().map(|ms| (ms, ms));
     let (min_ms, max_ms) = delay.as_uniform_ms().or(constant)?;

@@ -5,77 +5,73 @@ use statrs::function::beta::ln_beta;
 
 use labctl_core::model::Distribution;
 
-/// The `rank`-th smallest of `of` independent delays with one distribution F, where it is below
-/// a limit.
+/// The `rank`-th smallest of `count` independent delays with distribution F, conditional on not exceeding a limit.
 ///
-/// It is F's quantile function applied to a Beta(rank, of + 1 - rank) variable (David and
-/// Nagaraja, "Order Statistics", 3rd edition (2003), section 2.1), whatever F is. That it is
-/// below the limit only cuts the variable's distribution off.
+/// For any F, this equals F's quantile function applied to a Beta(rank, count + 1 - rank) variable (David and Nagaraja,
+/// "Order Statistics", 3rd edition (2003), section 2.1). The limit truncates that variable.
 #[derive(Debug, Clone, PartialEq)]
 pub struct OrderStatistic {
     delay: Distribution,
     rank: u32,
-    of: u32,
+    count: u32,
     beta: Beta,
-    /// The chance that one delay is at most the limit, and that it is above.
+    /// The probability that a single delay is within the limit. `beyond` is its complement.
     within: f64,
     beyond: f64,
-    /// The chance that the statistic is at most the limit.
+    /// The probability that the order statistic is within the limit.
     reach: f64,
 }
 
-/// A chance, and 1 less it, each exact where it is small.
+/// A probability and its complement, stored separately to preserve precision near 0 and 1.
 #[derive(Clone, Copy)]
-struct Share {
+struct Tails {
     below: f64,
     above: f64,
 }
 
 impl OrderStatistic {
-    /// The `rank`-th smallest of `of` delays, ranks from 1, given that it is at most `limit_ms`;
-    /// `None` for a rank there is not, or where that never happens.
-    pub(super) fn new(delay: Distribution, rank: u32, of: u32, limit_ms: f64) -> Option<Self> {
-        let above = of.checked_sub(rank)?;
+    /// Returns `None` if `rank` is not in `1..=count` or the statistic always exceeds `limit_ms`.
+    pub(super) fn new(delay: Distribution, rank: u32, count: u32, limit_ms: f64) -> Option<Self> {
+        let above = count.checked_sub(rank)?;
         let beta = Beta::new(f64::from(rank), f64::from(above) + 1.0).ok()?;
         let (within, beyond) = (delay.cdf(limit_ms), delay.survival(limit_ms));
         let reach = if within < 1.0 { beta.cdf(within) } else { 1.0 };
-        (reach > 0.0).then_some(Self { delay, rank, of, beta, within, beyond, reach })
+        (reach > 0.0).then_some(Self { delay, rank, count, beta, within, beyond, reach })
     }
 
-    /// Whether there is a greatest delay.
     pub(super) fn is_bounded(&self) -> bool {
         self.delay.upper_bound_ms().is_some()
     }
 
-    /// The mean in milliseconds: a + (b - a) rank / (of + 1) for a whole uniform distribution,
-    /// else the quantile function's mean under the Beta distribution.
+    /// The mean in milliseconds. It is a + (b - a) rank / (count + 1) for an untruncated U(a, b), and is otherwise
+    /// integrated numerically.
     pub(super) fn mean_ms(&self) -> f64 {
         if self.within >= 1.0 && self.delay.as_uniform_ms().is_some() {
-            return self.delay.quantile_ms(f64::from(self.rank) / (f64::from(self.of) + 1.0));
+            return self.delay.quantile_ms(f64::from(self.rank) / (f64::from(self.count) + 1.0));
         }
         self.pieces().windows(2).map(|ends| self.integral(ends[0], ends[1])).sum::<f64>() / self.reach
     }
 
-    /// Where the quantile function is not smooth, from 0 to the limit.
-    fn pieces(&self) -> Vec<Share> {
+    /// The points that divide the quantile function into smooth pieces, from 0 to the limit.
+    fn pieces(&self) -> Vec<Tails> {
         let mut corners_ms = self.delay.corners_ms();
         corners_ms.sort_by(f64::total_cmp);
         corners_ms.dedup();
-        let at = |x_ms: f64| Share { below: self.delay.cdf(x_ms), above: self.delay.survival(x_ms) };
+        let at = |x_ms: f64| Tails { below: self.delay.cdf(x_ms), above: self.delay.survival(x_ms) };
         let inner = corners_ms.into_iter().flat_map(|x_ms| [at(x_ms - x_ms * 1e-12), at(x_ms)]);
-        let mut pieces = vec![Share { below: 0.0, above: 1.0 }];
+        let mut pieces = vec![Tails { below: 0.0, above: 1.0 }];
         pieces.extend(inner.filter(|share| share.below < self.within));
-        pieces.push(Share { below: self.within, above: self.beyond });
+        pieces.push(Tails { below: self.within, above: self.beyond });
         pieces
     }
 
     /// The integral of the quantile function over the density of the Beta variable.
-    fn integral(&self, from: Share, to: Share) -> f64 {
+    fn integral(&self, from: Tails, to: Tails) -> f64 {
         let width = to.below - from.below;
         if width <= 0.0 {
             return 0.0;
         }
-        let (rank, above) = (f64::from(self.rank), f64::from(self.of - self.rank));
+        let (rank, above) = (f64::from(self.rank), f64::from(self.count - self.rank));
         let ln_norm = ln_beta(rank, above + 1.0);
         let integrand = |low: f64, high: f64| {
             let (u, s) = (from.below + width * low, to.above + width * high);
@@ -86,7 +82,7 @@ impl OrderStatistic {
         mean_over_unit(integrand) * width
     }
 
-    /// The `p` quantile in milliseconds; `p` outside 0 to 1 is taken as the nearer end.
+    /// The `p` quantile in milliseconds. `p` is clamped to 0..=1.
     pub(super) fn quantile_ms(&self, p: f64) -> f64 {
         let share = match p {
             p if p <= 0.0 => 0.0,
@@ -96,21 +92,21 @@ impl OrderStatistic {
         self.delay.quantile_ms(share)
     }
 
-    /// The chance of at most `x_ms`.
     #[cfg(test)]
     pub(super) fn cdf(&self, x_ms: f64) -> f64 {
         (self.beta.cdf(self.delay.cdf(x_ms)) / self.reach).min(1.0)
     }
 }
 
-/// The mean of `f` over (0, 1), given its argument and 1 less it, each exact where it is small. It may have a pole at the ends.
+/// Integrates `f` over (0, 1). `f` receives both x and 1 - x to preserve precision, and may have poles at the
+/// endpoints.
 ///
 /// Double exponential quadrature: Takahasi and Mori, "Double exponential formulas for numerical
 /// integration", Publications of RIMS 9 (1974), with x = (1 + tanh(pi / 2 sinh t)) / 2.
 fn mean_over_unit(f: impl Fn(f64, f64) -> f64) -> f64 {
-    /// Steps to a unit of t: enough for any function that is smooth but for its ends.
+    /// Steps per unit of t. This is enough for functions that are smooth except at the endpoints.
     const STEPS: i32 = 32;
-    /// Beyond it the weights are below 10^-270.
+    /// For larger t, the weights are below 10^-270.
     const LIMIT: i32 = 6;
     let term = |step: i32| {
         let t = f64::from(step) / f64::from(STEPS);

@@ -7,7 +7,7 @@ use crate::fixture::{RunBuilder, right_leader};
 use labctl_core::config::{Experiment, FollowerNetwork, Timeout};
 use labctl_core::model::{Capabilities, NodeId, SystemFacts, uniform_ms};
 
-/// The lab over another network.
+/// The default experiment with a different network.
 fn over(network: Network) -> Experiment {
     Experiment { network, ..Experiment::default() }
 }
@@ -16,7 +16,7 @@ fn uniform(min_ms: u32, max_ms: u32) -> Experiment {
     over(Network { delay: uniform_ms(min_ms, max_ms).unwrap(), ..Network::default() })
 }
 
-/// Delays by their text, from and to as many followers.
+/// An experiment with the given write delay, acknowledgement delay and follower count.
 fn lab(delay: &str, ack: Option<&str>, followers: i64) -> Experiment {
     let parse = |text: &str| text.parse::<Distribution>().unwrap();
     let network = Network { delay: parse(delay), ack_delay: ack.map(parse), ..Network::default() };
@@ -32,7 +32,7 @@ fn lag(experiment: &Experiment, quorum: i64) -> PredictedLag {
 }
 
 #[test]
-fn a_log_gives_no_copy_up_and_waits_for_links_beyond_the_replication_timeout() {
+fn an_ordered_log_ignores_the_replication_timeout() {
     let mut run = RunBuilder::new(1).delay_ms(3_000, 3_000).load(right_leader).build();
     let predicted = |run: &RunData| predict(&with_actual_delays(run).unwrap(), 1);
     assert_eq!(predicted(&run), Err(NotPredicted::Truncated));
@@ -43,7 +43,7 @@ fn a_log_gives_no_copy_up_and_waits_for_links_beyond_the_replication_timeout() {
     assert_eq!(predicted(&run), Ok(Prediction::Constant(3_000.0)));
 }
 
-/// The chance of at most `x_ms`, of an order statistic.
+/// The CDF of an order statistic prediction.
 fn cdf(prediction: &Prediction, x_ms: f64) -> f64 {
     match prediction {
         Prediction::OrderStatistic(statistic) => statistic.cdf(x_ms),
@@ -51,7 +51,7 @@ fn cdf(prediction: &Prediction, x_ms: f64) -> f64 {
     }
 }
 
-/// Within five standard errors of a simulated mean, and a little for rounding to microseconds.
+/// Allows five standard errors, plus rounding to microseconds.
 fn assert_mean(prediction: &Prediction, exact_ms: f64) {
     let figures = prediction.figures();
     let margin_ms = 5.0 * figures.simulated.unwrap().mean_standard_error_ms + 0.001;
@@ -59,7 +59,7 @@ fn assert_mean(prediction: &Prediction, exact_ms: f64) {
 }
 
 #[test]
-fn the_lab_has_the_figures_of_the_issue() {
+fn latency_matches_the_reference_values() {
     let expected = [
         ["166.7", "129.4", "450.7", "601.9"],
         ["333.3", "313.8", "657.4", "777.9"],
@@ -96,19 +96,19 @@ fn the_mean_of_a_heavy_tail_is_exact() {
     (experiment.network.replication_timeout_s, experiment.network.global_request_timeout_s) = (hour, hour);
     assert!((predict(&experiment, 1).unwrap().mean_ms() - 3.0).abs() < 1e-5);
     experiment.followers = 2.try_into().unwrap();
-    // The least of two is Pareto with twice the shape.
+    // The minimum of two Pareto variables is Pareto with twice the shape parameter.
     assert!((predict(&experiment, 1).unwrap().mean_ms() - 2.4).abs() < 1e-6);
 }
 
 #[test]
-fn a_mixture_of_a_mixture_has_its_mean() {
+fn a_mixture_has_the_weighted_mean() {
     let mean_ms = predict(&lab("mixture(1*uniform(0,10),3*exponential(20))", None, 1), 1).unwrap().mean_ms();
     assert!((mean_ms - 16.25).abs() < 1e-6, "{mean_ms}");
 }
 
 #[test]
 fn discrete_delays_have_order_statistics_too() {
-    // One of two delays, as a coin falls: the second of three is the one that fell more often.
+    // Each delay takes one of two equally likely values, and the median of three is the majority value.
     let prediction = predict(&lab("mixture(1*constant(10),1*constant(30))", None, 3), 2).unwrap();
     assert!((prediction.mean_ms() - 20.0).abs() < 1e-6, "{}", prediction.mean_ms());
     assert!((cdf(&prediction, 10.0) - 0.5).abs() < 1e-12);
@@ -116,13 +116,13 @@ fn discrete_delays_have_order_statistics_too() {
 
 #[test]
 fn measured_delays_have_the_mean_of_their_table() {
-    // Straight lines between the quantiles 1, 2, 2 and 8: the means of the pieces, a third each.
+    // The distribution interpolates linearly between 1, 2, 2 and 8, so its mean averages three midpoints.
     let mean_ms = predict(&lab("10+empirical(1,2,2,8)", None, 1), 1).unwrap().mean_ms();
     assert!((mean_ms - (10.0 + (1.5 + 2.0 + 5.0) / 3.0)).abs() < 1e-6, "{mean_ms}");
 }
 
 #[test]
-fn quorum_nought_waits_for_nothing_whatever_the_network() {
+fn quorum_zero_has_no_latency() {
     let prediction = predict(&uniform(500, 60_000), 0).unwrap();
     assert_eq!(prediction, Prediction::Constant(0.0));
     assert_eq!((prediction.mean_ms(), prediction.quantile_ms(0.99)), (0.0, 0.0));
@@ -143,19 +143,19 @@ fn where_every_write_fails_there_is_no_prediction() {
 }
 
 #[test]
-fn a_time_limit_leaves_what_is_below_it() {
-    // Of one delay from 0 to 4000 ms those below 2000 ms are acknowledged: uniform again.
+fn a_timeout_truncates_the_distribution() {
+    // Truncating U(0, 4000) at the 2000 ms timeout gives U(0, 2000).
     let prediction = predict(&lab("uniform(0,4000)", None, 1), 1).unwrap();
     assert!((prediction.mean_ms() - 1000.0).abs() < 1e-6);
     assert!((prediction.quantile_ms(0.25) - 500.0).abs() < 1e-6);
     assert_eq!((prediction.quantile_ms(1.0), cdf(&prediction, 2000.0)), (2000.0, 1.0));
-    let hasty = Network { global_request_timeout_s: Timeout::try_from(0.5).unwrap(), ..Network::default() };
-    assert!(predict(&over(hasty), 5).unwrap().quantile_ms(1.0) <= 500.0);
+    let short_timeout = Network { global_request_timeout_s: Timeout::try_from(0.5).unwrap(), ..Network::default() };
+    assert!(predict(&over(short_timeout), 5).unwrap().quantile_ms(1.0) <= 500.0);
 }
 
 #[test]
-fn drawing_agrees_with_the_formula_beyond_a_limit() {
-    // An acknowledgement delay that is drawn, and too short to make a difference.
+fn simulation_agrees_with_the_truncated_formula() {
+    // A negligible acknowledgement delay forces the use of simulation.
     let exact = predict(&lab("uniform(0,4000)", None, 3), 2).unwrap();
     let drawn = predict(&lab("uniform(0,4000)", Some("constant(0.0004)"), 3), 2).unwrap();
     assert_mean(&drawn, exact.mean_ms());
@@ -164,8 +164,8 @@ fn drawing_agrees_with_the_formula_beyond_a_limit() {
 }
 
 #[test]
-fn acknowledgements_take_their_time() {
-    // The least of two sums of two exponential delays of 1 ms: P(T > t) = ((1 + t) e^-t)^2, whose
+fn includes_acknowledgement_delays() {
+    // The minimum of two sums of two exponential delays of 1 ms: P(T > t) = ((1 + t) e^-t)^2, whose
     // integral is 5 / 4.
     let experiment = lab("exponential(1)", Some("exponential(1)"), 2);
     assert_mean(&predict(&experiment, 1).unwrap(), 1.25);
@@ -173,7 +173,7 @@ fn acknowledgements_take_their_time() {
 }
 
 #[test]
-fn followers_that_differ_are_drawn() {
+fn heterogeneous_followers_are_simulated() {
     let far = FollowerNetwork { extra_ms: 500.0.try_into().unwrap(), ..FollowerNetwork::default() };
     let slowest = NodeId::Follower(1);
     let mut experiment = lab("uniform(0,100)", None, 2);
@@ -186,7 +186,7 @@ fn followers_that_differ_are_drawn() {
 }
 
 #[test]
-fn the_same_experiment_gives_the_same_draws_and_another_seed_others() {
+fn results_are_determined_by_the_seed() {
     let mut experiment = lab("exponential(1)", Some("exponential(1)"), 3);
     let first = predict(&experiment, 2);
     assert_eq!(first, predict(&experiment, 2));
@@ -202,32 +202,32 @@ fn the_smallest_of_one_delay_is_that_delay() {
 }
 
 #[test]
-fn the_labs_lag_has_the_means_of_the_issue() {
+fn lag_matches_the_reference_values() {
     let mean = |quorum| lag(&uniform(0, 1000), quorum).lag.unwrap().mean_ms();
     let printed: Vec<String> = (1..=5).map(|quorum| format!("{:.0}", mean(quorum))).collect();
     assert_eq!(printed, ["667", "500", "333", "167", "0"]);
-    // Without waiting it is the slowest delay itself, lower bound and all.
+    // At W = 0, the lag is the largest delay, including the distribution's lower bound.
     let asynchronous = lag(&uniform(100, 1100), 0).lag.unwrap();
     assert!((asynchronous.mean_ms() - (100.0 + 1000.0 * 5.0 / 6.0)).abs() < 1e-9);
 }
 
 #[test]
-fn exponential_lag_forgets_what_was_waited_for() {
-    // Without memory, what is left after the W-th is the greatest of N - W.
+fn exponential_lag_is_memoryless() {
+    // Exponential delays are memoryless, so the remaining lag is the maximum of N - W new delays.
     let PredictedLag { lag, behind, .. } = lag(&lab("exponential(12)", None, 4), 2);
     assert_mean(&lag.unwrap(), 12.0 * 1.5);
     assert_eq!(behind, Some(0.5));
 }
 
 #[test]
-fn an_acknowledgement_on_its_way_leaves_fewer_behind() {
-    // The way back is so long that every copy has arrived.
+fn slow_acknowledgements_leave_fewer_followers_behind() {
+    // The acknowledgement is so slow that the write reaches every follower first.
     let PredictedLag { lag, behind, .. } = lag(&lab("uniform(0,10)", Some("constant(20)"), 5), 1);
     assert_eq!((lag.unwrap().mean_ms(), behind), (0.0, Some(0.0)));
 }
 
 #[test]
-fn lag_over_a_constant_delay_is_none_but_for_quorum_nought() {
+fn constant_delays_have_no_lag_except_at_quorum_zero() {
     let constant = uniform(70, 70);
     assert_eq!(lag(&constant, 0), PredictedLag { lag: Ok(Prediction::Constant(70.0)), everywhere: 1.0, behind: None });
     assert_eq!(lag(&constant, 3), PredictedLag { lag: Ok(Prediction::Constant(0.0)), everywhere: 1.0, behind: None });
@@ -235,7 +235,7 @@ fn lag_over_a_constant_delay_is_none_but_for_quorum_nought() {
 }
 
 #[test]
-fn there_is_no_rank_nought_and_none_beyond_the_delays() {
+fn rejects_out_of_range_ranks() {
     let delay: Distribution = uniform_ms(0, 10).unwrap();
     assert_eq!(OrderStatistic::new(delay.clone(), 0, 5, 1000.0), None);
     assert_eq!(OrderStatistic::new(delay, 6, 5, 1000.0), None);
@@ -243,7 +243,7 @@ fn there_is_no_rank_nought_and_none_beyond_the_delays() {
 
 proptest! {
     #[test]
-    fn at_most_x_means_that_at_least_w_delays_are(followers in 1..20_i64, quorum in 1..20_i64, x in 0.0..1000.0) {
+    fn the_cdf_equals_the_binomial_tail(followers in 1..20_i64, quorum in 1..20_i64, x in 0.0..1000.0) {
         prop_assume!(quorum <= followers);
         // The binomial tail, term by term.
         let n = i32::try_from(followers).unwrap();
@@ -273,7 +273,7 @@ proptest! {
 }
 
 #[test]
-fn constant_delays_are_exact_in_whatever_order_links_keep() {
+fn constant_delays_are_exact_for_any_link_order() {
     let mut experiment = Experiment::default();
     for (follower, ms) in (0..).zip([20, 100, 60, 80, 40]) {
         let delay = Some(format!("constant({ms})").parse().unwrap());
@@ -292,7 +292,7 @@ fn constant_delays_are_exact_in_whatever_order_links_keep() {
 }
 
 #[test]
-fn ordered_links_that_change_are_simulated_in_runs_and_cost_more() {
+fn ordered_links_with_jitter_are_simulated_and_slower() {
     let mut experiment = Experiment::default();
     let independent = Prediction::new(&experiment, Quorum::try_from(1).unwrap()).unwrap().mean_ms();
     experiment.network.link = Some(LinkOrder::Ordered);
@@ -304,7 +304,7 @@ fn ordered_links_that_change_are_simulated_in_runs_and_cost_more() {
     let (low, high) = (spread.mean_ms.lower.unwrap(), spread.mean_ms.upper.unwrap());
     assert!(low < figures.mean_ms && figures.mean_ms < high && high - low > 20.0, "{spread:?}");
     assert_eq!(ordered, Prediction::new(&experiment, Quorum::try_from(1).unwrap()).unwrap());
-    // At the median the slowest follower lags, and only the followers that were waited for have the write.
+    // At the acknowledgement, only the W followers in the quorum have the write.
     let lag = PredictedLag::new(&experiment, Quorum::try_from(2).unwrap());
     assert_eq!(lag.behind, Some(0.6));
     assert!(lag.lag.unwrap().mean_ms() > 0.0);

@@ -1,4 +1,4 @@
-//! How far followers lag: from a write's acknowledgement until the last of them has it.
+//! Replication lag: the time from a write's acknowledgement to its arrival at the last follower.
 
 use serde::Serialize;
 
@@ -16,47 +16,44 @@ use labctl_core::model::Micros;
 #[cfg(test)]
 mod tests;
 
-/// The lag of a write that never reaches every follower: longer than any other.
+/// Infinite lag, for a write that some follower never receives.
 const NEVER: Micros = Micros::MAX;
 
-/// Lag at one quorum. It is measured from the client's side: 0 where every follower had the
-/// write before the client heard of it. A write that some follower never got counts as later than
-/// all others.
+/// Replication lag at one quorum, measured from the client's acknowledgement. It is 0 if all followers already had the
+/// write, and infinite if any follower never received it.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Lag {
     /// W.
     pub quorum: u32,
-    /// Acknowledged writes: what the figures are made of.
+    /// The sample size: the number of acknowledged writes.
     pub n: u64,
     /// Acknowledged writes that some follower never got.
     pub never_everywhere: Bounds<u64>,
-    /// Acknowledged writes of which it is not known when they reached every follower, or whether.
+    /// Acknowledged writes whose arrival at the last follower is not known exactly.
     pub not_exact: u64,
-    /// Whether lags of neighbouring writes depend on each other, as those do that all wait for the
-    /// end of a fault.
+    /// The autocorrelation of the lags. It is high when, for example, many writes wait for the same fault to end.
     pub dependence: Dependence,
-    /// The figures, if of these every copy arrived as early as it may have.
+    /// The statistics assuming the earliest possible arrivals.
     #[serde(flatten)]
     pub figures: LagFigures,
-    /// The same if as late as it may have; absent where nothing is uncertain.
+    /// The statistics assuming the latest possible arrivals. Absent if all arrivals are exact.
     pub at_latest: Option<LagFigures>,
-    /// The same figures by theory.
+    /// The predicted statistics.
     pub predicted: Option<PredictedLagFigures>,
     /// Why there is no prediction.
     pub not_predicted: Option<NotPredicted>,
-    /// The share of followers, 0 to 1, that had not received a write when it was acknowledged. The
-    /// mean over acknowledged writes.
+    /// The mean fraction of followers that had not received a write when it was acknowledged.
     pub behind_at_ack: Option<Bounds<f64>>,
-    /// The same share for the write that was acknowledged last alone.
+    /// The fraction of followers that had not received the last write when it was acknowledged.
     pub behind_at_last_ack: Option<Bounds<f64>>,
-    /// The share by theory: (N - W) / N, or less where acknowledgements take time.
+    /// The predicted value of `behind_at_ack`: (N - W) / N, or less if acknowledgements are delayed.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0, max = 1.0)))]
     pub predicted_behind: Option<f64>,
 }
 
-/// A distribution of lags. A write that never reached every follower has an infinite lag: a quantile
-/// is absent where it falls on such a write, and mean and maximum are absent if there is one.
+/// Lag statistics. A write that some follower never received has infinite lag, and any statistic that would be infinite
+/// is absent.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct LagFigures {
@@ -66,16 +63,16 @@ pub struct LagFigures {
     pub p95: Option<Quantile>,
     /// The 99th percentile.
     pub p99: Option<Quantile>,
-    /// The greatest lag, in milliseconds.
+    /// The maximum lag, in milliseconds.
     pub max_ms: Option<f64>,
 }
 
-/// Lag by theory, in milliseconds. As in [`LagFigures`] a write that never reaches every follower has an infinite one: a
-/// quantile is absent where it falls on such writes, and the mean where a run is likelier to have one than not.
+/// Predicted lag in milliseconds. Infinite quantiles are absent, as in [`LagFigures`]. The mean is absent if a run will
+/// probably contain an undelivered write.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct PredictedLagFigures {
-    /// How they came about.
+    /// The prediction method.
     pub method: PredictionMethod,
     pub mean_ms: Option<f64>,
     pub median_ms: Option<f64>,
@@ -83,17 +80,17 @@ pub struct PredictedLagFigures {
     pub p95_ms: Option<f64>,
     /// The 99th percentile.
     pub p99_ms: Option<f64>,
-    /// How they were simulated; exact without.
+    /// Details of the simulation. Absent for an exact prediction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub simulated: Option<MonteCarlo>,
-    /// How much they differ from run to run, where the writes of a run depend on each other.
+    /// The variation between runs, if writes within a run are correlated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run_spread: Option<RunSpread>,
 }
 
 impl PredictedLagFigures {
-    /// Predicts the lag in a run of `writes` writes, of which the share `everywhere` reaches every follower.
-    fn of(prediction: &Prediction, everywhere: f64, writes: u64) -> Self {
+    /// Predicts the lag for a run of `writes` writes. `everywhere` is the fraction that reaches all followers.
+    fn new(prediction: &Prediction, everywhere: f64, writes: u64) -> Self {
         let PredictedFigures { method, mean_ms, simulated, run_spread, .. } = prediction.figures();
         let quantile = |p: f64| (p <= everywhere).then(|| prediction.quantile_ms(p / everywhere));
         Self {
@@ -107,7 +104,7 @@ impl PredictedLagFigures {
         }
     }
 
-    /// All figures; `None` if one of them is absent.
+    /// Returns the statistics if all of them are finite.
     pub fn whole(self) -> Option<PredictedFigures> {
         Some(PredictedFigures {
             method: self.method,
@@ -122,9 +119,8 @@ impl PredictedLagFigures {
 }
 
 impl Lag {
-    /// The lag of one run.
     pub fn of(run: &RunData) -> Self {
-        Self::from_copies(&Copies::of(run))
+        Self::from_copies(&Copies::new(run))
     }
 
     pub(crate) fn from_copies(copies: &Copies<'_>) -> Self {
@@ -140,22 +136,26 @@ impl Lag {
         };
         let (earliest, latest) = (lags(|everywhere| everywhere.earliest_us), lags(|everywhere| everywhere.latest_us));
         let not_exact = acknowledged.iter().filter(|(_, write)| !write.everywhere().is_exact()).count() as u64;
-        let met = match run.manifest.capabilities().acks_unseen {
-            true => Err(NotPredicted::ShownLater),
+        let actual = match run.manifest.capabilities().acks_unseen {
+            true => Err(NotPredicted::VisibilityDelay),
             false => with_actual_delays(run),
         };
-        let predicted = met.map_or_else(PredictedLag::none, |met| PredictedLag::new(&met, run.manifest.quorum));
+        let predicted =
+            actual.map_or_else(PredictedLag::none, |actual| PredictedLag::new(&actual, run.manifest.quorum));
         let (prediction, n) = (predicted.lag.as_ref(), acknowledged.len() as u64);
         let last = acknowledged.iter().max_by_key(|(acknowledged_us, write)| (*acknowledged_us, write.row.write));
         Self {
             quorum: run.manifest.quorum.get(),
             n,
-            never_everywhere: Bounds { lower: never(earliest.sample()), upper: never(latest.sample()) },
+            never_everywhere: Bounds {
+                lower: count_infinite(earliest.sample()),
+                upper: count_infinite(latest.sample()),
+            },
             not_exact,
             dependence: earliest.dependence(),
-            figures: LagFigures::of(&earliest),
-            at_latest: (earliest.sample() != latest.sample()).then(|| LagFigures::of(&latest)),
-            predicted: prediction.ok().map(|lag| PredictedLagFigures::of(lag, predicted.everywhere, n)),
+            figures: LagFigures::new(&earliest),
+            at_latest: (earliest.sample() != latest.sample()).then(|| LagFigures::new(&latest)),
+            predicted: prediction.ok().map(|lag| PredictedLagFigures::new(lag, predicted.everywhere, n)),
             not_predicted: prediction.err().copied(),
             behind_at_ack: behind(&acknowledged),
             behind_at_last_ack: last.and_then(|last| behind(&[*last])),
@@ -163,47 +163,47 @@ impl Lag {
         }
     }
 
-    /// A figure at the earliest and at the latest; equal where the data give it exactly.
+    /// The lower and upper bound of a statistic. They are equal if it is exact.
     pub fn ends(&self, figure: impl Fn(&LagFigures) -> Option<f64>) -> (Option<f64>, Option<f64>) {
         (figure(&self.figures), figure(self.at_latest.as_ref().unwrap_or(&self.figures)))
     }
 }
 
 impl LagFigures {
-    fn of(lags: &Series) -> Self {
-        let is_whole = never(lags.sample()) == 0;
+    fn new(lags: &Series) -> Self {
+        let all_finite = count_infinite(lags.sample()) == 0;
         Self {
-            mean: lags.mean().filter(|_| is_whole),
+            mean: lags.mean().filter(|_| all_finite),
             median: quantile(lags, 0.5),
             p95: quantile(lags, 0.95),
             p99: quantile(lags, 0.99),
-            max_ms: lags.sample().max_ms().filter(|_| is_whole),
+            max_ms: lags.sample().max_ms().filter(|_| all_finite),
         }
     }
 }
 
-/// A quantile with the ends that are times; `None` if it is never reached.
+/// A quantile with only its finite confidence bounds. `None` if the quantile itself is infinite.
 fn quantile(series: &Series, p: f64) -> Option<Quantile> {
     const ROUNDING: f64 = 1e-9;
     let lags = series.sample();
-    let reached = lags.len() - never(lags) as usize;
+    let reached = lags.len() - count_infinite(lags) as usize;
     let position = lags.len().checked_sub(1)? as f64 * p;
     let above = (position - ROUNDING).ceil() as usize;
     if above >= reached {
         return None;
     }
     let quantile = series.quantile(p)?;
-    // Not interpolated towards never, by however little.
+    // Avoid interpolating towards an infinite value.
     let is_last = position.ceil() as usize >= reached;
     let value_ms = if is_last { lags.iter_ms().nth(above)? } else { quantile.value_ms };
-    let is_time = |end: &f64| *end < NEVER.as_ms();
+    let is_finite = |end: &f64| *end < NEVER.as_ms();
     let Interval { lower, upper } = quantile.interval_ms;
-    let interval_ms = Interval { lower: lower.filter(is_time), upper: upper.filter(is_time) };
+    let interval_ms = Interval { lower: lower.filter(is_finite), upper: upper.filter(is_finite) };
     Some(Quantile { value_ms, interval_ms, ..quantile })
 }
 
-/// How many never reached every follower.
-fn never(lags: &Sample) -> u64 {
+/// The number of writes with infinite lag.
+fn count_infinite(lags: &Sample) -> u64 {
     lags.count_of(NEVER)
 }
 

@@ -23,7 +23,7 @@ fn restart(node: &str, at_us: i64) -> FaultRow {
     fault(node, FaultEvent::Restart, at_us)
 }
 
-/// One write that arrives after 10, 20, ... 50 ms and is answered after `latency_ms`.
+/// One write that reaches its followers after 10, 20, ... 50 ms and is acknowledged after `latency_ms`.
 fn run(quorum: u32, latency_ms: u64) -> RunData {
     let delays = [50_000, 10_000, 40_000, 20_000, 30_000];
     RunBuilder::new(quorum).write_with_delays(3, latency_ms * 1000, &delays).build()
@@ -70,8 +70,8 @@ fn a_lost_copy_never_arrives_and_its_follower_stays_behind() {
 }
 
 #[test]
-fn an_acknowledgement_proves_the_arrival_of_which_the_trace_died_with_its_follower() {
-    // f4 had it by 21 ms, when it acknowledged; f1 is the last, at 50 ms.
+fn an_acknowledgement_proves_arrival_when_the_trace_is_lost() {
+    // f4's acknowledgement proves arrival by 21 ms. f1 is last, at 50 ms.
     let mut run = run(1, 30);
     run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(3));
     let mut copies = run.replication.edit();
@@ -84,7 +84,7 @@ fn an_acknowledgement_proves_the_arrival_of_which_the_trace_died_with_its_follow
     run.faults = vec![kill("f4", 100_000), restart("f4", 200_000)];
     let figures = |lag: &Lag| (lag.n, lag.never_everywhere, lag.figures, lag.at_latest, lag.behind_at_ack);
     assert_eq!(figures(&Lag::of(&run)), figures(&lag));
-    // Brought to it again after its restart, it does not count as late.
+    // A second delivery after the restart does not count as a late arrival.
     let late = ArrivalRow {
         follower: NodeId::Follower(3),
         version: Version::new(1),
@@ -98,7 +98,7 @@ fn an_acknowledgement_proves_the_arrival_of_which_the_trace_died_with_its_follow
 }
 
 #[test]
-fn what_the_trace_forgot_is_bounded_from_both_sides() {
+fn missing_trace_records_give_bounds() {
     let mut run = run(1, 10);
     run.arrivals.edit().retain(|row| row.follower != NodeId::Follower(3));
     run.replication.edit().retain(|row| row.follower != NodeId::Follower(3));
@@ -116,9 +116,9 @@ fn writes_that_were_not_acknowledged_do_not_count() {
     assert_eq!((lag.n, lag.not_exact, lag.behind_at_ack, lag.behind_at_last_ack), (0, 0, None, None));
 }
 
-/// After a leader's crash the followers' own traces still say what never came.
+/// After a leader crash, the followers' traces still show which writes never arrived.
 #[test]
-fn what_never_reached_every_follower_is_later_than_all_that_did() {
+fn undelivered_writes_have_infinite_lag() {
     let delays = [50_000, 10_000, 40_000, 20_000, 30_000];
     let run = (0..10).fold(RunBuilder::new(1), |run, write| run.write_with_delays(write, 10_000, &delays));
     let mut run = run.build();
@@ -134,21 +134,21 @@ fn what_never_reached_every_follower_is_later_than_all_that_did() {
 }
 
 #[test]
-fn the_version_comes_from_the_trace_where_the_answer_had_none() {
+fn the_version_falls_back_to_the_trace() {
     let mut run = run(1, 10);
     run.writes[0].version = None;
     assert_eq!(Lag::of(&run).n, 1);
 }
 
 #[test]
-fn beyond_the_followers_there_is_no_prediction() {
+fn there_is_no_prediction_above_n() {
     let lag = Lag::of(&run(6, 10));
     assert_eq!((lag.predicted, lag.predicted_behind), (None, None));
     assert_eq!(lag.not_predicted, Some(NotPredicted::QuorumBeyondFollowers));
 }
 
 #[test]
-fn lags_that_hang_together_have_no_interval_as_if_they_did_not() {
+fn correlated_lags_do_not_get_a_naive_interval() {
     let run = |lag_ms: fn(u64) -> u64| {
         let delays = |write| [1_000, 1_000, 1_000, 1_000, 1_000 + lag_ms(write) * 1_000];
         let run = (0..100).fold(RunBuilder::new(1), |run, write| run.write_with_delays(write, 1_000, &delays(write)));
@@ -156,7 +156,7 @@ fn lags_that_hang_together_have_no_interval_as_if_they_did_not() {
     };
     let scattered = run(|write| write * 37 % 100);
     assert!(!scattered.dependence.is_dependent);
-    // The writes during a cut all wait for its end.
+    // All writes during a partition wait for it to heal.
     let cut = run(|write| if (30..60).contains(&write) { (60 - write) * 50 } else { write * 37 % 100 });
     assert!(cut.dependence.is_dependent, "{:?}", cut.dependence);
     let width = |lag: &Lag| {
@@ -167,9 +167,9 @@ fn lags_that_hang_together_have_no_interval_as_if_they_did_not() {
     assert!(width(&cut).is_none_or(|width_ms| width_ms > plain_ms), "{:?}", cut.figures);
 }
 
-/// Writes during a partition: none of the lags is as the injected delays alone foretell.
+/// During a partition, the configured delays no longer determine the lag.
 #[test]
-fn a_fault_leaves_no_prediction_but_for_a_follower_slow_all_along() {
+fn only_a_permanently_slow_follower_can_be_predicted() {
     use labctl_core::config::{Fault, FaultKind, Slow, Trigger};
     let mut slow = RunBuilder::new(2)
         .configure(|config| {
@@ -179,7 +179,7 @@ fn a_fault_leaves_no_prediction_but_for_a_follower_slow_all_along() {
         .build();
     slow.faults = vec![fault("f3", FaultEvent::Slow, -5)];
     let lag = Lag::of(&slow);
-    // f3 comes last, 1400 ms after the start on average; W = 2 of the other four: 400 ms.
+    // On average, f3 receives a write after 1400 ms, and the second of the other four after 400 ms.
     assert!((lag.predicted.unwrap().mean_ms.unwrap() - 1_000.0).abs() < 5.0, "{:?}", lag.predicted);
     assert_eq!(lag.predicted_behind, Some(0.6));
     let mut cut = run(2, 10);
@@ -189,8 +189,8 @@ fn a_fault_leaves_no_prediction_but_for_a_follower_slow_all_along() {
 }
 
 #[test]
-fn a_predicted_lag_counts_what_never_arrives_as_later_than_all_others() {
-    // f1's delay passes the timeout of 2 s in a quarter of the writes.
+fn the_prediction_treats_timeouts_as_infinite_lag() {
+    // f1's delay exceeds the 2 s timeout for a quarter of the writes.
     let run = |writes: u64| {
         let run = (0..writes).fold(RunBuilder::new(1), |run, write| run.write_with_delays(write, 9_000, &[8_000; 5]));
         run.configure(|config| {
@@ -202,6 +202,6 @@ fn a_predicted_lag_counts_what_never_arrives_as_later_than_all_others() {
     let predicted = Lag::of(&run(10).build()).predicted.unwrap();
     assert!(predicted.median_ms.is_some_and(|median_ms| median_ms < 1_700.0), "{predicted:?}");
     assert_eq!((predicted.mean_ms, predicted.p95_ms, predicted.p99_ms), (None, None, None));
-    // Of two writes it is likelier that both arrive.
+    // With only two writes, both will probably arrive.
     assert!(Lag::of(&run(2).build()).predicted.unwrap().mean_ms.is_some());
 }

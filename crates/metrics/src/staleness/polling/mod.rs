@@ -1,9 +1,9 @@
-//! What followers held, seen from outside: what probing readers found out, and what that cost.
+//! Black-box measurement of replication by polling the followers.
 
 use hashbrown::{HashMap, HashSet};
 use serde::Serialize;
 
-use crate::copies::{Copies, Sightings};
+use crate::copies::{Copies, PollingCoverage};
 use crate::early::EarlyFollower;
 use crate::run_figures::ArrivalFigures;
 use crate::statistics::bounds::{Bounds, CensoredSample, NEVER_US};
@@ -15,52 +15,54 @@ use labctl_core::model::{Micros, TimeSpan, WriteId};
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
 
-/// Quantiles of the lag that are told.
+/// The lag quantiles to report.
 const QUANTILES: [f64; 3] = [0.5, 0.95, 0.99];
 
-/// Parts of a curve.
-const CURVE_PARTS: i64 = 80;
+/// The number of segments in a curve.
+const CURVE_SEGMENTS: i64 = 80;
 
-/// What readers saw of the followers at one quorum. A write arrived at a follower after the last answer without it
-/// was asked for, and before the first answer with it came: figures lie between those that follow if each came as
-/// early as it may have, and as late.
+/// The polling results at one quorum.
+///
+/// A write arrived between the last request that missed it and the first response that returned it. Each metric is
+/// bounded by assuming the earliest and the latest possible arrivals.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Outside {
     /// W.
     pub quorum: u32,
-    /// After how many milliseconds a follower was to be asked again.
+    /// The configured polling interval, in milliseconds.
     #[cfg_attr(feature = "schema", schemars(range(min = 1.0)))]
     pub probe_ms: f64,
-    /// After how many milliseconds it was asked again for a key of which it had not shown every write, the median. More than
-    /// `probe_ms` where that would have been too many requests, or answers took longer. Absent if no key was asked for twice.
+    /// The median actual polling interval for keys with outstanding writes, in milliseconds. Rate limiting and slow
+    /// responses can raise it above `probe_ms`. Absent if no key was polled twice.
     pub asked_every_ms: Option<f64>,
-    /// Reads that were made to find out what followers have.
+    /// The number of polls.
     pub reads: u64,
-    /// Of these reads, those without an answer that could be understood.
+    /// Polls with a missing or malformed response.
     pub failed_reads: u64,
-    /// Their share of all requests of labctl's clients, 0 to 1.
+    /// Polls as a fraction of all client requests.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0, max = 1.0)))]
     pub share_of_requests: f64,
-    /// Copies of acknowledged writes: one for each follower.
+    /// The number of acknowledged writes times the number of followers.
     pub copies: u64,
-    /// Copies of which it is known between which times they arrived.
+    /// Copies whose arrival time has both a lower and an upper bound.
     pub resolved: u64,
-    /// Copies that no reader saw, while a newer write of the same key was seen there: they may have arrived before, later, or
-    /// never. None in an ordered log, where a newer write proves an older one.
+    /// Copies that were never observed, although a newer write to the key was. They may or may not have arrived. Always
+    /// 0 for an ordered log, where a newer write implies the older ones.
     pub hidden: u64,
-    /// The median length of the intervals in which resolved copies arrived, in milliseconds; absent if there are none.
+    /// The median width of the resolved arrival intervals, in milliseconds. Absent if there are none.
     pub median_width_ms: Option<f64>,
     /// Quantiles of the lag of the last follower.
     pub lag_estimates: Vec<LagEstimate>,
-    /// The share of acknowledged writes that every follower had, against the time since the acknowledgement.
+    /// The fraction of acknowledged writes present on every follower, as a function of the time since the
+    /// acknowledgement.
     pub lag_curve: Vec<LagPoint>,
-    /// Followers that showed writes sooner than their links let them arrive. What they showed is in no figure.
+    /// Followers that returned writes sooner than their link delay allows. Their reads are excluded from all metrics.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schemars(default))]
     pub early: Vec<EarlyFollower>,
-    /// What follows from what was seen. Absent where the system keeps no trace: then the figures of these names beside
-    /// `outside` are those seen from outside.
+    /// Lag, staleness and durability derived from polling. Absent for a system without a trace, because the run's own
+    /// fields of the same names then contain these results.
     #[serde(flatten)]
     pub figures: Option<ArrivalFigures>,
 }
@@ -72,30 +74,30 @@ pub struct LagPoint {
     /// Milliseconds since the acknowledgement.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0)))]
     pub ms: f64,
-    /// Between these shares it lies for certain.
+    /// Guaranteed bounds on the fraction of writes present on every follower.
     pub bounds: Bounds<f64>,
-    /// The same: readers do not tell where between these ends.
+    /// Equal to `bounds`, because polling gives no more precise estimate.
     pub estimate: Bounds<f64>,
-    /// The share by the system's own trace; absent if it keeps none.
+    /// The fraction according to the system's trace, if it has one.
     pub traced: Option<Bounds<f64>>,
 }
 
-/// A quantile of times that are known only to lie in intervals: the least time by which a share of them has passed.
+/// A quantile of interval-censored lags.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct LagEstimate {
     /// Which quantile, 0 to 1.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0, max = 1.0)))]
     pub p: f64,
-    /// The same as `bounds_ms`: readers do not tell where between these ends.
+    /// Equal to `bounds_ms`, because polling gives no more precise estimate.
     pub estimate_ms: Interval,
-    /// Between which ends the quantile of these writes lies for certain, in milliseconds. Without an upper end it may be
-    /// never.
+    /// Guaranteed bounds on the sample quantile, in milliseconds. If there is no upper bound, the quantile may be
+    /// infinite.
     pub bounds_ms: Interval,
 }
 
 impl Outside {
-    /// What readers saw of one run; `None` if followers were not probed.
+    /// Returns `None` if the followers were not polled.
     pub fn of(run: &RunData) -> Option<Self> {
         let probes = || run.reads.iter().filter(|row| row.purpose == ReadPurpose::Probe);
         let reads = probes().count() as u64;
@@ -103,7 +105,8 @@ impl Outside {
             return None;
         }
         let copies = Copies::by_reads(run);
-        let Sightings { copies: all, resolved, hidden, widths_us } = copies.sightings().unwrap_or_default();
+        let PollingCoverage { copies: all, resolved, hidden, widths_us } =
+            copies.polling_coverage().unwrap_or_default();
         let widths: Sample = widths_us.into_iter().collect();
         let lags = lags(&copies);
         Some(Self {
@@ -117,7 +120,7 @@ impl Outside {
             resolved,
             hidden,
             median_width_ms: widths.quantile_ms(0.5),
-            lag_estimates: QUANTILES.into_iter().filter_map(|p| LagEstimate::of(&lags, p)).collect(),
+            lag_estimates: QUANTILES.into_iter().filter_map(|p| LagEstimate::new(&lags, p)).collect(),
             lag_curve: lag_curve(run, &lags),
             early: EarlyFollower::all(run),
             figures: Some(ArrivalFigures::from_copies(&copies)),
@@ -125,9 +128,9 @@ impl Outside {
     }
 }
 
-/// The median time from one question for a key to the next by the same reader, while it waited for a write of the key.
+/// The median time between a session's consecutive polls of a key with outstanding writes.
 fn asked_every_ms(run: &RunData) -> Option<f64> {
-    /// When a reader asked for a key if it had not seen all of its writes, and which it had seen.
+    /// The time of the last poll, if writes were outstanding, and the writes observed so far.
     type Waiting = (Option<Micros>, HashSet<WriteId>);
     let mut started_us: HashMap<&str, Vec<Micros>> = HashMap::new();
     run.writes.iter().for_each(|row| started_us.entry(&row.key).or_default().push(row.start_us));
@@ -136,7 +139,7 @@ fn asked_every_ms(run: &RunData) -> Option<f64> {
     let mut gaps_us: Vec<TimeSpan> = Vec::new();
     for row in run.reads.iter().filter(|row| row.purpose == ReadPurpose::Probe) {
         let (asked_us, seen) = waiting.entry((row.session, &row.key)).or_default();
-        // Several messages of one answer were asked for once.
+        // Rows from the same poll share a start time and count once.
         gaps_us
             .extend(asked_us.filter(|asked_us| *asked_us < row.start_us).map(|asked_us| row.start_us.since(asked_us)));
         seen.extend(row.write);
@@ -147,7 +150,7 @@ fn asked_every_ms(run: &RunData) -> Option<f64> {
     gaps_us.into_iter().collect::<Sample>().quantile_ms(0.5)
 }
 
-/// The times from writes' acknowledgements until the last follower has them.
+/// Bounds on each write's lag.
 fn lags(copies: &Copies<'_>) -> CensoredSample {
     let lags = copies.writes.iter().filter_map(|write| {
         let acknowledged_us = write.acknowledged_us()?;
@@ -159,7 +162,7 @@ fn lags(copies: &Copies<'_>) -> CensoredSample {
 }
 
 impl LagEstimate {
-    fn of(lags: &CensoredSample, p: f64) -> Option<Self> {
+    fn new(lags: &CensoredSample, p: f64) -> Option<Self> {
         let time = |us: i64| (us != NEVER_US).then(|| Micros::new(us).as_ms());
         let Bounds { lower, upper } = lags.quantile(p)?;
         let bounds_ms = Interval { lower: time(lower), upper: time(upper) };
@@ -167,12 +170,12 @@ impl LagEstimate {
     }
 }
 
-/// The distribution of lags until nearly all writes are everywhere.
+/// The cumulative distribution of lag up to p99.
 fn lag_curve(run: &RunData, lags: &CensoredSample) -> Vec<LagPoint> {
-    let traced = run.manifest.capabilities().trace.then(|| self::lags(&Copies::of(run)));
+    let traced = run.manifest.capabilities().trace.then(|| self::lags(&Copies::new(run)));
     let Bounds { lower, upper } = lags.quantile(0.99).unwrap_or_default();
     let last_us = [upper, lower].into_iter().find(|us| *us != NEVER_US).unwrap_or(0);
-    let mut times_us: Vec<i64> = (0..=CURVE_PARTS).map(|part| last_us / CURVE_PARTS * part).collect();
+    let mut times_us: Vec<i64> = (0..=CURVE_SEGMENTS).map(|part| last_us / CURVE_SEGMENTS * part).collect();
     times_us.dedup();
     let point = |at_us: i64| {
         let bounds = lags.share_by(at_us)?;

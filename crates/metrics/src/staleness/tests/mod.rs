@@ -15,12 +15,12 @@ fn distribution(text: &str) -> Distribution {
     text.parse().unwrap()
 }
 
-/// Whether a chance is this one but for `errors` standard errors and `rounding`.
+/// Whether an estimate is within `errors` standard errors plus `rounding` of the expected value.
 fn is_near(chance: Chance, expected: f64, errors: f64, rounding: f64) -> bool {
     (chance.value - expected).abs() <= errors * chance.standard_error.unwrap() + rounding
 }
 
-/// A lab whose software takes no time.
+/// A run without overhead.
 fn ideal(quorum: usize) -> RunData {
     RunBuilder::new(u32::try_from(quorum).unwrap())
         .configure(|config| config.workload.writes = 1000.try_into().unwrap())
@@ -42,10 +42,10 @@ fn an_ideal_lab_is_as_stale_as_predicted() {
         let (measured, predicted) = (read.from_trace.clone().unwrap(), read.predicted.clone().unwrap());
         let expected = f64::from(5 - quorum) / 5.0;
         assert!((predicted.stale_at_ack.value - expected).abs() < 1e-12);
-        // Counting acknowledgements is no estimate: it has no interval.
+        // This value follows directly from W, so it has no confidence interval.
         assert!((measured.stale_at_ack.value - expected).abs() < 1e-9, "{measured:?}");
         assert_eq!((measured.stale_at_ack.standard_error, measured.stale_at_ack.interval.lower), (None, None));
-        // Three standard errors: the last of 5,000 copies are far apart.
+        // Allow three standard errors, which are large in the sparse tail of 5,000 copies.
         for (measured, predicted, near_ms) in
             [(measured.p99, predicted.p99, 50.0), (measured.p999, predicted.p999, 100.0)]
         {
@@ -67,7 +67,7 @@ fn an_ideal_lab_is_as_stale_as_predicted() {
 }
 
 #[test]
-fn any_delays_leave_behind_whom_nobody_waited_for() {
+fn staleness_at_the_acknowledgement_is_distribution_free() {
     for quorum in 1..=5 {
         let run =
             RunBuilder::new(quorum).configure(|config| config.network.delay = distribution("pareto(5,1.5)")).build();
@@ -75,39 +75,39 @@ fn any_delays_leave_behind_whom_nobody_waited_for() {
         assert_eq!(staleness.basis, Some(Basis::MonteCarlo { trials: 20_000 }));
         for at in staleness.at_ack {
             let expected = binomial(5 - quorum, at.replicas) / binomial(5_u32, at.replicas);
-            // Delays in the same microsecond count as one.
+            // The tolerance allows for delays that tie to the microsecond.
             assert!((at.predicted.unwrap().value - expected).abs() < 2e-3, "{at:?} {expected}");
         }
     }
 }
 
 #[test]
-fn past_the_last_copy_of_a_sample_nothing_bounds_the_time() {
+fn the_sample_maximum_has_no_upper_bound() {
     let steps = instant(&vec![[0, 0, 30_000].map(Micros::new).to_vec(); 900], 1, false, None);
     let [p50, p99] = [0.5, 0.99].map(|p| steps.visible_after(p).unwrap());
     assert_eq!((p50.ms, p50.interval_ms.upper), (Some(0.0), Some(0.0)));
     assert_eq!((p99.ms, p99.interval_ms.lower, p99.interval_ms.upper), (Some(30.0), Some(30.0), None));
 }
 
-/// With one pair of a hundred beyond each quantile: the greatest of a sample is no quantile.
+/// The sample maximum must not be reported as a high quantile.
 #[test]
-fn of_too_few_pairs_a_quantile_is_only_bounded_from_below() {
+fn small_samples_give_only_a_lower_bound() {
     let lead = |write: i64| (1..=5).map(|f| Micros::new((write * 5 + f) * 1_000)).collect();
     let leads: Vec<Vec<Micros>> = (0..800).map(lead).collect();
     let p999 = |writes: usize| instant(&leads[..writes], 1, false, None).visible_after(0.999).unwrap();
     let enough = p999(800);
     assert_eq!(enough.ms, Some(3996.0));
-    // Of 3,995 pairs fewer than four lie beyond.
+    // With 3,995 pairs, fewer than four exceed p99.9.
     let few = p999(799);
     assert_eq!((few.ms, few.interval_ms.upper), (None, None));
     assert!(few.interval_ms.lower.is_some_and(|lower| (3_900.0..3_991.0).contains(&lower)), "{few:?}");
-    // By chance five of 500 pairs are beyond the 99 % of which this is the sample's greatest.
+    // p99 needs at least 400 pairs, and p99.9 needs 4,000.
     assert!(is_enough(500, 0.99) && !is_enough(399, 0.99) && is_enough(400, 0.99) && is_enough(4_000, 0.999));
 }
 
-/// A newer write that came sooner makes up for one that has not arrived.
+/// A read is not stale if a newer write arrived in place of the missing one.
 #[test]
-fn replayed_a_read_returns_something_older_or_does_not() {
+fn returns_older_accounts_for_other_writes_and_crashes() {
     let planned = |write: u64, start_us: u64, delays_us: [u64; 5]| Planned {
         write,
         key: "k".to_owned(),
@@ -116,15 +116,15 @@ fn replayed_a_read_returns_something_older_or_does_not() {
         delays_us: delays_us.to_vec(),
         lost: std::collections::BTreeMap::new(),
     };
-    // Write 1 is everywhere when it is acknowledged, at 15 us; write 0 on f1 and f2, at 40 us.
+    // Write 1 is on all followers when acknowledged at 15 us. Write 0 is on f1 and f2 when acknowledged at 40 us.
     let run = RunBuilder::new(2).write(planned(0, 0, [20, 40, 900, 900, 900])).write(planned(1, 10, [1, 5, 5, 5, 5]));
     let run = run.build();
     let stale = |run: &RunData| Staleness::of(run).at_ack[0];
-    // Write 0 has not arrived at three, which hold a newer one; write 1 at none.
+    // Three followers lack write 0 but hold a newer write. None lacks write 1.
     let missed = stale(&run).misses_write.unwrap().exact().unwrap();
     assert!((missed - 0.3).abs() < 1e-9, "{missed}");
     assert_eq!(stale(&run).returns_older, Some(Bounds::exactly(0.0)));
-    // Killed, f2 has nothing and cannot be asked; back again, it can.
+    // f2 is excluded while it is down, and counts again after its restart.
     let mut run = run;
     let fault = |kind, at_us| labctl_core::data::FaultRow {
         begun_us: at_us,
@@ -142,7 +142,7 @@ fn replayed_a_read_returns_something_older_or_does_not() {
 }
 
 #[test]
-fn what_cannot_be_known_is_not_said() {
+fn missing_evidence_gives_bounds_or_no_result() {
     let none = Staleness::of(&RunBuilder::new(6).build());
     assert_eq!((none.n, none.basis), (0, None));
     assert!(none.curve.from_trace.is_empty() && none.curve.predicted.is_empty());
@@ -159,32 +159,33 @@ fn what_cannot_be_known_is_not_said() {
     let traced = lost.reads[0].from_trace.clone().unwrap();
     assert!((traced.stale_at_ack.value - 0.8).abs() < 1e-9);
     assert_eq!((traced.p99, lost.not_exact, &lost.reads[0].at_latest), (None, 0, &None));
-    // Nothing tells what f5 received: it may have come at once, or never.
+    // Without any record for f5, writes may have arrived immediately or never.
     run.replication.edit().retain(|row| row.follower != NodeId::Follower(4));
     let untraced = Staleness::of(&run);
     assert_eq!((untraced.n, untraced.not_exact), (100, 100));
     let missed = untraced.at_ack[0].misses_write.unwrap();
     assert!((missed.lower - 0.6).abs() < 1e-9 && (missed.upper - 0.8).abs() < 1e-9, "{missed:?}");
-    let ends = [&untraced.reads[0].from_trace, &untraced.reads[0].at_latest].map(|of| of.as_ref().unwrap().p99);
+    let ends = [&untraced.reads[0].from_trace, &untraced.reads[0].at_latest]
+        .map(|visibility| visibility.as_ref().unwrap().p99);
     assert_eq!((ends[0].and_then(|p99| p99.ms), ends[1]), (Some(30.0), None));
 }
 
 #[test]
-fn reads_that_take_time_are_drawn_after_each_write() {
+fn delayed_reads_are_sampled_after_each_write() {
     let leads = vec![[-5_000, 10_000, 20_000, 30_000, 40_000].map(Micros::new).to_vec(); 50];
     let path = ReadPath { request: Some(distribution("uniform(0,20)")), response: Some(distribution("uniform(0,20)")) };
     let drawn = Steps::drawn(&leads, &[1, 5], &path, &mut named_stream(1, "test"), None);
-    let of = |reader, replicas| &drawn.iter().find(|kind| (kind.0, kind.1) == (reader, replicas)).unwrap().2;
-    // At once f1 has it, f2 by half of the requests, f3 by none.
-    let random = of(Reader::Random, 1).seen(TimeSpan::ZERO).unwrap();
+    let steps = |reader, replicas| &drawn.iter().find(|kind| (kind.0, kind.1) == (reader, replicas)).unwrap().2;
+    // At t = 0, the write is always on f1, on f2 for half of the requests, and never on f3.
+    let random = steps(Reader::Random, 1).seen(TimeSpan::ZERO).unwrap();
     assert!(is_near(random, 0.3, 4.0, 0.0), "{random:?}");
-    // Requests that are answered first are earlier there.
-    assert!(of(Reader::First, 1).seen(TimeSpan::ZERO).unwrap().value < random.value - 0.02);
-    assert_eq!(of(Reader::First, 5), of(Reader::Random, 5));
-    assert_eq!(of(Reader::First, 1).seen(TimeSpan::new(40_000)).map(|chance| chance.value > 1.0 - 1e-9), Some(true));
+    // The first response tends to come from the request that arrived earliest.
+    assert!(steps(Reader::First, 1).seen(TimeSpan::ZERO).unwrap().value < random.value - 0.02);
+    assert_eq!(steps(Reader::First, 5), steps(Reader::Random, 5));
+    assert_eq!(steps(Reader::First, 1).seen(TimeSpan::new(40_000)).map(|chance| chance.value > 1.0 - 1e-9), Some(true));
 }
 
-/// Every choice of `replicas` of these.
+/// All combinations of `replicas` elements.
 fn choices(all: &[Micros], replicas: usize) -> Vec<Vec<Micros>> {
     match (replicas, all) {
         (0, _) => vec![Vec::new()],
@@ -201,7 +202,7 @@ fn choices(all: &[Micros], replicas: usize) -> Vec<Vec<Micros>> {
 
 proptest! {
     #[test]
-    fn the_measured_chance_is_that_over_all_choices_of_followers(
+    fn the_probability_matches_enumeration_of_read_quorums(
         leads in prop::collection::vec(prop::collection::vec(prop_oneof![(-9..9_i64).prop_map(Micros::new), Just(Micros::MAX)], 5), 1..6),
         replicas in 1_u32..=5,
         t_us in 0_u64..12,
@@ -222,7 +223,7 @@ proptest! {
     }
 
     #[test]
-    fn the_time_for_a_share_is_the_least_at_which_it_holds(
+    fn visibility_time_inverts_the_curve(
         leads in prop::collection::vec(prop::collection::vec((-9..50_i64).prop_map(Micros::new), 3), 1..20),
         p in 0.0..1.0_f64,
     ) {
@@ -236,9 +237,9 @@ proptest! {
     }
 }
 
-/// Writes with one follower: by turns a hundred are there at once and a hundred after 30 ms.
+/// With one follower, blocks of 100 writes alternate between no lag and 30 ms of lag.
 #[test]
-fn writes_that_depend_on_each_other_have_no_interval() {
+fn correlated_writes_have_no_interval() {
     let lead = |write: i64| vec![Micros::new(write / 100 % 2 * 30_000 + write % 7)];
     let leads: Vec<Vec<Micros>> = (0..2_000).map(lead).collect();
     let steps = instant(&leads, 1, false, Some(false));
@@ -248,7 +249,7 @@ fn writes_that_depend_on_each_other_have_no_interval() {
 }
 
 #[test]
-fn what_a_fault_changed_is_not_predicted() {
+fn runs_with_faults_have_no_prediction() {
     use crate::fixture::right_leader;
     use labctl_core::data::{FaultEvent, FaultRow};
     let mut run = RunBuilder::new(2).load(right_leader).build();

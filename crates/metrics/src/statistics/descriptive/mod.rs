@@ -1,6 +1,8 @@
-//! Descriptive statistics of times, with their uncertainty: of a sample, whose values are independent, and of a series, whose
-//! neighbours may depend on each other, as the latencies of a saturated cluster do. Then one run does not tell how far another
-//! would differ, and there are no intervals.
+//! Descriptive statistics with confidence intervals.
+//!
+//! A [`Sample`] assumes independent values. A [`Series`] tests for autocorrelation, which occurs in a saturated
+//! cluster, for example. A correlated series has no confidence intervals, because one run then understates the
+//! variation between runs.
 
 use serde::Serialize;
 use statrs::distribution::{Binomial, ContinuousCDF, DiscreteCDF, StudentsT};
@@ -10,44 +12,42 @@ use labctl_core::model::{Micros, TimeSpan};
 #[cfg(test)]
 mod tests;
 
-/// The share of intervals that cover what they estimate.
+/// The confidence level of all intervals.
 pub(crate) const CONFIDENCE: f64 = 0.95;
 
-/// Microseconds in a millisecond.
 const US_PER_MS: f64 = 1000.0;
 
-/// Times in ascending order, kept as the whole microseconds they were measured in.
+/// A sorted sample of times, stored as integer microseconds.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Sample {
     sorted_us: Vec<Micros>,
 }
 
-/// A 95 % interval; an end the sample is too small to give is absent.
+/// A 95% confidence interval. A bound is absent if the sample is too small to estimate it.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Interval {
-    /// The lower end.
+    /// The lower bound.
     pub lower: Option<f64>,
-    /// The upper end.
+    /// The upper bound.
     pub upper: Option<f64>,
 }
 
 impl Interval {
-    /// Without ends.
+    /// An interval without bounds.
     pub(crate) const OPEN: Self = Self { lower: None, upper: None };
 
-    /// Of what is known exactly.
     pub(crate) const fn exactly(value: f64) -> Self {
         Self { lower: Some(value), upper: Some(value) }
     }
 
-    /// As far to both sides of a value; without ends if it is not known how far.
+    /// A symmetric interval, which is unbounded if the half-width is unknown.
     fn around(value: f64, half: Option<f64>) -> Self {
         Self { lower: half.map(|half| value - half), upper: half.map(|half| value + half) }
     }
 }
 
-/// A quantile of a sample and where the population's may lie.
+/// A sample quantile with its confidence interval.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Quantile {
@@ -56,21 +56,21 @@ pub struct Quantile {
     pub p: f64,
     /// The estimate, in milliseconds.
     pub value_ms: f64,
-    /// The distribution-free 95 % interval, in milliseconds.
+    /// The distribution-free 95% confidence interval, in milliseconds.
     pub interval_ms: Interval,
 }
 
-/// A mean and where the population's may lie.
+/// A sample mean with its confidence interval.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Mean {
     /// The estimate, in milliseconds.
     pub value_ms: f64,
-    /// Its standard error in milliseconds, from two values on.
+    /// The standard error in milliseconds. Requires at least two values.
     pub standard_error_ms: Option<f64>,
-    /// Student's 95 % interval, in milliseconds; without ends below two values.
+    /// Student's 95% confidence interval, in milliseconds. Requires at least two values.
     pub interval_ms: Interval,
-    /// How many values it is of.
+    /// The sample size.
     pub n: u64,
 }
 
@@ -78,14 +78,13 @@ pub struct Mean {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Difference {
-    /// The second mean less the first, in milliseconds.
+    /// The second mean minus the first, in milliseconds.
     pub value_ms: f64,
-    /// Welch's 95 % interval, in milliseconds; without ends below two values in either sample.
+    /// Welch's 95% confidence interval, in milliseconds. Requires at least two values in each sample.
     pub interval_ms: Interval,
 }
 
 impl FromIterator<Micros> for Sample {
-    /// A sample of signed times, in any order.
     fn from_iter<I: IntoIterator<Item = Micros>>(times_us: I) -> Self {
         let mut sorted_us: Vec<Micros> = times_us.into_iter().collect();
         sorted_us.sort_unstable();
@@ -94,19 +93,16 @@ impl FromIterator<Micros> for Sample {
 }
 
 impl FromIterator<TimeSpan> for Sample {
-    /// A sample of lengths of time, in any order.
     fn from_iter<I: IntoIterator<Item = TimeSpan>>(times_us: I) -> Self {
         times_us.into_iter().map(Micros::from).collect()
     }
 }
 
 impl Sample {
-    /// How many values there are.
     pub fn len(&self) -> usize {
         self.sorted_us.len()
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.sorted_us.is_empty()
     }
@@ -122,12 +118,10 @@ impl Sample {
         self.sorted_us.iter().map(|us| us.as_ms())
     }
 
-    /// The least value in milliseconds.
     pub fn min_ms(&self) -> Option<f64> {
         self.sorted_us.first().map(|us| us.as_ms())
     }
 
-    /// The greatest value in milliseconds.
     pub fn max_ms(&self) -> Option<f64> {
         self.sorted_us.last().map(|us| us.as_ms())
     }
@@ -141,7 +135,7 @@ impl Sample {
     /// The `p` quantile in milliseconds, interpolated linearly between the order statistics
     /// around rank `(n - 1) p + 1`: type 7 of Hyndman and Fan, "Sample Quantiles in
     /// Statistical Packages", The American Statistician 50 (1996), 361-365, the default of
-    /// NumPy, pandas and R. `p` outside 0 to 1 is taken as the nearer end.
+    /// NumPy, pandas and R. `p` is clamped to 0..=1.
     pub fn quantile_ms(&self, p: f64) -> Option<f64> {
         let last = self.len().checked_sub(1)?;
         let position = last as f64 * p.clamp(0.0, 1.0);
@@ -152,7 +146,7 @@ impl Sample {
         Some((low + (position - below as f64) * (high - low)) / US_PER_MS)
     }
 
-    /// The `p` quantile with its 95 % interval, see [`quantile_ranks`].
+    /// The `p` quantile with its 95% confidence interval. See [`quantile_ranks`].
     pub fn quantile(&self, p: f64) -> Option<Quantile> {
         let value_ms = self.quantile_ms(p)?;
         let (lower, upper) = quantile_ranks(self.len(), p);
@@ -160,8 +154,8 @@ impl Sample {
         Some(Quantile { p, value_ms, interval_ms: Interval { lower: at(lower), upper: at(upper) } })
     }
 
-    /// The mean with its standard error, s / sqrt(n), and Student's 95 % interval. The
-    /// interval leans on the central limit theorem: it is approximate for skewed samples.
+    /// The mean with its standard error, s / sqrt(n), and Student's 95% confidence interval. The interval relies on the
+    /// central limit theorem, so it is approximate for skewed samples.
     pub fn mean(&self) -> Option<Mean> {
         let value_ms = self.mean_ms()?;
         let squares: f64 = self.iter_ms().map(|x| (x - value_ms).powi(2)).sum();
@@ -175,7 +169,7 @@ impl Sample {
 }
 
 impl Mean {
-    /// How far this mean lies above `earlier`, taking the samples as independent: Welch, "The
+    /// This mean minus `earlier`, assuming independent samples. See Welch, "The
     /// generalization of 'Student's' problem when several different population variances are
     /// involved", Biometrika 34 (1947), 28-35.
     pub fn above(&self, earlier: &Self) -> Difference {
@@ -193,27 +187,28 @@ impl Mean {
     }
 }
 
-/// Ranks (from 1) of the two order statistics of `n` values between which the population's
-/// `p` quantile lies with at least 95 % confidence, whatever the distribution.
+/// The one-based ranks of the order statistics that form a distribution-free 95% confidence interval for the `p`
+/// quantile of `n` values.
 ///
-/// The number of values at or below the quantile is binomial(n, p); each end leaves out at
-/// most 2.5 %. An end is `None` where even the extreme value leaves out more. See David and
-/// Nagaraja, "Order Statistics", 3rd edition (2003), section 7.1.
+/// The number of values at or below the quantile is binomial(n, p), and each bound excludes at most 2.5%. A bound is
+/// `None` if even the most extreme value would exclude more. See David and Nagaraja, "Order Statistics", 3rd edition
+/// (2003), section 7.1.
 pub fn quantile_ranks(n: usize, p: f64) -> (Option<usize>, Option<usize>) {
     let tail = (1.0 - CONFIDENCE) / 2.0;
     let Ok(count) = Binomial::new(p, n as u64) else {
         return (None, None);
     };
-    // `below(r)` is the chance that fewer than r values are at or below the quantile.
+    // `below(r)` is the probability that fewer than r values are at or below the quantile.
     let below = |rank: u64| if rank == 0 { 0.0 } else { count.cdf(rank - 1) };
     let last = n as u64 + 1;
-    let lower = (first_that(last, |rank| below(rank) > tail) as usize).saturating_sub(1);
-    let upper = first_that(last, |rank| below(rank) >= 1.0 - tail) as usize;
+    let lower = (first_matching(last, |rank| below(rank) > tail) as usize).saturating_sub(1);
+    let upper = first_matching(last, |rank| below(rank) >= 1.0 - tail) as usize;
     (Some(lower).filter(|rank| *rank >= 1), Some(upper).filter(|rank| *rank <= n))
 }
 
-/// The first of 0..=last for which `holds`, which stays true once it is; `last` if it never is before.
-pub(crate) fn first_that(last: u64, holds: impl Fn(u64) -> bool) -> u64 {
+/// Binary search for the first value in `0..=last` that satisfies a monotone predicate. Returns `last` if there is
+/// none.
+pub(crate) fn first_matching(last: u64, holds: impl Fn(u64) -> bool) -> u64 {
     let (mut low, mut high) = (0, last);
     while low < high {
         let middle = low + (high - low) / 2;
@@ -226,27 +221,26 @@ pub(crate) fn first_that(last: u64, holds: impl Fn(u64) -> bool) -> u64 {
     low
 }
 
-/// How many standard errors Student's 95 % interval reaches to each side.
+/// The critical value for Student's two-sided 95% interval.
 pub(crate) fn t_quantile(freedom: f64) -> Option<f64> {
     let student = StudentsT::new(0.0, 1.0, freedom).ok()?;
     Some(student.inverse_cdf(0.5 + CONFIDENCE / 2.0)).filter(|t| t.is_finite())
 }
 
-/// Fewest values whose autocorrelation is tested.
+/// The minimum sample size for the autocorrelation test.
 const MIN_VALUES: usize = 20;
 
-/// How many standard errors (1 / sqrt(n)) above 0 the lag-1 autocorrelation of independent
-/// values lies once in 1,000 samples.
+/// The one-sided critical value at p = 0.001 for lag-1 autocorrelation, in standard errors of 1 / sqrt(n).
 const SIGNIFICANT: f64 = 3.0902;
 
-/// Whether neighbouring values of a series depend on each other. If they do, they have no intervals.
+/// The result of testing a series for autocorrelation. A correlated series has no confidence intervals.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Dependence {
-    /// The lag-1 autocorrelation, -1 to 1; `None` of fewer than 20 values or of equal ones.
+    /// The lag-1 autocorrelation, from -1 to 1. `None` if there are fewer than 20 values or all are equal.
     pub lag1: Option<f64>,
-    /// Whether it is above 0 by more than independent values show once in 1,000 samples, or a write of the run also
-    /// waits for others.
+    /// Whether the autocorrelation is significantly positive (p < 0.001), or the writes are known to wait for each
+    /// other.
     pub is_dependent: bool,
 }
 
@@ -258,9 +252,9 @@ pub struct Series {
 }
 
 impl Series {
-    /// Signed times in microseconds, in the order in which they came about. [`Micros::MAX`] is a time
-    /// that never came: for the autocorrelation it is as late as the latest that did. `are_dependent` if the values depend
-    /// on each other whatever their autocorrelation.
+    /// Creates a series from values in chronological order. [`Micros::MAX`] means infinity, and is capped at the
+    /// largest finite value for the autocorrelation test. `are_dependent` marks the series as correlated regardless of
+    /// the test.
     pub fn new(values_us: &[Micros], are_dependent: bool) -> Self {
         let latest_us = values_us.iter().copied().filter(|us| *us != Micros::MAX).max().unwrap_or_default();
         let values_ms: Vec<f64> = values_us.iter().map(|us| (*us).min(latest_us).as_ms()).collect();
@@ -275,7 +269,6 @@ impl Series {
         &self.sample
     }
 
-    /// Whether neighbours depend on each other.
     pub fn dependence(&self) -> Dependence {
         self.dependence
     }
@@ -295,9 +288,9 @@ impl Series {
     }
 }
 
-/// The correlation of each value with the next; `None` of equal values.
+/// The correlation of each value with the next. `None` if all values are equal.
 fn lag1_autocorrelation(values: &[f64]) -> Option<f64> {
-    // Their mean may be off by a rounding, which alone would give them a correlation of nearly 1.
+    // For equal values, rounding error in the mean would produce a correlation near 1.
     if values.windows(2).all(|pair| pair[0] == pair[1]) {
         return None;
     }

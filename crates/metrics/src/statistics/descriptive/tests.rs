@@ -50,7 +50,7 @@ fn known_values() {
 }
 
 #[test]
-fn student_reaches_as_far_as_the_tables_say() {
+fn t_quantiles_match_published_tables() {
     for (freedom, expected) in [(1.0, 12.7062), (2.0, 4.3027), (9.0, 2.2622), (99.0, 1.9842), (19_999.0, 1.9601)] {
         let t = t_quantile(freedom).unwrap();
         assert!((t - expected).abs() < 1e-4, "{freedom} degrees of freedom: {t}");
@@ -58,17 +58,17 @@ fn student_reaches_as_far_as_the_tables_say() {
 }
 
 #[test]
-fn nothing_comes_of_nothing_and_little_of_one() {
+fn handles_empty_and_single_value_samples() {
     let none = Sample::default();
     assert_eq!((none.mean(), none.quantile(0.5), none.min_ms()), (None, None, None));
-    let one = sample(&[1_500]);
+    let single = sample(&[1_500]);
     let unbounded = Interval { lower: None, upper: None };
-    assert_eq!(one.mean(), Some(Mean { value_ms: 1.5, standard_error_ms: None, interval_ms: unbounded, n: 1 }));
-    assert_eq!(one.quantile(0.5), Some(Quantile { p: 0.5, value_ms: 1.5, interval_ms: unbounded }));
+    assert_eq!(single.mean(), Some(Mean { value_ms: 1.5, standard_error_ms: None, interval_ms: unbounded, n: 1 }));
+    assert_eq!(single.quantile(0.5), Some(Quantile { p: 0.5, value_ms: 1.5, interval_ms: unbounded }));
 }
 
 #[test]
-fn a_difference_of_means_is_welchs() {
+fn a_difference_of_means_uses_welchs_interval() {
     // By hand: variances 5/3 and 4, squared errors 5/12 and 4/3, df = (7/4)^2 / ((5/12)^2/3 + (4/3)^2/2).
     let low = sample(&[1_000, 2_000, 3_000, 4_000]).mean().unwrap();
     let high = sample(&[10_000, 12_000, 14_000]).mean().unwrap();
@@ -78,12 +78,12 @@ fn a_difference_of_means_is_welchs() {
     let half = 1.75_f64.sqrt() * t_quantile(freedom).unwrap();
     assert!((difference.interval_ms.lower.unwrap() - (9.5 - half)).abs() < 1e-9);
     assert!((difference.interval_ms.upper.unwrap() - (9.5 + half)).abs() < 1e-9);
-    // With freedom 3.24, t is between its table values at 4 and 3 degrees: 2.776 and 3.182.
+    // With 3.24 degrees of freedom, t is between the table values for 4 and 3: 2.776 and 3.182.
     assert!((2.776..3.182).contains(&(half / 1.75_f64.sqrt())));
 }
 
 #[test]
-fn means_without_spread_differ_for_certain_and_single_values_say_nothing() {
+fn handles_differences_with_zero_or_unknown_variance() {
     let (five, six) = (sample(&[5_000, 5_000]).mean().unwrap(), sample(&[6_000, 6_000]).mean().unwrap());
     assert_eq!(six.above(&five).interval_ms, Interval { lower: Some(1.0), upper: Some(1.0) });
     let single = sample(&[5_000]).mean().unwrap();
@@ -92,7 +92,7 @@ fn means_without_spread_differ_for_certain_and_single_values_say_nothing() {
 
 #[test]
 fn known_ranks() {
-    // The median of 100 values lies between the 40th and the 61st, a table value.
+    // Published tables give ranks 40 and 61 for the median of 100 values.
     assert_eq!(quantile_ranks(100, 0.5), (Some(40), Some(61)));
     assert_eq!(quantile_ranks(100, 0.99), (Some(97), None));
     assert_eq!(quantile_ranks(5, 0.5), (None, None));
@@ -104,7 +104,7 @@ fn known_ranks() {
 }
 
 #[test]
-fn intervals_cover_what_they_should() {
+fn quantile_intervals_have_nominal_coverage() {
     let mut rng = ChaCha8Rng::seed_from_u64(2);
     let (trials, n) = (2_000, 100);
     for p in [0.5, 0.95] {
@@ -121,7 +121,7 @@ fn intervals_cover_what_they_should() {
 }
 
 #[test]
-fn the_means_interval_covers_what_it_should() {
+fn mean_intervals_have_nominal_coverage() {
     let mut rng = ChaCha8Rng::seed_from_u64(3);
     let trials = 2_000;
     let covered = (0..trials)
@@ -159,7 +159,7 @@ proptest! {
     }
 
     #[test]
-    fn an_interval_holds_its_estimate(times in prop::collection::vec(0..1_000_000_i64, 1..400), p in 0.01..0.99) {
+    fn an_interval_contains_its_estimate(times in prop::collection::vec(0..1_000_000_i64, 1..400), p in 0.01..0.99) {
         let Quantile { value_ms, interval_ms, .. } = sample(&times).quantile(p).unwrap();
         prop_assert!(interval_ms.lower.is_none_or(|low| low <= value_ms));
         prop_assert!(interval_ms.upper.is_none_or(|high| value_ms <= high));
@@ -189,7 +189,7 @@ fn autoregressive(n: usize, correlation: f64, seed: u64) -> Vec<Micros> {
         deviation = correlation * deviation + noise;
         Micros::new(100_000 + (deviation * 1_000.0) as i64)
     };
-    // The first values still remember that the series began at its mean.
+    // Discard a burn-in period, because the series starts at its mean.
     for _ in 0..200 {
         next();
     }
@@ -197,7 +197,7 @@ fn autoregressive(n: usize, correlation: f64, seed: u64) -> Vec<Micros> {
 }
 
 #[test]
-fn the_autocorrelation_is_that_of_its_definition() {
+fn autocorrelation_matches_its_definition() {
     // Deviations -1.5, -0.5, 0.5 and 1.5: products 0.75, -0.25 and 0.75, squares 5.
     assert_eq!(lag1_autocorrelation(&[1.0, 2.0, 3.0, 4.0]), Some(0.25));
     assert_eq!(lag1_autocorrelation(&[3.0; 30]), None);
@@ -221,7 +221,7 @@ fn independent_values_are_rarely_called_dependent() {
 }
 
 #[test]
-fn values_that_depend_on_each_other_have_no_interval() {
+fn correlated_values_have_no_interval() {
     let independent = Series::new(&autoregressive(400, 0.0, 3), true);
     for series in [Series::new(&autoregressive(400, 0.9, 3), false), independent] {
         assert!(series.dependence().is_dependent);
@@ -235,7 +235,7 @@ fn values_that_depend_on_each_other_have_no_interval() {
 }
 
 #[test]
-fn equal_values_do_not_depend_on_each_other_though_their_mean_is_rounded() {
+fn rounding_does_not_make_equal_values_correlated() {
     for us in 1..2_000 {
         let dependence = Series::new(&[Micros::new(us); 41], false).dependence();
         assert_eq!((dependence.lag1, dependence.is_dependent), (None, false), "{us} us");
