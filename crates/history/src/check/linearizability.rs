@@ -1,0 +1,60 @@
+//! Decides whether the operations on one key are linearizable.
+//!
+//! In a linearization, a write and the reads of its value are adjacent. Value a must therefore come before value b if
+//! any operation on a precedes any operation on b, that is, if `min_end(a) < max_start(b)`. Provided that every read is
+//! valid, the key is linearizable exactly if no two values must each come before the other.
+//!
+//! See Gibbons and Korach, "Testing Shared Memories" (1997), and Golab, Li and Shah, "Analyzing Consistency Properties
+//! for Fun and Profit" (2011).
+
+use super::anomaly::{Anomaly, Tally};
+use super::zones::{Zone, Zones};
+use crate::history::Entry;
+use crate::operation::{Kind, Outcome};
+
+pub(super) fn check<'a>(entries: &[&'a Entry], zones: &Zones<'a>) -> Tally<'a> {
+    let reads = || entries.iter().filter(|entry| entry.is_ok(Kind::Read));
+    let example = reads().find_map(|read| zones.invalid_read(read)).or_else(|| {
+        let initial = reads().find(|read| read.is_absent);
+        let writes = entries.iter().filter(|entry| entry.kind == Kind::Write && entry.outcome != Outcome::Fail);
+        let [a, b] = find_conflict(initial.into_iter().chain(writes).filter_map(|entry| zones.get(entry)))?;
+        [old_value(a, b), old_value(b, a)].into_iter().flatten().min_by_key(Anomaly::rank)
+    });
+    Tally { violations: usize::from(example.is_some()), eligible_reads: reads().count(), example }
+}
+
+/// Finds two values that must each come before the other.
+///
+/// The value of a forward zone is current throughout the zone, so forward zones must not overlap. The value of a backward
+/// zone needs only one instant within the zone, so it conflicts only with a forward zone that encloses it.
+fn find_conflict<'z, 'a>(zones: impl Iterator<Item = &'z Zone<'a>>) -> Option<[&'z Zone<'a>; 2]> {
+    let (mut forward, backward): (Vec<&Zone<'_>>, Vec<_>) = zones.partition(|zone| zone.min_end() < zone.max_start());
+    forward.sort_by_key(|zone| zone.min_end());
+    let neighbours = forward.windows(2).map(|pair| [pair[0], pair[1]]);
+    let enclosing = backward.into_iter().filter_map(|zone| {
+        let earlier = forward.partition_point(|other| other.min_end() < zone.max_start());
+        Some([*forward[..earlier].last()?, zone])
+    });
+    neighbours.chain(enclosing).find(|[a, b]| b.min_end() < a.max_start())
+}
+
+/// Expresses a conflict as a late read of the value of `old`, using as few of the zones' operations as possible.
+///
+/// This succeeds for at least one order of the arguments: if each write started after an operation on the other value
+/// ended, some read would precede its own write, and such reads were already reported as invalid.
+fn old_value<'a>(old: &Zone<'a>, new: &Zone<'a>) -> Option<Anomaly<'a>> {
+    let writes = [old.write, Some(new.write?)];
+    let orders = match old.write {
+        Some(_) => ordered_pairs(old, new).map(Some).collect(),
+        None => vec![None],
+    };
+    ordered_pairs(new, old)
+        .filter(|[_, read]| read.kind == Kind::Read)
+        .flat_map(|[newer, read]| orders.iter().map(move |&order| Anomaly::OldValue { read, newer, order, writes }))
+        .min_by_key(Anomaly::rank)
+}
+
+/// The pairs in which an operation of `first` precedes an operation of `second`.
+fn ordered_pairs<'a>(first: &Zone<'a>, second: &Zone<'a>) -> impl Iterator<Item = [&'a Entry; 2]> {
+    first.entries().flat_map(|a| second.entries().map(move |b| [a, b])).filter(|[a, b]| a.precedes(b))
+}

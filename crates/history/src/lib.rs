@@ -1,0 +1,43 @@
+//! Checks a history of reads and writes against consistency guarantees.
+//!
+//! Each key is a register that starts absent, and every write to a key has a unique value. A read therefore identifies
+//! the write that it observed, so no search is needed: [`check()`] takes O(n log n) time at any concurrency, and a
+//! [`Counterexample`] has at most six operations.
+//!
+//! Build a [`History`] with a [`HistoryBuilder`], from table rows with [`Columns`], or from EDN with [`jepsen::parse`].
+//! The algorithms are in `check/`. This crate depends on no other part of labctl.
+//!
+//! ```
+//! use labctl_history::{Guarantee, HistoryBuilder, Kind, Operation, Outcome, check};
+//!
+//! let write = Operation {
+//!     line: 1, session: "1", op: Kind::Write, key: "x", value: Some("a"), start: 0, end: Some(10), outcome: Outcome::Ok,
+//! };
+//! let mut history = HistoryBuilder::default();
+//! history.push(write)?;
+//! history.push(Operation { line: 2, op: Kind::Read, value: None, start: 20, end: Some(30), ..write })?;
+//!
+//! let analysis = check(&history.finish()?);
+//! assert_eq!(analysis.result(Guarantee::ReadYourWrites).violations, 1);
+//! # Ok::<(), labctl_history::InputError>(())
+//! ```
+
+mod check;
+mod columns;
+mod counterexample;
+mod error;
+mod guarantee;
+mod history;
+mod interner;
+pub mod jepsen;
+mod operation;
+mod timeline;
+
+pub use check::{Analysis, GuaranteeResult, KeyResult, check};
+pub use columns::Columns;
+pub use counterexample::Counterexample;
+pub use error::InputError;
+pub use guarantee::Guarantee;
+pub use history::{History, HistoryBuilder};
+pub use operation::{Kind, Operation, Outcome, TimeUnit};
+pub use timeline::{Bar, Timeline};

@@ -1,0 +1,94 @@
+//! Hand-written histories with known results.
+
+use labctl_history::{Analysis, Columns, Guarantee, HistoryBuilder, InputError, Timeline, check};
+
+/// Checks CSV rows that are separated by spaces. The first row is line 2.
+fn analyse(rows: &str) -> Result<Analysis, InputError> {
+    let columns = Columns::from_header(1, &Columns::NAMES.map(str::to_owned))?;
+    let mut builder = HistoryBuilder::default();
+    for (line, row) in (2..).zip(rows.split(' ')) {
+        builder.push(columns.parse(line, |index| row.split(',').nth(index).unwrap())?)?;
+    }
+    Ok(check(&builder.finish()?))
+}
+
+/// The violations of linearizability, no-stale-reads, read-your-writes and monotonic reads.
+fn violations(rows: &str) -> [usize; 4] {
+    analyse(rows).unwrap().guarantees.map(|result| result.violations)
+}
+
+#[test]
+fn unknown_write_may_take_effect_late_or_never() {
+    assert_eq!(
+        violations("1,write,k,a,0,10,unknown 2,write,k,b,20,30,ok 3,read,k,b,40,50,ok 3,read,k,a,60,70,ok"),
+        [0; 4]
+    );
+    assert_eq!(violations("1,write,k,a,0,,unknown 1,read,k,,20,30,ok"), [0; 4]);
+}
+
+#[test]
+fn concurrent_writes_may_take_effect_in_either_order() {
+    assert_eq!(violations("1,write,k,v0,0,50,ok 2,write,k,v1,10,40,ok 2,read,k,v0,60,70,ok"), [0; 4]);
+}
+
+#[test]
+fn new_then_old_across_sessions_violates_only_linearizability() {
+    assert_eq!(violations("1,write,k,a,0,100,ok 2,read,k,a,10,20,ok 3,read,k,,30,40,ok"), [1, 0, 0, 0]);
+}
+
+#[test]
+fn alternating_between_concurrent_values_counts_once() {
+    let rows = "1,write,k,a,0,99,ok 2,write,k,b,0,99,ok 3,read,k,a,1,2,ok 3,read,k,b,3,4,ok 3,read,k,a,5,6,ok";
+    assert_eq!(violations(rows), [1, 0, 0, 1]);
+    assert_eq!(violations(&format!("{rows} 3,read,k,b,7,8,ok")), [1, 0, 0, 1]);
+}
+
+#[test]
+fn equal_timestamps_are_ordered_only_within_a_session() {
+    assert_eq!(violations("1,write,k,a,0,10,ok 2,read,k,,10,10,ok"), [0; 4]);
+    assert_eq!(violations("1,write,k,a,0,10,ok 1,read,k,,10,10,ok"), [0, 0, 1, 0]);
+    assert_eq!(violations("1,write,k,a,10,10,ok 1,read,k,,10,10,ok"), [0; 4]);
+}
+
+#[test]
+fn keys_are_independent() {
+    let analysis = analyse("1,write,y,a,0,1,ok 1,write,x,a,2,3,ok 2,read,z,a,4,5,ok").unwrap();
+    let keys: Vec<_> = analysis.keys.iter().map(|key| (key.key.as_str(), key.linearizable)).collect();
+    assert_eq!(keys, [("x", true), ("y", true), ("z", false)]);
+    assert_eq!(analysis.result(Guarantee::ReadYourWrites).verdict(), "not tested");
+}
+
+#[test]
+fn counterexample_is_explained_and_drawn_with_escaped_text() {
+    let analysis = analyse("1,write,k,<a>,0,1,ok 1,write,k,b,2,3,ok 2,read,k,b,2,3,ok 2,read,k,<a>,4,5,ok").unwrap();
+    let example = analysis.result(Guarantee::NoStaleReads).counterexample.as_ref().unwrap();
+    assert_eq!(example.steps()[2], "Session 2 read \"<a>\" from key k (4 to 5 µs, line 5).");
+    assert_eq!(
+        example.explanation,
+        "Operation 1 finished before operation 2 started, so \"<a>\" is older than \"b\". Operation 3 started after \
+         operation 2 finished, so it must return \"b\" or a newer value, but it returned \"<a>\"."
+    );
+    let timeline = Timeline::new(example);
+    let bars: Vec<_> = timeline.bars.iter().map(|bar| (bar.span, bar.is_violation)).collect();
+    assert_eq!(bars, [((0.0, 0.2), false), ((0.4, 0.6), false), ((0.8, 1.0), true)]);
+    let svg = timeline.to_svg("title");
+    assert!(svg.contains("&lt;a&gt;") && !svg.contains("<a>"), "{svg}");
+}
+
+#[test]
+fn bad_input_names_the_line_and_the_cause() {
+    for (row, cause) in [
+        ("2,write,k,a,20,30,ok", "written twice to key k (also on line 2)"),
+        ("2,read,k,a,30,20,ok", "ends at 20, before its start at 30"),
+        ("1,read,other,,5,20,ok", "on line 2 runs until 10"),
+        ("2,write,k,,20,30,ok", "deletes are not supported"),
+        ("2,cas,k,b,20,30,ok", "compare-and-set"),
+        ("2,read,k,a,20,,ok", "end time is missing"),
+        ("2,read,k,a,1.7E+15,30,ok", "`start_us` must be an integer"),
+        ("2,write,k,b,20,30,failed", "`outcome` must be"),
+        (",read,k,a,20,30,ok", "`session` is empty"),
+    ] {
+        let error = analyse(&format!("1,write,k,a,0,10,ok {row}")).unwrap_err();
+        assert!(error.line == 3 && error.message.contains(cause), "{row}: {error}");
+    }
+}
