@@ -43,25 +43,25 @@ pub use comparison::conditions::{Concern, ConditionDifference, DifferingConditio
 pub use comparison::data_sets::{Comparison, PairAgreement, PairDisagreement, RunComparison, Shift, compare};
 pub use comparison::paired::{Pairable, Paired, paired};
 pub use comparison::systems::{
-    ComparedSystem, Known, LossAtLeaderDeath, MIN_WRITES, OwnCost, OwnCostBasis, SideBySide, SystemLatency, SystemRun,
-    Throughput,
+    ComparedSystem, Known, LossAtLeaderDeath, MIN_WRITES, OverheadBasis, SideBySide, SystemLatency, SystemOverhead,
+    SystemRun, Throughput,
 };
 pub use consistency::{
     Cause, Cell, CellState, Consistency, Counts, FollowerConsistency, Mechanism, Moment, Overtaking, RacingCopy,
     RunConsistency, Verdict, can_be_replaced,
 };
-pub use copies::{Account, is_gone};
-pub use diagnosis::{Diagnosis, LeaderDefect, LeaderEvidence, Sign, diagnose};
+pub use copies::{ReplicationHistory, is_gone};
+pub use diagnosis::{Diagnosis, LeaderDefect, LeaderEvidence, Symptom, diagnose};
 pub use early::EarlyFollower;
 pub use evidence::{Need, NothingWritten, Withheld};
-pub use faults::{FaultFigures, LostCopies, Met, Returned, Spell, Spread, faults_left_out};
+pub use faults::{AffectedWrites, FaultFigures, FaultPeriod, LostCopies, RecoveredFollower, Spread, faults_left_out};
 pub use figures::{CostPerAck, ExperimentFigures};
 pub use latency::distribution::{Latency, ok_latencies};
 pub use latency::open_loop::{LATE_MS, OpenLoop};
 pub use latency::overhead::{
     CLIENT_BOUND, DriverCost, Load, MACHINE_SATURATED, Overhead, WarmUp, WriteOverhead, write_overheads,
 };
-pub use latency::timeline::{Exemplar, FollowerLeg, WriteLife, write_lives};
+pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline, write_lives};
 pub use limits::{
     AskedNetwork, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, LimitFacts, LimitVerdict,
     PredictedQuorum, QuorumChoice, RoundTime, decisive, in_three_digits, judge,
@@ -78,11 +78,19 @@ pub use prediction::theory::{
 };
 pub use run_figures::{ArrivalFigures, RunFigures, Summary};
 pub use staleness::lag::{Lag, LagFigures, PredictedLagFigures};
-pub use staleness::polling::{LagEstimate, LagPoint, Outside};
+pub use staleness::polling::{LagEstimate, LagPoint, PollingResults};
 pub use staleness::{
     Basis, Curve, CurvePoint, ModelLatency, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness, Visibility,
     VisibleAfter, is_enough, predicted_visible_ms,
 };
 pub use statistics::bounds::Bounds;
 pub use statistics::descriptive::{Dependence, Difference, Interval, Mean, Quantile, Sample, Series, quantile_ranks};
-pub use statistics::proportion::{Chance, chance};
+pub use statistics::proportion::{Probability, chance};
+
+// Former names, kept for compatibility.
+#[doc(hidden)]
+pub use self::{
+    AffectedWrites as Met, FaultPeriod as Spell, OverheadBasis as OwnCostBasis, PollingResults as Outside,
+    Probability as Chance, RecoveredFollower as Returned, ReplicationHistory as Account, Symptom as Sign,
+    SystemOverhead as OwnCost, WriteTimeline as WriteLife,
+};

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::comparison::paired::Pairable;
 use crate::consistency::{Consistency, Mechanism, RunConsistency};
-use crate::copies::{Account, Copies};
+use crate::copies::{Copies, ReplicationHistory};
 use crate::evidence::{Need, Withheld};
 use crate::faults::{FaultFigures, faults_left_out};
 use crate::latency::distribution::Latency;
@@ -62,15 +62,15 @@ pub struct RunFigures {
 impl RunFigures {
     /// Analyzes a run. `trials` is the number of simulation trials, or `None` to skip the model.
     pub fn of(run: &RunData, trials: Option<u32>) -> Self {
-        Self::by(&Account::of(run), trials)
+        Self::by(&ReplicationHistory::of(run), trials)
     }
 
     /// Like [`Self::of`], but reuses an existing reconstruction of the run.
-    pub fn by(account: &Account<'_>, trials: Option<u32>) -> Self {
-        let run = account.run;
+    pub fn by(history: &ReplicationHistory<'_>, trials: Option<u32>) -> Self {
+        let run = history.run;
         let is_traced = Need::Trace.is_met(run);
         let (replaced, (latency, overhead, consistency, survival, pairable)) = at_once(
-            || is_traced.then(|| account.copies().tally().overwritten_writes),
+            || is_traced.then(|| history.copies().tally().overwritten_writes),
             || (Latency::of(run), Overhead::of(run), RunConsistency::of(run), Survival::of(run), Pairable::of(run)),
         );
         let config = &run.manifest.config;
@@ -99,9 +99,9 @@ impl RunFigures {
 
     /// Like [`Self::of`], but also computes lag, staleness and durability, which are the slowest analyses.
     pub fn with_arrivals(run: &RunData, trials: Option<u32>) -> Self {
-        let account = Account::of(run);
-        let figures = Self::by(&account, trials);
-        Self { arrivals: Need::Arrivals.is_met(run).then(|| ArrivalFigures::by_account(&account)), ..figures }
+        let history = ReplicationHistory::of(run);
+        let figures = Self::by(&history, trials);
+        Self { arrivals: Need::Arrivals.is_met(run).then(|| ArrivalFigures::by_account(&history)), ..figures }
     }
 
     /// W.
@@ -131,8 +131,8 @@ impl ArrivalFigures {
     }
 
     /// Like [`Self::of`], but reuses an existing reconstruction of the run.
-    pub fn by_account(account: &Account<'_>) -> Self {
-        Self::from_copies(account.copies())
+    pub fn by_account(history: &ReplicationHistory<'_>) -> Self {
+        Self::from_copies(history.copies())
     }
 
     pub(super) fn from_copies(copies: &Copies<'_>) -> Self {

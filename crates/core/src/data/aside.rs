@@ -34,7 +34,7 @@ struct Metadata {
 
 /// Files and directories to archive.
 #[derive(Debug, Clone, Copy)]
-pub struct Earlier<'a> {
+pub struct ArchiveRequest<'a> {
     pub folder: &'a Path,
     /// Paths relative to `folder`.
     pub names: &'a [PathBuf],
@@ -43,7 +43,7 @@ pub struct Earlier<'a> {
     pub what: &'a str,
 }
 
-impl Earlier<'_> {
+impl ArchiveRequest<'_> {
     /// Moves the files into a new archive and returns its path. If a move fails, the earlier moves are rolled back.
     pub fn set_aside(self) -> Result<PathBuf, DataError> {
         const ACTION: &str = "archive";
@@ -88,7 +88,7 @@ pub(super) fn next_archive_path(folder: &Path) -> PathBuf {
 }
 
 #[derive(Debug, Serialize)]
-pub struct SetAside {
+pub struct Archive {
     #[serde(serialize_with = "as_text")]
     pub path: PathBuf,
     pub bytes: u64,
@@ -103,7 +103,7 @@ fn as_text<S: serde::Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S:
     serializer.collect_str(&path.display())
 }
 
-impl SetAside {
+impl Archive {
     /// Lists the archives in a data or report directory, including those of experiments and rounds, sorted by path.
     pub fn list(root: &Path) -> Result<Vec<Self>, DataError> {
         let mut found = Self::list_within(root, SEARCH_DEPTH)?;

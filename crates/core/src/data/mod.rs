@@ -24,7 +24,7 @@ use std::thread;
 #[cfg(any(test, feature = "test-support"))]
 pub use without_trace::without_trace;
 
-pub use aside::{Earlier, SetAside};
+pub use aside::{Archive, ArchiveRequest};
 pub use cross_check::{Contradiction, RunFile};
 pub use folder::DataFolder;
 pub use lock::{Lock, command_line};
@@ -41,6 +41,10 @@ pub use crate::config::FaultEvent;
 pub use crate::model::{
     ArrivalRow, BackendFacts, ReadOutcome, ReplicationOutcome, ReplicationRow, StoreDump, WriteOutcome,
 };
+
+// Former names, kept for compatibility.
+#[doc(hidden)]
+pub use self::{Archive as SetAside, ArchiveRequest as Earlier};
 use crate::model::{NodeId, Packed, RowIndex, WriteId};
 
 /// Every node's store at one point in time. Unreachable nodes are absent.

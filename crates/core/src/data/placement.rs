@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
 
-use super::aside::{Earlier, archive_reason, foreign_in_run, next_archive_path};
+use super::aside::{ArchiveRequest, archive_reason, foreign_in_run, next_archive_path};
 use super::{DataError, DataFolder, Manifest, read};
 use crate::config::{BackendChoice, Experiment, ExperimentName};
 use crate::model::Quorum;
@@ -181,7 +181,7 @@ impl Placement {
         let names: Vec<PathBuf> =
             paths.iter().filter_map(|path| Some(path.strip_prefix(&self.folder).ok()?.to_owned())).collect();
         let what = format!("{}: {differences}", list(&names));
-        let to = Earlier { folder: &self.folder, names: &names, is_own: true, what: &what }.set_aside()?;
+        let to = ArchiveRequest { folder: &self.folder, names: &names, is_own: true, what: &what }.set_aside()?;
         self.incompatible.clear();
         Ok(Some((list(&paths), to)))
     }

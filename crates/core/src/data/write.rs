@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use tempfile::TempDir;
 
-use super::aside::{Earlier, archive_reason};
+use super::aside::{ArchiveRequest, archive_reason};
 use super::staging::{self, sync_folder};
 use super::{ArrivalRow, DataError, FaultRow, ReadRow, ReplicationRow, RunData, Snapshot, WriteRow, at_once};
 use crate::model::Columns;
@@ -74,7 +74,7 @@ impl StagedRun {
         let archive_reason = archive_reason(path)?;
         let name = [PathBuf::from(path.file_name().unwrap_or_default())];
         let what = format!("{} {}", name[0].display(), archive_reason.as_deref().unwrap_or_default());
-        let earlier = Earlier { folder: parent(path), names: &name, is_own: true, what: &what };
+        let earlier = ArchiveRequest { folder: parent(path), names: &name, is_own: true, what: &what };
         let kept = if archive_reason.is_some() { Some(earlier.set_aside()?) } else { None };
         replace(self.folder.path(), path).map_err(|source| {
             kept.iter().for_each(|kept| earlier.put_back(kept));

@@ -45,12 +45,12 @@ mod tests;
 mod write;
 
 /// A run and its replication history, which is reconstructed on first use and shared between metrics.
-pub struct Account<'a> {
+pub struct ReplicationHistory<'a> {
     pub(super) run: &'a RunData,
     copies: OnceCell<Copies<'a>>,
 }
 
-impl<'a> Account<'a> {
+impl<'a> ReplicationHistory<'a> {
     pub const fn of(run: &'a RunData) -> Self {
         Self { run, copies: OnceCell::new() }
     }

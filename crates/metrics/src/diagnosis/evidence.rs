@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 
 use crate::consistency::RunConsistency;
-use crate::copies::{Account, Arrival, Copies, WriteCopies};
+use crate::copies::{Arrival, Copies, ReplicationHistory, WriteCopies};
 use crate::evidence::Need;
 use crate::faults::undisturbed;
 use crate::latency::distribution::{Latency, latency_series};
@@ -48,12 +48,12 @@ pub struct LeaderEvidence {
 
 impl LeaderEvidence {
     pub fn of(run: &RunData, latency: &Latency, consistency: &RunConsistency) -> Self {
-        Self::by(&Account::of(run), latency, consistency)
+        Self::by(&ReplicationHistory::of(run), latency, consistency)
     }
 
     /// Like [`Self::of`], but reuses an existing reconstruction of the run.
-    pub fn by(account: &Account<'_>, latency: &Latency, consistency: &RunConsistency) -> Self {
-        let run = account.run;
+    pub fn by(history: &ReplicationHistory<'_>, latency: &Latency, consistency: &RunConsistency) -> Self {
+        let run = history.run;
         let predicted = if run.faults.is_empty() {
             latency.predicted
         } else {
@@ -65,9 +65,9 @@ impl LeaderEvidence {
             quorum: latency.quorum,
             mean: mean(&latency_series(run, undisturbed(run))),
             is_machine_saturated: busy.is_some_and(|busy| busy >= MACHINE_SATURATED),
-            is_shown_later: has_arrivals && is_shown_later(latency.quorum, account.copies()),
-            follows_last: has_arrivals && follows_last(run, account.copies()),
-            undelivered: if has_arrivals { undelivered(run, account.copies()) } else { None },
+            is_shown_later: has_arrivals && is_shown_later(latency.quorum, history.copies()),
+            follows_last: has_arrivals && follows_last(run, history.copies()),
+            undelivered: if has_arrivals { undelivered(run, history.copies()) } else { None },
             missing: missing(run, consistency),
             predicted,
         }

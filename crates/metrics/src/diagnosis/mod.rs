@@ -28,9 +28,9 @@ pub enum LeaderDefect {
 }
 
 /// A measurement that indicates a [`LeaderDefect`].
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Sign"))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub struct Sign {
+pub struct Symptom {
     /// W.
     pub quorum: u32,
     /// The measured value.
@@ -48,7 +48,7 @@ pub struct Diagnosis {
     pub sentence: String,
     /// One measurement per quorum: the mean latency in milliseconds or, for [`LeaderDefect::CancelsAtQuorum`], a
     /// fraction from 0 to 1.
-    pub readings: Vec<Sign>,
+    pub readings: Vec<Symptom>,
 }
 
 /// The allowed difference between the undelivered fraction and the fraction that cancellation would cause.
@@ -118,8 +118,9 @@ impl<'a> ExperimentEvidence<'a> {
     }
 }
 
-fn readings(runs: &[Compared]) -> Vec<Sign> {
-    let reading = |run: &Compared| Sign { quorum: run.quorum, measured: run.mean_ms, expected: run.predicted.mean_ms };
+fn readings(runs: &[Compared]) -> Vec<Symptom> {
+    let reading =
+        |run: &Compared| Symptom { quorum: run.quorum, measured: run.mean_ms, expected: run.predicted.mean_ms };
     runs.iter().map(reading).collect()
 }
 
@@ -192,7 +193,7 @@ fn shortfall(run: &Compared) -> f64 {
 struct Undelivered {
     unit: &'static str,
     share: Bounds<f64>,
-    sign: Sign,
+    sign: Symptom,
 }
 
 /// Detects followers that miss a fraction (N - W) / N of the writes.
@@ -234,5 +235,5 @@ fn undelivered(experiment: &ExperimentEvidence<'_>, run: &LeaderEvidence) -> Opt
     let by_messages = run.undelivered.map(|share| ("replication messages", share, beyond));
     let by_keys = || Some(("keys", Bounds::exactly(run.missing?), beyond.powf(writes_per_key)));
     let (unit, share, expected) = by_messages.or_else(by_keys)?;
-    Some(Undelivered { unit, share, sign: Sign { quorum: run.quorum, measured: share.upper, expected } })
+    Some(Undelivered { unit, share, sign: Symptom { quorum: run.quorum, measured: share.upper, expected } })
 }

@@ -22,21 +22,21 @@ pub struct FaultFigures {
     /// W.
     pub quorum: u32,
     /// The faults, in order of start time.
-    pub spells: Vec<Spell>,
+    pub spells: Vec<FaultPeriod>,
     /// The number of writes in flight during at least one fault.
     pub met: u64,
     /// The number of affected writes that were not acknowledged.
     pub missed: u64,
     /// The final state of each follower that recovered from a fault.
-    pub returned: Vec<Returned>,
+    pub returned: Vec<RecoveredFollower>,
     /// The writes lost with the leader. `None` if the leader did not fail or the system has no trace.
     pub leader_loss: Option<LeaderLoss>,
 }
 
 /// One fault, from its beginning to its end.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Spell"))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct Spell {
+pub struct FaultPeriod {
     /// The affected node.
     pub node: NodeId,
     /// Its kind: `kill`, `stop`, `pause`, `partition`, `slow` or another.
@@ -48,16 +48,16 @@ pub struct Spell {
     /// When the node recovered. Absent for a permanent fault.
     pub ended_ms: Option<f64>,
     /// The writes in flight during the fault.
-    pub writes: Met,
+    pub writes: AffectedWrites,
     /// Replication messages to the node that were lost during the fault, including those never sent. Absent if the
     /// leader's trace is missing.
     pub lost_copies: Option<LostCopies>,
 }
 
 /// The outcomes of the writes in flight during a fault.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Met"))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub struct Met {
+pub struct AffectedWrites {
     /// Writes that reached their quorum.
     pub ok: u64,
     /// Writes that did not reach their quorum.
@@ -93,9 +93,9 @@ pub struct LostCopies {
 }
 
 /// A follower that recovered from a fault.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Returned"))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Returned {
+pub struct RecoveredFollower {
     pub follower: NodeId,
     /// The follower's final values compared with the leader's. Absent if either node was unreachable or replication had
     /// not finished.
@@ -122,9 +122,9 @@ impl FaultFigures {
             quorum: run.manifest.quorum.get(),
             met: met.len() as u64,
             missed: met.iter().filter(|row| row.outcome != WriteOutcome::Ok).count() as u64,
-            returned: returned.map(|follower| Returned::new(run, follower, consistency)).collect(),
+            returned: returned.map(|follower| RecoveredFollower::new(run, follower, consistency)).collect(),
             leader_loss: death.map(|death| LeaderLoss::new(run, death.row.begun_us)),
-            spells: spells.iter().map(|span| Spell::new(run, span)).collect(),
+            spells: spells.iter().map(|span| FaultPeriod::new(run, span)).collect(),
         })
     }
 }
@@ -165,7 +165,7 @@ fn fault_spans(run: &RunData) -> Vec<Span<'_>> {
     begun.map(|(index, row, kind)| Span { row, ended_us: end(index, row.node, kind) }).collect()
 }
 
-impl Returned {
+impl RecoveredFollower {
     fn new(run: &RunData, follower: &FollowerConsistency, consistency: &RunConsistency) -> Self {
         let is_known = run.manifest.settled && consistency.settled.has_leader();
         let pairs = follower.counts.filter(|_| is_known);
@@ -187,7 +187,7 @@ impl Returned {
     }
 }
 
-impl Spell {
+impl FaultPeriod {
     fn new(run: &RunData, span: &Span<'_>) -> Self {
         Self {
             node: span.row.node,
@@ -195,13 +195,13 @@ impl Spell {
             detail: span.row.detail.clone(),
             begun_ms: span.row.begun_us.as_ms(),
             ended_ms: span.ended_us.map(Micros::as_ms),
-            writes: Met::new(run, span),
+            writes: AffectedWrites::new(run, span),
             lost_copies: (!run.replication.is_empty()).then(|| LostCopies::new(run, span)),
         }
     }
 }
 
-impl Met {
+impl AffectedWrites {
     fn new(run: &RunData, span: &Span<'_>) -> Self {
         let met: Vec<&WriteRow> = run.writes.iter().filter(|row| span.affects(row)).collect();
         let with = |outcome| met.iter().filter(move |row| row.outcome == outcome);

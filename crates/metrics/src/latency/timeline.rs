@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::copies::{Account, Arrival, Copies};
+use crate::copies::{Arrival, Copies, ReplicationHistory};
 use labctl_core::data::{ArrivalRow, ReplicationOutcome, ReplicationRow, RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, NodeId, Version, WriteId};
 
@@ -18,9 +18,9 @@ pub enum Exemplar {
 }
 
 /// The timeline of one write. Times are milliseconds since the client's request.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "WriteLife"))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct WriteLife {
+pub struct WriteTimeline {
     /// W.
     pub quorum: u32,
     /// The reason that this write was chosen.
@@ -65,8 +65,8 @@ pub struct FollowerLeg {
 
 /// The timelines of a run's median and slowest acknowledged writes. A tie for slowest goes to the earliest write. Empty
 /// if no write was acknowledged.
-pub fn write_lives(account: &Account<'_>) -> Vec<WriteLife> {
-    let (run, copies) = (account.run, account.copies());
+pub fn write_lives(history: &ReplicationHistory<'_>) -> Vec<WriteTimeline> {
+    let (run, copies) = (history.run, history.copies());
     let mut ok: Vec<&WriteRow> = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok).collect();
     ok.sort_by_key(|row| (row.latency_us, row.write));
     let median = ok.get(ok.len().saturating_sub(1) / 2);
@@ -76,7 +76,7 @@ pub fn write_lives(account: &Account<'_>) -> Vec<WriteLife> {
     exemplars.into_iter().filter_map(|(exemplar, row)| Some(timeline(run, copies, exemplar, row?))).collect()
 }
 
-fn timeline(run: &RunData, copies: &Copies<'_>, exemplar: Exemplar, row: &WriteRow) -> WriteLife {
+fn timeline(run: &RunData, copies: &Copies<'_>, exemplar: Exemplar, row: &WriteRow) -> WriteTimeline {
     let replications: Vec<ReplicationRow> = run.replication.iter().filter(|leg| leg.write == row.write).collect();
     let replicated = copies.writes.iter().find(|write| write.row.write == row.write);
     let version = replicated.and_then(|write| write.version);
@@ -114,7 +114,7 @@ fn timeline(run: &RunData, copies: &Copies<'_>, exemplar: Exemplar, row: &WriteR
         }
     };
     let quorum_us = quorum.checked_sub(1).and_then(|index| acks_us.get(index as usize)).map(|(at_us, _)| *at_us);
-    WriteLife {
+    WriteTimeline {
         quorum,
         exemplar,
         write: row.write,
@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     fn selects_the_median_and_the_slowest_write() {
-        let timelines = write_lives(&Account::of(&run(3)));
+        let timelines = write_lives(&ReplicationHistory::of(&run(3)));
         let selected: Vec<_> =
             timelines.iter().map(|timeline| (timeline.exemplar, timeline.write.get(), timeline.latency_ms)).collect();
         assert_eq!(selected, [(Exemplar::Median, 0, 35.0), (Exemplar::Worst, 2, 45.0)]);
@@ -152,7 +152,7 @@ mod tests {
 
     #[test]
     fn acknowledgements_are_ranked_and_the_first_w_make_the_quorum() {
-        let timeline = &write_lives(&Account::of(&run(3)))[1];
+        let timeline = &write_lives(&ReplicationHistory::of(&run(3)))[1];
         assert_eq!(timeline.quorum_ms, Some(30.0));
         let legs: Vec<_> = timeline.followers.iter().map(|leg| (leg.follower, leg.ack_rank, leg.in_quorum)).collect();
         let expected = [
@@ -173,7 +173,7 @@ mod tests {
 
     #[test]
     fn quorum_zero_waits_for_no_follower() {
-        let timeline = &write_lives(&Account::of(&run(0)))[0];
+        let timeline = &write_lives(&ReplicationHistory::of(&run(0)))[0];
         assert_eq!((timeline.quorum_ms, timeline.followers.iter().any(|leg| leg.in_quorum)), (None, false));
     }
 
@@ -184,7 +184,7 @@ mod tests {
         for row in run.replication.edit().iter_mut().filter(|row| row.follower == NodeId::Follower(3)) {
             (row.acked_us, row.outcome) = (None, ReplicationOutcome::Timeout);
         }
-        let leg = &write_lives(&Account::of(&run))[0].followers[3];
+        let leg = &write_lives(&ReplicationHistory::of(&run))[0].followers[3];
         assert_eq!((leg.arrived_ms, leg.acked_ms, leg.ack_rank), (None, None, None));
         assert_eq!((leg.sent_ms, leg.outcome), (Some(20.0), Some(ReplicationOutcome::Timeout)));
     }
@@ -194,7 +194,7 @@ mod tests {
         let mut run = run(2);
         run.arrivals.clear();
         run.replication.clear();
-        let timeline = &write_lives(&Account::of(&run))[0];
+        let timeline = &write_lives(&ReplicationHistory::of(&run))[0];
         assert_eq!((timeline.latency_ms, timeline.quorum_ms, timeline.followers.len()), (35.0, None, 5));
         assert!(timeline.followers.iter().all(|leg| leg.outcome.is_none() && leg.delay_ms.is_none()));
     }
@@ -203,14 +203,17 @@ mod tests {
     fn handles_ties_single_writes_and_empty_runs() {
         let same = (0..4).fold(RunBuilder::new(1), |run, i| run.write_with_delays(i, 9_000, &[1_000; 5])).build();
         assert_eq!(
-            write_lives(&Account::of(&same)).iter().map(|timeline| timeline.write.get()).collect::<Vec<_>>(),
+            write_lives(&ReplicationHistory::of(&same)).iter().map(|timeline| timeline.write.get()).collect::<Vec<_>>(),
             [1, 0]
         );
         let single = RunBuilder::new(1).write_with_delays(7, 9_000, &[1_000; 5]).build();
         assert_eq!(
-            write_lives(&Account::of(&single)).iter().map(|timeline| timeline.write.get()).collect::<Vec<_>>(),
+            write_lives(&ReplicationHistory::of(&single))
+                .iter()
+                .map(|timeline| timeline.write.get())
+                .collect::<Vec<_>>(),
             [7, 7]
         );
-        assert_eq!(write_lives(&Account::of(&RunBuilder::new(1).build())), []);
+        assert_eq!(write_lives(&ReplicationHistory::of(&RunBuilder::new(1).build())), []);
     }
 }

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::statistics::bounds::Bounds;
 use crate::statistics::descriptive::{Dependence, Interval};
-use crate::statistics::proportion::Chance;
+use crate::statistics::proportion::Probability;
 
 /// Staleness at one write quorum.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -84,7 +84,7 @@ pub enum Reader {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Visibility {
     /// The probability that a read starting at the acknowledgement misses the write.
-    pub stale_at_ack: Chance,
+    pub stale_at_ack: Probability,
     /// The time until 50% of reads return the write. Absent if that never happens.
     pub p50: Option<VisibleAfter>,
     /// The time until 90% of reads return the write. Absent if that never happens.
@@ -119,7 +119,7 @@ pub struct StaleAtAck {
     /// other writes to the key, and excludes unreachable followers. Absent unless reads are instantaneous.
     pub returns_older: Option<Bounds<f64>>,
     /// The prediction from the delay distributions.
-    pub predicted: Option<Chance>,
+    pub predicted: Option<Probability>,
 }
 
 /// The probability that a read returns a write at a given time after its acknowledgement.
@@ -130,11 +130,11 @@ pub struct SeenAt {
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0)))]
     pub at_ms: f64,
     /// The estimate from the trace, assuming the earliest possible arrivals.
-    pub from_trace: Option<Chance>,
+    pub from_trace: Option<Probability>,
     /// The estimate assuming the latest possible arrivals. Absent if all arrivals are exact.
-    pub at_latest: Option<Chance>,
+    pub at_latest: Option<Probability>,
     /// The prediction from the delay distributions.
-    pub predicted: Option<Chance>,
+    pub predicted: Option<Probability>,
 }
 
 /// Read or write latency in the model.

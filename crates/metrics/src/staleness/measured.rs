@@ -7,7 +7,7 @@ use super::visibility::{Visible, binomial};
 use super::wars::{DrawnRead, ReadPath};
 use crate::copies::{Arrival, WriteCopies, merged};
 use crate::statistics::descriptive::{Dependence, Interval, Series, t_quantile};
-use crate::statistics::proportion::Chance;
+use crate::statistics::proportion::Probability;
 use labctl_core::model::{Micros, Packed, TimeSpan, pack_fields};
 
 /// The total number of reads to simulate when reads are not instantaneous.
@@ -175,19 +175,19 @@ fn dependence(writes: usize, gains: impl DoubleEndedIterator<Item = Gain> + Clon
 }
 
 impl Visible for Steps {
-    fn seen(&self, t_us: TimeSpan) -> Option<Chance> {
+    fn seen(&self, t_us: TimeSpan) -> Option<Probability> {
         let passed = self.at_us.partition_point(|at_us| *at_us <= t_us);
         let (sum, squares) = passed.checked_sub(1).and_then(|last| self.sums.get(last)).copied().unwrap_or((0.0, 0.0));
-        let probability = Chance::of_mean(self.writes, sum, squares)?;
+        let probability = Probability::of_mean(self.writes, sum, squares)?;
         Some(if self.is_identity && t_us == TimeSpan::ZERO || self.is_dependent() {
-            Chance { standard_error: None, interval: Interval::OPEN, ..probability }
+            Probability { standard_error: None, interval: Interval::OPEN, ..probability }
         } else {
             probability
         })
     }
 
     /// Uses Student's margins, because the score interval's upper margin is too small near a probability of 1.
-    fn margins(&self, probability: &Chance) -> Option<[f64; 2]> {
+    fn margins(&self, probability: &Probability) -> Option<[f64; 2]> {
         let half = probability.standard_error? * t_quantile(self.writes as f64 - 1.0)?;
         Some([half.min(probability.value), half.min(1.0 - probability.value)])
     }

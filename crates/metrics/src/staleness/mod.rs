@@ -20,7 +20,7 @@ use crate::evidence::are_writes_dependent;
 use crate::prediction::theory::with_actual_delays;
 use crate::statistics::bounds::Bounds;
 use crate::statistics::descriptive::Sample;
-use crate::statistics::proportion::Chance;
+use crate::statistics::proportion::Probability;
 use labctl_core::config::Experiment;
 use labctl_core::data::RunData;
 use labctl_core::model::{LinkOrder, Micros, Packed, Quorum, TimeSpan, named_stream};
@@ -241,7 +241,7 @@ impl StaleAtAck {
     fn new(replicas: u32, chances: Estimates<'_>, held: Option<&Packed<AtAck>>) -> Self {
         let [earliest, latest, predicted] = chances.map(|curve| Some(curve?.seen(TimeSpan::ZERO)?.complement()));
         let misses_write =
-            |probability: Chance| Bounds { lower: probability.value, upper: latest.unwrap_or(probability).value };
+            |probability: Probability| Bounds { lower: probability.value, upper: latest.unwrap_or(probability).value };
         Self {
             replicas,
             misses_write: earliest.map(misses_write),

@@ -4,7 +4,7 @@ use statrs::distribution::{Beta, ContinuousCDF};
 
 use super::figures::{Visibility, VisibleAfter};
 use crate::statistics::descriptive::{Dependence, Interval, first_matching, quantile_ranks};
-use crate::statistics::proportion::Chance;
+use crate::statistics::proportion::Probability;
 use labctl_core::model::TimeSpan;
 
 /// The tolerance for floating-point error in probabilities.
@@ -22,10 +22,10 @@ pub fn is_enough(pairs: u64, p: f64) -> bool {
 /// The probability of visibility as a non-decreasing function of the time since the acknowledgement.
 pub(super) trait Visible {
     /// The probability that a read starting `t_us` after the acknowledgement returns the write. `None` without data.
-    fn seen(&self, t_us: TimeSpan) -> Option<Chance>;
+    fn seen(&self, t_us: TimeSpan) -> Option<Probability>;
 
     /// The lower and upper margin of error, or `None` if the estimate has no interval.
-    fn margins(&self, chance: &Chance) -> Option<[f64; 2]> {
+    fn margins(&self, chance: &Probability) -> Option<[f64; 2]> {
         let Interval { lower, upper } = chance.interval;
         Some([chance.value - lower?, upper? - chance.value])
     }
@@ -147,12 +147,12 @@ impl ClosedForm {
 }
 
 impl Visible for ClosedForm {
-    fn seen(&self, t_us: TimeSpan) -> Option<Chance> {
+    fn seen(&self, t_us: TimeSpan) -> Option<Probability> {
         let share = ((t_us.as_ms() - self.from_ms) / self.width_ms).clamp(0.0, 1.0);
         let arrived = |(weight, arrival): &(f64, Option<Beta>)| {
             weight * arrival.as_ref().map_or(1.0, |arrival| arrival.cdf(share))
         };
-        Some(Chance::exact(self.followers.iter().map(arrived).sum::<f64>().clamp(0.0, 1.0)))
+        Some(Probability::exact(self.followers.iter().map(arrived).sum::<f64>().clamp(0.0, 1.0)))
     }
 
     fn last_us(&self) -> TimeSpan {

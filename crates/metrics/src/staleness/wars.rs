@@ -9,7 +9,7 @@ use rand::seq::SliceRandom;
 use super::figures::Reader;
 use super::visibility::Visible;
 use crate::statistics::descriptive::Sample;
-use crate::statistics::proportion::Chance;
+use crate::statistics::proportion::Probability;
 use labctl_core::config::Experiment;
 use labctl_core::model::{Distribution, LinkDelays, Micros, Quorum, TimeSpan};
 
@@ -183,9 +183,9 @@ impl ReadTrials {
 }
 
 impl Visible for ReadTrials {
-    fn seen(&self, t_us: TimeSpan) -> Option<Chance> {
+    fn seen(&self, t_us: TimeSpan) -> Option<Probability> {
         let seen = self.waits_us.partition_point(|wait_us| *wait_us <= t_us);
-        Chance::of_trials(seen as u64, self.waits_us.len() as u64)
+        Probability::of_trials(seen as u64, self.waits_us.len() as u64)
     }
 
     fn pairs(&self) -> Option<u64> {

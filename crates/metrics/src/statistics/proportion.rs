@@ -8,9 +8,9 @@ use crate::statistics::descriptive::{Interval, t_quantile};
 const Z: f64 = 1.959_963_984_540_054;
 
 /// A probability and its uncertainty.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Chance"))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub struct Chance {
+pub struct Probability {
     /// The estimate.
     #[cfg_attr(feature = "schema", schemars(range(min = 0.0, max = 1.0)))]
     pub value: f64,
@@ -22,7 +22,7 @@ pub struct Chance {
     pub interval: Interval,
 }
 
-impl Chance {
+impl Probability {
     /// A probability without sampling error.
     pub fn exact(value: f64) -> Self {
         Self { value, standard_error: Some(0.0), interval: Interval::exactly(value) }
@@ -128,7 +128,7 @@ mod tests {
     #[test]
     fn there_is_no_estimate_without_trials() {
         assert_eq!(chance(0, 0), None);
-        assert_eq!((Chance::of_trials(0, 0), Chance::of_mean(0, 0.0, 0.0)), (None, None));
+        assert_eq!((Probability::of_trials(0, 0), Probability::of_mean(0, 0.0, 0.0)), (None, None));
     }
 
     #[test]
@@ -136,26 +136,26 @@ mod tests {
         // The values 0, 0.5 and 1 have a standard deviation of 0.5, which is equivalent to three trials. With t = 4.303
         // for 2 degrees of freedom, the effective size is 3 (1.960 / 4.303)^2 = 0.6225, so half = 1.96 / 7.171
         // sqrt(0.4016 + 2.479).
-        let mean = Chance::of_mean(3, 1.5, 1.25).unwrap();
+        let mean = Probability::of_mean(3, 1.5, 1.25).unwrap();
         assert_eq!(mean.value, 0.5);
         assert!((mean.standard_error.unwrap() - 0.5 / 3_f64.sqrt()).abs() < 1e-12);
         assert!((mean.interval.lower.unwrap() - 0.0362).abs() < 1e-3, "{mean:?}");
         assert!((mean.interval.upper.unwrap() - 0.9638).abs() < 1e-3, "{mean:?}");
         // An event that never occurred still has the upper bound for 100 trials.
-        let never = Chance::of_mean(100, 0.0, 0.0).unwrap().interval;
+        let never = Probability::of_mean(100, 0.0, 0.0).unwrap().interval;
         assert!(never.lower == Some(0.0) && (0.03..0.04).contains(&never.upper.unwrap()), "{never:?}");
         // Identical values give an exact result.
-        let alike = Chance::of_mean(4, 1.0, 0.25).unwrap().interval;
+        let alike = Probability::of_mean(4, 1.0, 0.25).unwrap().interval;
         assert_eq!(alike, Interval { lower: Some(0.25), upper: Some(0.25) });
-        assert_eq!(Chance::of_mean(3, 1.0 / 3.0 * 9.0 - 1e-14, 3.0).unwrap().value, 1.0);
-        let single = Chance::of_mean(1, 0.4, 0.16).unwrap();
+        assert_eq!(Probability::of_mean(3, 1.0 / 3.0 * 9.0 - 1e-14, 3.0).unwrap().value, 1.0);
+        let single = Probability::of_mean(1, 0.4, 0.16).unwrap();
         assert_eq!((single.standard_error, single.interval), (None, Interval { lower: None, upper: None }));
     }
 
     #[test]
     fn the_complement_mirrors_the_interval() {
-        let seen = Chance::of_trials(81, 263).unwrap();
-        let missed = Chance::of_trials(263 - 81, 263).unwrap();
+        let seen = Probability::of_trials(81, 263).unwrap();
+        let missed = Probability::of_trials(263 - 81, 263).unwrap();
         let complement = seen.complement();
         assert!((complement.value - missed.value).abs() < 1e-12);
         assert!((complement.interval.lower.unwrap() - missed.interval.lower.unwrap()).abs() < 1e-12);

@@ -75,7 +75,14 @@ impl Coverage {
         }
     }
 
-    fn chance(&mut self, order: usize, kind: &'static str, quorum: u32, chance: Option<Chance>, truth: Option<f64>) {
+    fn chance(
+        &mut self,
+        order: usize,
+        kind: &'static str,
+        quorum: u32,
+        chance: Option<Probability>,
+        truth: Option<f64>,
+    ) {
         if let Some((chance, truth)) = chance.zip(truth) {
             self.count(order, kind, quorum, chance.interval, truth);
         }

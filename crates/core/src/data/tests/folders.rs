@@ -20,7 +20,7 @@ fn a_run_with_user_files_is_archived() {
         assert_eq!(run().save(&path).unwrap(), Some(data.join(kept).join("W3")));
         assert!(!path.join(note).exists());
         assert_eq!(fs::read_to_string(data.join(kept).join("W3").join(note)).unwrap(), "mine");
-        let listed = SetAside::list(&data).unwrap().pop().unwrap();
+        let listed = Archive::list(&data).unwrap().pop().unwrap();
         assert_eq!((listed.path, listed.foreign_files), (data.join(kept), vec![format!("W3/{note}")]));
     }
     // Without a manifest, there is no proof that labctl created the run.
@@ -109,7 +109,7 @@ fn runs_with_different_conditions_are_archived() {
     // The archive is an ordinary data directory, and removing it leaves nothing behind.
     let runs = DataFolder::at(&to).runs().unwrap().len() + DataFolder::at(&to).rounds().unwrap().len();
     assert_eq!(runs, 4);
-    let listed = SetAside::list(folder.path()).unwrap();
+    let listed = Archive::list(folder.path()).unwrap();
     assert_eq!((listed.len(), listed[0].path == to, listed[0].foreign_files.len()), (1, true, 0));
     assert!(
         listed[0].bytes > 10_000 && listed[0].what.contains("W2, ") && listed[0].what.contains("seed 7 instead of 42")
@@ -125,19 +125,19 @@ fn lists_only_archives_created_by_labctl() {
     fs::create_dir_all(at("aside.1")).unwrap();
     fs::write(at("aside.1/mine"), "").unwrap();
     std::os::unix::fs::symlink(at("aside.1"), at("aside.2")).unwrap();
-    assert!(SetAside::list(folder.path()).unwrap().is_empty());
+    assert!(Archive::list(folder.path()).unwrap().is_empty());
     // The archive format of labctl 0.1.
     run().save(&at("versioned/W3")).unwrap();
     fs::rename(at("versioned/W3"), at("versioned/W3.aside-1")).unwrap();
     fs::create_dir(at("versioned/W4.aside-1")).unwrap();
-    let listed = SetAside::list(folder.path()).unwrap();
+    let listed = Archive::list(folder.path()).unwrap();
     assert_eq!((listed.len(), listed[0].what.as_str()), (1, "W = 3 of quorum"));
     // Files added to an archive later belong to the user.
     let names = [PathBuf::from("mine")];
     fs::write(at("mine"), "").unwrap();
-    let to = Earlier { folder: folder.path(), names: &names, is_own: true, what: "x" }.set_aside().unwrap();
+    let to = ArchiveRequest { folder: folder.path(), names: &names, is_own: true, what: "x" }.set_aside().unwrap();
     fs::write(to.join("later"), "").unwrap();
-    assert_eq!(SetAside::list(folder.path()).unwrap()[0].foreign_files, ["later"]);
+    assert_eq!(Archive::list(folder.path()).unwrap()[0].foreign_files, ["later"]);
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn failed_archiving_is_rolled_back() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("a"), "").unwrap();
     let names = ["a", "gone"].map(PathBuf::from);
-    Earlier { folder: folder.path(), names: &names, is_own: true, what: "x" }.set_aside().unwrap_err();
+    ArchiveRequest { folder: folder.path(), names: &names, is_own: true, what: "x" }.set_aside().unwrap_err();
     assert_eq!(names_in(folder.path()), ["a"]);
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-pub use self::run::{Known, LossAtLeaderDeath, OwnCost, OwnCostBasis, SystemLatency, SystemRun};
+pub use self::run::{Known, LossAtLeaderDeath, OverheadBasis, SystemLatency, SystemOverhead, SystemRun};
 pub use self::throughput::{MIN_WRITES, Throughput};
 use self::throughput::{throughputs, version};
 use crate::comparison::conditions::{Concern, DifferingCondition, differing};

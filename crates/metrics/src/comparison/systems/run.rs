@@ -73,7 +73,7 @@ pub struct SystemRun {
     /// The latency predicted from the network delays, assuming no overhead.
     pub predicted: Option<PredictedFigures>,
     /// The system's overhead on top of the network delays.
-    pub own_cost: Known<OwnCost>,
+    pub own_cost: Known<SystemOverhead>,
     /// Writes per second without injected delays.
     pub throughput_per_s: Known<f64>,
     /// The probability that a read from a random follower misses a write at the moment it is acknowledged.
@@ -139,7 +139,7 @@ impl SystemRun {
             latency: latency(&figures.latency),
             no_interval: figures.latency.dependence.is_dependent.then(|| NO_INTERVAL.to_owned()),
             predicted: figures.latency.predicted,
-            own_cost: Known::from_result(OwnCost::from_run(figures)),
+            own_cost: Known::from_result(SystemOverhead::from_run(figures)),
             throughput_per_s: Known::or(fastest(figures, throughput), without_delays),
             stale_at_ack: from_arrivals(&[Need::Arrivals], |arrivals| arrivals.staleness.at_ack.first()?.misses_write),
             behind_at_last_ack: Known::or(
@@ -191,20 +191,20 @@ fn lost_with_leader(run: &RunFigures, all: &[&RunFigures]) -> Option<LossAtLeade
 }
 
 /// The latency that a system adds to the network delay through processing and queueing.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "OwnCost"))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
-pub struct OwnCost {
+pub struct SystemOverhead {
     /// The estimation method.
-    pub basis: OwnCostBasis,
+    pub basis: OverheadBasis,
     /// The overhead in milliseconds. This is a range if it cannot be separated from random variation in the delays.
     pub ms: Bounds<f64>,
 }
 
 /// The method used to estimate a system's overhead.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "OwnCostBasis"))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum OwnCostBasis {
+pub enum OverheadBasis {
     /// The median latency minus the W-th smallest constant delay.
     ConstantDelay,
     /// The median, over all writes, of latency minus the write's W-th smallest delay.
@@ -216,7 +216,7 @@ pub enum OwnCostBasis {
 /// Half of the last displayed digit.
 const ROUNDING_MS: f64 = 0.005;
 
-impl OwnCost {
+impl SystemOverhead {
     /// Estimates the overhead, which cannot be negative. Returns a reason if it is unknown or if latency is below the
     /// network delay.
     fn from_run(figures: &RunFigures) -> Result<Self, String> {
@@ -236,12 +236,12 @@ impl OwnCost {
         };
         if let (PredictionMethod::Exact, Some(median)) = (predicted.method, latency.median) {
             let ms = Bounds::exactly(median.value_ms - predicted.median_ms);
-            return Ok(Self { basis: OwnCostBasis::ConstantDelay, ms });
+            return Ok(Self { basis: OverheadBasis::ConstantDelay, ms });
         }
         let ends = predicted.run_spread.and_then(|spread| spread.mean_ms.lower.zip(spread.mean_ms.upper));
         if let (Some((lower, upper)), Some(mean)) = (ends, latency.mean) {
             let ms = Bounds { lower: mean.value_ms - upper, upper: mean.value_ms - lower };
-            return Ok(Self { basis: OwnCostBasis::SimulatedRuns, ms });
+            return Ok(Self { basis: OverheadBasis::SimulatedRuns, ms });
         }
         let why = "neither the delays of individual writes nor their variation between runs is known";
         Self::write_by_write(figures, why.to_owned())
@@ -254,6 +254,6 @@ impl OwnCost {
         if latency.median.is_none() || overhead.n < latency.n {
             return Err(format!("overhead is known for only {} of the {} acknowledged writes", overhead.n, latency.n));
         }
-        Ok(Self { basis: OwnCostBasis::WriteByWrite, ms: Bounds::exactly(median.value_ms) })
+        Ok(Self { basis: OverheadBasis::WriteByWrite, ms: Bounds::exactly(median.value_ms) })
     }
 }

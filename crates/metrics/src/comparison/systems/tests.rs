@@ -51,7 +51,7 @@ fn each_metric_has_a_value_or_a_reason() {
     assert_eq!(lab.latency.value().map(|latency| (latency.median.value_ms, latency.p99.value_ms)), Some((23.0, 23.0)));
     assert_eq!(
         lab.own_cost.value().map(|cost| (cost.basis, cost.ms)),
-        Some((OwnCostBasis::ConstantDelay, Bounds::exactly(3.0)))
+        Some((OverheadBasis::ConstantDelay, Bounds::exactly(3.0)))
     );
     assert_eq!(
         (lab.stale_at_ack.value(), lab.would_be_lost.value()),
@@ -85,12 +85,12 @@ fn simulated_runs_bound_the_overhead_under_random_delays() {
     jitter.manifest.config.network.delay = uniform_ms(0, 40).unwrap();
     let comparison = side_by_side(&[&[jitter]], &[]);
     let cost = *comparison.systems[0].runs[0].own_cost.value().unwrap();
-    assert!(cost.basis == OwnCostBasis::SimulatedRuns && cost.ms.lower < cost.ms.upper, "{cost:?}");
+    assert!(cost.basis == OverheadBasis::SimulatedRuns && cost.ms.lower < cost.ms.upper, "{cost:?}");
     let mut lab = RunBuilder::new(2).load(right_leader).build();
     lab.writes[0].latency_us += TimeSpan::new(1);
     let comparison = side_by_side(&[&[lab]], &[]);
     let cost = comparison.systems[0].runs[0].own_cost.value().map(|cost| (cost.basis, cost.ms.exact()));
-    assert_eq!(cost, Some((OwnCostBasis::WriteByWrite, Some(1.5))));
+    assert_eq!(cost, Some((OverheadBasis::WriteByWrite, Some(1.5))));
 }
 
 #[test]

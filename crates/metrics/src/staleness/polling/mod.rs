@@ -25,9 +25,9 @@ const CURVE_SEGMENTS: i64 = 80;
 ///
 /// A write arrived between the last request that missed it and the first response that returned it. Each metric is
 /// bounded by assuming the earliest and the latest possible arrivals.
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Outside"))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub struct Outside {
+pub struct PollingResults {
     /// W.
     pub quorum: u32,
     /// The configured polling interval, in milliseconds.
@@ -96,7 +96,7 @@ pub struct LagEstimate {
     pub bounds_ms: Interval,
 }
 
-impl Outside {
+impl PollingResults {
     /// Returns `None` if the followers were not polled.
     pub fn of(run: &RunData) -> Option<Self> {
         let probes = || run.reads.iter().filter(|row| row.purpose == ReadPurpose::Probe);

@@ -62,7 +62,7 @@ fn check(name: &str, seeds: std::ops::Range<u64>) -> Totals {
         for quorum in experiment(name, seed).quorums {
             let run = simulated(name, seed, quorum);
             assert_eq!(EarlyFollower::all(&run), [], "{name}, seed {seed}, W = {quorum}");
-            found.add(&Outside::of(&run).unwrap());
+            found.add(&PollingResults::of(&run).unwrap());
             found.compared += compare(&run, &format!("{name}, seed {seed}, W = {}", quorum.get()));
         }
     }
@@ -70,7 +70,7 @@ fn check(name: &str, seeds: std::ops::Range<u64>) -> Totals {
 }
 
 impl Totals {
-    fn add(&mut self, polled: &Outside) {
+    fn add(&mut self, polled: &PollingResults) {
         self.copies += polled.copies;
         self.resolved += polled.resolved;
         self.hidden += polled.hidden;
@@ -93,7 +93,7 @@ fn compare(run: &RunData, label: &str) -> u64 {
         }
     }
     compare_holders(&traced, &seen, label);
-    let polled = Outside::of(run).unwrap();
+    let polled = PollingResults::of(run).unwrap();
     compare_lag(&Lag::of(run), &polled, label);
     let seen = polled.figures.unwrap();
     compare_staleness(&Staleness::of(run), &seen.staleness, label);
@@ -140,7 +140,7 @@ fn overlap(a: (Option<f64>, Option<f64>), b: (Option<f64>, Option<f64>)) -> bool
     end(a.0) <= end(b.1) + ROUNDING && end(b.0) <= end(a.1) + ROUNDING
 }
 
-fn compare_lag(traced: &Lag, polled: &Outside, label: &str) {
+fn compare_lag(traced: &Lag, polled: &PollingResults, label: &str) {
     let figures: [fn(&crate::LagFigures) -> Option<f64>; 5] = [
         |lag| lag.mean.map(|mean| mean.value_ms),
         |lag| lag.median.map(|quantile| quantile.value_ms),
@@ -270,7 +270,7 @@ fn polling_agrees_with_the_traces_of_real_processes() {
             assert_eq!(EarlyFollower::all(&run), [], "{label}");
             run.manifest.config.reads = experiment(&run.manifest.experiment.to_string(), run.manifest.seed).reads;
             let mut found = Totals::default();
-            found.add(&Outside::of(&run).unwrap());
+            found.add(&PollingResults::of(&run).unwrap());
             found.compared = compare(&with_uncertain_clocks(run), &label);
             check_resolution(&label, &found);
         }
@@ -307,7 +307,7 @@ fn a_follower_that_forwards_reads_is_detected_and_excluded() {
             let label = format!("{name}, W = {quorum}");
             assert_eq!(EarlyFollower::all(&run), [], "{label}");
             let run = answered_by_the_leader(run, follower);
-            let polled = Outside::of(&run).unwrap();
+            let polled = PollingResults::of(&run).unwrap();
             let found: Vec<NodeId> = polled.early.iter().map(|early| early.follower).collect();
             assert_eq!(found, [follower], "{label}: {:?}", polled.early);
             assert!(polled.early[0].shown_after_ms < polled.early[0].link_ms / 2.0, "{label}: {:?}", polled.early);
@@ -331,7 +331,7 @@ fn slow_responses_only_widen_the_bounds() {
     const LATE_US: TimeSpan = TimeSpan::new(150_000);
     for name in ["quorum", "lab-ordered"] {
         let mut run = simulated_at(name, 2);
-        let width = Outside::of(&run).unwrap().median_width_ms.unwrap();
+        let width = PollingResults::of(&run).unwrap().median_width_ms.unwrap();
         // A poller waits for each response before polling the key again.
         let mut next_us: HashMap<String, Micros> = HashMap::new();
         run.reads.retain_mut(|row| {
@@ -346,7 +346,7 @@ fn slow_responses_only_widen_the_bounds() {
         });
         compare(&run, name);
         run.reads.retain(|row| row.node == F2);
-        let late = Outside::of(&run).unwrap();
+        let late = PollingResults::of(&run).unwrap();
         assert!(late.median_width_ms.unwrap() >= LATE_US.as_ms() && late.median_width_ms.unwrap() > width, "{name}");
     }
 }
@@ -354,12 +354,12 @@ fn slow_responses_only_widen_the_bounds() {
 #[test]
 fn failed_reads_only_widen_the_bounds() {
     let mut run = simulated_at("quorum", 1);
-    let whole = Outside::of(&run).unwrap();
+    let whole = PollingResults::of(&run).unwrap();
     for row in run.reads.iter_mut().filter(|row| row.node == F2) {
         (row.outcome, row.write, row.version) = (ReadOutcome::Failed, None, None);
         row.error = Some("refused".to_owned());
     }
-    let polled = Outside::of(&run).unwrap();
+    let polled = PollingResults::of(&run).unwrap();
     assert_eq!(
         (whole.failed_reads, polled.failed_reads),
         (0, run.reads.iter().filter(|row| row.node == F2).count() as u64)

@@ -16,7 +16,7 @@ fn distribution(text: &str) -> Distribution {
 }
 
 /// Whether an estimate is within `errors` standard errors plus `rounding` of the expected value.
-fn is_near(chance: Chance, expected: f64, errors: f64, rounding: f64) -> bool {
+fn is_near(chance: Probability, expected: f64, errors: f64, rounding: f64) -> bool {
     (chance.value - expected).abs() <= errors * chance.standard_error.unwrap() + rounding
 }
 
