@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::accepted::{Accepted, accepts, refusal};
 
-const NAME_SYNTAX: &str = "a lower-case letter and then up to 39 of a-z, 0-9, - and _";
+const NAME_SYNTAX: &str = "a lower-case letter followed by up to 39 characters from a-z, 0-9, - and _";
 
 fn is_valid(name: &str) -> bool {
     name.len() <= 40
@@ -65,7 +65,7 @@ impl ExperimentName {
     }
 }
 
-accepts!(ExperimentName: format!("a name of {NAME_SYNTAX}, other than all"));
+accepts!(ExperimentName: format!("a name consisting of {NAME_SYNTAX} (`all` is reserved)"));
 
 impl TryFrom<String> for ExperimentName {
     type Error = String;
