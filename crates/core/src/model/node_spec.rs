@@ -89,7 +89,7 @@ pub struct Lifecycle {
     /// Commands to run in order before the node first starts. They require [`Self::storage`], which records whether
     /// they have run.
     pub setup: Vec<SetupStep>,
-    /// The kind of durable storage behind [`Place::Storage`](super::Place::Storage), if the node needs any.
+    /// The kind of durable storage behind [`Place::Storage`], if the node needs any.
     pub storage: Option<Storage>,
     /// The user to run as, for programs that refuse to run as root. Defaults to labctl's user or the image's user.
     pub user: Option<NodeUser>,

@@ -257,8 +257,8 @@ impl PredictedLag {
 
     /// Predicts the lag at the given quorum.
     ///
-    /// The result is exact for U(a, b) delays: the largest minus the W-th smallest of N delays is distributed as the (N
-    /// - W)-th smallest of N delays from U(0, b - a) (David and Nagaraja, "Order Statistics", 3rd edition (2003),
+    /// The result is exact for U(a, b) delays: the largest minus the W-th smallest of N delays is distributed as the
+    /// (N - W)-th smallest of N delays from U(0, b - a) (David and Nagaraja, "Order Statistics", 3rd edition (2003),
     /// section 2.5).
     pub fn new(experiment: &Experiment, quorum: Quorum) -> Self {
         let Experiment { network, followers, .. } = experiment;
