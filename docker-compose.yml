@@ -1,4 +1,4 @@
-# One leader, five followers: the lab, for `labctl` and for use by hand.
+# The lab's cluster: one leader and five followers. labctl uses this file, and you can also run it directly:
 #
 #   cargo build --release --workspace
 #   WRITE_QUORUM=3 docker compose up -d --build
@@ -10,13 +10,13 @@
 
 x-node: &node
   image: ${LABNODE_IMAGE:-labnode}
-  # Built below, never fetched.
+  # The image is built locally by the leader service.
   pull_policy: never
   restart: "no"
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # A node ends at once on SIGTERM; what does not is not worth waiting for.
+  # A healthy node exits immediately on SIGTERM, so a short grace period is enough.
   stop_grace_period: 2s
   healthcheck:
     test: ["CMD", "/labnode", "health"]
@@ -27,7 +27,7 @@ x-node: &node
     driver: json-file
     options: { max-size: 10m, max-file: "2" }
   labels: &labels
-    # By these `labctl down` finds what a labctl that was killed has left behind.
+    # `labctl down` uses these labels to find resources left by a killed labctl process.
     labctl.owner: ${LABCTL_OWNER:-}
     labctl.folder: ${LABCTL_FOLDER:-}
 
@@ -40,14 +40,14 @@ x-environment: &environment
   REPLICATION_ORDER: ${REPLICATION_ORDER:-arrival}
   REPLICATION_CATCH_UP: ${REPLICATION_CATCH_UP:-off}
   REPLICATION_LINK: ${REPLICATION_LINK:-independent}
-  # Passed on where they are set. DELAY, such as lognormal(5,0.5), stands instead of the bounds
-  # above; f3=1500+uniform(0,1000) for one follower alone.
+  # These variables are passed through if set. DELAY, such as lognormal(5,0.5), replaces the bounds
+  # above. FOLLOWER_DELAYS, such as f3=1500+uniform(0,1000), overrides it for individual followers.
   DELAY:
   ACK_DELAY:
   FOLLOWER_DELAYS:
   FOLLOWER_ACK_DELAYS:
   DELAY_SEED:
-  # Of ordered links alone: for how many milliseconds a link keeps its delay.
+  # How long an ordered link keeps one delay, in milliseconds.
   REPLICATION_COHERENCE_MS:
   TRACE_CAPACITY:
   RUST_LOG:
@@ -55,7 +55,7 @@ x-environment: &environment
 services:
   leader:
     <<: *node
-    # All six run the image that is built here.
+    # All six nodes use this image.
     build:
       context: .
       dockerfile: node/Dockerfile

@@ -1,4 +1,4 @@
-//! Parses the command line, runs the command, exits.
+//! The `labctl` binary.
 
 use std::io::Write as _;
 use std::process::ExitCode;
@@ -10,12 +10,12 @@ use labctl::commands::{self, exit};
 fn main() -> ExitCode {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
-        Err(told) => return commands::usage(&told).into(),
+        Err(error) => return commands::usage(&error).into(),
     };
     match commands::run(cli) {
         Ok(code) => code,
         Err(error) => {
-            // If stderr is closed, the exit code still tells.
+            // If stderr is closed, the exit code still reports the failure.
             let _ = writeln!(std::io::stderr(), "labctl: {}", exit::message(&error));
             exit::code(&error).into()
         }

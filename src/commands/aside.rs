@@ -10,10 +10,10 @@ use super::report;
 use crate::commands::cli::{Aside, Exit, Format, Paths};
 use crate::data::{DataFolder, SetAside};
 
-/// Lists what runs and reports have set aside, or removes it.
+/// Lists or removes archived runs and reports.
 pub(super) fn aside(paths: &Paths, args: &Aside) -> anyhow::Result<Exit> {
     let mut found = SetAside::list(&paths.data)?;
-    if plain(&paths.report) != plain(&paths.data) {
+    if normalize(&paths.report) != normalize(&paths.data) {
         found.extend(SetAside::list(&paths.report)?);
     }
     let is_done = |name: &PathBuf| found.is_empty() && name == Path::new("all");
@@ -25,13 +25,13 @@ pub(super) fn aside(paths: &Paths, args: &Aside) -> anyhow::Result<Exit> {
         return Ok(Exit::Success);
     };
     let chosen = choose(found, name)?;
-    // Nobody may be reading or writing there; a folder that is not there is not made for that.
+    // Exclude other labctl processes, but do not create a directory only to lock it.
     let _data = if paths.data.exists() { Some(DataFolder::lock(&paths.data)?) } else { None };
     let _report = if paths.report.exists() { Some(report::lock(paths)?) } else { None };
-    for one in &chosen {
-        one.remove()?;
+    for archive in &chosen {
+        archive.remove()?;
         if args.format == Format::Text {
-            say!("removed {} ({})", one.path.display(), DecimalBytes(one.bytes));
+            say!("removed {} ({})", archive.path.display(), DecimalBytes(archive.bytes));
         }
     }
     if args.format == Format::Json {
@@ -40,48 +40,49 @@ pub(super) fn aside(paths: &Paths, args: &Aside) -> anyhow::Result<Exit> {
     Ok(Exit::Success)
 }
 
-/// What `--remove` asks for. A user's own files go only with the folder that was named.
+/// The archives that `--remove` selects. An archive that contains the user's own files must be named explicitly.
 fn choose(found: Vec<SetAside>, name: &Path) -> anyhow::Result<Vec<SetAside>> {
     if name != Path::new("all") {
-        let chosen: Vec<_> = found.into_iter().filter(|one| plain(&one.path) == plain(name)).collect();
+        let chosen: Vec<_> = found.into_iter().filter(|archive| normalize(&archive.path) == normalize(name)).collect();
         if chosen.is_empty() {
-            bail!("{}: labctl has set nothing aside there; `labctl aside` lists what it has", name.display());
+            bail!("{}: no such archive; `labctl aside` lists the archives", name.display());
         }
         return Ok(chosen);
     }
-    let (chosen, kept): (Vec<_>, Vec<_>) = found.into_iter().partition(|one| one.foreign_files.is_empty());
+    let (chosen, kept): (Vec<_>, Vec<_>) = found.into_iter().partition(|archive| archive.foreign_files.is_empty());
     for SetAside { path, foreign_files, .. } in kept {
         let (path, files) = (path.display(), foreign_files.join(", "));
         note!(
-            "{path} stays: it holds {files}, which labctl did not write; `labctl aside --remove {path}` removes it, too"
+            "kept {path}: it contains {files}, which labctl did not write; `labctl aside --remove {path}` \
+             removes it anyway"
         );
     }
     Ok(chosen)
 }
 
-/// A path without `.` at its beginning: two ways to write it are one name.
-fn plain(path: &Path) -> PathBuf {
+/// Removes a leading `./`, so that equivalent paths compare equal.
+fn normalize(path: &Path) -> PathBuf {
     path.components().filter(|part| *part != Component::CurDir).collect()
 }
 
 fn list(paths: &Paths, found: &[SetAside]) {
     if found.is_empty() {
-        say!("nothing was set aside in {} and {}", paths.data.display(), paths.report.display());
+        say!("no archives in {} or {}", paths.data.display(), paths.report.display());
         return;
     }
-    let row = |one: &SetAside| {
-        let foreign = match one.foreign_files.join(", ") {
+    let row = |archive: &SetAside| {
+        let foreign = match archive.foreign_files.join(", ") {
             files if files.is_empty() => String::new(),
             files => format!("; with {files}, which labctl did not write"),
         };
         [
-            one.path.display().to_string(),
-            DecimalBytes(one.bytes).to_string(),
-            one.set_aside.clone(),
-            format!("{}{foreign}", one.what),
+            archive.path.display().to_string(),
+            DecimalBytes(archive.bytes).to_string(),
+            archive.set_aside.clone(),
+            format!("{}{foreign}", archive.what),
         ]
     };
-    say!("{}", table_of_words(["name", "size", "set aside", "what"], found.iter().map(row)));
-    let all = found.iter().map(|one| one.bytes).sum();
-    say!("{} in all; `labctl aside --remove NAME` removes one of them, `--remove all` all", DecimalBytes(all));
+    say!("{}", table_of_words(["name", "size", "archived", "contents"], found.iter().map(row)));
+    let all = found.iter().map(|archive| archive.bytes).sum();
+    say!("{} in total; remove archives with `labctl aside --remove NAME` or `--remove all`", DecimalBytes(all));
 }

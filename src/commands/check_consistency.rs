@@ -21,9 +21,9 @@ struct CheckedRun {
     expectation_held: bool,
     #[serde(flatten)]
     consistency: RunConsistency,
-    /// Acknowledged writes that are gone in the end.
+    /// Counts of acknowledged writes that were lost.
     survival: Survival,
-    /// Statements of the run's files that cannot all be true. If there are any, there is no verdict.
+    /// Contradictions between the run's files. If there are any, the verdict is unknown.
     contradictions: Vec<Contradiction>,
 }
 
@@ -42,7 +42,7 @@ impl CheckedRun {
     }
 }
 
-/// Compares every follower with its leader, and the verdicts with what the experiment expects.
+/// Compares every follower with its leader, and checks the results against `expect.consistent_at`.
 pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyhow::Result<Exit> {
     let mut all = saved::load(&paths.data, args.experiment.as_ref(), |run| CheckedRun::from_run(&run))?;
     let mut checked = Vec::new();
@@ -63,7 +63,7 @@ pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyho
     all.iter().for_each(SavedRuns::tell_left_out);
     all.iter().try_for_each(SavedRuns::check_sound)?;
     for run in checked.iter().filter(|run| !run.expectation_held) {
-        note!("experiment {} expects W = {} to end consistent, and it did not", run.experiment, run.consistency.quorum);
+        note!("experiment {} expects W = {} to end consistent, but it did not", run.experiment, run.consistency.quorum);
     }
     if checked.iter().any(|run| !run.expectation_held) {
         return Ok(Exit::Expectation);
@@ -72,12 +72,11 @@ pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyho
     Ok(Exit::Success)
 }
 
-/// What the words of the table mean.
-const LEGEND: &str = "A copy is one follower's value for one key. match: it holds the leader's value; stale: an older value; \
-                      missing: none; foreign: a value that the leader never had. At last ack: when the last write was \
-                      acknowledged; settled: in the end.";
+const LEGEND: &str = "\nEach count is a number of keys. match: the leader's value; stale: an older value; missing: no \
+     value;\nforeign: a value that the leader never had. \"at last ack\" is when the last write was \
+     acknowledged,\nand \"settled\" is after replication has finished.";
 
-/// Counts of copies by state, a line for each quorum and follower.
+/// Counts of keys by state, with one row per quorum and follower.
 fn table(runs: &[CheckedRun]) -> Table {
     let header = [
         "W",
@@ -114,15 +113,17 @@ fn sentence(run: &CheckedRun) -> String {
     if !run.contradictions.is_empty() {
         return format!("W={quorum}  unknown: the files of this run contradict each other");
     }
-    let copies = settled.total.pairs();
+    let values = settled.total.pairs();
     let verdict = match verdict {
-        Verdict::Consistent => format!("consistent: all {copies} copies match in this run"),
-        Verdict::Inconsistent => format!("inconsistent: {} of {copies} copies wrong", settled.total.differing()),
-        Verdict::Unknown => "unknown: the run did not settle, or a node could not be dumped".to_owned(),
+        Verdict::Consistent => format!("consistent: all {values} follower values match the leader"),
+        Verdict::Inconsistent => {
+            format!("inconsistent: {} of {values} follower values differ", settled.total.differing())
+        }
+        Verdict::Unknown => "unknown: replication did not finish, or a node could not be dumped".to_owned(),
     };
     let behind = match at_last_ack.total.pairs() {
-        0 => "what was up to date at the last acknowledgement is not known".to_owned(),
-        _ => format!("{} were not up to date at the last acknowledgement", at_last_ack.total.differing()),
+        0 => "the state at the last acknowledgement is unknown".to_owned(),
+        _ => format!("{} differed at the last acknowledgement", at_last_ack.total.differing()),
     };
     let expected = match (run.expected_consistent, run.expectation_held) {
         (false, _) => "",
@@ -131,7 +132,7 @@ fn sentence(run: &CheckedRun) -> String {
     };
     let lost = run.survival.lost.filter(|lost| lost.upper > 0).map_or_else(String::new, |lost| {
         let acknowledged = run.survival.acknowledged;
-        format!("; {} of {acknowledged} acknowledged writes are on no node any more", bounds(lost, |n| n.to_string()))
+        format!("; {} of {acknowledged} acknowledged writes were lost", bounds(lost, |n| n.to_string()))
     });
     format!("W={quorum}  {verdict}; {behind}{lost}{expected}")
 }

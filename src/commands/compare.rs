@@ -19,7 +19,7 @@ use crate::report::number::bounds;
 use crate::report::side_by_side::{NamedSystems, Noted};
 use crate::sim::simulate;
 
-/// Puts data folders side by side.
+/// Compares two sets of runs in detail, or several systems in an overview.
 pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {
     match args.others.as_slice() {
         [] => {
@@ -43,7 +43,7 @@ pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {
     }
 }
 
-/// The same runs in virtual time, with the same delays.
+/// Repeats the saved runs in virtual time, with the same delays.
 fn simulated(args: &Compare, saved: &SavedRuns) -> anyhow::Result<Vec<RunData>> {
     if let Some(run) = saved.runs.iter().find(|run| run.manifest.system_name() != SystemName::LABNODE) {
         bail!(
@@ -53,14 +53,14 @@ fn simulated(args: &Compare, saved: &SavedRuns) -> anyhow::Result<Vec<RunData>> 
             SystemName::LABNODE
         );
     }
-    let one = |run: &RunData| {
+    let rerun = |run: &RunData| {
         let Manifest { experiment, config, quorum, .. } = &run.manifest;
         simulate(experiment, config, *quorum, &CancellationToken::new())
     };
-    Ok(saved.runs.iter().map(one).collect::<Result<_, _>>()?)
+    Ok(saved.runs.iter().map(rerun).collect::<Result<_, _>>()?)
 }
 
-/// Compares the saved runs with others, W by W.
+/// Compares two sets of runs at each W.
 fn pair(args: &Compare, left: &SavedRuns, right_name: &str, right: &[RunData]) -> anyhow::Result<Exit> {
     let comparison = compare(&left.runs, right).context("there is nothing to compare")?;
     if comparison.runs.is_empty() {
@@ -72,7 +72,7 @@ fn pair(args: &Compare, left: &SavedRuns, right_name: &str, right: &[RunData]) -
     Ok(Exit::Success)
 }
 
-/// Reads the runs directly in a folder. Fails if the files of every run contradict each other.
+/// Reads the runs stored directly in `folder`. Fails if every run has contradictory files.
 fn load<R>(folder: &Path, keep: fn(RunData) -> R) -> Result<SavedRuns<R>, DataError> {
     let found = DataFolder::experiments(folder)?.into_iter().find(|(_, found)| found.path() == folder);
     let Some((name, folder)) = found else {
@@ -99,8 +99,12 @@ fn render(layout: &Layout, [left, right]: [&str; 2], comparison: &Comparison) ->
     } else {
         text += &layout.table(
             ["", "A", "B"],
-            comparison.conditions.iter().map(|one| {
-                vec![one.path.clone(), labels::condition(one.left.as_deref()), labels::condition(one.right.as_deref())]
+            comparison.conditions.iter().map(|condition| {
+                vec![
+                    condition.path.clone(),
+                    labels::condition(condition.left.as_deref()),
+                    labels::condition(condition.right.as_deref()),
+                ]
             }),
         );
     }
@@ -110,53 +114,49 @@ fn render(layout: &Layout, [left, right]: [&str; 2], comparison: &Comparison) ->
     text += &format!("\n{heading}Latency, ms: A, B and their difference, with 95 % intervals\n\n");
     let columns = ["W", "n A", "n B", "mean", "median", "p95", "p99"];
     text += &layout.table(columns, comparison.runs.iter().map(latency));
-    text += &withheld(comparison);
-    text += &format!("\n{heading}Copies (one follower, one key) that ended wrong\n\n");
-    let columns = ["W", "copies", "in both", "only in A", "only in B", "A ended", "B ended"];
+    text += &missing_value_notes(comparison);
+    text += &format!("\n{heading}Divergent values (follower-key pairs)\n\n");
+    let columns = ["W", "compared", "in both", "only in A", "only in B", "A ended", "B ended"];
     text += &layout.table(columns, comparison.runs.iter().map(|run| pairs(run.quorum, &run.pairs)));
     let is_lost = |run: &RunComparison| [run.left_lost, run.right_lost].iter().flatten().any(|lost| lost.upper > 0);
     if comparison.runs.iter().any(is_lost) {
-        text += &format!("\n{heading}Acknowledged writes that no node holds in the end\n\n");
+        text += &format!("\n{heading}Lost acknowledged writes\n\n");
         text += &layout.table(["W", "A", "B"], comparison.runs.iter().map(lost));
     }
     text
 }
 
 fn lost(run: &RunComparison) -> Vec<String> {
-    let told = |lost: Option<Bounds<u64>>| lost.map_or_else(|| "-".to_owned(), |lost| bounds(lost, |n| n.to_string()));
-    vec![run.quorum.to_string(), told(run.left_lost), told(run.right_lost)]
+    let cell = |lost: Option<Bounds<u64>>| lost.map_or_else(|| "-".to_owned(), |lost| bounds(lost, |n| n.to_string()));
+    vec![run.quorum.to_string(), cell(run.left_lost), cell(run.right_lost)]
 }
 
-/// Which intervals and figures are missing, and why.
-fn withheld(comparison: &Comparison) -> String {
-    let at = |is_meant: fn(&RunComparison) -> bool| {
-        let these = comparison.runs.iter().filter(|run| is_meant(run));
-        let quorums: Vec<String> = these.map(|run| run.quorum.to_string()).collect();
+/// Explains any missing latencies and confidence intervals.
+fn missing_value_notes(comparison: &Comparison) -> String {
+    let at = |matches: fn(&RunComparison) -> bool| {
+        let matching = comparison.runs.iter().filter(|run| matches(run));
+        let quorums: Vec<String> = matching.map(|run| run.quorum.to_string()).collect();
         (!quorums.is_empty()).then(|| quorums.join(", "))
     };
     let cut_off = at(|run| run.is_cut_off).map(|quorums| {
-        format!(
-            "No figures at W = {quorums}: a fault cut off writes there, and the slow ones are missing among those that \
-             were acknowledged."
-        )
+        format!("No latencies at W = {quorums}: a fault interrupted the slowest writes, which would bias the results.")
     });
     let dependent = at(|run| run.is_dependent && !run.is_cut_off).map(|quorums| {
         format!(
-            "No intervals at W = {quorums}: latencies of a run depend on each other there, and one run on each side does \
-             not tell how far chance goes."
+            "No intervals at W = {quorums}: latencies within a run are correlated, so one run per side is not \
+             enough."
         )
     });
     let is_unbounded = |run: &RunComparison| {
         let ends = run.p99.interval_ms;
         !run.is_dependent && run.p99.difference_ms.is_some() && (ends.lower.is_none() || ends.upper.is_none())
     };
-    let few = at(is_unbounded).map(|quorums| {
-        format!("No whole interval of p99 at W = {quorums}: too few writes to say how high p99 may be.")
-    });
+    let few = at(is_unbounded)
+        .map(|quorums| format!("The p99 interval is unbounded (?) at W = {quorums}: there are too few writes."));
     [cut_off, dependent, few].into_iter().flatten().map(|sentence| format!("\n{sentence}\n")).collect()
 }
 
-/// A sentence for each side that has quorums of its own.
+/// Lists the quorums that only one side has.
 fn one_sided(comparison: &Comparison) -> Vec<String> {
     let sides = [("A", &comparison.only_left), ("B", &comparison.only_right)];
     let named = sides.into_iter().filter(|(_, quorums)| !quorums.is_empty());
@@ -194,7 +194,7 @@ fn pairs(quorum: u32, pairs: &PairAgreement) -> Vec<String> {
     row
 }
 
-/// What `--format json` prints of several systems.
+/// The overview of several systems, as printed by `--format json`.
 #[derive(Serialize)]
 struct PrintedSystems<'a> {
     /// The folders of `systems`, in their order.
@@ -204,57 +204,56 @@ struct PrintedSystems<'a> {
     side_by_side: &'a SideBySide,
 }
 
-/// Compares the runs of all folders. Those behind delays and without faults are set side by side, or if there are none, all
-/// of them; the others tell what these systems do without delays and what is lost with their leaders.
+/// Prints an overview of several systems. It compares the experiments that have delays and no faults, or all
+/// experiments if none qualifies. The remaining experiments supply each system's baseline and failover results.
 fn systems(args: &Compare, paths: &[&Path], all: &[SavedRuns<RunFigures>]) -> anyhow::Result<Exit> {
     let rounds = all.iter().map(|saved| saved::rounds(saved, |run| RunFigures::of(run, None)));
     let rounds = rounds.collect::<Result<Vec<_>, DataError>>()?.concat();
     let figures: Vec<Option<ExperimentFigures>> =
         all.iter().map(|saved| ExperimentFigures::from_runs(saved.runs.clone())).collect();
-    let mut beside: Vec<_> =
+    let mut compared: Vec<_> =
         (paths.iter().zip(&figures)).filter_map(|(path, figures)| Some((*path, figures.as_ref()?))).collect();
     let is_system = |figures: &ExperimentFigures| {
         let config = &figures.config;
         config.network.has_delays(config.followers.get()) && config.faults.is_empty()
     };
-    if beside.iter().any(|(_, figures)| is_system(figures)) {
-        beside.retain(|(_, figures)| is_system(figures));
+    if compared.iter().any(|(_, figures)| is_system(figures)) {
+        compared.retain(|(_, figures)| is_system(figures));
     }
-    if beside.len() > MAX_SYSTEMS {
-        bail!("{} folders are more than can be told apart: name at most {MAX_SYSTEMS} behind delays", beside.len());
+    if compared.len() > MAX_SYSTEMS {
+        bail!("cannot compare {} systems; the maximum is {MAX_SYSTEMS}", compared.len());
     }
-    let measured: Vec<&ExperimentFigures> = beside.iter().map(|(_, figures)| *figures).collect();
+    let measured: Vec<&ExperimentFigures> = compared.iter().map(|(_, figures)| *figures).collect();
     let runs: Vec<&RunFigures> = all.iter().flat_map(|saved| &saved.runs).chain(&rounds).collect();
     let side_by_side = SideBySide::of(&measured, &runs);
-    let letters = ('A'..).zip(&beside).map(|(letter, (_, figures))| format!("{letter} {}", figures.system_name()));
+    let letters = ('A'..).zip(&compared).map(|(letter, (_, figures))| format!("{letter} {}", figures.system_name()));
     let named = NamedSystems::new(&side_by_side, letters.collect());
-    let folders: Vec<PathBuf> = beside.iter().map(|(path, ..)| path.to_path_buf()).collect();
+    let folders: Vec<PathBuf> = compared.iter().map(|(path, ..)| path.to_path_buf()).collect();
     let others: Vec<&Path> =
         paths.iter().copied().filter(|path| !folders.iter().any(|folder| folder == *path)).collect();
     let printed = PrintedSystems { folders: &folders, side_by_side: &side_by_side };
     Layout::say(args.format, &printed, |layout| render_systems(layout, &named, &printed, &others))?;
     if let Some(file) = &args.figure {
         let title = "Write latency of the systems against the write quorum";
-        write_figure(file, &named.figure(Some((title, "Solid: measured. Dashed: predicted of the network"))))?;
+        write_figure(file, &named.figure(Some((title, "Solid: measured. Dashed: predicted from the network delays"))))?;
     }
     all.iter().try_for_each(SavedRuns::check_sound)?;
     Ok(Exit::Success)
 }
 
-/// As many letters as there are.
+/// Each system is labelled with a letter.
 const MAX_SYSTEMS: usize = 26;
 
 fn render_systems(layout: &Layout, named: &NamedSystems<'_>, printed: &PrintedSystems<'_>, others: &[&Path]) -> String {
     let (heading, item) = (layout.heading, layout.item);
-    let mut text = format!("{heading}Systems side by side\n\n");
+    let mut text = format!("{heading}Comparison of systems\n\n");
     for ((system, name), folder) in printed.side_by_side.systems.iter().zip(named.names()).zip(printed.folders) {
-        let version = system.version.as_deref().unwrap_or("of unknown version");
+        let version = system.version.as_deref().unwrap_or("unknown version");
         text += &format!("{item}{name} = {} ({version}, experiment {})\n", folder.display(), system.experiment);
     }
     let others: Vec<String> = others.iter().map(|path| path.display().to_string()).collect();
     if !others.is_empty() {
-        text +=
-            &format!("\nFor what they do without delays, and for what is lost with a leader: {}\n", others.join(", "));
+        text += &format!("\nBaseline and failover data: {}\n", others.join(", "));
     }
     text += &format!("\n{heading}Conditions that differ\n\n");
     match named.conditions() {
@@ -262,10 +261,10 @@ fn render_systems(layout: &Layout, named: &NamedSystems<'_>, printed: &PrintedSy
         Some(table) => text += &layout.rendered(&table),
     }
     text += &layout.list(&named.differences());
-    text += &section(layout, "What each costs, and what its nodes hold", &named.overview());
+    text += &section(layout, "Overview", &named.overview());
     text += &section(layout, "Latency", &named.latency());
     if let Some(throughput) = named.throughput() {
-        text += &section(layout, "Writes a second without delays", &throughput);
+        text += &section(layout, "Throughput without injected delays", &throughput);
     }
     text
 }

@@ -1,7 +1,6 @@
 //! `labctl doctor`.
 
 use std::collections::BTreeMap;
-use std::env::consts::OS;
 use std::net::TcpListener;
 use std::path::Path;
 
@@ -16,22 +15,15 @@ use crate::systems::{KINDS, Presence, system_of};
 
 /// The ports of docker-compose.yml and of `labctl up`.
 const PORTS: std::ops::RangeInclusive<u16> = 8080..=8085;
-/// What a run of the lab, its report and a build of the image may take, in MiB.
+/// The disk space needed for the lab's data, report and container image, in MiB.
 const DISK_MIB: u64 = 500;
 
-/// Says what this machine has, and what to do about what is missing.
+/// Checks each prerequisite, and suggests a fix for any that is missing.
 pub(super) fn doctor(paths: &Paths) -> anyhow::Result<Exit> {
     let facts = machine::facts();
     let memory = facts.memory_mib.map_or_else(String::new, |mib| format!(", {} GiB of memory", mib / 1024));
-    found("machine", &format!("{}, {} processors{memory}", facts.os, facts.cpus));
-    if OS != "linux" {
-        missing(
-            "machine",
-            &format!("labctl is made for Linux, not for {OS}"),
-            "run it in its container image (README.md, Install)",
-        );
-    }
-    let there = backends()?;
+    found("machine", &format!("{}, {} CPUs{memory}", facts.os, facts.cpus));
+    let available = backends()?;
     ports();
     disk(paths.data.parent().unwrap_or(Path::new(".")));
     let config = experiments::read(paths);
@@ -40,22 +32,22 @@ pub(super) fn doctor(paths: &Paths) -> anyhow::Result<Exit> {
             let experiments = count(config.experiments.len() as u64, "experiment");
             found("config", &format!("{}: {experiments}", paths.config.display()));
         }
-        Err(error) => missing("config", &error.to_string(), "mend it; `labctl validate` checks it again"),
+        Err(error) => missing("config", &error.to_string(), "fix the file, then check it with `labctl validate`"),
     }
     systems(config.as_ref().map(|config| &config.systems).unwrap_or(&BTreeMap::new()));
-    if let Some(outlook) = config.ok().and_then(|config| outlook(&config, &there)) {
-        say!("{outlook}");
+    if let Some(backend_forecast) = config.ok().and_then(|config| backend_forecast(&config, &available)) {
+        say!("{backend_forecast}");
     }
     Ok(Exit::Success)
 }
 
-/// Which backend a run of the default experiment takes on this machine. `None` if it cannot be told.
-fn outlook(config: &Config, there: &[BackendChoice]) -> Option<String> {
+/// Predicts which backend the default experiment will use. Returns `None` if its system cannot be configured.
+fn backend_forecast(config: &Config, available: &[BackendChoice]) -> Option<String> {
     let experiment = config.experiments.get(&config.default)?;
     let hosting = system_of(experiment).ok()?.hosting(experiment);
-    Some(match predict_backend(experiment.backend, &hosting, there) {
+    Some(match predict_backend(experiment.backend, &hosting, available) {
         Some(backend) => format!("`labctl run all` will use {backend}"),
-        None => format!("`labctl run all` finds no backend here that experiment {} can use", config.default),
+        None => format!("no available backend can run experiment {}", config.default),
     })
 }
 
@@ -68,22 +60,22 @@ fn missing(what: &str, detail: &str, advice: &str) {
     say!("                   -> {advice}");
 }
 
-/// Says what this machine has of every backend. Returns those of which it lacks nothing.
+/// Prints the status of every backend, and returns the usable backends.
 fn backends() -> anyhow::Result<Vec<BackendChoice>> {
-    let mut there = Vec::new();
+    let mut available = Vec::new();
     for (choice, kind) in BACKENDS {
         let lines = kind.examine()?;
         for DoctorLine { what, detail, advice } in &lines {
             advice.map_or_else(|| found(what, detail), |advice| missing(what, detail, advice));
         }
         if lines.iter().all(|line| line.advice.is_none()) {
-            there.push(*choice);
+            available.push(*choice);
         }
     }
-    Ok(there)
+    Ok(available)
 }
 
-/// Says which systems can be measured here: each kind, and each table of the configuration.
+/// Prints the status of each built-in system and each `[system.NAME]` table.
 fn systems(tables: &BTreeMap<SystemName, SystemConfig>) {
     for kind in KINDS {
         let of_this_kind = || tables.values().filter(|table| table.kind.as_str() == kind.name());
@@ -91,7 +83,7 @@ fn systems(tables: &BTreeMap<SystemName, SystemConfig>) {
             match default_settings(kind.name(), &KINDS) {
                 Some(settings) => system(kind.name(), kind.presence(&settings)),
                 None => {
-                    found("system", &format!("{0}: with a table [system.NAME] that has kind = \"{0}\"", kind.name()))
+                    found("system", &format!("{0}: requires a [system.NAME] table with kind = \"{0}\"", kind.name()))
                 }
             }
         }
@@ -112,8 +104,9 @@ fn ports() {
     if taken.is_empty() {
         found("ports", "8080 to 8085 are free, for `labctl up` and `docker compose up`");
     } else {
-        let advice = "`labctl run` takes free ports by itself; for `docker compose up` set LEADER_PORT, F1_PORT, ...";
-        missing("ports", &format!("{} taken", taken.join(", ")), advice);
+        let advice =
+            "`labctl run` chooses free ports automatically; for `docker compose up` set LEADER_PORT, F1_PORT, ...";
+        missing("ports", &format!("{} in use", taken.join(", ")), advice);
     }
 }
 
@@ -122,8 +115,12 @@ fn disk(folder: &Path) {
     match machine::free_disk_mib(folder) {
         Some(free) if free >= DISK_MIB => found("disk", &format!("{} GiB free", free / 1024)),
         Some(free) => {
-            missing("disk", &format!("only {free} MiB free"), &format!("make room: a run wants some {DISK_MIB} MiB"));
+            missing(
+                "disk",
+                &format!("only {free} MiB free"),
+                &format!("free some space: a run needs about {DISK_MIB} MiB"),
+            );
         }
-        None => missing("disk", "free space cannot be told", "see that the data folder can be written"),
+        None => missing("disk", "cannot determine the free space", "check that the data directory is writable"),
     }
 }

@@ -1,4 +1,4 @@
-//! Which exit code an error ends labctl with, and how it is told.
+//! Converts errors to exit codes and messages.
 
 use std::error::Error;
 use std::io;
@@ -13,10 +13,10 @@ use crate::load::RecordError;
 use crate::sim::SimError;
 use crate::systems::SessionError;
 
-/// The code an error ends labctl with. A limit of this machine decides wherever it is in the
-/// chain of causes, otherwise the first known cause.
+/// The exit code for an error. A local resource failure anywhere in the chain of causes takes precedence; otherwise the
+/// first recognized cause determines the code.
 pub fn code(error: &anyhow::Error) -> Exit {
-    if error.chain().any(is_limit_of_this_machine) {
+    if error.chain().any(is_resource_failure) {
         return Exit::Machine;
     }
     let decide = |cause: &(dyn Error + 'static)| {
@@ -44,12 +44,11 @@ pub fn code(error: &anyhow::Error) -> Exit {
     error.chain().find_map(decide).unwrap_or(Exit::Usage)
 }
 
-/// Whether an error is, or wraps, an I/O error that this machine is to blame for and not what
-/// the user asked for or what a file says.
-fn is_limit_of_this_machine(error: &(dyn Error + 'static)) -> bool {
+/// Whether an error was caused by a local resource, such as a full disk, rather than by the user's input.
+fn is_resource_failure(error: &(dyn Error + 'static)) -> bool {
     if let Some(error) = error.downcast_ref::<io::Error>() {
-        // `io::Error::source` skips the error it wraps, so that one is looked at here.
-        return is_machine_kind(error) || error.get_ref().is_some_and(|inner| is_limit_of_this_machine(inner));
+        // `io::Error::source` skips the wrapped error, so inspect that error explicitly.
+        return is_machine_kind(error) || error.get_ref().is_some_and(|inner| is_resource_failure(inner));
     }
     if let Some(error) = error.downcast_ref::<csv::Error>() {
         return matches!(error.kind(), csv::ErrorKind::Io(error) if is_machine_kind(error));
@@ -68,13 +67,12 @@ fn is_machine_kind(error: &io::Error) -> bool {
             | ErrorKind::PermissionDenied
             | ErrorKind::OutOfMemory
     );
-    // The standard library has no kind for these: descriptors of the process and of the system,
-    // threads and processes, and a disk that fails.
+    // These have no specific `ErrorKind`: exhausted file descriptors, threads or buffers, and disk failures.
     let by_number = [Errno::MFILE, Errno::NFILE, Errno::AGAIN, Errno::IO, Errno::NOBUFS];
     by_kind || error.raw_os_error().is_some_and(|number| by_number.iter().any(|errno| errno.raw_os_error() == number))
 }
 
-/// An error and its causes on one line. Some errors tell their cause themselves; it is not told again.
+/// Formats an error and its causes on one line, skipping a cause that the preceding message already includes.
 pub fn message(error: &anyhow::Error) -> String {
     let mut text = String::new();
     for cause in error.chain().map(ToString::to_string) {
@@ -96,26 +94,32 @@ mod tests {
 
     #[test]
     fn the_cause_decides_and_context_does_not_hide_it() {
-        let of = |error: anyhow::Error| code(&error);
+        let exit_code = |error: anyhow::Error| code(&error);
         let missing = DataError::Missing { path: "data".into(), what: "no runs".into() };
-        assert_eq!(of(anyhow::Error::from(missing).context("reading")), Exit::Incomplete);
-        assert_eq!(of(ClusterError::Interrupted.into()), Exit::Interrupted);
-        assert_eq!(of(SimError::Interrupted.into()), Exit::Interrupted);
-        assert_eq!(of(SimError::System(SystemName::default()).into()), Exit::Usage);
-        assert_eq!(of(SimError::UnknownNode(NodeId::Leader).into()), Exit::Cluster);
+        assert_eq!(exit_code(anyhow::Error::from(missing).context("reading")), Exit::Incomplete);
+        assert_eq!(exit_code(ClusterError::Interrupted.into()), Exit::Interrupted);
+        assert_eq!(exit_code(SimError::Interrupted.into()), Exit::Interrupted);
+        assert_eq!(exit_code(SimError::System(SystemName::default()).into()), Exit::Usage);
+        assert_eq!(exit_code(SimError::UnknownNode(NodeId::Leader).into()), Exit::Cluster);
         let cluster = Err::<(), _>(ClusterError::Setup("no engine".into())).context("starting W = 3");
-        assert_eq!(cluster.map_err(of), Err(Exit::Cluster));
-        assert_eq!(of(anyhow::anyhow!("anything else")), Exit::Usage);
+        assert_eq!(cluster.map_err(exit_code), Err(Exit::Cluster));
+        assert_eq!(exit_code(anyhow::anyhow!("anything else")), Exit::Usage);
         let full = std::io::Error::from_raw_os_error(rustix::io::Errno::NOSPC.raw_os_error());
-        assert_eq!(of(DataError::Io { path: "data".into(), action: "write", source: full }.into()), Exit::Machine);
+        assert_eq!(
+            exit_code(DataError::Io { path: "data".into(), action: "write", source: full }.into()),
+            Exit::Machine
+        );
         let files = std::io::Error::from_raw_os_error(rustix::io::Errno::MFILE.raw_os_error());
-        assert_eq!(of(ClusterError::Spawn { command: "labctl node".into(), source: files }.into()), Exit::Machine);
+        assert_eq!(
+            exit_code(ClusterError::Spawn { command: "labctl node".into(), source: files }.into()),
+            Exit::Machine
+        );
         let met = LimitError::Met { who: "f1".into(), what: "accepting a connection".into() };
-        assert_eq!(of(anyhow::Error::from(met).context("W = 1")), Exit::Machine);
+        assert_eq!(exit_code(anyhow::Error::from(met).context("W = 1")), Exit::Machine);
     }
 
     #[test]
-    fn limits_of_this_machine_are_found_wherever_they_are_in_the_chain() {
+    fn resource_failures_are_found_anywhere_in_the_chain() {
         let machine = |errno: Errno| io::Error::from_raw_os_error(errno.raw_os_error());
         let write = |source| DataError::Io { path: "data/W1/writes.csv".into(), action: "write", source };
         for errno in [
@@ -144,7 +148,7 @@ mod tests {
             let spawn = ClusterError::Spawn { command: "labctl node".into(), source: machine(errno) };
             assert_eq!(code(&spawn.into()), Exit::Machine, "{errno}");
         }
-        // What the user named wrongly, and data that is damaged.
+        // Wrong paths and damaged data are usage errors.
         for errno in [Errno::NOENT, Errno::NOTDIR, Errno::ISDIR, Errno::EXIST] {
             assert_eq!(code(&write(machine(errno)).into()), Exit::Usage, "{errno}");
         }
@@ -153,10 +157,10 @@ mod tests {
     }
 
     #[test]
-    fn a_cause_is_told_once() {
+    fn a_cause_is_printed_once() {
         let source = std::io::Error::other("disk on fire");
         let error = DataError::Io { path: "data".into(), action: "write", source };
-        let told = message(&anyhow::Error::from(error).context("W = 1"));
-        assert_eq!(told, "W = 1: data: cannot write: disk on fire");
+        let text = message(&anyhow::Error::from(error).context("W = 1"));
+        assert_eq!(text, "W = 1: data: cannot write: disk on fire");
     }
 }

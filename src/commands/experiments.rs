@@ -1,4 +1,4 @@
-//! The experiments that a command works with: those of experiments.toml, or labctl's own where there is no such file.
+//! Loads the configuration and resolves experiment names, falling back to the built-in catalog.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -17,10 +17,10 @@ use crate::systems::{KINDS, system_of};
 /// The file that is read unless `--config` names another one.
 pub(super) const FILE: &str = "experiments.toml";
 
-/// How many letters two names may differ in that are taken for the same: `experiment.toml`, `experiements.toml`.
-const MOST_MISTYPED: usize = 2;
+/// The maximum edit distance at which a name is considered a typo.
+const MAX_TYPO_DISTANCE: usize = 2;
 
-/// Reads the experiments, and says so if they are labctl's own.
+/// Reads the configuration. If the default file does not exist, returns the whole catalog instead.
 pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
     let file = &paths.config;
     match Config::read(file, &KINDS) {
@@ -28,31 +28,31 @@ pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
         read => return Ok(read?),
     }
     if let Some(similar) = similar_file(Path::new(".")) {
-        bail!("{FILE}: no such file, but there is {similar}: rename it, or say --config {similar}");
+        bail!("{FILE}: no such file, but there is {similar}: rename it, or pass --config {similar}");
     }
-    note!("no {FILE} here: these are labctl's own experiments; `labctl init --lab` writes them down to be edited");
+    note!("using the built-in experiments; run `labctl init --lab` to create an editable {FILE}");
     Ok(Config::from_bytes(catalog::text().into(), file, &KINDS)?)
 }
 
-/// An experiment as the user's file has it today, whose limits judge saved runs. `None` if it is not there; a file that cannot be
-/// read is told and does not keep anybody from a report.
+/// The current definition of an experiment, whose limits are applied to its saved runs. An invalid configuration file
+/// causes only a warning, so that it cannot prevent a report.
 pub(super) fn today(paths: &Paths, name: &ExperimentName) -> Option<Experiment> {
     match Config::read(&paths.config, &KINDS) {
         Ok(config) => lookup(&config, name).ok().flatten(),
         Err(ConfigError::Read { source, .. }) if source.kind() == ErrorKind::NotFound => None,
         Err(error) => {
-            note!("no limits are judged: {error}");
+            note!("limits are not checked: {error}");
             None
         }
     }
 }
 
-/// A file in this folder that its owner may take for [`FILE`].
+/// A file in `folder` whose name looks like a misspelling of [`FILE`].
 fn similar_file(folder: &Path) -> Option<String> {
     let names = folder.read_dir().ok()?.flatten().filter_map(|entry| entry.file_name().into_string().ok());
     let is_similar = |name: &String| {
         let name = name.to_lowercase();
-        name.starts_with(FILE) || strsim::damerau_levenshtein(&name, FILE) <= MOST_MISTYPED
+        name.starts_with(FILE) || strsim::damerau_levenshtein(&name, FILE) <= MAX_TYPO_DISTANCE
     };
     names.filter(is_similar).min()
 }
@@ -92,26 +92,26 @@ pub(super) fn unknown<'n>(
 ) -> anyhow::Error {
     let known = defined.into_iter().cloned().chain(catalog::entries().map(|entry| entry.name));
     let distance = |other: &ExperimentName| strsim::damerau_levenshtein(name.as_str(), other.as_str());
-    match known.min_by_key(distance).filter(|closest| distance(closest) <= MOST_MISTYPED) {
+    match known.min_by_key(distance).filter(|closest| distance(closest) <= MAX_TYPO_DISTANCE) {
         Some(closest) => anyhow!("unknown experiment `{name}`; did you mean `{closest}`?"),
         None => anyhow!("unknown experiment `{name}`; `labctl run --list` shows the available experiments"),
     }
 }
 
-/// `labctl validate`: reads the configuration and says what is in it.
+/// `labctl validate`: checks the configuration and describes each experiment.
 pub(super) fn validate(paths: &Paths) -> anyhow::Result<Exit> {
     let config = Config::read(&paths.config, &KINDS)?;
-    let judgement = match config.warnings.len() {
+    let status = match config.warnings.len() {
         0 => "no problems".to_owned(),
         warnings => counted(warnings, "warning"),
     };
-    say!("{}: {}, {judgement}", paths.config.display(), counted(config.experiments.len(), "experiment"));
+    say!("{}: {}, {status}", paths.config.display(), counted(config.experiments.len(), "experiment"));
     output::warn(paths, &config.warnings);
     list(&config);
     Ok(Exit::Success)
 }
 
-/// Says which experiments there are, and what each of them runs.
+/// Prints the settings of each experiment.
 pub(super) fn list(config: &Config) {
     let width = config.experiments.keys().map(|name| name.as_str().len()).max().unwrap_or(0);
     for (name, experiment) in &config.experiments {
@@ -134,14 +134,18 @@ pub(super) fn list(config: &Config) {
         }
         let own = format!("experiment.{name}.");
         let measured = config.measured.iter().filter(|(setting, _)| setting.starts_with(&own));
-        // One file may be that of several links.
-        measured.map(|(_, told)| told).collect::<BTreeSet<_>>().iter().for_each(|told| say!("    {told}"));
+        // Several links may use the same file.
+        measured
+            .map(|(_, description)| description)
+            .collect::<BTreeSet<_>>()
+            .iter()
+            .for_each(|description| say!("    {description}"));
         experiment.faults.iter().for_each(|fault| say!("    {fault}"));
         limits(experiment).iter().for_each(|line| say!("    {line}"));
     }
 }
 
-/// The limits of an experiment, and how many writes or rounds it takes to judge them.
+/// Describes an experiment's limits, and the number of rounds needed to check them.
 fn limits(experiment: &Experiment) -> Option<String> {
     let expect = &experiment.expect;
     let times = [("median_ms", expect.median_ms), ("p99_ms", expect.p99_ms)];
@@ -154,12 +158,12 @@ fn limits(experiment: &Experiment) -> Option<String> {
     }
     let writes = u64::from(experiment.workload.writes.get());
     let rounds = LEAST_SAMPLES_FOR_P99.div_ceil(writes).max(LEAST_ROUNDS as u64);
-    // Writes of a replicated log wait for each other, and one run tells little of any quantile.
-    let depends =
+    // Latencies on an ordered link are correlated, so one run cannot bound a percentile.
+    let is_correlated =
         experiment.link_order() == LinkOrder::Ordered && (expect.median_ms.is_some() || expect.p99_ms.is_some());
-    let is_few = expect.p99_ms.is_some() && quantile_ranks(writes as usize, 0.99).1.is_none();
-    let needed = if depends || is_few {
-        format!("; to judge latency, run them with `--rounds {rounds}`")
+    let has_few_samples = expect.p99_ms.is_some() && quantile_ranks(writes as usize, 0.99).1.is_none();
+    let needed = if is_correlated || has_few_samples {
+        format!("; to check the latency limits, run with `--rounds {rounds}`")
     } else {
         String::new()
     };
@@ -171,8 +175,8 @@ fn counted(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
-/// What experiments.toml says of the network, followers of their own left out. A system that replicates one log
-/// has no order of arrival to choose.
+/// Describes the network without per-follower overrides. `order` is omitted for systems with a replicated log, where it
+/// has no effect.
 pub(super) fn network_in_words(experiment: &Experiment) -> String {
     let network = &experiment.network;
     let common = network.has_common_delays(experiment.followers).then(|| network.common_delays_in_words());

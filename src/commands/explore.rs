@@ -43,7 +43,7 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     let (name, experiment) = &experiments::find(&config, args.experiment.as_ref())?;
     if !experiment.faults.is_empty() {
         bail!(
-            "experiment {name}: explore simulates no faults; choose an experiment without them, or run \
+            "experiment {name}: explore does not simulate faults; choose an experiment without them, or run \
              `labctl run all -e {name} --backend sim --seed N` for each seed"
         );
     }
@@ -52,7 +52,7 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     if points.is_empty() {
         bail!("the grid is empty: every quorum is larger than the number of followers");
     }
-    // The file was checked; `--writes` is no part of it.
+    // Validation of the file did not cover `--writes`.
     if let Some(limit) = points.iter().find_map(|point| refuse_values(&point.experiment.workload)) {
         bail!("experiment {name}: {limit}; set a smaller --writes, or value_bytes in {}", paths.config.display());
     }
@@ -60,12 +60,13 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
         return explore_part(args, shard, points).await;
     }
     let _lock = Lock::take(&args.out, ".lock")?;
-    set_foreign_aside(&args.out)?;
+    archive_unrelated_report(&args.out)?;
     let activity = Activity::new("stopping the simulations");
     let cancel = signals::cancel_on_signal(activity.clone())?;
     let results = ResultsFile::open(&args.out, NAME)?;
-    let (playing, threads) = (cancel.clone(), threads(args));
-    let rows = spawn_blocking(move || play(results, points, threads, &playing)).await.context("exploring")??;
+    let (stop, threads) = (cancel.clone(), threads(args));
+    let rows =
+        spawn_blocking(move || simulate_missing(results, points, threads, &stop)).await.context("exploring")??;
     activity.set("finishing the report");
     report(args, rows).await?;
     if cancel.is_cancelled() {
@@ -74,14 +75,13 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     Ok(Exit::Success)
 }
 
-/// How many runs at a time.
 fn threads(args: &Explore) -> usize {
     args.threads.map_or_else(|| available_parallelism().map_or(1, NonZero::get), usize::from)
 }
 
-/// Simulates the points of one part, and reports on none: the others are elsewhere.
+/// Simulates one shard. The report is written later, by `--merge`.
 async fn explore_part(args: &Explore, shard: Shard, points: Vec<Point>) -> anyhow::Result<Exit> {
-    // Others may write their parts into the same folder.
+    // Lock only this shard, because other processes may be writing other shards to the same directory.
     let _lock = Lock::take(&args.out, &format!(".{}", part_file(shard, ".lock")))?;
     let conditions = points.iter().map(PointConditions::of).collect::<Result<Vec<_>, _>>()?;
     // Shards can be merged only if the same commit produced them, and only this crate knows the commit.
@@ -93,24 +93,24 @@ async fn explore_part(args: &Explore, shard: Shard, points: Vec<Point>) -> anyho
     let cancel = signals::cancel_on_signal(Activity::new("stopping the simulations"))?;
     let results = ResultsFile::open(&args.out, &part_file(shard, ".csv"))?;
     let path = results.path().display().to_string();
-    let (playing, threads) = (cancel.clone(), threads(args));
-    spawn_blocking(move || play(results, own, threads, &playing)).await.context("exploring")??;
+    let (stop, threads) = (cancel.clone(), threads(args));
+    spawn_blocking(move || simulate_missing(results, own, threads, &stop)).await.context("exploring")??;
     say!("{path}");
-    note!("once all parts are in one folder, `labctl explore --merge --out {}` reports on them", args.out.display());
+    note!("when all shards are in one directory, run `labctl explore --merge --out {}`", args.out.display());
     Ok(Exit::Success)
 }
 
-/// Puts parts together, as if one machine had simulated all points.
+/// Merges the shards, with the same result as an unsharded run.
 async fn merge(args: &Explore) -> anyhow::Result<Exit> {
     let _lock = Lock::take(&args.out, ".lock")?;
     let rows = match merged(&args.out) {
         Err(MergeError::Missing(what)) => {
-            note!("{what}: `labctl explore --shard K/N` with the same arguments as before makes the rest");
+            note!("{what}; to finish, run `labctl explore --shard K/N` with the original arguments");
             return Ok(Exit::Incomplete);
         }
         merged => merged?,
     };
-    set_foreign_aside(&args.out)?;
+    archive_unrelated_report(&args.out)?;
     let mut results = ResultsFile::open(&args.out, NAME)?;
     for row in &rows {
         if results.find(&row.conditions).is_none() {
@@ -138,8 +138,7 @@ async fn report(args: &Explore, rows: Vec<PointRow>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The experiment as virtual time can run it: of a database with a replicated log, the lab's node over ordered links, which
-/// predicts it.
+/// Adapts an experiment for simulation. A database with a replicated log is modeled as labnode over ordered links.
 fn in_virtual_time(name: &ExperimentName, experiment: &Experiment) -> anyhow::Result<Experiment> {
     if can_simulate(experiment) {
         return Ok(experiment.clone());
@@ -147,18 +146,21 @@ fn in_virtual_time(name: &ExperimentName, experiment: &Experiment) -> anyhow::Re
     let capabilities = system_of(experiment).with_context(|| format!("experiment {name}"))?.capabilities();
     if !capabilities.ordered_log || capabilities.quorum == QuorumControl::Majority {
         bail!(
-            "experiment {name}: explore runs in virtual time, and system {} cannot; choose an experiment that measures {}, or \
-             another replicated log",
+            "experiment {name}: explore cannot simulate system {}; choose an experiment that uses {}, or a \
+             database with a replicated log and a configurable quorum",
             experiment.system,
             SystemName::LABNODE
         );
     }
-    note!("{} is simulated as the lab's node over ordered links: its network, not its own cost", experiment.system);
+    note!(
+        "{} is simulated as labnode over ordered links, which models network delays but not overhead",
+        experiment.system
+    );
     let network = Network { link: Some(LinkOrder::Ordered), ..experiment.network.clone() };
     Ok(Experiment { system: SystemConfig::default(), network, ..experiment.clone() })
 }
 
-/// Replaces each setting that the command line gives by its list of values.
+/// Builds the grid from the command-line lists, using the experiment's value for each omitted setting.
 fn grid(name: &ExperimentName, experiment: &Experiment, args: &Explore) -> anyhow::Result<Grid> {
     let (network, workload) = (&experiment.network, &experiment.workload);
     if args.pacing.contains(&Pacing::Open) && workload.rate_per_s.is_none() {
@@ -186,12 +188,12 @@ fn delays(network: &Network, args: &Explore) -> anyhow::Result<Vec<Distribution>
     if args.min_delay_ms.is_empty() && args.max_delay_ms.is_empty() {
         return Ok(axis(args.delay.clone(), network.delay.clone()));
     }
-    // A bound that is left out is the experiment's, or the lab's if the experiment's delay has no bounds.
+    // An omitted bound comes from the experiment, or from the defaults if the experiment's delay is not uniform.
     let own = as_uniform_ms(&network.delay).or_else(|| as_uniform_ms(&Network::default().delay));
     let (own_min, own_max) = own.unwrap_or_default();
-    let least = axis(args.min_delay_ms.clone(), own_min);
-    let most = axis(args.max_delay_ms.clone(), own_max);
-    let pairs = least.iter().flat_map(|min| most.iter().map(|max| uniform_ms(*min, *max)));
+    let minimums = axis(args.min_delay_ms.clone(), own_min);
+    let maximums = axis(args.max_delay_ms.clone(), own_max);
+    let pairs = minimums.iter().flat_map(|min| maximums.iter().map(|max| uniform_ms(*min, *max)));
     pairs.map(|range| range.map_err(|error| anyhow!(error))).collect()
 }
 
@@ -200,7 +202,7 @@ fn axis<T: PartialEq>(given: Vec<T>, own: T) -> Vec<T> {
     if given.is_empty() { vec![own] } else { distinct(given) }
 }
 
-/// Without repeats, in the order given.
+/// Removes duplicates, preserving order.
 fn distinct<T: PartialEq>(values: Vec<T>) -> Vec<T> {
     let mut kept = Vec::with_capacity(values.len());
     for value in values {
@@ -211,21 +213,21 @@ fn distinct<T: PartialEq>(values: Vec<T>) -> Vec<T> {
     kept
 }
 
-/// Sets aside a report that no exploration wrote: this one would replace it.
-fn set_foreign_aside(folder: &Path) -> anyhow::Result<()> {
+/// Archives any report in `folder` that `explore` did not write, to avoid overwriting it.
+fn archive_unrelated_report(folder: &Path) -> anyhow::Result<()> {
     let names = ["report.html", "report.md"].map(PathBuf::from);
     let names: Vec<PathBuf> = names.into_iter().filter(|name| folder.join(name).exists()).collect();
     if names.is_empty() || folder.join("points.csv").exists() {
         return Ok(());
     }
     let aside =
-        Earlier { folder, names: &names, is_own: false, what: "a report that no exploration wrote" }.set_aside()?;
-    note!("set aside in {}: a report that no exploration wrote", aside.display());
+        Earlier { folder, names: &names, is_own: false, what: "a report not written by explore" }.set_aside()?;
+    note!("moved an unrelated report to {}", aside.display());
     Ok(())
 }
 
 /// Simulates the missing points and returns the rows of all points, in the grid's order.
-fn play(
+fn simulate_missing(
     mut results: ResultsFile,
     points: Vec<Point>,
     threads: usize,
@@ -237,32 +239,32 @@ fn play(
         .collect();
     let kept = conditions.len() - missing.len();
     if kept > 0 {
-        note!("{kept} of {} points are in {} already", conditions.len(), results.path().display());
+        note!("{kept} of {} points are already in {}", conditions.len(), results.path().display());
     }
-    // Over all replications: they take nearly all the time. indicatif hides it where stderr is no terminal.
+    // Progress counts replication messages, which dominate the run time. The bar appears only on a terminal.
     let bar = ProgressBar::new(missing.iter().map(Point::replications).sum());
     bar.set_style(bar_style("{bar:30.cyan/dim} {percent}%  {msg}, {eta} left"));
     bar.enable_steady_tick(Duration::from_millis(200));
-    let tell = |done: usize| bar.set_message(format!("{done} of {} points", missing.len()));
-    tell(0);
+    let show_progress = |done: usize| bar.set_message(format!("{done} of {} points", missing.len()));
+    show_progress(0);
     let run_done = |point: &Point| bar.inc(point.replications() / point.seeds);
     let work = Work { points: &missing, threads, cancel, run_done: &run_done };
     let mut done = 0;
-    let played = explore(&work, |point, runs| {
+    let result = explore(&work, |point, runs| {
         results.append(PointRow::of(point, &runs)?)?;
         done += 1;
-        tell(done);
+        show_progress(done);
         Ok::<_, anyhow::Error>(())
     });
     bar.finish_and_clear();
     let rows: Vec<PointRow> = conditions.iter().filter_map(|conditions| results.find(conditions)).cloned().collect();
-    if let Err(error) = &played
+    if let Err(error) = &result
         && matches!(error.downcast_ref(), Some(SimError::Interrupted))
     {
         let (kept, all) = (rows.len(), conditions.len());
-        note!("{kept} of {all} points are in {}; the same command goes on from there", results.path().display());
+        note!("{kept} of {all} points are in {}; run the same command to resume", results.path().display());
     }
-    played?;
+    result?;
     Ok(rows)
 }
 

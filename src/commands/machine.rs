@@ -1,4 +1,4 @@
-//! The machine and the checkout that a run happens in, and what the machine lets labctl and its nodes have open.
+//! Describes the host and the Git checkout for manifests, and checks resource limits before a run.
 
 use std::path::Path;
 use std::process::Command;
@@ -14,7 +14,7 @@ use crate::model::NodeSpec;
 use crate::systems::System;
 use labctl_core::platform;
 
-/// What bears on latencies here.
+/// The host properties that affect latency.
 pub(super) fn facts() -> HostFacts {
     let uname = rustix::system::uname();
     HostFacts {
@@ -25,34 +25,34 @@ pub(super) fn facts() -> HostFacts {
     }
 }
 
-/// A line of `/proc/meminfo` in MiB. `None` if it does not tell.
+/// A field of `/proc/meminfo` in MiB, if available.
 fn memory_mib(name: &str) -> Option<u64> {
     let meminfo = platform::read_proc("meminfo").ok()?;
     let line = meminfo.lines().find_map(|line| line.strip_prefix(name))?;
     line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok().map(|kib| kib / 1024)
 }
 
-/// Free disk space below a folder, in MiB. `None` if the system does not tell.
+/// The free space on the file system that contains `folder`, in MiB, if available.
 pub(super) fn free_disk_mib(folder: &Path) -> Option<u64> {
     let stat = rustix::fs::statvfs(folder).ok()?;
     Some(stat.f_bavail.saturating_mul(stat.f_frsize) / (1024 * 1024))
 }
 
-/// How long git may take: on a network file system it can hang.
+/// The timeout for git, which can hang on a network file system.
 const GIT_LIMIT: Duration = Duration::from_secs(10);
 
 /// The commit checked out here. `None` outside a repository, without git, or if git hangs.
 pub(super) fn git() -> Option<GitFacts> {
     let (sender, found) = mpsc::channel();
-    // Left behind where git hangs: nothing depends on it.
-    thread::spawn(move || sender.send(ask_git()));
+    // If git hangs, the thread is abandoned.
+    thread::spawn(move || sender.send(query_git()));
     found.recv_timeout(GIT_LIMIT).ok().flatten()
 }
 
-fn ask_git() -> Option<GitFacts> {
+fn query_git() -> Option<GitFacts> {
     let git = |args: &[&str]| {
         let mut command = Command::new("git");
-        // Inside a hook, say, they name another repository than the one of this folder.
+        // `GIT_*` variables, such as those set in a hook, may refer to a different repository.
         let foreign =
             std::env::vars_os().map(|(name, _)| name).filter(|name| name.to_string_lossy().starts_with("GIT_"));
         for name in foreign {
@@ -62,17 +62,17 @@ fn ask_git() -> Option<GitFacts> {
         output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
     };
     let commit = git(&["rev-parse", "HEAD"])?;
-    // The runs of the reference rewrite it: that alone does not make the source another one.
+    // Runs rewrite the committed reports, which does not count as a change to the source.
     let status = git(&["status", "--porcelain", "--untracked-files=no", "--", ":/", ":(top,exclude)report"])?;
     Some(GitFacts { commit, dirty: !status.is_empty() })
 }
 
-/// Standard streams, the runtime, locks, listening sockets, and some to spare.
+/// File descriptors for standard streams, the runtime, locks and listening sockets, with a margin.
 const BASE: u64 = 64;
-/// For each child process: its log, two pipes, and the port that is kept for it while it is down.
+/// File descriptors per child process: its log, two pipes, and a socket that reserves its port while it is down.
 const PER_CHILD: u64 = 4;
 
-/// A limit of this machine that a run would meet or has met.
+/// A resource limit that a run would exceed or has hit.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum LimitError {
     #[error(
@@ -81,19 +81,19 @@ pub(super) enum LimitError {
     )]
     TooFew { who: &'static str, needed: u64, allowed: u64 },
     #[error(
-        "{nodes} nodes take about {needed_mib} MiB of memory, and {free_mib} MiB are free: end other programs, or lower the \
+        "{nodes} nodes need about {needed_mib} MiB of memory, but only {free_mib} MiB are free: close other programs, or lower the \
          experiment's `followers`"
     )]
     TooLittleMemory { nodes: usize, needed_mib: u64, free_mib: u64 },
     #[error(
-        "{who}: {what}: what failed for that says nothing about the cluster, so the run is not saved; raise the limit \
+        "{who}: {what}: the run is not saved, because this limit invalidates the measurement; raise the limit \
          or lower the load"
     )]
     Met { who: String, what: String },
 }
 
-/// Raises labctl's own limit of open files as far as the system lets it; the nodes it starts
-/// inherit that. Where it does not work, [`check_open_files`] tells.
+/// Raises the soft limit on open files as far as possible. Child processes inherit the limit. [`check_open_files`]
+/// reports a limit that is still too low.
 pub(super) fn raise_open_files() {
     let mut limit = getrlimit(Resource::Nofile);
     let raised = limit.maximum.unwrap_or(platform::MAX_OPEN_FILES).min(platform::MAX_OPEN_FILES);
@@ -103,8 +103,7 @@ pub(super) fn raise_open_files() {
     }
 }
 
-/// Refuses a run that may need more open files than a process can have. `with_nodes` where the
-/// nodes are labctl's own processes, which have its limit.
+/// Rejects a run that may exceed the limit on open files. Set `with_nodes` if the nodes are child processes.
 pub(super) fn check_open_files(
     system: &dyn System,
     experiment: &Experiment,
@@ -117,7 +116,7 @@ pub(super) fn check_open_files(
     }
 }
 
-/// Refuses nodes that take more memory than is free.
+/// Rejects nodes that need more memory than is available.
 pub(super) fn check_memory(nodes: &[NodeSpec]) -> Result<(), LimitError> {
     let needed_mib: u64 = nodes.iter().map(|node| node.lifecycle.memory_mib).sum();
     match memory_mib("MemAvailable:") {
@@ -128,7 +127,7 @@ pub(super) fn check_memory(nodes: &[NodeSpec]) -> Result<(), LimitError> {
     }
 }
 
-/// What each kind of process may have open at most.
+/// The maximum number of open files for each kind of process.
 fn needs(system: &dyn System, experiment: &Experiment, with_nodes: bool) -> Vec<(&'static str, u64)> {
     let followers = u64::from(experiment.followers.get());
     let clients = u64::from(experiment.workload.concurrency.get());
@@ -138,7 +137,7 @@ fn needs(system: &dyn System, experiment: &Experiment, with_nodes: bool) -> Vec<
     if !with_nodes {
         return vec![("labctl", BASE + clients + control)];
     }
-    // A proxy in front of each node at most.
+    // Each node has at most one proxy.
     let children = 2 * (followers + 1);
     vec![
         ("labctl", BASE + clients + control + PER_CHILD * children),
@@ -159,26 +158,26 @@ mod tests {
         let system = system_of(&experiment).unwrap();
         experiment.workload.writes = 400.try_into().unwrap();
         experiment.workload.concurrency = 64.try_into().unwrap();
-        let of = |experiment: &Experiment, who: &str| {
+        let open_files = |experiment: &Experiment, who: &str| {
             needs(system.as_ref(), experiment, true).into_iter().find(|(name, _)| *name == who).unwrap().1
         };
-        assert_eq!(of(&experiment, "the leader"), 64 + 64 + 7 + 5 * 33);
-        assert_eq!(of(&experiment, "labctl"), 64 + 64 + 7 + 4 * 12);
-        assert_eq!(of(&experiment, "a proxy"), 64 + 2 * 71);
+        assert_eq!(open_files(&experiment, "the leader"), 64 + 64 + 7 + 5 * 33);
+        assert_eq!(open_files(&experiment, "labctl"), 64 + 64 + 7 + 4 * 12);
+        assert_eq!(open_files(&experiment, "a proxy"), 64 + 2 * 71);
         experiment.workload.writes = 8.try_into().unwrap();
-        assert_eq!(of(&experiment, "the leader"), 64 + 64 + 7 + 5 * 9);
+        assert_eq!(open_files(&experiment, "the leader"), 64 + 64 + 7 + 5 * 9);
         assert_eq!(needs(system.as_ref(), &experiment, false), [("labctl", 64 + 64 + 7)]);
     }
 
     #[test]
-    fn nodes_that_take_more_memory_than_there_is_are_refused_with_the_sum() {
+    fn insufficient_memory_is_reported_with_the_total() {
         let experiment = Experiment::default();
         let mut nodes = system_of(&experiment).unwrap().nodes(&experiment, 1.try_into().unwrap());
         assert_eq!(check_memory(&nodes), Ok(()));
         nodes[0].lifecycle.memory_mib = 1 << 40;
         if memory_mib("MemAvailable:").is_some() {
             let refusal = check_memory(&nodes).unwrap_err().to_string();
-            assert!(refusal.starts_with("6 nodes take about 1099511627776 MiB of memory, and "), "{refusal}");
+            assert!(refusal.starts_with("6 nodes need about 1099511627776 MiB of memory, but "), "{refusal}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! One file a subcommand, each thin.
+//! One module per subcommand, and [`run()`], which dispatches to them.
 
 mod advise;
 mod aside;
@@ -41,7 +41,7 @@ use crate::clusters::{Supervision, supervise, supervise_session};
 use crate::commands::cli::{Cli, Command, Exit};
 use crate::systems::{program, run_filters};
 
-/// Runs the command that the command line names. [`exit::code`] makes an exit code of an error.
+/// Runs the selected command. Use [`exit::code`] to convert an error to an exit code.
 pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
         Command::Node => return Ok(program::run()),
@@ -58,7 +58,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     become_folder_owner();
     let colour = std::io::stderr().is_terminal() && env::var_os("NO_COLOR").is_none();
     let log = tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(colour);
-    // Its message about an event that it could not write would go to stderr as well, and panic.
+    // If stderr is closed, reporting the logging failure on stderr would panic.
     log.log_internal_errors(false).without_time().with_target(false).init();
     let exit = match cli.command {
         Command::Init(args) => init::init(&cli.paths, &args),
@@ -92,11 +92,11 @@ fn block_on<T>(future: impl Future<Output = T>) -> anyhow::Result<T> {
 
 /// A file that Docker puts into each container.
 const IN_CONTAINER: &str = "/.dockerenv";
-/// Where an engine's socket is by default.
+/// The default location of the Docker socket.
 const SOCKET: &str = "/var/run/docker.sock";
 
-/// Goes on as the owner of the current folder where labctl runs as root in a container: what it writes there would else be root's.
-/// The group stays that of the engine's socket.
+/// When running as root in a container, re-executes labctl as the owner of the current directory, so that the user owns
+/// the output files. The process takes the Docker socket's group to keep access to the engine.
 fn become_folder_owner() {
     let owner = fs::metadata(".").map_or(0, |folder| folder.uid());
     if owner == 0 || !geteuid().is_root() || !Path::new(IN_CONTAINER).exists() {
@@ -104,13 +104,13 @@ fn become_folder_owner() {
     }
     let host = env::var("DOCKER_HOST").unwrap_or_default();
     let socket = fs::metadata(host.strip_prefix("unix://").unwrap_or(SOCKET));
-    let mut words = env::args_os();
+    let mut args = env::args_os();
     let mut labctl = process::Command::new("/proc/self/exe");
-    labctl.arg0(words.next().unwrap_or_default()).args(words);
-    // The home of root is closed to others.
+    labctl.arg0(args.next().unwrap_or_default()).args(args);
+    // Other users cannot access root's home directory.
     labctl.env("HOME", env::temp_dir()).gid(socket.map_or(owner, |socket| socket.gid())).uid(owner);
     let error = labctl.exec();
-    tracing::warn!("files will be root's: cannot go on as user {owner}: {error}");
+    tracing::warn!("output files will be owned by root: cannot switch to user {owner}: {error}");
 }
 
 fn completions(shell: Shell) -> anyhow::Result<Exit> {

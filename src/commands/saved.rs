@@ -1,4 +1,4 @@
-//! The saved runs that `-e` selects.
+//! Loads and validates the saved runs that `-e` selects.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,25 +11,25 @@ use crate::config::ExperimentName;
 use crate::data::{Conditions, Contradiction, DataError, DataFolder, Manifest, RunData};
 use crate::model::Quorum;
 
-/// Contradictions of one run that are printed; of further ones only their number is.
+/// The number of contradictions printed per run. The rest are only counted.
 const MAX_PRINTED: usize = 10;
 
-/// One experiment's runs, at least one, by quorum, all made under the same conditions; each as it was read, or as `R`.
+/// The runs of one experiment that share the same conditions, ordered by quorum. `R` is the data kept from each run.
 pub(super) struct SavedRuns<R = RunData> {
     /// The experiment, as the manifests name it.
     pub(super) name: ExperimentName,
     pub(super) folder: DataFolder,
-    /// The runs, without the facts that are contradicted.
+    /// The usable runs, with contradicted data removed.
     pub(super) runs: Vec<R>,
-    /// The manifest and the contradictions of each run, sound or not, by quorum.
+    /// The manifest and contradictions of every run, including unusable runs.
     pub(super) checked: Vec<CheckedFiles>,
-    /// Runs whose writes or manifest are contradicted: they have no figures.
+    /// Runs that yield no metrics because their writes or manifest are contradicted.
     pub(super) unsound: Vec<RunData>,
-    /// A sentence on each run that is left out because it was made under other conditions.
+    /// Messages about runs that were excluded because their conditions differ.
     pub(super) left_out: Vec<String>,
 }
 
-/// What came of checking the files of a run against each other.
+/// The result of cross-checking one run's files.
 pub(super) struct CheckedFiles {
     pub(super) manifest: Manifest,
     contradictions: Vec<Contradiction>,
@@ -50,7 +50,7 @@ impl<R> SavedRuns<R> {
         Err(DataError::NoRuns { path: self.folder.path().to_owned(), what, command })
     }
 
-    /// Prints on stderr which runs are left out, and the contradictions within each run.
+    /// Warns about excluded runs and about contradictions within each run.
     pub(super) fn tell_left_out(&self) {
         self.left_out.iter().for_each(|sentence| note!("{sentence}"));
         for run in &self.checked {
@@ -64,8 +64,7 @@ impl<R> SavedRuns<R> {
         }
     }
 
-    /// Fails if the files of some run contradict each other. Such data is refused like damaged
-    /// files: no command can complete it.
+    /// Fails if any run's files contradict each other. Such data counts as damaged rather than incomplete.
     pub(super) fn check_sound(&self) -> Result<(), DataError> {
         let first = self.checked.iter().find_map(|run| Some((run, run.contradictions.first()?)));
         first.map_or(Ok(()), |(run, first)| {
@@ -75,7 +74,7 @@ impl<R> SavedRuns<R> {
     }
 }
 
-/// Adds the user's files and folders to the command that an error names, so that the command makes what this one reads.
+/// Appends the user's `--config` and `--data` options to the command that an error suggests.
 pub(super) fn complete_command(mut error: anyhow::Error, paths: &Paths) -> anyhow::Error {
     if let Some(DataError::NoRuns { command, .. }) = error.downcast_mut() {
         let defaults = [("config", &paths.config, "experiments.toml"), ("data", &paths.data, "data")];
@@ -86,7 +85,7 @@ pub(super) fn complete_command(mut error: anyhow::Error, paths: &Paths) -> anyho
     error
 }
 
-/// Reads the runs that `-e` selects; without it, those directly in the data folder. See [`read`].
+/// Reads the runs that `-e` selects, or by default the runs stored directly in `root`. See [`read`].
 pub(super) fn load<R>(
     root: &Path,
     selection: Option<&ExperimentSelection>,
@@ -104,15 +103,15 @@ pub(super) fn load<R>(
         None => found.iter().filter(|(_, folder)| folder.path() == root).cloned().collect(),
         Some(ExperimentSelection::All) => found.clone(),
         Some(ExperimentSelection::Some(wanted)) => {
-            let of = |name: &ExperimentName| {
-                let own: Vec<_> = found.iter().filter(|(found, _)| found == name).cloned().collect();
-                if own.is_empty() {
+            let folders_of = |name: &ExperimentName| {
+                let matching: Vec<_> = found.iter().filter(|(found, _)| found == name).cloned().collect();
+                if matching.is_empty() {
                     Err(missing(&format!(" of experiment {name}"), &format!(" -e {name}")))
                 } else {
-                    Ok(own)
+                    Ok(matching)
                 }
             };
-            wanted.iter().map(of).collect::<Result<Vec<_>, _>>()?.concat()
+            wanted.iter().map(folders_of).collect::<Result<Vec<_>, _>>()?.concat()
         }
     };
     if chosen.is_empty() {
@@ -122,8 +121,8 @@ pub(super) fn load<R>(
     chosen.into_iter().map(|(name, folder)| read(name, folder, &keep)).collect()
 }
 
-/// Reads all runs in one experiment's folder, and checks the files of each against each other. `keep` reduces a run to what is
-/// needed of it before the next one is read, so only one is in memory at a time.
+/// Reads and cross-checks all runs of one experiment. `keep` reduces each run before the next is read, so only one
+/// complete run is in memory at a time.
 pub(super) fn read<R>(
     name: ExperimentName,
     folder: DataFolder,
@@ -132,11 +131,11 @@ pub(super) fn read<R>(
     let mut runs = Vec::new();
     for (quorum, path) in folder.runs()? {
         let run = RunData { round: folder.round_number(), ..RunData::load(&path)? };
-        let said = &run.manifest;
-        if said.experiment != name || said.quorum != quorum {
+        let manifest = &run.manifest;
+        if manifest.experiment != name || manifest.quorum != quorum {
             let message = format!(
                 "this is W = {} of experiment {}; in this folder it must be W = {quorum} of {name}",
-                said.quorum, said.experiment
+                manifest.quorum, manifest.experiment
             );
             return Err(DataError::Invalid { path: path.join("manifest.json"), line: 1, message });
         }
@@ -156,27 +155,27 @@ pub(super) fn read<R>(
     Ok(SavedRuns { name, folder, runs, checked, unsound, left_out })
 }
 
-/// A run, or one whose writes or manifest are contradicted.
+/// A checked run. `Err` holds a run whose writes or manifest are contradicted.
 type Checked<R> = (CheckedFiles, Result<R, RunData>);
 
-/// The runs that can share a table, and a sentence on the others. They were made under the
-/// conditions of the newest run; if no run has a time of day, under those of the most runs.
+/// Selects the runs whose conditions match the newest run, and describes the others. If no run has a timestamp, the
+/// most common conditions are used.
 fn same_conditions<R>(folder: &DataFolder, runs: Vec<Checked<R>>) -> (Vec<Checked<R>>, Vec<String>) {
-    let mut kinds: BTreeMap<Conditions, Vec<Checked<R>>> = BTreeMap::new();
+    let mut groups: BTreeMap<Conditions, Vec<Checked<R>>> = BTreeMap::new();
     for run in runs {
-        kinds.entry(Conditions::of(&run.0.manifest)).or_default().push(run);
+        groups.entry(Conditions::of(&run.0.manifest)).or_default().push(run);
     }
     let started = |run: &Checked<R>| run.0.manifest.started.as_deref()?.parse::<Timestamp>().ok();
     let rank = |runs: &[Checked<R>]| (runs.iter().filter_map(started).max(), runs.len());
-    let chosen = kinds.iter().max_by_key(|(_, runs)| rank(runs)).map(|(conditions, _)| conditions.clone());
-    let Some((conditions, chosen)) = chosen.and_then(|conditions| kinds.remove_entry(&conditions)) else {
+    let chosen = groups.iter().max_by_key(|(_, runs)| rank(runs)).map(|(conditions, _)| conditions.clone());
+    let Some((conditions, chosen)) = chosen.and_then(|conditions| groups.remove_entry(&conditions)) else {
         return (Vec::new(), Vec::new());
     };
     let list =
         |runs: &[Checked<R>]| runs.iter().map(|run| run.0.manifest.quorum.to_string()).collect::<Vec<_>>().join(", ");
     let sentence = |(others, runs): (&Conditions, &Vec<Checked<R>>)| {
         format!(
-            "In {} W = {} {} left out: made under other conditions than W = {} ({})",
+            "In {} W = {} {} excluded: the conditions differ from those of W = {} ({})",
             folder.path().display(),
             list(runs),
             if runs.len() == 1 { "is" } else { "are" },
@@ -184,11 +183,11 @@ fn same_conditions<R>(folder: &DataFolder, runs: Vec<Checked<R>>) -> (Vec<Checke
             others.difference(&conditions)
         )
     };
-    let left_out = kinds.iter().map(sentence).collect();
+    let left_out = groups.iter().map(sentence).collect();
     (chosen, left_out)
 }
 
-/// The runs of the further rounds of an experiment, which were made under the conditions of its first.
+/// Reads the runs of later rounds whose conditions match the first round.
 pub(super) fn rounds<F, R>(first: &SavedRuns<F>, keep: impl Fn(&RunData) -> R) -> Result<Vec<R>, DataError> {
     let Some(conditions) = first.checked.first().map(|run| Conditions::of(&run.manifest)) else {
         return Ok(Vec::new());

@@ -1,4 +1,4 @@
-//! SIGINT, SIGTERM and SIGHUP: labctl cleans up and ends.
+//! Graceful shutdown on SIGINT, SIGTERM and SIGHUP.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::output::note;
 
-/// What labctl finishes before it ends: the message after Ctrl-C says it. Clones share it.
+/// The step that labctl will finish before it exits, shown in the message after Ctrl-C. Clones share the value.
 #[derive(Debug, Clone)]
 pub(super) struct Activity(Arc<watch::Sender<&'static str>>);
 
@@ -28,8 +28,8 @@ impl Activity {
     }
 }
 
-/// A token that SIGINT, SIGTERM or SIGHUP cancels. From now on they do nothing else, so a second
-/// Ctrl-C does not cut the clean-up short.
+/// Returns a token that SIGINT, SIGTERM or SIGHUP cancels. These signals no longer terminate the process, so a second
+/// Ctrl-C cannot interrupt the cleanup.
 pub(super) fn cancel_on_signal(activity: Activity) -> anyhow::Result<CancellationToken> {
     let mut interrupt = signal(SignalKind::interrupt()).context("cannot listen for SIGINT")?;
     let mut terminate = signal(SignalKind::terminate()).context("cannot listen for SIGTERM")?;

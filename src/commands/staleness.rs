@@ -21,7 +21,7 @@ struct PrintedStaleness {
     staleness: RunStaleness,
 }
 
-/// What one run tells, or why the measured system does not let it be known.
+/// A run's staleness metrics, or the reason why they are unavailable.
 #[derive(Serialize)]
 #[serde(untagged)]
 enum RunStaleness {
@@ -45,47 +45,46 @@ impl RunStaleness {
     }
 }
 
-/// Says how stale reads would have been. The arguments, or else the experiment, say how many
-/// followers a read asks, and how late.
+/// Prints the estimated probability of stale reads for each saved run.
 pub(super) fn staleness(paths: &Paths, args: &StalenessArgs) -> anyhow::Result<Exit> {
     let mut all = saved::load(&paths.data, args.experiment.as_ref(), |run| figures(run, args))?;
     let figures = all.iter_mut().map(|saved| saved.runs.drain(..).collect());
     let figures = figures.collect::<anyhow::Result<Vec<Vec<_>>>>()?;
-    let (mut told, mut has_table) = (Vec::new(), false);
-    // Before the runs are told: every run of an experiment is of one system.
-    let is_outside = all.iter().flat_map(|saved| &saved.checked).any(|run| !run.manifest.capabilities().trace);
+    let (mut printed, mut has_table) = (Vec::new(), false);
+    let is_polled = all.iter().flat_map(|saved| &saved.checked).any(|run| !run.manifest.capabilities().trace);
     for (saved, figures) in all.iter().zip(figures) {
         if args.format == Format::Text {
             say!("experiment {} ({})", saved.name, saved.folder.path().display());
-            match figures.iter().find_map(|of| match of {
+            match figures.iter().find_map(|run| match run {
                 RunStaleness::Withheld { withheld, .. } => Some(withheld),
                 RunStaleness::Figures(_) => None,
             }) {
-                // All runs of an experiment are of one system.
-                Some(why) => say!("not known here: {why}"),
+                // All runs of an experiment use the same system, so one reason covers them all.
+                Some(why) => say!("unavailable: {why}"),
                 None => {
                     say!("{}", table(&figures.iter().filter_map(RunStaleness::figures).collect::<Vec<_>>()));
                     has_table = true;
                 }
             }
         }
-        told.extend(
+        printed.extend(
             figures.into_iter().map(|staleness| PrintedStaleness { experiment: saved.name.clone(), staleness }),
         );
     }
     match args.format {
         Format::Text if !has_table => {}
         Format::Text => say!(
-            "What reads would have seen, computed from {}. In brackets: predicted from the injected \
-             delays alone. R: followers that a read asks. misses it at ack: when a write is acknowledged, none of them has got \
-             it. older at ack: what they hold then is older than the write, or nothing, since an older write may have replaced it.",
-            if is_outside {
-                "the traces, or where a system keeps none from what its followers answered during the run (seen from outside)"
+            "Estimated from {}.\nValues in parentheses are predicted from the injected delays. R is the \
+             number of followers that a read uses.\nnot received: none of the R followers has received the \
+             write when it is acknowledged.\nstale: the read returns an older value or none, even if the write \
+             arrived and was then overwritten.",
+            if is_polled {
+                "replication traces, or from polling the followers of systems that have no trace"
             } else {
-                "the traces: no read was made"
+                "replication traces; no reads were sent"
             }
         ),
-        Format::Json => say_json(&told)?,
+        Format::Json => say_json(&printed)?,
     }
     all.iter().for_each(SavedRuns::tell_left_out);
     all.iter().try_for_each(SavedRuns::check_sound)?;
@@ -93,11 +92,14 @@ pub(super) fn staleness(paths: &Paths, args: &StalenessArgs) -> anyhow::Result<E
     Ok(Exit::Success)
 }
 
-/// The staleness of the reads that the arguments ask for. An error if one asks more followers than the run has.
+/// Computes staleness, with the arguments overriding the experiment's read settings.
 fn figures(mut run: RunData, args: &StalenessArgs) -> anyhow::Result<RunStaleness> {
     let followers = run.manifest.config.followers;
-    if let Some(asked) = args.replicas.iter().find(|asked| asked.get() > followers.get()) {
-        bail!("--replicas {asked}: a read can ask at most the {followers} followers of {}", run.manifest.experiment);
+    if let Some(queried) = args.replicas.iter().find(|queried| queried.get() > followers.get()) {
+        bail!(
+            "--replicas must be at most {followers}, the follower count of experiment `{}`, not {queried}",
+            run.manifest.experiment
+        );
     }
     let reads: &mut Reads = &mut run.manifest.config.reads;
     if !args.replicas.is_empty() {
@@ -109,26 +111,26 @@ fn figures(mut run: RunData, args: &StalenessArgs) -> anyhow::Result<RunStalenes
     Ok(RunStaleness::from_run(&run))
 }
 
-/// A line for each quorum and kind of read.
+/// One row per quorum and kind of read.
 fn table(all: &[&Staleness]) -> Table {
     let times = all.first().and_then(|figures| figures.reads.first()).map_or_else(Vec::new, |read| read.at.clone());
-    let times = times.iter().map(|at| format!("seen after\n{} ms", at.at_ms));
+    let times = times.iter().map(|at| format!("visible after\n{} ms", at.at_ms));
     let header = [
         "W",
         "R",
-        "asked",
+        "queried",
         "writes",
-        "misses it\nat ack",
-        "older\nat ack",
-        "99 % see it\nafter ms",
-        "99.9 %\nafter ms",
+        "not received\nat ack",
+        "stale\nat ack",
+        "99% visible\nafter (ms)",
+        "99.9% visible\nafter (ms)",
     ];
     let rows = all.iter().flat_map(|figures| figures.reads.iter().map(|read| row(figures, read)));
     table_of_figures(header.into_iter().map(str::to_owned).chain(times), rows)
 }
 
 fn row(figures: &Staleness, read: &ReadStaleness) -> Vec<String> {
-    let asked = match read.reader {
+    let queried = match read.reader {
         Reader::Random => "R random",
         Reader::First => "all, first R",
     };
@@ -141,22 +143,30 @@ fn row(figures: &Staleness, read: &ReadStaleness) -> Vec<String> {
     let mut row = vec![
         figures.quorum.to_string(),
         read.replicas.to_string(),
-        asked.to_owned(),
+        queried.to_owned(),
         figures.n.to_string(),
-        beside(missed, predicted.map(|of| of.stale_at_ack.value)),
+        with_prediction(missed, predicted.map(|stats| stats.stale_at_ack.value)),
         older.map_or_else(|| "-".to_owned(), |older| bounds(older, share)),
-        format!("{} ({})", visible_after(traced, latest, |of| of.p99), visible_after(predicted, None, |of| of.p99)),
-        format!("{} ({})", visible_after(traced, latest, |of| of.p999), visible_after(predicted, None, |of| of.p999)),
+        format!(
+            "{} ({})",
+            visible_after(traced, latest, |stats| stats.p99),
+            visible_after(predicted, None, |stats| stats.p99)
+        ),
+        format!(
+            "{} ({})",
+            visible_after(traced, latest, |stats| stats.p999),
+            visible_after(predicted, None, |stats| stats.p999)
+        ),
     ];
     row.extend(read.at.iter().map(|SeenAt { from_trace, at_latest, predicted, .. }| {
         let latest = at_latest.or(*from_trace);
         let seen = from_trace.zip(latest).map(|(from, latest)| Bounds { lower: latest.value, upper: from.value });
-        beside(seen, predicted.map(|chance| chance.value))
+        with_prediction(seen, predicted.map(|chance| chance.value))
     }));
     row
 }
 
-fn beside(from_trace: Option<Bounds<f64>>, predicted: Option<f64>) -> String {
+fn with_prediction(from_trace: Option<Bounds<f64>>, predicted: Option<f64>) -> String {
     let from_trace = from_trace.map_or_else(|| "-".to_owned(), |chance| bounds(chance, share));
     format!("{from_trace} ({})", predicted.map_or_else(|| "-".to_owned(), share))
 }

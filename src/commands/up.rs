@@ -1,4 +1,4 @@
-//! `labctl up W` and `labctl down`: a cluster to play with.
+//! `labctl up W` and `labctl down`: start and stop a cluster for manual testing.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -19,21 +19,21 @@ use crate::load::await_ready;
 use crate::model::{Endpoints, Quorum};
 use crate::systems::{Clock, System, system_of};
 
-/// Held in the data folder by a `labctl up` whose nodes are its own processes.
+/// The lock file that `labctl up` holds in the data directory while it runs nodes as child processes.
 const UP_LOCK: &str = ".up";
 /// How long `labctl down` waits for a `labctl up` to end.
 const DOWN_LIMIT: Duration = Duration::from_secs(10);
 
-/// Starts a cluster. In containers it runs on by itself; processes run as long as labctl does.
+/// Starts a cluster. Containers keep running after labctl exits; local processes do not.
 pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     let config = experiments::read(paths)?;
     let (name, experiment) = &experiments::find(&config, args.experiment.as_ref())?;
     let backend = args.backend.unwrap_or(experiment.backend);
-    // What is asked of the system is what the command line says.
+    // Validate the system against the requested quorum instead of the experiment's quorums.
     let experiment = &Experiment { backend, quorums: vec![args.quorum], ..experiment.at(args.quorum) };
     let cancel = signals::cancel_on_signal(Activity::new("stopping the nodes"))?;
     let system = system_of(experiment).with_context(|| format!("experiment {name}"))?;
-    // Nothing is broken in a cluster to play with.
+    // A cluster for manual testing has no injected faults.
     let without_faults = Experiment { faults: Vec::new(), ..experiment.clone() };
     let (nodes, own_delays) = (system.nodes(experiment, args.quorum), system.capabilities().own_delays);
     let spec = ClusterSpec::new(name, &without_faults, args.quorum, nodes, system.dialer(), own_delays);
@@ -42,8 +42,8 @@ pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     note!("backend {}", backend.describe());
     let PlayCluster { cluster, outlives_labctl } = backend.play(spec).map_err(anyhow::Error::msg)?;
     let _lock = if outlives_labctl { None } else { Some(Lock::take(&paths.data, UP_LOCK)?) };
-    let (replace, asked) = (args.replace, cancel.clone());
-    spawn_blocking(move || backend.make_room(replace, &|text| note!("{text}"), &asked)).await??;
+    let (replace, stop) = (args.replace, cancel.clone());
+    spawn_blocking(move || backend.make_room(replace, &|text| note!("{text}"), &stop)).await??;
     let (mut cluster, endpoints) = started(cluster, &cancel).await?;
     ready(system.as_ref(), experiment, args.quorum, &endpoints, &cancel).await?;
     cluster.start_epoch()?;
@@ -59,18 +59,18 @@ pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     Ok(Exit::Success)
 }
 
-/// Makes room for a cluster where another `labctl up` holds this data folder.
+/// Stops another `labctl up` that holds this data directory, or fails unless `replace` is set.
 async fn replace_processes(paths: &Paths, replace: bool) -> anyhow::Result<()> {
     match Lock::holder(&paths.data, UP_LOCK) {
         Some(pid) if !replace => {
-            let there = format!("the cluster of a labctl up, process {pid}, runs here: {REPLACE_ADVICE}");
-            Err(ClusterError::Setup(there).into())
+            let message = format!("`labctl up` is already running here as process {pid}: {REPLACE_ADVICE}");
+            Err(ClusterError::Setup(message).into())
         }
         _ => stop_processes(&paths.data).await.map(drop),
     }
 }
 
-/// A cluster once it is up; an error takes it down again.
+/// Starts the cluster. On failure, dropping the cluster stops any nodes that have started.
 async fn started(
     mut cluster: Box<dyn Cluster>,
     cancel: &CancellationToken,
@@ -83,17 +83,18 @@ async fn started(
     )
 }
 
-/// What to do where a port is taken.
-const PORT_TAKEN: &str = "a port is taken; `labctl down` stops an earlier cluster of `labctl up`, and `ss -ltnp` tells \
-                          who else listens";
+const PORT_TAKEN: &str =
+    "a port is in use; stop an earlier cluster with `labctl down`, or find the listener with `ss -ltnp`";
 
-/// Whether a node could not have its port, by what it or the engine said.
+/// Whether a node or Docker reported a port conflict.
 fn is_port_taken(error: &ClusterError) -> bool {
     if matches!(error, ClusterError::PortTaken { .. }) {
         return true;
     }
-    let said = error.to_string().to_lowercase();
-    ["address already in use", "address in use", "port is already allocated"].iter().any(|words| said.contains(words))
+    let message = error.to_string().to_lowercase();
+    ["address already in use", "address in use", "port is already allocated"]
+        .iter()
+        .any(|words| message.contains(words))
 }
 
 async fn ready(
@@ -121,7 +122,7 @@ fn announce(system: &dyn System, endpoints: &Endpoints) {
     }
 }
 
-/// Stops the cluster of `labctl up` and removes what killed labctls have left.
+/// Stops the cluster started by `labctl up`, and cleans up after killed runs.
 pub(super) async fn down(paths: &Paths) -> anyhow::Result<Exit> {
     let mut found = stop_processes(&paths.data).await?;
     let ended = spawn_blocking(nodes::end_processes).await.context("ending processes")?;
@@ -131,7 +132,7 @@ pub(super) async fn down(paths: &Paths) -> anyhow::Result<Exit> {
     for (_, kind) in BACKENDS {
         let remove = move || kind.remove_all(&|text| note!("{text}"), &CancellationToken::new());
         let Cleared { removed, left_alone, not_looked } =
-            spawn_blocking(remove).await.context("removing what is left")??;
+            spawn_blocking(remove).await.context("removing leftover resources")??;
         removed.iter().for_each(|name| say!("removed {name}"));
         left_alone.iter().for_each(|project| note!("left alone {project}"));
         not_looked.iter().for_each(|why| note!("{why}"));
@@ -139,12 +140,12 @@ pub(super) async fn down(paths: &Paths) -> anyhow::Result<Exit> {
         has_looked &= not_looked.is_none();
     }
     if found == 0 && has_looked {
-        say!("nothing is up");
+        say!("no cluster is running");
     }
     Ok(Exit::Success)
 }
 
-/// Asks the `labctl up` that holds this folder to end, and waits for it.
+/// Sends SIGTERM to the `labctl up` that holds this directory, and waits for it to exit.
 async fn stop_processes(data: &Path) -> anyhow::Result<usize> {
     let Some(pid) = Lock::holder(data, UP_LOCK) else {
         return Ok(0);

@@ -1,4 +1,4 @@
-//! The figures of a simulated run, and those of a point over all its runs.
+//! Metrics of one simulated run, and their aggregates over all runs of a point.
 
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
@@ -15,41 +15,36 @@ use labctl_run::sim::{SimError, simulate_and};
 pub struct RunOutcome {
     /// Writes that missed their quorum.
     pub failed: u64,
-    /// Writes without an answer.
+    /// Writes that received no response.
     pub unknown: u64,
     /// Latency of each acknowledged write.
     pub latencies_us: Vec<u32>,
-    /// Time from the acknowledgement until the last follower had it, of each acknowledged write that
-    /// reached all of them.
+    /// For each acknowledged write that reached all followers, the time from its acknowledgement to its last arrival.
     pub lags_us: Vec<u32>,
-    /// The share of followers that had an acknowledged write when it was acknowledged, averaged
-    /// over such writes; `None` without any.
+    /// The mean fraction of followers that had a write when it was acknowledged. `None` if no write was acknowledged.
     pub fresh_at_ack: Option<f64>,
-    /// Time from the acknowledgement until a follower that lacked the write received it, of each
-    /// acknowledged write and such follower.
+    /// For each arrival after a write's acknowledgement, the time since that acknowledgement.
     pub gaps_us: Vec<u32>,
     /// Arrivals of acknowledged writes before their acknowledgement.
     pub copies_at_ack: u64,
-    /// Copies that acknowledged writes were to have: one per follower.
+    /// The expected number of arrivals: acknowledged writes times followers.
     pub copies: u64,
-    /// Whether acknowledgements take no time: then which copies an acknowledgement finds there
-    /// is no matter of chance.
+    /// Whether acknowledgements are instant, in which case `copies_at_ack` has no sampling error.
     pub has_instant_acks: bool,
-    /// Pairs of follower and key.
+    /// The number of follower-key pairs.
     pub pairs: u64,
-    /// Pairs that differed when the last write was answered.
+    /// Pairs that differed from the leader when the last write completed.
     pub behind: u64,
-    /// Pairs that differed for good.
+    /// Pairs that still differed after replication had finished.
     pub diverged: u64,
     /// Whether every message had arrived at the end.
     pub settled: bool,
-    /// The share of the load during which some acknowledged write was on no follower: the
-    /// chance that the leader's death loses one for good.
+    /// The fraction of the run during which some acknowledged write was on no follower. This is the probability that a
+    /// leader crash at a random time loses a write.
     pub losing: f64,
-    /// Acknowledged writes on no follower, averaged over every instant of the load.
+    /// The time-averaged number of acknowledged writes that were on no follower.
     pub lost: f64,
-    /// Acknowledged writes that one random follower lacks, averaged likewise: what promoting it
-    /// would lose.
+    /// The time-averaged number of acknowledged writes that promoting a random follower would lose.
     pub lacking: f64,
 }
 
@@ -59,7 +54,7 @@ impl RunOutcome {
         self.latencies_us.len() as u64
     }
 
-    /// Simulates the run of a point with this number, from 0.
+    /// Simulates the point's run with this zero-based number.
     pub fn simulate(point: &Point, number: u64, cancel: &CancellationToken) -> Result<Self, SimError> {
         let experiment = point.run(number);
         simulate_and(&point.name, &experiment, point.quorum, cancel, |run, followers, start_us| {
@@ -104,21 +99,21 @@ impl RunOutcome {
     }
 }
 
-/// Figures of a point: a column each. Latencies are in milliseconds, of all runs' acknowledged
-/// writes together; chances are 0 to 1.
+/// The metric columns of `points.csv`. Latencies are pooled over the acknowledged writes of all runs, and probabilities
+/// range from 0 to 1.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct PointFigures {
     /// Acknowledged writes.
     pub ok: u64,
     /// Writes that missed their quorum.
     pub failed: u64,
-    /// Writes without an answer.
+    /// Writes that received no response.
     pub unknown: u64,
-    /// Runs in which something was still in flight at the deadline.
+    /// Runs with messages still in flight at the deadline.
     pub unsettled_runs: u64,
     /// Mean latency.
     pub mean_ms: Option<f64>,
-    /// Its standard error.
+    /// Standard error of the mean latency.
     pub mean_se_ms: Option<f64>,
     /// Median latency.
     pub median_ms: Option<f64>,
@@ -126,63 +121,60 @@ pub struct PointFigures {
     pub p95_ms: Option<f64>,
     /// 99th percentile of latency.
     pub p99_ms: Option<f64>,
-    /// Mean latency by theory, where it applies.
+    /// Predicted mean latency, if the model applies.
     pub predicted_mean_ms: Option<f64>,
-    /// Pairs of follower and key, per run.
+    /// Follower-key pairs per run.
     pub pairs: f64,
-    /// Pairs that differed when the last write was answered, per run.
+    /// Pairs per run that differed from the leader when the last write completed.
     pub behind: f64,
-    /// Pairs that differed for good, per run.
+    /// Pairs per run that still differed after replication had finished.
     pub diverged: f64,
-    /// Its standard error. `None` if there was a single run.
+    /// Standard error of `diverged`, or `None` for a single run.
     pub diverged_se: Option<f64>,
-    /// Runs in which any pair differed for good.
+    /// Runs with at least one divergent pair.
     pub diverged_runs: u64,
-    /// The chance that a read from one random follower, at the acknowledgement of a write, does
-    /// not see it yet.
+    /// The probability that a random follower has not received a write when the write is acknowledged.
     pub stale_at_ack: Option<f64>,
-    /// The same by theory.
+    /// The prediction for `stale_at_ack`.
     pub predicted_stale_at_ack: Option<f64>,
-    /// How long after a write's acknowledgement such a read must begin to see it with a chance of
-    /// 99 %. `None` if that never comes, or if there are too few copies to say.
+    /// The time after the acknowledgement at which 99% of reads from a random follower see the write. `None` if 99% is
+    /// never reached or the sample is too small.
     pub t99_ms: Option<f64>,
-    /// The same for 99.9 %.
+    /// Like `t99_ms`, for 99.9%.
     pub t999_ms: Option<f64>,
-    /// `t99_ms` by theory. `None` if there is no closed form.
+    /// The prediction for `t99_ms`, or `None` if there is no closed form.
     pub predicted_t99_ms: Option<f64>,
     /// Mean time from a write's acknowledgement until the last follower had it.
     pub lag_mean_ms: Option<f64>,
-    /// 99th percentile of the same.
+    /// The 99th percentile of that replication lag.
     pub lag_p99_ms: Option<f64>,
-    /// The chance that some acknowledged write is on no follower when the leader dies at a
-    /// random instant of the load.
+    /// The probability that a leader crash at a random time loses an acknowledged write.
     pub crash_loses_chance: f64,
-    /// How many acknowledged writes are on no follower then, on average.
+    /// The mean number of acknowledged writes that such a crash loses.
     pub crash_loses: f64,
-    /// How many acknowledged writes one random follower lacks then, on average: what is lost
-    /// when it takes over.
+    /// The mean number of acknowledged writes lost if a random follower is then promoted.
     pub failover_loses: f64,
 }
 
-/// What theory predicts of a point; `None` where it does not apply.
+/// The predictions for a point. A field is `None` if its model does not apply.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct Predicted {
     /// Mean latency.
     pub mean_ms: Option<f64>,
-    /// The chance of a stale read from one random follower at the acknowledgement.
+    /// The probability of a stale read from a random follower at the time of the acknowledgement.
     pub stale_at_ack: Option<f64>,
-    /// The time until 99 % of such reads see a write.
+    /// The time until 99% of such reads see a write.
     pub t99_ms: Option<f64>,
 }
 
 impl PointFigures {
-    /// Sums up runs, in the order of their numbers, beside what theory predicts.
+    /// Aggregates runs, which must be ordered by run number, and attaches the predictions.
     pub fn from_runs(runs: &[RunOutcome], predicted: Predicted) -> Self {
         let gaps = pooled(runs, |run| &run.gaps_us);
         let latencies = pooled(runs, |run| &run.latencies_us);
         let lags = pooled(runs, |run| &run.lags_us);
-        let sum = |of: fn(&RunOutcome) -> u64| runs.iter().map(of).sum::<u64>();
-        let mean = |of: fn(&RunOutcome) -> f64| rounded(average(runs.iter().map(of)).unwrap_or(0.0));
+        let sum = |metric: fn(&RunOutcome) -> u64| runs.iter().map(metric).sum::<u64>();
+        let mean = |metric: fn(&RunOutcome) -> f64| rounded(average(runs.iter().map(metric)).unwrap_or(0.0));
         let ms = |value: Option<f64>| value.map(rounded);
         let stale = average(runs.iter().filter_map(|run| run.fresh_at_ack).map(|fresh| 1.0 - fresh));
         Self {
@@ -219,12 +211,12 @@ fn pooled(runs: &[RunOutcome], times: fn(&RunOutcome) -> &Vec<u32>) -> Sample {
     runs.iter().flat_map(times).map(|us| Micros::from(*us)).collect()
 }
 
-/// The time after the acknowledgement by which a share `p` of the copies of acknowledged writes
-/// had arrived, in milliseconds. `gaps` are those that arrived after it.
+/// The time after the acknowledgement by which a fraction `p` of the expected arrivals had occurred. `gaps` contains
+/// the delays of the arrivals that followed their acknowledgement.
 fn visible_ms(gaps: &Sample, runs: &[RunOutcome], p: f64) -> Option<f64> {
-    let sum = |of: fn(&RunOutcome) -> u64| runs.iter().map(of).sum::<u64>();
+    let sum = |metric: fn(&RunOutcome) -> u64| runs.iter().map(metric).sum::<u64>();
     let (copies, at_ack) = (sum(|run| run.copies), sum(|run| run.copies_at_ack));
-    // Without the small term, rounding could push a whole product up by one.
+    // The epsilon prevents floating-point error from rounding an exact integer up.
     let needed = (p * copies as f64 - 1e-6).ceil() as u64;
     match needed.checked_sub(at_ack) {
         None | Some(0) if copies > 0 && runs.iter().all(|run| run.has_instant_acks) => Some(0.0),
@@ -248,7 +240,7 @@ fn standard_error(values: impl Iterator<Item = f64> + Clone) -> Option<f64> {
     Some((squares / freedom as f64 / n as f64).sqrt())
 }
 
-/// Rounded to a millionth: nothing here is known better, and files are easier to read.
+/// Rounds to six decimals, which exceeds the precision of the results and keeps the file readable.
 fn rounded(value: f64) -> f64 {
     (value * 1e6).round() / 1e6
 }

@@ -6,34 +6,31 @@ use labctl_core::config::{
 use labctl_core::data::config_sha256;
 use labctl_core::model::{Distribution, Followers, LinkOrder, Quorum, ReplicationOrder};
 
-/// The distinct values of every axis, in order. The points are their product.
+/// The values of each varied setting. The grid's points are their Cartesian product.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Grid {
     /// The experiment that the points vary.
     pub name: ExperimentName,
-    /// Its configuration, for everything that is not an axis.
+    /// The configuration that supplies all other settings.
     pub base: Experiment,
-    /// W. Empty means 1 to N.
+    /// Write quorums. If empty, every quorum from 1 to the follower count is used.
     pub quorums: Vec<Quorum>,
-    /// N.
     pub followers: Vec<Followers>,
     /// The injected delay of writes.
     pub delays: Vec<Distribution>,
-    /// The injected delay of acknowledgements. `None`: they take no time.
+    /// The injected delay of acknowledgements. `None` means no delay.
     pub ack_delays: Vec<Option<Distribution>>,
-    /// Writes at a time.
     pub concurrencies: Vec<Concurrency>,
-    /// Number of keys; writes go to them in turn.
     pub keys: Vec<KeyCount>,
     /// Writes per run.
     pub writes: Vec<WriteCount>,
-    /// What followers do with older writes.
+    /// How followers handle writes that arrive out of order.
     pub orders: Vec<ReplicationOrder>,
-    /// Whether links keep copies in order.
+    /// Whether links deliver messages in order.
     pub links: Vec<LinkOrder>,
     /// When the next write starts.
     pub pacings: Vec<Pacing>,
-    /// Runs per point: with the experiment's seed and the following ones.
+    /// Runs per point. They use consecutive seeds, starting with the experiment's seed.
     pub seeds: u64,
 }
 
@@ -44,15 +41,13 @@ pub struct Point {
     pub name: ExperimentName,
     /// The configuration, with the first seed.
     pub experiment: Experiment,
-    /// W.
     pub quorum: Quorum,
-    /// How many runs.
+    /// The number of runs.
     pub seeds: u64,
 }
 
 impl Grid {
-    /// Every point, the quorums of one condition together, without quorums larger than the number
-    /// of followers.
+    /// Every point, with the quorum varying fastest. Quorums above the follower count are skipped.
     pub fn points(&self) -> Vec<Point> {
         let mut conditions = vec![Experiment {
             backend: BackendChoice::Sim,
@@ -73,8 +68,8 @@ impl Grid {
     }
 
     fn at_quorums(&self, experiment: Experiment) -> Vec<Point> {
-        let most = experiment.followers.get();
-        let all = || (1..=i64::from(most)).filter_map(|w| Quorum::try_from(w).ok()).collect();
+        let followers = experiment.followers.get();
+        let all = || (1..=i64::from(followers)).filter_map(|w| Quorum::try_from(w).ok()).collect();
         let quorums: Vec<Quorum> = if self.quorums.is_empty() { all() } else { self.quorums.clone() };
         let point = |quorum: Quorum| Point {
             name: self.name.clone(),
@@ -82,19 +77,18 @@ impl Grid {
             quorum,
             seeds: self.seeds,
         };
-        quorums.into_iter().filter(|quorum| quorum.get() <= most).map(point).collect()
+        quorums.into_iter().filter(|quorum| quorum.get() <= followers).map(point).collect()
     }
 }
 
-/// Sets the order of the links. Independent ones are left out, as in the lab's own configuration, so that
-/// the same point has the same SHA-256.
+/// Sets the link order. The default, `independent`, is left unset so that the configuration keeps its SHA-256.
 fn set_link(experiment: &mut Experiment, link: LinkOrder) {
     let is_ordered = link == LinkOrder::Ordered;
     experiment.network.link = is_ordered.then_some(link);
     experiment.network.coherence_ms = experiment.network.coherence_ms.filter(|_| is_ordered);
 }
 
-/// Sets the pacing. What only an open loop has is left out of a closed one, as in a file.
+/// Sets the pacing, and clears the open-loop settings for a closed loop.
 fn set_pacing(experiment: &mut Experiment, pacing: Pacing) {
     let workload = &mut experiment.workload;
     workload.pacing = pacing;
@@ -103,7 +97,7 @@ fn set_pacing(experiment: &mut Experiment, pacing: Pacing) {
     }
 }
 
-/// Replaces each condition by one for each value.
+/// Replaces each condition with one variant per value.
 fn vary<T: Clone>(conditions: &mut Vec<Experiment>, values: &[T], set: impl Fn(&mut Experiment, T)) {
     let varied = conditions.drain(..).flat_map(|condition| {
         let with = |value: &T| {
@@ -117,7 +111,7 @@ fn vary<T: Clone>(conditions: &mut Vec<Experiment>, values: &[T], set: impl Fn(&
 }
 
 impl Point {
-    /// The configuration of the run with this number, from 0.
+    /// The configuration of the run with this zero-based number.
     pub fn run(&self, number: u64) -> Experiment {
         Experiment { seed: self.experiment.seed.wrapping_add(number), ..self.experiment.clone() }
     }
@@ -127,7 +121,7 @@ impl Point {
         config_sha256(&self.experiment)
     }
 
-    /// Replications of all its runs. Computing time is proportional to them.
+    /// The number of replication messages in all runs, which is proportional to the simulation time.
     pub fn replications(&self) -> u64 {
         let workload = &self.experiment.workload;
         self.seeds * u64::from(workload.writes.get()) * u64::from(self.experiment.followers.get())

@@ -1,8 +1,8 @@
-//! Many simulated runs over a grid of conditions: what a write quorum costs and buys, averaged
-//! over the chance in the delays.
+//! Simulates an experiment over a grid of settings, averaging each point over many seeds.
 //!
-//! `grid` lists the points, `figures` simulates the runs of a point and sums them up, `results` keeps them, `parts` puts together what
-//! several machines have made, `report` shows all. Here runs are spread over threads; points are handed on in order.
+//! A [`Grid`] expands to [`Point`]s. Start reading at [`explore`], which simulates their runs on a thread pool.
+//! [`PointRow`] aggregates the runs of one point, and [`ResultsFile`] saves the rows so that an interrupted exploration
+//! can resume. [`merged`] combines shards from several machines, and [`write_exploration`] writes the report.
 
 mod figures;
 mod grid;
@@ -30,11 +30,10 @@ use labctl_run::sim::SimError;
 
 /// The points to simulate, and how.
 pub struct Work<'a> {
-    /// The points, in the order in which they are handed on.
+    /// The points, in the order in which their results are delivered.
     pub points: &'a [Point],
-    /// How many runs at a time.
+    /// The number of worker threads.
     pub threads: usize,
-    /// Stops it.
     pub cancel: &'a CancellationToken,
     /// Called after every run with its point, from any thread.
     pub run_done: &'a (dyn Fn(&Point) + Sync),
@@ -43,12 +42,12 @@ pub struct Work<'a> {
 /// The index of a run's point, the run's number, and its outcome.
 type Done = (usize, u64, Result<RunOutcome, SimError>);
 
-/// Simulates every run of every point, and hands the runs of each point to `finished`, ordered by
-/// number. The result does not depend on the number of threads.
+/// Simulates every run of every point, and passes each point's runs to `finished` in order. The result does not depend
+/// on the number of threads.
 ///
 /// # Errors
 /// The first failure of a run or of `finished`; [`SimError::Interrupted`] once cancelled.
-/// Points that were handed on before are complete.
+/// Points delivered before the error are complete.
 pub fn explore<E: From<SimError>>(
     work: &Work<'_>,
     mut finished: impl FnMut(&Point, Vec<RunOutcome>) -> Result<(), E>,
@@ -58,8 +57,8 @@ pub fn explore<E: From<SimError>>(
     let runs = Mutex::new(runs);
     let (sender, done) = mpsc::sync_channel::<Done>(work.threads.max(1) * 4);
     thread::scope(|scope| {
-        // On every return the threads stop: dropping the guard ends their runs, dropping the
-        // receiver ends their sends.
+        // Stop the workers on any return: dropping the guard cancels their runs, and dropping the receiver unblocks
+        // their sends.
         let _stop_threads = stop.clone().drop_guard();
         let done = done;
         for _ in 0..work.threads.max(1) {
@@ -71,8 +70,8 @@ pub fn explore<E: From<SimError>>(
     })
 }
 
-/// Simulates one run after the other until there are no more, one fails, or the receiver is gone. `runs` are the indices of
-/// their points, and their numbers.
+/// The worker loop. Takes (point index, run number) pairs from `runs` until none remain, a run fails, or the receiver
+/// is dropped.
 fn simulate_runs(
     work: &Work<'_>,
     runs: &Mutex<impl Iterator<Item = (usize, u64)>>,
@@ -91,7 +90,7 @@ fn simulate_runs(
     }
 }
 
-/// Gathers the runs of each point and hands points on in order.
+/// Buffers the outcomes, and delivers each point in order as soon as all its runs are complete.
 fn collect<E: From<SimError>>(
     work: &Work<'_>,
     done: mpsc::Receiver<Done>,

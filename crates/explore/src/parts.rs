@@ -1,4 +1,4 @@
-//! Parts of an exploration, each made by itself, perhaps on another machine: which points a part has, and how all become one.
+//! Names, validates and merges the shards of an exploration, which may come from different machines.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,37 +10,37 @@ use super::results::{PointConditions, PointRow, ResultsFile};
 use labctl_core::data::DataError;
 use labctl_core::model::{Shard, sha256};
 
-/// `points-3-of-8`, and what follows.
+/// A shard's file name, such as `points-3-of-8.csv`.
 #[must_use]
 pub fn part_file(shard: Shard, extension: &str) -> String {
     format!("points-{}-of-{}{extension}", shard.number, shard.of)
 }
 
-/// The part whose facts a file of this name has.
+/// Parses the name of a shard's metadata file.
 fn part_of_file(name: &str) -> Option<Shard> {
     name.strip_prefix("points-")?.strip_suffix(".json")?.replacen("-of-", "/", 1).parse().ok()
 }
 
-/// Of which exploration a part is: two parts belong together if these are equal.
+/// Identifies the exploration to which a shard belongs. Shards can be merged only if this metadata is equal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartFacts {
     pub labctl_version: String,
     experiment: String,
-    /// All points, and the SHA-256 of their conditions.
+    /// The number of points in the whole grid.
     points: usize,
     grid_sha256: String,
-    /// The first seed, and how many follow it.
+    /// The first of `seeds` consecutive seeds.
     seed: u64,
     seeds: u64,
 }
 
-/// Why parts do not become one.
+/// The reason why shards cannot be merged.
 #[derive(Debug, thiserror::Error)]
 pub enum MergeError {
-    /// Not all points are there yet.
+    /// Some points have not been simulated yet.
     #[error("{0}")]
     Missing(String),
-    /// A part is of something else, or there is none at all.
+    /// A shard belongs to a different exploration, or there are no shards.
     #[error("{0}")]
     Foreign(String),
     #[error(transparent)]
@@ -48,7 +48,7 @@ pub enum MergeError {
 }
 
 impl PartFacts {
-    /// Of an exploration of these points.
+    /// The metadata for a grid with these points.
     ///
     /// # Errors
     /// When a configuration cannot be written as JSON.
@@ -64,10 +64,10 @@ impl PartFacts {
         })
     }
 
-    /// Writes them beside the points of a part, unless they are there.
+    /// Writes the shard's metadata file, unless it already exists.
     ///
     /// # Errors
-    /// [`MergeError::Foreign`] if the part that lies there is of another exploration.
+    /// [`MergeError::Foreign`] if the existing file belongs to a different exploration.
     pub fn write(&self, folder: &Path, shard: Shard) -> Result<(), MergeError> {
         let path = folder.join(part_file(shard, ".json"));
         if path.exists() {
@@ -89,21 +89,21 @@ fn io(path: &Path, action: &'static str) -> impl FnOnce(std::io::Error) -> Merge
 fn read(path: &Path) -> Result<PartFacts, MergeError> {
     let bytes = fs::read(path).map_err(io(path, "read"))?;
     let invalid = |error: serde_json::Error| {
-        let (line, message) = (error.line() as u64, format!("this is no part of an exploration: {error}"));
+        let (line, message) = (error.line() as u64, format!("invalid shard metadata: {error}"));
         DataError::Invalid { path: path.to_owned(), line, message }.into()
     };
     serde_json::from_slice(&bytes).map_err(invalid)
 }
 
 fn foreign(path: &Path, advice: &str) -> MergeError {
-    let what = "it is of another grid, other seeds or another labctl than this one";
+    let what = "this shard has a different grid, seeds or labctl version";
     MergeError::Foreign(format!("{}: {what}; {advice}", path.display()))
 }
 
-/// All points in their order, from the parts that lie in a folder.
+/// Reads all shards in `folder`, and returns their points in grid order.
 ///
 /// # Errors
-/// [`MergeError`]; a part that is not there, or not whole, is named.
+/// If a shard is missing, incomplete, unreadable or from a different exploration.
 pub fn merged(folder: &Path) -> Result<Vec<PointRow>, MergeError> {
     let mut parts: BTreeMap<u32, (Shard, PathBuf)> = BTreeMap::new();
     for entry in fs::read_dir(folder).map_err(io(folder, "read"))? {
@@ -113,7 +113,7 @@ pub fn merged(folder: &Path) -> Result<Vec<PointRow>, MergeError> {
         }
     }
     let Some((first, first_path)) = parts.values().next().cloned() else {
-        let what = "there is no part of an exploration here; `labctl explore --shard 1/8` makes the first of eight";
+        let what = "no shards found; `labctl explore --shard 1/8` makes the first of eight";
         return Err(MergeError::Foreign(format!("{}: {what}", folder.display())));
     };
     let facts = read(&first_path)?;
@@ -121,7 +121,7 @@ pub fn merged(folder: &Path) -> Result<Vec<PointRow>, MergeError> {
         if shard.of != first.of || read(path)? != facts {
             return Err(foreign(
                 path,
-                &format!("compare it with {}, and take the wrong one away", first_path.display()),
+                &format!("compare it with {}, and remove the wrong shard", first_path.display()),
             ));
         }
     }
@@ -134,7 +134,7 @@ pub fn merged(folder: &Path) -> Result<Vec<PointRow>, MergeError> {
             false => Vec::new(),
         };
         if found.len() < all {
-            missing.push(format!("part {}/{} has {} of its {all} points", shard.number, shard.of, found.len()));
+            missing.push(format!("shard {}/{} has {} of its {all} points", shard.number, shard.of, found.len()));
         }
         rows.push(found.into_iter());
     }

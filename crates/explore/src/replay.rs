@@ -1,9 +1,8 @@
 //! Replays a run's arrivals and acknowledgements in order, from the followers' own traces.
 //!
-//! The figures are those of [`Lag`](labctl_metrics::Lag) and
-//! [`Durability`](labctl_metrics::Durability), as a test checks. Those explain one
-//! run from its files; this keeps a handful of numbers of each of thousands of runs, and replays
-//! a million writes without making a row of each.
+//! The results equal those of [`Lag`](labctl_metrics::Lag) and [`Durability`](labctl_metrics::Durability), which a test
+//! verifies. Those types analyze one saved run in detail. This module streams the traces instead of building rows, so
+//! it scales to thousands of runs or millions of writes.
 
 use std::iter::{Peekable, from_fn};
 use std::sync::Arc;
@@ -12,24 +11,23 @@ use labctl_core::data::{WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, TimeSpan, Version};
 use labctl_run::sim::Follower;
 
-/// Arrivals read from a trace at a time.
+/// The number of arrivals read from a trace in one chunk.
 const ARRIVALS_AT_A_TIME: usize = 4_096;
 
-/// Figures of a run from its followers' traces.
+/// Metrics computed from the followers' traces.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct ReplayFigures {
-    /// Time from the acknowledgement until the last follower had it, of each write that reached all.
+    /// For each write that reached all followers, the time from its acknowledgement to its last arrival.
     pub(super) lags_us: Vec<u32>,
-    /// Time from the acknowledgement until a follower that lacked the write received it, of each such
-    /// write and follower.
+    /// For each arrival after a write's acknowledgement, the time since that acknowledgement.
     pub(super) gaps_us: Vec<u32>,
     /// Arrivals of acknowledged writes before their acknowledgement.
     pub(super) copies_at_ack: u64,
-    /// Acknowledged writes that no follower held, times how long, summed over the load.
+    /// The time integral of the number of acknowledged writes that no follower held.
     pub(super) lost_write_us: u128,
-    /// How long there was such a write during the load.
+    /// The total time during which at least one such write existed.
     pub(super) losing_us: TimeSpan,
-    /// Acknowledged writes, times the followers that did not hold them, times how long.
+    /// The time integral of the number of (acknowledged write, follower that lacks it) pairs.
     pub(super) lacking_write_us: u128,
 }
 
@@ -38,11 +36,11 @@ pub(super) struct ReplayFigures {
 pub(super) struct TracedRun<'a> {
     pub(super) rows: &'a [WriteRow],
     pub(super) followers: &'a [Arc<Follower>],
-    /// The number of the key of each write, by write.
+    /// The key index of each write.
     pub(super) keys: &'a [u32],
     /// When the load began, on the followers' clock.
     pub(super) start_us: Micros,
-    /// How long the load lasted, until the last answer.
+    /// The time from the first request to the last response.
     pub(super) load_us: TimeSpan,
 }
 
@@ -55,11 +53,11 @@ enum TraceEvent {
 /// Events with their times.
 type Stream = Box<dyn Iterator<Item = (Micros, TraceEvent)>>;
 
-/// One write and its copies so far.
+/// The replication state of one write.
 #[derive(Debug, Clone, Copy, Default)]
 struct Tracked {
     key: u32,
-    /// Its index among the writes of its key.
+    /// The write's index among the writes to its key.
     position: u32,
     acknowledged_us: Option<Micros>,
     is_acknowledged: bool,
@@ -74,23 +72,22 @@ struct Replayer {
     /// By version; version 1 has index 0.
     writes: Vec<Tracked>,
     /// By key: the indices of its writes, in order of version.
-    of_key: Vec<Vec<u32>>,
-    /// By follower, then key: how many of the key's writes are no newer than what it holds.
+    by_key: Vec<Vec<u32>>,
+    /// Indexed by follower and key: the number of the key's writes that are no newer than the follower's value.
     held: Vec<Vec<u32>>,
     /// Acknowledged writes that no follower holds now.
     lost: u64,
-    /// Pairs of acknowledged write and follower that does not hold it now.
+    /// The current number of (acknowledged write, follower that lacks it) pairs.
     lacking: u64,
     replay: ReplayFigures,
 }
 
 impl TracedRun<'_> {
-    /// Replays the load.
     pub(super) fn replay(self) -> ReplayFigures {
         let mut replayer = Replayer::new(self);
         let (mut now_us, last_ack_us) = (Micros::ZERO, Micros::from(self.load_us));
         for (at_us, event) in self.events() {
-            replayer.pass(at_us.min(last_ack_us).since(now_us));
+            replayer.advance(at_us.min(last_ack_us).since(now_us));
             now_us = now_us.max(at_us);
             match event {
                 TraceEvent::Arrival { follower, version, applied } => {
@@ -99,12 +96,11 @@ impl TracedRun<'_> {
                 TraceEvent::Acknowledgement { version } => replayer.acknowledge(version),
             }
         }
-        replayer.pass(last_ack_us.since(now_us));
+        replayer.advance(last_ack_us.since(now_us));
         replayer.finish()
     }
 
-    /// Every arrival and acknowledgement by time. At the same instant arrivals come first, in each
-    /// follower's order.
+    /// All arrivals and acknowledgements in time order. On a tie, arrivals come first, in each follower's order.
     fn events(&self) -> impl Iterator<Item = (Micros, TraceEvent)> {
         let arrivals = self.followers.iter().enumerate().map(|(index, node)| self.arrivals(index, node));
         let mut acknowledged: Vec<(Micros, Version)> =
@@ -150,25 +146,25 @@ impl Replayer {
                 write.acknowledged_us = acknowledged_us(row);
             }
         }
-        let mut of_key = vec![Vec::new(); keys];
+        let mut by_key = vec![Vec::new(); keys];
         for (index, write) in (0_u32..).zip(&mut writes) {
-            let of_key: &mut Vec<u32> = &mut of_key[write.key as usize];
-            write.position = to_u32(of_key.len());
-            of_key.push(index);
+            let by_key: &mut Vec<u32> = &mut by_key[write.key as usize];
+            write.position = to_u32(by_key.len());
+            by_key.push(index);
         }
         Self {
             followers: to_u32(load.followers.len()),
             writes,
             held: vec![vec![0; keys]; load.followers.len()],
-            of_key,
+            by_key,
             lost: 0,
             lacking: 0,
             replay: ReplayFigures::default(),
         }
     }
 
-    /// Accounts for time that passes within the load.
-    fn pass(&mut self, lasted_us: TimeSpan) {
+    /// Adds an interval to the time integrals.
+    fn advance(&mut self, lasted_us: TimeSpan) {
         self.replay.lost_write_us += u128::from(self.lost) * u128::from(lasted_us.get());
         self.replay.lacking_write_us += u128::from(self.lacking) * u128::from(lasted_us.get());
         self.replay.losing_us += if self.lost > 0 { lasted_us } else { TimeSpan::ZERO };
@@ -182,7 +178,7 @@ impl Replayer {
         self.lacking += u64::from(self.followers - write.copies);
     }
 
-    /// A follower receives a write, and applies it or not.
+    /// Records that a follower received a write. `applied` is false if the follower discarded it.
     fn arrive(&mut self, follower: usize, version: Version, applied: bool, at_us: Micros) {
         let Some(write) = self.writes.get_mut(index_of(version)) else { return };
         write.arrivals += 1;
@@ -197,13 +193,13 @@ impl Replayer {
         let held = &mut self.held[follower][key];
         let before = std::mem::replace(held, holds);
         for position in before.min(holds)..before.max(holds) {
-            self.copy(key, position, holds > before);
+            self.update_replica_count(key, position, holds > before);
         }
     }
 
-    /// A write gained or lost a copy.
-    fn copy(&mut self, key: usize, position: u32, gained: bool) {
-        let write = &mut self.writes[self.of_key[key][position as usize] as usize];
+    /// Records that one follower gained or lost a write.
+    fn update_replica_count(&mut self, key: usize, position: u32, gained: bool) {
+        let write = &mut self.writes[self.by_key[key][position as usize] as usize];
         let was_lost = write.copies == 0;
         write.copies = if gained { write.copies + 1 } else { write.copies - 1 };
         if write.is_acknowledged {
@@ -227,7 +223,7 @@ fn index_of(version: Version) -> usize {
     usize::try_from(version.get()).map_or(usize::MAX, |version| version.wrapping_sub(1))
 }
 
-/// A count or a time that fits; saturates otherwise. As microseconds the limit is more than an hour.
+/// A saturating conversion. `u32::MAX` microseconds is more than an hour.
 pub(super) fn to_u32(value: impl TryInto<u32>) -> u32 {
     value.try_into().unwrap_or(u32::MAX)
 }

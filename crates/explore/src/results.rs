@@ -1,4 +1,4 @@
-//! The results, `points.csv`: one line for each point with its conditions and its figures, written as soon as its runs are done.
+//! `points.csv`: one row of settings and metrics per point, appended as soon as the point is complete.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -13,68 +13,61 @@ use labctl_core::data::DataError;
 use labctl_core::model::{LinkOrder, ReplicationOrder, as_uniform_ms};
 use labctl_metrics::{PredictedLag, Prediction, predicted_visible_ms};
 
-/// The file's name in its folder, unless it has a part of the points.
+/// The name of the results file of an unsharded exploration.
 pub const NAME: &str = "points.csv";
 
-/// A point and its figures. Fields are in the order of the columns.
+/// One row of `points.csv`. The fields are in column order.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PointRow {
-    /// The point's conditions.
     pub conditions: PointConditions,
-    /// The figures of its runs.
     pub figures: PointFigures,
 }
 
-/// A point's conditions: a column each.
+/// The columns that identify a point.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PointConditions {
     /// The experiment that was varied.
     pub experiment: String,
-    /// N.
     pub followers: u32,
-    /// W.
     pub quorum: u32,
-    /// The shortest injected delay, of a uniform one in whole milliseconds.
+    /// The minimum delay, if the delay is uniform with bounds in whole milliseconds.
     pub min_delay_ms: Option<u32>,
-    /// The longest.
+    /// The maximum of that uniform delay.
     pub max_delay_ms: Option<u32>,
-    /// Its distribution, as `--delay` takes it; in words if followers have delays of their own.
+    /// The distribution in the syntax of `--delay`, or a description if followers have individual delays.
     pub delay: String,
     /// The distribution for acknowledgements. `None` if they take no time.
     pub ack_delay: Option<String>,
-    /// What followers do with older writes.
+    /// How followers handle writes that arrive out of order.
     pub order: ReplicationOrder,
-    /// Whether links keep copies in order. Files from before ordered links do not say.
+    /// Whether links deliver messages in order. Older files lack this column.
     #[serde(default)]
     pub link: LinkOrder,
     /// Writes per run.
     pub writes: u32,
-    /// Number of keys.
     pub keys: u32,
-    /// Writes at a time.
     pub concurrency: u32,
     /// When the next write starts.
     pub pacing: Pacing,
-    /// Which key each write sets. Files from before it was a choice do not say.
+    /// How keys are chosen. Older files lack this column.
     #[serde(default)]
     pub key_order: KeyOrder,
-    /// How many writes start in a second in an open loop.
+    /// Writes per second in an open loop.
     #[serde(default)]
     pub rate_per_s: Option<u32>,
-    /// The first run's seed; the others follow it.
+    /// The first of `seeds` consecutive seeds.
     pub seed: u64,
-    /// How many runs.
+    /// The number of runs.
     pub seeds: u64,
     /// SHA-256 of the whole configuration, hexadecimal.
     pub config_sha256: String,
 }
 
 impl PointConditions {
-    /// The columns of a point.
     pub fn of(point: &Point) -> serde_json::Result<Self> {
         let experiment = &point.experiment;
         let (network, workload) = (&experiment.network, &experiment.workload);
-        // Those of all followers are no value of `--delay`, and say so in words.
+        // `--delay` cannot express per-follower delays, so describe them instead.
         let is_common = network.follower.is_empty();
         let range = as_uniform_ms(&network.delay).filter(|_| is_common);
         let delay = if is_common { network.delay.to_string() } else { network.delays_in_words(experiment.followers) };
@@ -108,7 +101,7 @@ impl PointConditions {
             _ => self.delay.clone(),
         };
         match &self.ack_delay {
-            Some(ack) => format!("{write}, back {ack}"),
+            Some(ack) => format!("{write}, ack {ack}"),
             None => write,
         }
     }
@@ -123,7 +116,7 @@ impl PointRow {
          t999_ms,predicted_t99_ms,lag_mean_ms,lag_p99_ms,crash_loses_chance,crash_loses,\
          failover_loses";
 
-    /// The row of a point, from its runs in the order of their numbers.
+    /// Aggregates a point's runs, which must be ordered by run number.
     pub fn of(point: &Point, runs: &[RunOutcome]) -> serde_json::Result<Self> {
         let experiment = &point.experiment;
         let predicted = Predicted {
@@ -136,7 +129,7 @@ impl PointRow {
     }
 }
 
-/// The results in a folder. Lines are only ever appended.
+/// An append-only results file.
 #[derive(Debug)]
 pub struct ResultsFile {
     path: PathBuf,
@@ -145,7 +138,7 @@ pub struct ResultsFile {
 }
 
 impl ResultsFile {
-    /// The rows of a file. None if it is not there.
+    /// Reads all complete rows. A missing file has no rows.
     ///
     /// # Errors
     /// If it cannot be read, or does not hold results of `explore`.
@@ -156,13 +149,12 @@ impl ResultsFile {
             Err(source) => return Err(DataError::Io { path: path.to_owned(), action: "read", source }),
         };
         let text = String::from_utf8_lossy(&bytes);
-        let whole = text.rfind('\n').map_or(0, |end| end + 1);
-        Ok(parse(path, &text[..whole])?.0)
+        let complete_len = text.rfind('\n').map_or(0, |end| end + 1);
+        Ok(parse(path, &text[..complete_len])?.0)
     }
 
-    /// Opens the results of this name in `folder`, or creates the file. A last line without its end, as a power
-    /// failure leaves it, is dropped. A file from before links could be ordered gets the column that it
-    /// lacks.
+    /// Opens or creates a results file. Discards an incomplete last line, which a power failure can leave, and adds the
+    /// `link` column to older files.
     ///
     /// # Errors
     /// If the file cannot be read or written, or does not hold results of `explore`.
@@ -178,36 +170,35 @@ impl ResultsFile {
             Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
             Err(error) => return Err(io("read")(error)),
         };
-        let whole = text.rfind('\n').map_or(0, |end| end + 1);
-        let (rows, is_current) = parse(&path, &text[..whole])?;
+        let complete_len = text.rfind('\n').map_or(0, |end| end + 1);
+        let (rows, is_current) = parse(&path, &text[..complete_len])?;
         if !is_current {
             return Self::replace(path.clone(), rows).map_err(io("write"));
         }
         let mut file = OpenOptions::new().append(true).create(true).open(&path).map_err(io("write"))?;
-        if whole < text.len() {
-            file.set_len(whole as u64).map_err(io("write"))?;
+        if complete_len < text.len() {
+            file.set_len(complete_len as u64).map_err(io("write"))?;
         }
-        if whole == 0 {
+        if complete_len == 0 {
             file.write_all(format!("{}\n", PointRow::HEADER).as_bytes()).map_err(io("write"))?;
         }
         Ok(Self { path, file, rows })
     }
 
-    /// Writes a file of these rows in the place of the one that there is, whole or not at all.
+    /// Atomically replaces the file with these rows.
     fn replace(path: PathBuf, rows: Vec<PointRow>) -> io::Result<Self> {
         let mut text = format!("{}\n", PointRow::HEADER).into_bytes();
         for row in &rows {
             text.extend(line(row)?);
         }
-        let beside = path.with_extension("csv.new");
-        fs::write(&beside, &text)?;
-        File::open(&beside)?.sync_all()?;
-        fs::rename(&beside, &path)?;
+        let temporary = path.with_extension("csv.new");
+        fs::write(&temporary, &text)?;
+        File::open(&temporary)?.sync_all()?;
+        fs::rename(&temporary, &path)?;
         let file = OpenOptions::new().append(true).open(&path)?;
         Ok(Self { path, file, rows })
     }
 
-    /// The file's path.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -233,7 +224,7 @@ fn line(row: &PointRow) -> io::Result<Vec<u8>> {
     csv.into_inner().map_err(|error| io::Error::other(error.to_string()))
 }
 
-/// The rows, and whether they have all columns.
+/// Returns the rows, and whether the file has the current set of columns.
 fn parse(path: &Path, text: &str) -> Result<(Vec<PointRow>, bool), DataError> {
     let invalid = |line: u64, message: String| DataError::Invalid { path: path.to_owned(), line, message };
     let mut csv = csv::Reader::from_reader(text.as_bytes());
@@ -241,7 +232,8 @@ fn parse(path: &Path, text: &str) -> Result<(Vec<PointRow>, bool), DataError> {
     let columns = || PointRow::HEADER.split(',');
     let is_current = text.is_empty() || headers.iter().eq(columns());
     if !is_current && !headers.iter().eq(columns().filter(|column| *column != "link")) {
-        let message = "these are not results of this labctl's `explore`; choose another folder with --out";
+        let message =
+            "this file was not written by a compatible version of `labctl explore`; choose another folder with --out";
         return Err(invalid(1, message.to_owned()));
     }
     let row = |record: &csv::StringRecord| {

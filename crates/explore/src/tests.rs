@@ -49,16 +49,16 @@ fn close(a: f64, b: f64) -> bool {
 }
 
 #[test]
-fn a_run_comes_to_what_the_analysis_of_its_data_says() {
+fn replay_agrees_with_the_full_analysis() {
     let late = |experiment: &mut Experiment| {
         experiment.network.replication_timeout_s = Timeout::try_from(0.7).unwrap();
         experiment.network.global_request_timeout_s = Timeout::try_from(0.6).unwrap();
     };
     let versions = |experiment: &mut Experiment| experiment.network.order = ReplicationOrder::Version;
-    let at_once = |experiment: &mut Experiment| experiment.network.delay = uniform_ms(0, 0).unwrap();
-    let as_it_is = |_: &mut Experiment| {};
+    let no_delay = |experiment: &mut Experiment| experiment.network.delay = uniform_ms(0, 0).unwrap();
+    let unchanged = |_: &mut Experiment| {};
     let ordered = |experiment: &mut Experiment| experiment.network.link = Some(LinkOrder::Ordered);
-    for change in [late as fn(&mut Experiment), versions, at_once, as_it_is, ordered] {
+    for change in [late as fn(&mut Experiment), versions, no_delay, unchanged, ordered] {
         let mut grid = lab();
         change(&mut grid.base);
         grid.links = vec![grid.base.link_order()];
@@ -89,8 +89,8 @@ fn a_run_comes_to_what_the_analysis_of_its_data_says() {
             let read = &Staleness::of(&run).reads[0];
             let figures = PointFigures::from_runs(std::slice::from_ref(&outcome), Predicted::default());
             let traced = read.from_trace.as_ref();
-            assert_eq!(figures.t99_ms, traced.and_then(|of| of.p99).and_then(|after| after.ms), "W = {w}");
-            assert_eq!(figures.t999_ms, traced.and_then(|of| of.p999).and_then(|after| after.ms), "W = {w}");
+            assert_eq!(figures.t99_ms, traced.and_then(|stats| stats.p99).and_then(|after| after.ms), "W = {w}");
+            assert_eq!(figures.t999_ms, traced.and_then(|stats| stats.p999).and_then(|after| after.ms), "W = {w}");
             assert_eq!(outcome.diverged, consistency.settled.total.differing());
             assert_eq!(outcome.behind, consistency.at_last_ack.total.differing());
             assert_eq!(outcome.pairs, 50);
@@ -109,7 +109,7 @@ fn the_grid_is_the_product_of_its_axes_without_impossible_quorums() {
     grid.followers = vec![3.try_into().unwrap(), 5.try_into().unwrap()];
     grid.orders = vec![ReplicationOrder::Arrival, ReplicationOrder::Version];
     assert_eq!(grid.points().len(), (3 + 5) * 2);
-    // Independent links are those that a configuration without links has.
+    // Independent links must have the same hash as an omitted `link` key.
     let without: Vec<String> = grid.points().iter().map(|point| point.sha256().unwrap()).collect();
     grid.links = vec![LinkOrder::Independent, LinkOrder::Ordered];
     let with: Vec<String> = grid.points().iter().map(|point| point.sha256().unwrap()).collect();
@@ -132,7 +132,7 @@ fn results_do_not_depend_on_the_number_of_threads() {
 }
 
 #[test]
-fn divergence_is_that_of_theory() {
+fn divergence_matches_theory() {
     // Mean divergent pairs of 50 at W = 1..5 over many independent runs.
     for (pacing, expected) in
         [(Pacing::Window, [23.1, 12.4, 6.2, 2.7, 0.6]), (Pacing::Batch, [8.9, 3.5, 1.2, 0.24, 0.0])]
@@ -141,7 +141,7 @@ fn divergence_is_that_of_theory() {
         (grid.pacings, grid.seeds) = (vec![pacing], 40);
         for (row, expected) in rows(&grid.points(), 2).iter().zip(expected) {
             let PointFigures { diverged, diverged_se, mean_ms, mean_se_ms, predicted_mean_ms, .. } = row.figures;
-            // Four standard errors, and half a digit of what is written above.
+            // Allow four standard errors, plus the rounding of the expected values.
             assert!((diverged - expected).abs() <= 4.0 * diverged_se.unwrap() + 0.05, "{row:?}");
             // More than four standard errors at every W.
             let (t99_ms, predicted_t99_ms) = (row.figures.t99_ms.unwrap(), row.figures.predicted_t99_ms.unwrap());
@@ -152,7 +152,7 @@ fn divergence_is_that_of_theory() {
 }
 
 #[test]
-fn a_cancelled_exploration_ends_and_a_failure_ends_it() {
+fn cancellation_or_a_failure_stops_the_exploration() {
     let mut grid = lab();
     grid.seeds = 1_000_000;
     let (points, cancel) = (grid.points(), CancellationToken::new());
@@ -168,7 +168,7 @@ fn a_cancelled_exploration_ends_and_a_failure_ends_it() {
 }
 
 #[test]
-fn results_are_found_again_and_a_cut_line_is_not() {
+fn reopening_keeps_complete_rows_and_drops_a_truncated_row() {
     let folder = tempfile::tempdir().unwrap();
     let rows = rows(&lab().points(), 1);
     let mut results = ResultsFile::open(folder.path(), NAME).unwrap();
@@ -183,7 +183,7 @@ fn results_are_found_again_and_a_cut_line_is_not() {
     again.append(last.clone()).unwrap();
     assert_eq!(fs::read(results.path()).unwrap(), whole);
 
-    // A file from before links could be ordered gets their column.
+    // An older file gains the `link` column.
     let text = String::from_utf8(whole.clone()).unwrap();
     let column = PointRow::HEADER.split(',').position(|column| column == "link").unwrap();
     let without = |line: &str| {

@@ -1,16 +1,16 @@
-//! The questions about a system, each left out where a flag has answered it.
+//! The questions that `labctl init` asks. A question is skipped if a flag answers it.
 
 use anyhow::Context;
 
 use super::questions::{self, Questions};
 use super::render::{
-    Answers, Compose, DelayAnswer, DumpAnswer, InterfaceAnswer, NODE_VARIABLES, QuorumAnswer, Start, ToldNodes,
+    Answers, Compose, DelayAnswer, DumpAnswer, InterfaceAnswer, NODE_VARIABLES, NodeEnvironment, QuorumAnswer, Start,
 };
 use crate::commands::cli::{DelayUnit, DelayedBy, Init, Interface, QuorumTold, millis};
 use crate::config::ExperimentName;
 use crate::model::{Followers, Millis};
 
-/// Asks for what the flags leave open.
+/// Combines the flags with the user's answers.
 pub(super) fn collect(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Answers> {
     let name = args.name.as_ref().map(ToString::to_string);
     let name =
@@ -34,7 +34,7 @@ pub(super) fn collect(args: &Init, questions: &mut Questions<'_>) -> anyhow::Res
                 Interface::Lab,
                 "the lab's: PUT and GET /kv/{key}, GET /debug/store, variables ROLE, FOLLOWERS, WRITE_QUORUM, ...",
             ),
-            (Interface::Paths, "another one"),
+            (Interface::Paths, "a custom API"),
         ],
     )?;
     let paths = match interface {
@@ -42,37 +42,47 @@ pub(super) fn collect(args: &Init, questions: &mut Questions<'_>) -> anyhow::Res
         Interface::Paths => Some(paths(args, questions)?),
     };
     let quorum = quorum(args, &start, paths.as_ref(), questions)?;
-    let counts_leader = questions.confirm(args.counts_leader, "Does its number count the leader too?")?;
+    let counts_leader = questions.confirm(args.counts_leader, "Does the system's quorum include the leader?")?;
     let delays = delays(args, &start, interface, questions)?;
     let mut bound = |flag, given: Option<Millis>, question, default| {
         let given = given.map(|millis| millis.to_string());
         let read = |text: &str| millis(text).map_err(|error| format!("it {error}"));
         questions.text(flag, given.as_deref(), question, default, read)
     };
-    let shortest = bound("--min-delay-ms", args.min_delay_ms, "Shortest delay of a copy, in ms", "0")?;
-    let longest = bound("--max-delay-ms", args.max_delay_ms, "Longest delay of a copy, in ms", "1000")?;
-    let told = told(args)?;
-    Ok(Answers { name, followers, start, told, paths, quorum, counts_leader, delays, bounds_ms: (shortest, longest) })
+    let shortest = bound("--min-delay-ms", args.min_delay_ms, "Minimum replication delay, in ms", "0")?;
+    let longest = bound("--max-delay-ms", args.max_delay_ms, "Maximum replication delay, in ms", "1000")?;
+    let node_environment = node_environment(args)?;
+    Ok(Answers {
+        name,
+        followers,
+        start,
+        node_environment,
+        paths,
+        quorum,
+        counts_leader,
+        delays,
+        bounds_ms: (shortest, longest),
+    })
 }
 
-/// What nodes are told when they start. Nothing of it is asked: the flags are for nodes that differ from most.
-fn told(args: &Init) -> anyhow::Result<ToldNodes> {
+/// The nodes' startup variables. These rarely differ from the defaults, so only flags can set them.
+fn node_environment(args: &Init) -> anyhow::Result<NodeEnvironment> {
     fn words<const N: usize>(flag: &str, given: &str) -> anyhow::Result<[String; N]> {
         let words: Vec<String> = given.split(',').map(|word| word.trim().to_owned()).collect();
         let words: Option<[String; N]> = words.try_into().ok();
         let words = words.filter(|words| words.iter().all(|word| !word.is_empty()));
-        words.with_context(|| format!("{flag} {given}: must be {N} words with commas between them"))
+        words.with_context(|| format!("{flag} {given}: must be {N} comma-separated words"))
     }
     let variables = args.node_variables.as_deref().map(|given| words("--node-variables", given)).transpose()?;
-    Ok(ToldNodes {
+    Ok(NodeEnvironment {
         variables: variables.unwrap_or_else(|| NODE_VARIABLES.map(str::to_owned)),
         follower: args.follower_form.clone(),
         roles: args.roles.as_deref().map(|given| words("--roles", given)).transpose()?,
     })
 }
 
-/// An answer that is taken as it is, if there is one.
-fn anything(text: &str) -> Result<String, String> {
+/// Accepts any non-empty answer.
+fn non_empty(text: &str) -> Result<String, String> {
     if text.is_empty() { Err("it must not be empty".to_owned()) } else { Ok(text.to_owned()) }
 }
 
@@ -91,7 +101,7 @@ fn start(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Start> {
         &[
             (How::Command, "a command starts one node, as a local process"),
             (How::Compose, "they are services of a Docker Compose file"),
-            (How::Running, "they run already"),
+            (How::Running, "they are already running"),
         ],
     )?;
     if how == How::Running {
@@ -99,7 +109,7 @@ fn start(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Start> {
         let default = "http://127.0.0.1:8080,http://127.0.0.1:8081";
         let urls = |text: &str| Ok(text.split(',').map(|url| url.trim().to_owned()).collect());
         return questions
-            .text("--urls", given.as_deref(), "Their addresses, the leader's first", default, urls)
+            .text("--urls", given.as_deref(), "Node addresses, leader first", default, urls)
             .map(Start::Running);
     }
     let command = (args.command.is_some() || !is_given && how == How::Command).then(|| {
@@ -113,7 +123,7 @@ fn start(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Start> {
 
 fn compose(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Compose> {
     let mut ask =
-        |flag, given: Option<&str>, question, default| questions.text(flag, given, question, default, anything);
+        |flag, given: Option<&str>, question, default| questions.text(flag, given, question, default, non_empty);
     let file = ask("--compose", args.compose.as_deref(), "The Compose file", "docker-compose.yml")?;
     let leader = ask("--leader-service", args.leader_service.as_deref(), "The leader's service", "leader")?;
     let services = "The followers' services; {index} counts from 1";
@@ -130,42 +140,45 @@ fn compose(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Compose
     Ok(Compose { file, leader, followers, port })
 }
 
-/// What is sent to a node whose interface is not the lab's.
+/// Asks for the requests of a custom API.
 fn paths(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<InterfaceAnswer> {
-    questions.tell(
-        "A request is a method, a path, and JSON if it has a body; a filter is one of jq. A write that says W itself",
-    )?;
-    questions.tell("has {quorum} where it stands, or \"{quorum_number}\" for a number in JSON.")?;
+    questions.print("Enter each request as a method, a path and an optional JSON body. Filters use jq syntax.")?;
+    questions.print("To send W with each write, include {quorum}, or \"{quorum_number}\" for a JSON number.")?;
     let write = r#"PUT /kv/{key} {"value": "{value}"}"#;
-    let write = questions.text("--write", args.write.as_deref(), "A write", write, questions::request)?;
+    let write = questions.text("--write", args.write.as_deref(), "Write request", write, questions::request)?;
     let given: Vec<String> = args.status.iter().map(ToString::to_string).collect();
     let given = (!given.is_empty()).then(|| given.join(","));
     let statuses = |text: &str| {
         let read: Result<Vec<u16>, _> = text.split(',').map(|status| status.trim().parse()).collect();
         read.map_err(|_| "it must be a list of statuses, such as 200,201".to_owned())
     };
-    let status =
-        questions.text("--status", given.as_deref(), "Statuses of a write that has its quorum", "200", statuses)?;
-    let question = "A filter on its answer that tells whether it has its quorum; - if the status tells";
+    let status = questions.text(
+        "--status",
+        given.as_deref(),
+        "Status codes of a write that reached its quorum",
+        "200",
+        statuses,
+    )?;
+    let question = "Response filter that is true if the write reached its quorum (- to use only the status)";
     let ok =
         questions.text("--ok", args.ok.as_deref(), question, "-", |text| Ok((text != "-").then(|| text.to_owned())))?;
     let unless_none = |text: &str| if text == "none" { Ok(None) } else { questions::request(text).map(Some) };
-    let question = "A read; none if nodes answer none";
+    let question = "Read request (`none` if unsupported)";
     let read = questions.text("--read", args.read.as_deref(), question, "GET /kv/{key}", unless_none)?;
     let read = read.map(|read| {
-        let question = "The value in its answer, as a filter";
-        anyhow::Ok((read, questions.text("--value", args.value.as_deref(), question, ".value", anything)?))
+        let question = "Filter that extracts the value from the response";
+        anyhow::Ok((read, questions.text("--value", args.value.as_deref(), question, ".value", non_empty)?))
     });
     let read = read.transpose()?;
-    let question = "A request that tells everything a node holds; reads: it is read key by key; none: nothing tells";
+    let question = "Request for all of a node's data (`reads` to read each key, `none` if unsupported)";
     let default = if read.is_some() { "reads" } else { "none" };
-    let asked = |text: &str| if text == "reads" { Ok(None) } else { unless_none(text).map(Some) };
-    let dump = match questions.text("--dump", args.dump.as_deref(), question, default, asked)? {
+    let parse_dump = |text: &str| if text == "reads" { Ok(None) } else { unless_none(text).map(Some) };
+    let dump = match questions.text("--dump", args.dump.as_deref(), question, default, parse_dump)? {
         None => DumpAnswer::Reads,
         Some(None) => DumpAnswer::Nothing,
         Some(Some(request)) => {
-            let question = "Its entries, each with key and value, as a filter";
-            let entries = questions.text("--entries", args.entries.as_deref(), question, "to_entries[]", anything)?;
+            let question = "Filter that extracts the {key, value} entries";
+            let entries = questions.text("--entries", args.entries.as_deref(), question, "to_entries[]", non_empty)?;
             DumpAnswer::Request(request, entries)
         }
     };
@@ -190,22 +203,22 @@ fn quorum(
     let by_request = (QuorumTold::ByRequest, "by a request to the leader");
     let per_start = match start {
         Start::Started { .. } => (QuorumTold::PerStart, "by a variable when a node starts"),
-        Start::Running(_) => (QuorumTold::PerStart, "not by labctl: they were started with it"),
+        Start::Running(_) => (QuorumTold::PerStart, "it was set when the nodes were started"),
     };
-    // With each write is found out by itself: the write has {quorum} in it.
-    Ok(match questions.choose(given, "How is the system told W, the write quorum?", &[per_start, by_request])? {
+    // `PerWrite` is not offered, because it is detected from `{quorum}` in the write request.
+    Ok(match questions.choose(given, "How is the write quorum W configured?", &[per_start, by_request])? {
         QuorumTold::PerStart => {
-            let question = "The variable";
+            let question = "Variable that sets W";
             let is_asked = matches!(start, Start::Started { .. }) && paths.is_some();
             let given = args.quorum_variable.as_deref().or((!is_asked).then_some("WRITE_QUORUM"));
-            QuorumAnswer::PerStart(questions.text("--quorum-variable", given, question, "WRITE_QUORUM", anything)?)
+            QuorumAnswer::PerStart(questions.text("--quorum-variable", given, question, "WRITE_QUORUM", non_empty)?)
         }
         QuorumTold::ByRequest => {
             let default = r#"POST /config {"quorum": "{quorum_number}"}"#;
             QuorumAnswer::ByRequest(questions.text(
                 "--set-quorum",
                 args.set_quorum.as_deref(),
-                "The request",
+                "Request that sets W",
                 default,
                 questions::request,
             )?)
@@ -224,10 +237,10 @@ fn delays(
     let given = args.delays.or((!is_started).then_some(DelayedBy::Own));
     let by = questions.choose(
         given,
-        "Who delays the copies of a write?",
+        "Which component delays replication messages?",
         &[
-            (DelayedBy::Own, "each node by itself, as variables tell it"),
-            (DelayedBy::Proxies, "labctl, by proxies between the nodes"),
+            (DelayedBy::Own, "the nodes, configured by environment variables"),
+            (DelayedBy::Proxies, "labctl, using proxies between the nodes"),
         ],
     )?;
     if by == DelayedBy::Proxies {
@@ -240,20 +253,19 @@ fn delays(
         _ => Err("it must be two variables, such as MIN_DELAY_MS,MAX_DELAY_MS".to_owned()),
     };
     let default = "MIN_DELAY_MS,MAX_DELAY_MS";
-    // The lab's interface has these variables; nodes that run already are given none.
+    // The lab's interface fixes these variables, and nodes that are already running receive none.
     let is_asked = is_started && interface == Interface::Paths;
     let given = args.delay_variables.as_deref().or((!is_asked).then_some(default));
-    let variables = questions.text(
-        "--delay-variables",
-        given,
-        "The variables of the shortest and the longest delay",
-        default,
-        pair,
-    )?;
+    let variables =
+        questions.text("--delay-variables", given, "Variables for the minimum and maximum delay", default, pair)?;
     let unit = match args.delay_unit {
         Some(unit) => unit,
         None if !is_asked => DelayUnit::Ms,
-        None => questions.choose(None, "Their unit?", &[(DelayUnit::Ms, "milliseconds"), (DelayUnit::S, "seconds")])?,
+        None => questions.choose(
+            None,
+            "Which unit do these variables use?",
+            &[(DelayUnit::Ms, "milliseconds"), (DelayUnit::S, "seconds")],
+        )?,
     };
     Ok(DelayAnswer::Own { variables, unit })
 }

@@ -22,7 +22,7 @@ use crate::commands::cli::{Exit, Init, Interface, Paths};
 use crate::config::{Problem, parse};
 use crate::systems::KINDS;
 
-/// Writes an experiments.toml for a user's own system.
+/// Creates an `experiments.toml`, or copies built-in experiments into an existing one.
 pub(super) fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {
     check_interface(args)?;
     let file = &paths.config;
@@ -30,7 +30,7 @@ pub(super) fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {
         return copy_built_in(file, args);
     }
     if !args.force && file.symlink_metadata().is_ok() {
-        return Err(is_there(file));
+        return Err(already_exists(file));
     }
     let answers = if io::stdin().is_terminal() && io::stderr().is_terminal() {
         let (mut input, mut output) = (io::stdin().lock(), io::stderr());
@@ -40,7 +40,7 @@ pub(super) fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {
         collect(args, &mut Questions::non_interactive())?
     };
     if KINDS.iter().any(|kind| kind.name() == answers.name.as_str()) {
-        bail!("{} is the name of a kind of systems; say another one with --name", answers.name);
+        bail!("{} is the name of a built-in system; choose another name with --name", answers.name);
     }
     let text = render::render(&answers);
     check(&text)?;
@@ -49,7 +49,7 @@ pub(super) fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {
         if file == Path::new(experiments::FILE) { String::new() } else { format!(" --config {}", file.display()) };
     say!("wrote {}", file.display());
     say!("next: labctl probe {}{config}   (one write, one read, one dump)", answers.name);
-    say!("      labctl run all{config}    (the measurement, and its report)");
+    say!("      labctl run all{config}    (run the experiment and write the report)");
     Ok(Exit::Success)
 }
 
@@ -69,7 +69,7 @@ fn copy_built_in(file: &Path, args: &Init) -> anyhow::Result<Exit> {
     Ok(Exit::Success)
 }
 
-/// Refuses a flag that describes the interface beside the one that says that it is the lab's.
+/// Rejects flags that describe a custom API when `--interface lab` is given.
 fn check_interface(args: &Init) -> anyhow::Result<()> {
     let described = [
         ("--write", args.write.is_some()),
@@ -82,13 +82,13 @@ fn check_interface(args: &Init) -> anyhow::Result<()> {
     ];
     match described.into_iter().find(|(_, is_given)| *is_given) {
         Some((flag, _)) if args.interface == Some(Interface::Lab) => {
-            bail!("{flag} describes another interface than the lab's; leave it out, or say --interface paths")
+            bail!("{flag} conflicts with --interface lab; remove it, or use --interface paths")
         }
         _ => Ok(()),
     }
 }
 
-/// The flags that are required where no questions can be asked.
+/// Checks for the flags that are required when there is no terminal to prompt on.
 fn check_flags(args: &Init) -> anyhow::Result<()> {
     let mut missing = Vec::new();
     if args.command.is_none() && args.compose.is_none() && args.urls.is_empty() {
@@ -104,27 +104,27 @@ fn check_flags(args: &Init) -> anyhow::Result<()> {
     if missing.is_empty() {
         return Ok(());
     }
-    bail!("there is no terminal to ask on; say {}", missing.join(" and "))
+    bail!("cannot prompt without a terminal; specify {}", missing.join(" and "))
 }
 
-fn is_there(file: &Path) -> anyhow::Error {
-    anyhow!("{} is there already; --force puts a new one in its place, --config names another", file.display())
+fn already_exists(file: &Path) -> anyhow::Error {
+    anyhow!("{} already exists; overwrite it with --force, or choose another file with --config", file.display())
 }
 
-/// Whether the file would be accepted.
+/// Validates the generated file before it is written.
 fn check(text: &str) -> anyhow::Result<()> {
-    let told = |problem: &Problem| format!("{} (in `{}`)", problem.message, problem.text.trim());
+    let describe = |problem: &Problem| format!("{} (in `{}`)", problem.message, problem.text.trim());
     let found = parse(text, &|_| Err(ErrorKind::NotFound.into()), &KINDS).map(drop);
     found.map_err(|problems| {
-        anyhow!("{}; nothing was written", problems.iter().map(told).collect::<Vec<_>>().join("; also "))
+        anyhow!("{}; nothing was written", problems.iter().map(describe).collect::<Vec<_>>().join("; also "))
     })
 }
 
-/// Writes the file; without `force` only where there is none.
+/// Writes the file, overwriting an existing file only if `force` is set.
 fn write(file: &Path, text: &str, force: bool) -> anyhow::Result<()> {
     let opened = if force { File::create(file) } else { File::create_new(file) };
     let mut open = match opened {
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => return Err(is_there(file)),
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => return Err(already_exists(file)),
         opened => opened.with_context(|| format!("{}: cannot write", file.display()))?,
     };
     open.write_all(text.as_bytes()).with_context(|| format!("{}: cannot write", file.display()))

@@ -1,16 +1,16 @@
-//! Asks the user, if there is a terminal to ask on, and reads what is typed in one line: a command, a request.
+//! Interactive prompts, and parsers for the commands and requests that users enter.
 
 use std::io::{BufRead, Write};
 
 use anyhow::{Context, anyhow, bail};
 use serde_json::Value;
 
-/// Where questions are asked, and answered.
+/// Prompts on a terminal, or uses the defaults if there is none.
 pub(super) struct Questions<'t> {
     terminal: Option<(&'t mut dyn BufRead, &'t mut dyn Write)>,
 }
 
-/// One of several things to choose from: its value, and what it means.
+/// A menu item: its value and its label.
 pub(super) type Choice<T> = (T, &'static str);
 
 impl<'t> Questions<'t> {
@@ -23,16 +23,16 @@ impl<'t> Questions<'t> {
         Self { terminal: None }
     }
 
-    /// Tells the user something before a question.
-    pub(super) fn tell(&mut self, text: &str) -> anyhow::Result<()> {
+    /// Prints a line if there is a terminal.
+    pub(super) fn print(&mut self, text: &str) -> anyhow::Result<()> {
         if let Some((_, output)) = &mut self.terminal {
-            writeln!(output, "{text}").context("cannot ask")?;
+            writeln!(output, "{text}").context("cannot write the prompt")?;
         }
         Ok(())
     }
 
-    /// What was given on the command line, or else the answer to a question; an empty answer is the default. A wrong answer is
-    /// asked for again.
+    /// Parses the flag's value if given. Otherwise prompts until the answer is valid; an empty answer selects the
+    /// default.
     pub(super) fn text<T>(
         &mut self,
         flag: &str,
@@ -48,20 +48,22 @@ impl<'t> Questions<'t> {
             return check(default).map_err(anyhow::Error::msg);
         };
         loop {
-            write!(output, "{question} [{default}]: ").and_then(|()| output.flush()).context("cannot ask")?;
+            write!(output, "{question} [{default}]: ")
+                .and_then(|()| output.flush())
+                .context("cannot write the prompt")?;
             let mut line = String::new();
             if input.read_line(&mut line).context("cannot read the answer")? == 0 {
-                bail!("the questions are not all answered: nothing was written");
+                bail!("the input ended before the last question; nothing was written");
             }
             let answer = line.trim();
             match check(if answer.is_empty() { default } else { answer }) {
                 Ok(value) => return Ok(value),
-                Err(message) => writeln!(output, "  {message}").context("cannot ask")?,
+                Err(message) => writeln!(output, "  {message}").context("cannot write the prompt")?,
             }
         }
     }
 
-    /// What was given, or else one of several things, by its number; the first is the default.
+    /// Returns `given`, or prompts with a numbered menu whose first item is the default.
     pub(super) fn choose<T: Copy>(
         &mut self,
         given: Option<T>,
@@ -71,9 +73,9 @@ impl<'t> Questions<'t> {
         if let Some(given) = given {
             return Ok(given);
         }
-        self.tell(question)?;
+        self.print(question)?;
         for (number, (_, meaning)) in (1..).zip(choices) {
-            self.tell(&format!("  {number}  {meaning}"))?;
+            self.print(&format!("  {number}  {meaning}"))?;
         }
         self.text("", None, "Number", "1", |answer| {
             let index = answer.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
@@ -82,7 +84,7 @@ impl<'t> Questions<'t> {
         })
     }
 
-    /// Whether something is so; no is the default.
+    /// Asks a yes-or-no question that defaults to no.
     pub(super) fn confirm(&mut self, given: bool, question: &str) -> anyhow::Result<bool> {
         self.text("", given.then_some("yes"), question, "no", |answer| match answer.to_lowercase().as_str() {
             "y" | "yes" => Ok(true),
@@ -92,7 +94,7 @@ impl<'t> Questions<'t> {
     }
 }
 
-/// The words of a command line. Quotes keep spaces, as in a shell; nothing else is special.
+/// Splits a command line into words. Quotes preserve spaces, as in a shell; no other character is special.
 pub(super) fn command(line: &str) -> Result<Vec<String>, String> {
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
     for c in line.chars() {
@@ -110,10 +112,10 @@ pub(super) fn command(line: &str) -> Result<Vec<String>, String> {
         return Err(format!("a quote {open} is not closed"));
     }
     words.extend(word);
-    if words.is_empty() { Err("a command is a program and its arguments".to_owned()) } else { Ok(words) }
+    if words.is_empty() { Err("the command must not be empty".to_owned()) } else { Ok(words) }
 }
 
-/// A request in one line: method, path, and JSON if it has a body.
+/// An HTTP request with an optional JSON body.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct RequestText {
     /// Method and path.
@@ -128,14 +130,14 @@ pub(super) fn request(text: &str) -> Result<RequestText, String> {
     let is_method = !method.is_empty() && method.bytes().all(|byte| byte.is_ascii_uppercase());
     if !is_method || !path.starts_with('/') {
         return Err(format!(
-            "a request is a method, a path, and JSON if it has a body, such as PUT /kv/{{key}} {{\"value\": \
+            "expected a method, a path and an optional JSON body, such as PUT /kv/{{key}} {{\"value\": \
              \"{{value}}\"}}, not {text:?}"
         ));
     }
     let body = parts.next().map(str::trim).filter(|body| !body.is_empty());
     let json = body.map(|body| {
-        let read: Value = serde_json::from_str(body).map_err(|error| format!("the body is no JSON: {error}"))?;
-        if has_null(&read) { Err("TOML has no null: leave it out of the body".to_owned()) } else { Ok(read) }
+        let read: Value = serde_json::from_str(body).map_err(|error| format!("the body is not valid JSON: {error}"))?;
+        if has_null(&read) { Err("TOML has no null: remove it from the body".to_owned()) } else { Ok(read) }
     });
     Ok(RequestText { line: format!("{method} {path}"), json: json.transpose()? })
 }
@@ -170,7 +172,7 @@ mod tests {
         assert_eq!(write, RequestText { line: "PUT /kv/{key}".to_owned(), json: Some(json!({ "value": "{value}" })) });
         assert_eq!(request(" GET /dump ").unwrap(), RequestText { line: "GET /dump".to_owned(), json: None });
         assert!(request("/kv/{key}").unwrap_err().contains("not \"/kv/{key}\""));
-        assert!(request("PUT /kv {").unwrap_err().starts_with("the body is no JSON: "));
+        assert!(request("PUT /kv {").unwrap_err().starts_with("the body is not valid JSON: "));
         assert!(request(r#"PUT /kv {"a": [null]}"#).unwrap_err().contains("no null"));
     }
 }

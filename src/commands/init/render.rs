@@ -1,4 +1,4 @@
-//! The experiments.toml of a user's own system, and what has to be known to write it.
+//! Generates an `experiments.toml` from the user's answers.
 
 use std::fmt::Write as _;
 
@@ -9,39 +9,39 @@ use crate::commands::cli::DelayUnit;
 use crate::config::ExperimentName;
 use crate::model::{Followers, Millis};
 
-/// What has to be known of a system.
+/// The user's description of a system.
 #[derive(Debug)]
 pub(super) struct Answers {
-    /// Its name, and that of its experiment.
+    /// The name of both the system and its experiment.
     pub(super) name: ExperimentName,
     pub(super) followers: Followers,
     pub(super) start: Start,
-    pub(super) told: ToldNodes,
-    /// What is sent to it. `None` if it has the lab's interface.
+    pub(super) node_environment: NodeEnvironment,
+    /// The custom API, or `None` for the lab's API.
     pub(super) paths: Option<InterfaceAnswer>,
     pub(super) quorum: QuorumAnswer,
     pub(super) counts_leader: bool,
     pub(super) delays: DelayAnswer,
-    /// The shortest and the longest delay of a copy.
+    /// The minimum and maximum replication delay.
     pub(super) bounds_ms: (Millis, Millis),
 }
 
-/// What nodes are told when they start, and how.
+/// The environment variables that configure a node at startup.
 #[derive(Debug)]
-pub(super) struct ToldNodes {
-    /// The variables of role, followers and port.
+pub(super) struct NodeEnvironment {
+    /// The names of the role, follower list and port variables.
     pub(super) variables: [String; 3],
-    /// How one follower is written. `None`: as a URL.
+    /// The format of a follower's address. `None` means a URL.
     pub(super) follower: Option<String>,
-    /// The words for leader and follower, if they are others.
+    /// Custom values for the leader and follower roles.
     pub(super) roles: Option<[String; 2]>,
 }
 
 #[derive(Debug)]
 pub(super) enum Start {
-    /// labctl starts them, in one or both of two ways.
+    /// labctl starts the nodes. At least one of the two methods is set.
     Started { command: Option<Vec<String>>, compose: Option<Compose> },
-    /// They run already, at these addresses, the leader's first.
+    /// The addresses of nodes that are already running, leader first.
     Running(Vec<String>),
 }
 
@@ -54,27 +54,27 @@ pub(super) struct Compose {
     pub(super) port: u16,
 }
 
-/// What is sent to a node whose interface is not the lab's, and how its answers are read.
+/// The requests and response filters of a custom API.
 #[derive(Debug)]
 pub(super) struct InterfaceAnswer {
     pub(super) write: RequestText,
     pub(super) status: Vec<u16>,
     pub(super) ok: Option<String>,
-    /// `None` if nodes answer none.
+    /// The read request and its value filter, or `None` if reads are unsupported.
     pub(super) read: Option<(RequestText, String)>,
     pub(super) dump: DumpAnswer,
 }
 
-/// What tells all that a node holds.
+/// How to retrieve all of a node's data.
 #[derive(Debug)]
 pub(super) enum DumpAnswer {
     Request(RequestText, String),
-    /// Key by key.
+    /// Read each key separately.
     Reads,
     Nothing,
 }
 
-/// How the system is told W: by a variable, by a request to the leader, or with each write.
+/// How W is configured: by a variable, by a request to the leader, or with each write.
 #[derive(Debug)]
 pub(super) enum QuorumAnswer {
     PerStart(String),
@@ -82,16 +82,16 @@ pub(super) enum QuorumAnswer {
     PerWrite,
 }
 
-/// Who delays copies: the nodes, by variables for the shortest and the longest delay, or labctl.
+/// Whether the nodes or labctl's proxies delay replication messages.
 #[derive(Debug)]
 pub(super) enum DelayAnswer {
     Own { variables: (String, String), unit: DelayUnit },
     Proxies,
 }
 
-/// The variables that a node is told its role, its followers and its port by, unless others are said.
+/// The default names of the role, follower list and port variables.
 pub(super) const NODE_VARIABLES: [&str; 3] = ["ROLE", "FOLLOWERS", "PORT"];
-/// The lab's variables, which the preset sets: those that need not be written.
+/// The `lab` preset already sets these variables, so the generated file omits them.
 const LAB_QUORUM: &str = "WRITE_QUORUM";
 const LAB_DELAYS: (&str, &str) = ("MIN_DELAY_MS", "MAX_DELAY_MS");
 
@@ -103,13 +103,13 @@ pub(super) fn render(answers: &Answers) -> String {
 schema = 1
 default = "{name}"
 
-# What is measured.
+# The experiment.
 [experiment.{name}]
 system = "{name}"
 {quorums}
 followers = {followers}
 
-# How long a copy takes from the leader to a follower.
+# The replication delay from the leader to a follower.
 [experiment.{name}.network]
 min_delay_ms = {shortest}
 max_delay_ms = {longest}
@@ -123,7 +123,7 @@ keys = 10
 [system.{name}]
 kind = "http"
 "#,
-        quorums = commented(&format!("quorums = {}", quorums(answers)), each_quorum(answers)),
+        quorums = commented(&format!("quorums = {}", quorums(answers)), quorums_comment(answers)),
         followers = answers.followers,
         shortest = answers.bounds_ms.0,
         longest = answers.bounds_ms.1,
@@ -141,7 +141,7 @@ kind = "http"
     text
 }
 
-/// A setting with a comment, in a column of its own.
+/// A setting followed by an aligned comment.
 fn commented(setting: &str, comment: &str) -> String {
     format!("{setting:<36} # {comment}")
 }
@@ -150,19 +150,19 @@ fn push(text: &mut String, setting: &str, comment: &str) {
     let _ = writeln!(text, "{}", commented(setting, comment));
 }
 
-/// From this longest delay on few writes a second are enough to have ten at a time.
+/// With a maximum delay of at least this much, ten concurrent writes put little load on the CPU.
 const LONG_MS: f64 = 500.0;
 
-/// How many writes at a time small machines bear: behind short delays more of them would measure the processors.
+/// A concurrency suitable for small machines. With short delays, more concurrent writes would saturate the CPU.
 fn concurrency(longest: Millis) -> String {
     if longest.get() >= LONG_MS {
-        commented("concurrency = 10", "writes at a time")
+        commented("concurrency = 10", "writes in flight")
     } else {
-        commented("concurrency = 2", "writes at a time; more, if the processors are idle")
+        commented("concurrency = 2", "writes in flight; increase this if the CPU is mostly idle")
     }
 }
 
-/// The quorums to run: each from 1 to the followers, if labctl can set W.
+/// The quorums to run: 1 to the follower count, provided that labctl can set W.
 fn quorums(answers: &Answers) -> String {
     if matches!((&answers.start, &answers.quorum), (Start::Running(_), QuorumAnswer::PerStart(_))) {
         return "[1]".to_owned();
@@ -171,12 +171,12 @@ fn quorums(answers: &Answers) -> String {
     format!("[{}]", all.join(", "))
 }
 
-/// What a quorum of the list is.
-fn each_quorum(answers: &Answers) -> &'static str {
+/// The comment for the `quorums` key.
+fn quorums_comment(answers: &Answers) -> &'static str {
     match (&answers.start, &answers.quorum) {
-        (Start::Started { .. }, _) => "W: a fresh system is started for each",
+        (Start::Started { .. }, _) => "values of W; each gets a fresh cluster",
         (Start::Running(_), QuorumAnswer::PerStart(_)) => "the W that the running nodes were started with",
-        (Start::Running(_), _) => "W: the same running nodes for each",
+        (Start::Running(_), _) => "values of W; all use the same running nodes",
     }
 }
 
@@ -185,30 +185,30 @@ fn head(text: &mut String, answers: &Answers) {
         push(text, "preset = \"lab\"", "PUT and GET /kv/{key}, GET /debug/store, and the lab's variables");
     }
     let (quorum, how) = match answers.quorum {
-        QuorumAnswer::PerStart(_) => ("quorum = \"per_start\"", "W is told when nodes start"),
-        QuorumAnswer::ByRequest(_) => ("quorum = \"by_request\"", "W is told by a request to the leader"),
-        QuorumAnswer::PerWrite => ("quorum = \"per_write\"", "W is told with each write"),
+        QuorumAnswer::PerStart(_) => ("quorum = \"per_start\"", "W is set when nodes start"),
+        QuorumAnswer::ByRequest(_) => ("quorum = \"by_request\"", "W is set by a request to the leader"),
+        QuorumAnswer::PerWrite => ("quorum = \"per_write\"", "W is set with each write"),
     };
     push(text, quorum, how);
-    let (counts, told) = match answers.counts_leader {
-        true => ("counts_leader = true", "the system is told W + 1"),
-        false => ("counts_leader = false", "the system is told W itself"),
+    let (counts, comment) = match answers.counts_leader {
+        true => ("counts_leader = true", "labctl passes W + 1 to the system"),
+        false => ("counts_leader = false", "labctl passes W to the system unchanged"),
     };
-    push(text, counts, told);
+    push(text, counts, comment);
     let (delays, who) = match answers.delays {
-        DelayAnswer::Own { .. } => ("delays = \"own\"", "the nodes delay copies themselves"),
-        DelayAnswer::Proxies => ("delays = \"proxies\"", "labctl's proxies between the nodes delay copies"),
+        DelayAnswer::Own { .. } => ("delays = \"own\"", "the nodes delay replication themselves"),
+        DelayAnswer::Proxies => ("delays = \"proxies\"", "labctl's proxies between the nodes delay replication"),
     };
     push(text, delays, who);
 }
 
 fn start(text: &mut String, name: &str, answers: &Answers) {
     let comment = match &answers.start {
-        Start::Started { .. } => "How nodes start. A node is told where its followers are: {followers}.",
-        Start::Running(_) => "Where the nodes run. labctl starts and stops none of them.",
+        Start::Started { .. } => "How nodes start. {followers} expands to the followers' addresses.",
+        Start::Running(_) => "Where the nodes run. labctl does not start or stop them.",
     };
     let _ = write!(text, "\n# {comment}\n[system.{name}.start]\n");
-    let ToldNodes { follower, roles, .. } = &answers.told;
+    let NodeEnvironment { follower, roles, .. } = &answers.node_environment;
     if let Some(each) = follower {
         let _ = writeln!(text, "follower_list = {{ each = {} }}", quoted(each));
     }
@@ -244,9 +244,9 @@ fn environment(text: &mut String, name: &str, answers: &Answers) {
     }
     let is_lab = answers.paths.is_none();
     let mut variables: Vec<(&str, &str)> = Vec::new();
-    let own = answers.told.variables.iter().zip(NODE_VARIABLES).zip(["{role}", "{followers}", "{port}"]);
-    let own = own.filter(|((variable, of_lab), _)| !is_lab || variable != of_lab);
-    variables.extend(own.map(|((variable, _), value)| (variable.as_str(), value)));
+    let custom = answers.node_environment.variables.iter().zip(NODE_VARIABLES).zip(["{role}", "{followers}", "{port}"]);
+    let custom = custom.filter(|((variable, default), _)| !is_lab || variable != default);
+    variables.extend(custom.map(|((variable, _), value)| (variable.as_str(), value)));
     if let QuorumAnswer::PerStart(variable) = &answers.quorum
         && !(is_lab && variable == LAB_QUORUM)
     {
@@ -273,23 +273,25 @@ fn environment(text: &mut String, name: &str, answers: &Answers) {
 fn mapping(text: &mut String, name: &str, paths: &InterfaceAnswer) {
     let _ = write!(text, "\n# A write, to the leader.\n[system.{name}.write]\n{}", request_keys(&paths.write));
     let statuses: Vec<String> = paths.status.iter().map(ToString::to_string).collect();
-    push(text, &format!("status = [{}]", statuses.join(", ")), "another from 400 on: failed; below 400: unknown");
+    push(text, &format!("status = [{}]", statuses.join(", ")), "other codes mean failed (400 or above) or unknown");
     if let Some(ok) = &paths.ok {
         let _ = writeln!(text, "ok = {}", quoted(ok));
     }
     if let Some((read, value)) = &paths.read {
-        let _ =
-            write!(text, "\n# A read, from any node; 404 or null: it does not have the key.\n[system.{name}.read]\n");
+        let _ = write!(
+            text,
+            "\n# A read, from any node; 404 or null means that the key is absent.\n[system.{name}.read]\n"
+        );
         let _ = writeln!(text, "{}value = {}", request_keys(read), quoted(value));
     }
     if !matches!(paths.dump, DumpAnswer::Nothing) {
-        let _ = write!(text, "\n# Everything that a node holds.\n[system.{name}.dump]\n");
+        let _ = write!(text, "\n# Retrieves all of a node's data.\n[system.{name}.dump]\n");
     }
     match &paths.dump {
         DumpAnswer::Request(request, entries) => {
             let _ = writeln!(text, "{}entries = {}", request_keys(request), quoted(entries));
         }
-        DumpAnswer::Reads => push(text, "by = \"reads\"", "it is read key by key"),
+        DumpAnswer::Reads => push(text, "by = \"reads\"", "read each key separately"),
         DumpAnswer::Nothing => {}
     }
 }
@@ -299,22 +301,22 @@ fn request_keys(request: &RequestText) -> String {
     format!("request = {}\n{json}", quoted(&request.line))
 }
 
-/// A text of TOML.
+/// Formats a TOML string.
 fn quoted(text: &str) -> String {
-    // A literal text shows a filter as it is.
+    // A literal string keeps the quotes in a filter readable.
     match text.contains('"') && !text.contains('\'') && !text.contains(char::is_control) {
         true => format!("'{text}'"),
         false => toml::Value::String(text.to_owned()).to_string(),
     }
 }
 
-/// A key of TOML, in quotes if it needs them.
+/// Formats a TOML key, quoting it if necessary.
 fn key(text: &str) -> String {
     let is_bare = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
     if is_bare { text.to_owned() } else { toml::Value::String(text.to_owned()).to_string() }
 }
 
-/// JSON as a value of TOML in one line.
+/// Formats JSON as an inline TOML value.
 fn inline(json: &Value) -> String {
     match json {
         Value::Object(fields) => {

@@ -13,7 +13,7 @@ fn args(arguments: &[&str]) -> Init {
     }
 }
 
-/// What is asked, and the file that comes of it, where a user types these lines.
+/// The prompts and the generated file when the user types these lines.
 fn dialogue(arguments: &[&str], typed: &str) -> (String, anyhow::Result<String>) {
     let (mut input, mut output) = (typed.as_bytes(), Vec::new());
     let answers = collect(&args(arguments), &mut Questions::on(&mut input, &mut output));
@@ -22,7 +22,7 @@ fn dialogue(arguments: &[&str], typed: &str) -> (String, anyhow::Result<String>)
     (String::from_utf8(output).unwrap(), file)
 }
 
-/// The file that these flags make without a question.
+/// The file generated from flags alone.
 fn file(arguments: &[&str]) -> String {
     let args = args(arguments);
     check_flags(&args).unwrap();
@@ -31,7 +31,7 @@ fn file(arguments: &[&str]) -> String {
     file
 }
 
-fn told(arguments: &[&str]) -> String {
+fn flag_error(arguments: &[&str]) -> String {
     check_flags(&args(arguments)).unwrap_err().to_string()
 }
 
@@ -100,7 +100,7 @@ fn flags_answer_everything_where_nobody_can_be_asked() {
 }
 
 #[test]
-fn nodes_that_run_already_have_as_many_followers_as_addresses() {
+fn urls_determine_the_follower_count() {
     let running = file(&["--urls=http://127.0.0.1:1,127.0.0.1:2,127.0.0.1:3", "--interface=lab", "--quorum=per_start"]);
     assert!(running.contains("followers = 2\n") && running.contains("quorums = [1] "), "{running}");
     assert!(running.contains("# the W that the running nodes were started with\n"), "{running}");
@@ -114,32 +114,35 @@ fn nodes_that_run_already_have_as_many_followers_as_addresses() {
 }
 
 #[test]
-fn a_flag_that_describes_an_interface_is_refused_beside_the_labs() {
-    let told = |flags: &[&str]| check_interface(&args(flags)).map_err(|error| error.to_string());
+fn custom_api_flags_conflict_with_the_lab_interface() {
+    let flag_error = |flags: &[&str]| check_interface(&args(flags)).map_err(|error| error.to_string());
     for flag in ["--write", "--status", "--ok", "--read", "--value", "--dump", "--entries"] {
         let given = format!("{flag}=200");
         let refusal =
             format!("{flag} describes another interface than the lab's; leave it out, or say --interface paths");
-        assert_eq!(told(&["--interface=lab", &given]), Err(refusal));
-        assert_eq!(told(&["--interface=paths", &given]), Ok(()));
-        assert_eq!(told(&[&given]), Ok(()));
+        assert_eq!(flag_error(&["--interface=lab", &given]), Err(refusal));
+        assert_eq!(flag_error(&["--interface=paths", &given]), Ok(()));
+        assert_eq!(flag_error(&[&given]), Ok(()));
     }
-    assert_eq!(told(&["--interface=lab", "--quorum=per_start"]), Ok(()));
+    assert_eq!(flag_error(&["--interface=lab", "--quorum=per_start"]), Ok(()));
 }
 
 #[test]
 fn flags_that_are_missing_are_named_in_one_line() {
     assert_eq!(
-        told(&[]),
+        flag_error(&[]),
         "there is no terminal to ask on; say how nodes start (--command, --compose or --urls) and their interface \
          (--interface lab, or --write and --read)"
     );
-    assert_eq!(told(&["--command=a", "--interface=paths"]), "there is no terminal to ask on; say a write (--write)");
-    assert_eq!(told(&["--compose=a", "--write=PUT /"]), "there is no terminal to ask on; say a read (--read)");
+    assert_eq!(
+        flag_error(&["--command=a", "--interface=paths"]),
+        "there is no terminal to ask on; say a write (--write)"
+    );
+    assert_eq!(flag_error(&["--compose=a", "--write=PUT /"]), "there is no terminal to ask on; say a read (--read)");
 }
 
 #[test]
-fn nodes_that_are_told_otherwise_and_cannot_be_read_need_no_editing() {
+fn flags_configure_custom_variables_and_a_node_without_reads() {
     let file = file(&[
         "--command",
         "flask --app node run --port {port}",

@@ -1,4 +1,4 @@
-//! What is asked, and whether the answers agree with each other.
+//! Sends a few test requests to a system, and checks that the responses agree with each other.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -6,25 +6,24 @@ use crate::config::Experiment;
 use crate::model::{NodeId, TimeSpan, WriteId, WriteOutcome};
 use crate::systems::{Clock, Explained, PlannedWrite, ProbeStep, Session};
 
-/// How long after the longest delay a copy may still arrive.
+/// How long to wait for replication beyond the longest network delay.
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(2);
-/// How often the follower is looked at.
 const ARRIVAL_POLL: Duration = Duration::from_millis(20);
 /// The key that is written and read.
 const KEY: &str = "probe-a";
-/// The key that is written twice, to see its version grow.
+/// The key that is written twice, to check that its version increases.
 const VERSIONED_KEY: &str = "probe-b";
 
-/// What was asked and answered.
+/// The requests of a probe and the problems that they revealed.
 #[derive(Debug, Default)]
 pub(super) struct Probed {
-    /// Every request, in order, with what it was for.
+    /// Each request in order, with its label.
     pub(super) steps: Vec<(&'static str, Explained)>,
-    /// What is wrong with the mapping, or with the system. Empty if a run can measure it.
+    /// Problems with the mapping or the system. If there are none, the system can be measured.
     pub(super) problems: Vec<String>,
 }
 
-/// Writes, reads and dumps. What cannot be asked is said, and the rest is asked all the same.
+/// Writes to the leader, then reads and dumps the leader and one follower. Failures are recorded as problems.
 pub(super) async fn ask(session: &dyn Session, experiment: &Experiment, clock: &Clock) -> Probed {
     let mut probed = Probed::default();
     let first = planned(0, KEY);
@@ -33,16 +32,18 @@ pub(super) async fn ask(session: &dyn Session, experiment: &Experiment, clock: &
         let later = probed.write(session, &planned(2, VERSIONED_KEY), "third write, to the same key").await;
         if let Some((earlier, later)) = earlier.zip(later).filter(|(earlier, later)| later <= earlier) {
             let message =
-                format!("write.version: at {VERSIONED_KEY} version {later} came after version {earlier}, and a");
-            probed.problems.push(format!("{message} version has to grow with each write of a key: leave the rule out"));
+                format!("write.version: at {VERSIONED_KEY} version {later} came after version {earlier}, but the");
+            probed
+                .problems
+                .push(format!("{message} version must increase with each write to a key; fix or remove this rule"));
         }
     }
     probed.read_and_dump(session, NodeId::Leader, &first).await;
     if !probed.problems.is_empty() {
-        // What is wrong with the leader's answers is wrong with the followers', and hides whether they have anything.
+        // The same mapping errors would affect the followers, and would hide whether replication works.
         return probed;
     }
-    if !can_be_asked(session, NodeId::Follower(0)).await {
+    if !is_readable(session, NodeId::Follower(0)).await {
         return probed;
     }
     let limit = experiment.network.longest_delay(experiment.followers.get()) + ARRIVAL_MARGIN;
@@ -52,11 +53,9 @@ pub(super) async fn ask(session: &dyn Session, experiment: &Experiment, clock: &
             probed.read_and_dump(session, NodeId::Follower(0), &first).await;
             let may_lack_path =
                 probed.steps.iter().any(|(_, step)| !step.node.is_leader() && step.is_absent_by_status());
-            let path = if may_lack_path { "have followers a path for reads? if so, " } else { "" };
+            let path = if may_lack_path { "that followers serve the read path, and " } else { "" };
             probed.problems.push(format!(
-                "no follower has the write after {0:.1} s: {path}is the leader told where its followers are, in the form that it \
-                 expects? [system.{1}.start] follower_list = {{ each = \"{{host}}:{{port}}\" }} leaves out http://, and \
-                 [system.{1}.environment] has the variables",
+                "no follower has the write after {0:.1} s: check {path}that the leader receives the follower addresses in the format it expects. Set the variables in [system.{1}.environment]; to omit http://, set follower_list = {{ each = \"{{host}}:{{port}}\" }} in [system.{1}.start]",
                 limit.as_secs_f64(),
                 experiment.system.name,
             ));
@@ -66,17 +65,17 @@ pub(super) async fn ask(session: &dyn Session, experiment: &Experiment, clock: &
 }
 
 fn planned(id: u64, key: &str) -> PlannedWrite {
-    // Nodes that run already may hold what an earlier probe wrote.
+    // Use a unique value, because nodes that were already running may contain data from an earlier probe.
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     PlannedWrite { id: WriteId::new(id), key: key.into(), value: format!("value-{}", now.as_micros()) }
 }
 
-/// Whether anything tells what a node holds.
-async fn can_be_asked(session: &dyn Session, node: NodeId) -> bool {
+/// Whether the node supports dumps or reads.
+async fn is_readable(session: &dyn Session, node: NodeId) -> bool {
     session.can_dump(node) || session.explain(ProbeStep::Read(node, KEY)).await.is_some()
 }
 
-/// The first follower that has a write. `None` if none has it within the limit.
+/// Polls until a follower has the write, and returns that follower. Returns `None` after `limit`.
 async fn arrival(
     session: &dyn Session,
     experiment: &Experiment,
@@ -97,7 +96,7 @@ async fn arrival(
 }
 
 impl Probed {
-    /// Sends a write. Its version, if it succeeded and has one.
+    /// Sends a write. Returns its version if it succeeded and the response includes one.
     async fn write(&mut self, session: &dyn Session, write: &PlannedWrite, what: &'static str) -> Option<u64> {
         let explained = match session.explain(ProbeStep::Write(write)).await {
             Some(explained) => explained,
@@ -107,7 +106,7 @@ impl Probed {
                     WriteOutcome::Ok => Ok("ok".to_owned()),
                     _ => Err(answer.error.unwrap_or_else(|| "it failed".to_owned())),
                 };
-                untold(NodeId::Leader, format!("write {} = {}", write.key, write.value), result)
+                plain_step(NodeId::Leader, format!("write {} = {}", write.key, write.value), result)
             }
         };
         let version =
@@ -119,38 +118,39 @@ impl Probed {
 
     /// Reads what was written, and dumps the node.
     async fn read_and_dump(&mut self, session: &dyn Session, node: NodeId, write: &PlannedWrite) {
-        let told = session.explain(ProbeStep::Read(node, &write.key)).await;
+        let explained = session.explain(ProbeStep::Read(node, &write.key)).await;
         match session.read(node, &write.key).await {
-            // Nothing says how a key is read, which a table need not.
-            Err(_) if told.is_none() => {}
+            // The mapping defines no read request, which is allowed.
+            Err(_) if explained.is_none() => {}
             read => {
                 let shown = match &read {
                     Ok(Some(found)) => Ok(found.value.clone()),
                     Ok(None) => Ok("the node does not have the key".to_owned()),
                     Err(error) => Err(error.to_string()),
                 };
-                self.add("read", told.unwrap_or_else(|| untold(node, format!("read {}", write.key), shown)));
+                self.add("read", explained.unwrap_or_else(|| plain_step(node, format!("read {}", write.key), shown)));
                 if let Ok(found) = read
                     && found.as_ref().is_none_or(|found| found.value != write.value)
                 {
                     let found = found.map_or("nothing".to_owned(), |found| format!("{:?}", found.value));
-                    self.problems.push(format!("{node}: read gives {found} for {}, not {:?}", write.key, write.value));
+                    self.problems
+                        .push(format!("{node}: read returned {found} for {}, not {:?}", write.key, write.value));
                 }
             }
         }
         if !session.can_dump(node) {
             return;
         }
-        let told = session.explain(ProbeStep::Dump(node)).await;
+        let explained = session.explain(ProbeStep::Dump(node)).await;
         let dump = session.dump(node).await;
         let shown = match &dump {
             Ok(dump) => Ok(entries(dump.store.len())),
             Err(error) => Err(error.to_string()),
         };
-        self.add("dump", told.unwrap_or_else(|| untold(node, "dump".to_owned(), shown)));
+        self.add("dump", explained.unwrap_or_else(|| plain_step(node, "dump".to_owned(), shown)));
         if let Ok(dump) = dump {
             let in_place = dump.store.get(write.key.as_str()).is_some_and(|value| *value == write.value);
-            // The entries of a log have places, and no keys.
+            // The entries of an append-only log have positions instead of keys.
             let in_log =
                 dump.store.keys().all(|key| key.starts_with('#')) && dump.store.values().any(|v| *v == write.value);
             if !in_place && !in_log {
@@ -174,8 +174,8 @@ fn entries(number: usize) -> String {
     if number == 1 { "1 entry".to_owned() } else { format!("{number} entries") }
 }
 
-/// A request of a system that does not take its requests apart.
-fn untold(node: NodeId, request: String, result: Result<String, String>) -> Explained {
+/// A step without HTTP details, for systems that do not implement `Session::explain`.
+fn plain_step(node: NodeId, request: String, result: Result<String, String>) -> Explained {
     Explained {
         node,
         request,
@@ -193,7 +193,7 @@ fn untold(node: NodeId, request: String, result: Result<String, String>) -> Expl
 #[cfg(test)]
 mod tests {
     #[test]
-    fn one_entry_is_no_plural() {
+    fn one_entry_is_singular() {
         assert_eq!([0, 1, 2].map(super::entries), ["0 entries", "1 entry", "2 entries"]);
     }
 }

@@ -1,4 +1,4 @@
-//! `labctl probe`: one write, one read and one dump, with what each rule of the mapping made of the answers.
+//! `labctl probe`: sends one write, one read and one dump, and shows how each mapping rule interprets the responses.
 
 mod ask;
 
@@ -18,13 +18,13 @@ use crate::load::await_ready;
 use crate::model::{Endpoints, Quorum, TimeSpan};
 use crate::systems::{Clock, Explained, KINDS, Rule, System, system_of};
 
-/// Starts a system, asks it one of each, and says what came of it.
+/// Starts the system, probes it, and prints the results.
 pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
     let config = experiments::read(paths)?;
     let (name, experiment) = find(&config, &args.name)?;
     let backend = args.backend.unwrap_or(experiment.backend);
     let quorum = args.quorum.or_else(|| experiment.quorums.first().copied()).context("the experiment has no quorum")?;
-    // Nothing is broken while a mapping is tried.
+    // A probe injects no faults.
     let experiment = &Experiment { backend, quorums: vec![quorum], faults: Vec::new(), ..experiment.at(quorum) };
     let cancel = signals::cancel_on_signal(Activity::new("stopping the nodes"))?;
     let system = system_of(experiment).with_context(|| format!("experiment {name}"))?;
@@ -36,7 +36,7 @@ pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
     let cluster = SharedCluster::new(backend.cluster(spec)?);
     let starting = cancel.clone();
     let probed = match cluster.with(move |cluster| cluster.up(&starting)).await {
-        Ok(endpoints) => match asked(system.as_ref(), experiment, &endpoints, &cluster, &cancel).await {
+        Ok(endpoints) => match probe_when_ready(system.as_ref(), experiment, &endpoints, &cluster, &cancel).await {
             Ok(probed) => Ok(probed),
             Err(error) => Err(explain(error, &cluster, &cancel).await),
         },
@@ -46,7 +46,7 @@ pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
     let probed = probed?;
     down?;
     match args.format {
-        Format::Text => tell(&probed),
+        Format::Text => print(&probed),
         Format::Json => say_json(&Document {
             experiment: &name,
             system: experiment.system.name.as_str(),
@@ -59,7 +59,8 @@ pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
     Ok(if probed.problems.is_empty() { Exit::Success } else { Exit::Usage })
 }
 
-/// The experiment of this name, or else one of the system of this name: the first that the file has, or the lab's.
+/// Resolves the name of an experiment or a system. A system resolves to the first experiment that uses it, or to the
+/// default experiment. The user's names take precedence over the catalog.
 pub(super) fn find(config: &Config, name: &str) -> anyhow::Result<(ExperimentName, Experiment)> {
     let by_name = name.parse::<ExperimentName>().ok();
     if let Some(name) = by_name
@@ -85,12 +86,12 @@ pub(super) fn find(config: &Config, name: &str) -> anyhow::Result<(ExperimentNam
             let mut names: Vec<String> = experiments.chain(config.systems.keys().map(ToString::to_string)).collect();
             names.sort_unstable();
             names.dedup();
-            bail!("there is no experiment and no system `{name}`; choose one of {}", names.join(", "));
+            bail!("unknown experiment or system `{name}`; choose one of {}", names.join(", "));
         }
     }
 }
 
-async fn asked(
+async fn probe_when_ready(
     system: &dyn System,
     experiment: &Experiment,
     endpoints: &Endpoints,
@@ -100,7 +101,7 @@ async fn asked(
     let clock = Clock::monotonic();
     let quorum = experiment.quorums.first().copied().context("the experiment has no quorum")?;
     let session = system.connect(endpoints, experiment, quorum, clock)?;
-    let asking = async {
+    let probing = async {
         tokio::select! {
             biased;
             ready = await_ready(session.as_ref(), experiment.followers, &clock) => ready?,
@@ -112,22 +113,22 @@ async fn asked(
     tokio::select! {
         biased;
         () = cancel.cancelled() => Err(ClusterError::Interrupted.into()),
-        probed = asking => probed,
+        probed = probing => probed,
     }
 }
 
-/// Prints every request and what came of it, and what is wrong.
-fn tell(probed: &Probed) {
+/// Prints each request with its result, and then any problems.
+fn print(probed: &Probed) {
     for (what, step) in &probed.steps {
         lines(what, step).iter().for_each(|line| say!("{line}"));
     }
     match probed.problems.as_slice() {
-        [] => say!("every answer is as the mapping says: labctl can measure this system"),
+        [] => say!("all responses match the mapping: labctl can measure this system"),
         problems => problems.iter().for_each(|problem| say!("problem: {problem}")),
     }
 }
 
-/// One request in lines.
+/// Formats one request and its response.
 fn lines(what: &str, step: &Explained) -> Vec<String> {
     let mut lines = vec![format!("{}: {what}", step.node)];
     lines.push(format!("  > {}", step.request));
@@ -148,7 +149,7 @@ fn lines(what: &str, step: &Explained) -> Vec<String> {
     }
     match &step.result {
         Ok(result) => lines.push(format!("  = {result}")),
-        // The rule says why.
+        // The failed rule has already printed the reason.
         Err(_) if step.rules.iter().any(|rule| rule.gave.is_err()) => lines.push("  = not usable".to_owned()),
         Err(reason) => lines.push(format!("  = not usable: {reason}")),
     }
@@ -185,7 +186,7 @@ struct StepDocument<'a> {
 struct RuleDocument<'a> {
     key: &'a str,
     written: &'a str,
-    /// `FILE:LINE:COLUMN`; null if the file does not say it.
+    /// `FILE:LINE:COLUMN`, or null if the rule is a default.
     place: Option<&'a str>,
     matched: bool,
     gave: &'a str,

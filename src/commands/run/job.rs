@@ -1,4 +1,4 @@
-//! One experiment as it is about to be run: file and command line put together.
+//! One round of an experiment, with the command-line options applied.
 
 use std::num::NonZeroU32;
 use std::path::PathBuf;
@@ -19,51 +19,49 @@ use crate::metrics::{Prediction, Summary};
 use crate::model::{Followers, Quorum, SystemName};
 use crate::systems::{System, system_of};
 
-/// The processor time of a write to the lab's nodes with all that comes of it, in seconds: more than docs/performance.md has.
-const WRITE_S: f64 = 0.001;
-/// The share of the processors' time up to which runs do not disturb each other.
-const MOST_BUSY: f64 = 0.1;
-/// Most runs that are measured at once: an engine has some thirty networks.
-const MOST_TOGETHER: usize = 8;
+/// A conservative estimate of the total CPU time per labnode write, in seconds. See docs/performance.md.
+const CPU_PER_WRITE_S: f64 = 0.001;
+/// The highest CPU utilization at which parallel runs do not affect each other.
+const MAX_CPU_LOAD: f64 = 0.1;
+/// The maximum number of parallel runs. A Docker engine has address pools for only about 30 networks.
+const MAX_PARALLEL_RUNS: usize = 8;
 
 pub(super) struct Job {
     pub(super) name: ExperimentName,
-    /// Its resolved configuration.
     pub(super) experiment: Experiment,
     pub(super) system: Arc<dyn System>,
     /// The quorums to run, in this order.
     pub(super) quorums: Vec<Quorum>,
-    /// How many of them may be measured side by side. `None` for one after the other.
+    /// The value of `--jobs`, if it is a number greater than 1.
     jobs: Option<NonZeroU32>,
-    /// Whether all of them are to be measured at once, if they do not disturb each other.
-    is_free: bool,
-    /// Which of its rounds this is, from 1.
+    /// Whether `--jobs` is `auto`.
+    is_auto: bool,
+    /// The round number, starting at 1.
     pub(super) round: u32,
     pub(super) rounds: u32,
-    /// Where the runs of its first round go.
+    /// The data directory of the first round.
     pub(super) first_round: DataFolder,
-    /// Where the runs of this round go.
+    /// The data directory of this round.
     pub(super) data: DataFolder,
     pub(super) report: PathBuf,
     pub(super) swarm: SwarmSettings,
-    /// Nodes that the last run has left to the next one.
+    /// Nodes that the previous run left running for reuse.
     pub(super) running: RunningNodes,
-    /// Whether the next round uses them too.
+    /// Whether the next round reuses the nodes too.
     shares_rounds: bool,
 }
 
 /// Nodes that runs of one experiment use one after the other.
 pub(super) type RunningNodes = Arc<Mutex<Option<SharedCluster>>>;
 
-/// Each round draws its delays anew, or rounds would tell nothing of how far runs differ.
+/// Each round uses a different seed, so that the rounds show the variation between runs.
 fn seed_of_round(seed: u64, round: u32) -> u64 {
-    let further = u64::from(round - 1);
-    // Behind the greatest comes the least.
-    if seed > MAX_SEED - further { further } else { seed + further }
+    let offset = u64::from(round - 1);
+    // Wrap around after the largest seed.
+    if seed > MAX_SEED - offset { offset } else { seed + offset }
 }
 
 impl Job {
-    /// Puts together what the file and the command line say.
     pub(super) fn new(
         config: &Config,
         name: &ExperimentName,
@@ -96,26 +94,26 @@ impl Job {
                 Jobs::Number(jobs) if jobs.get() > 1 => Some(jobs),
                 Jobs::Number(_) | Jobs::Auto => None,
             },
-            is_free: args.jobs == Jobs::Auto,
+            is_auto: args.jobs == Jobs::Auto,
             round,
             rounds,
             first_round,
             data,
             report,
             swarm: config.swarm.clone(),
-            // Drawn delays differ from round to round, and proxies draw them by the seed with which they start.
+            // Proxies keep the seed that they started with, so random delays require new nodes in each round.
             shares_rounds: running.is_some() && has_constant_delays,
             running: running.unwrap_or_default(),
         })
     }
 
-    /// Says what would be run, and how long it would take by theory.
+    /// The plan that `--dry-run` prints.
     pub(super) fn describe(&self, with_report: bool) -> String {
         let network = &self.experiment.network;
         let mut text = format!(
             "experiment {}{}: {}; {}; {}; seed {}; backend {}",
             self.name,
-            self.of_rounds(),
+            self.round_suffix(),
             self.experiment.workload.in_words().join(", "),
             self.experiment.in_words().join(", "),
             network_in_words(&self.experiment),
@@ -125,8 +123,8 @@ impl Job {
         if self.experiment.system != SystemConfig::default() {
             text += &format!("\n  {}", self.experiment.system.in_words());
         }
-        for own in network.overrides_in_words() {
-            text += &format!("\n  {own}");
+        for line in network.overrides_in_words() {
+            text += &format!("\n  {line}");
         }
         for fault in &self.experiment.faults {
             text += &format!("\n  {fault}");
@@ -140,21 +138,22 @@ impl Job {
         text
     }
 
-    /// Whether all its runs use the same nodes.
+    /// Whether all runs use the same nodes.
     fn shares_nodes(&self) -> bool {
         self.system.shares_nodes() && self.jobs.is_none()
     }
 
-    /// Whether the next run uses the nodes of the one at this quorum.
+    /// Whether the nodes stay up for another run after the run at `quorum`.
     pub(super) fn keeps_nodes_after(&self, quorum: Quorum) -> bool {
         let is_last = self.quorums.last() == Some(&quorum) && !(self.shares_rounds && self.round < self.rounds);
         self.shares_nodes() && !is_last
     }
 
-    /// What its runs may have in common on this backend. An error when more runs at a time were asked for than the nodes allow.
+    /// How runs may overlap on this backend. Fails if `--jobs` requests parallel runs and the backend cannot provide
+    /// them.
     pub(super) fn overlap(&self, backend: &dyn Backend) -> anyhow::Result<Overlap> {
         match (self.jobs, backend.only_one_at_a_time()) {
-            (Some(jobs), Some(why)) => bail!("--jobs {jobs}: {why}; without --jobs one run follows the other"),
+            (Some(jobs), Some(why)) => bail!("--jobs {jobs}: {why}; omit --jobs to run the quorums sequentially"),
             (None, Some(_)) => Ok(Overlap::OneByOne),
             (None, None) if self.shares_nodes() => Ok(Overlap::OneByOne),
             (None, None) => Ok(self.together(backend).map_or(Overlap::StartWhilePreviousStops, Overlap::Together)),
@@ -162,28 +161,28 @@ impl Job {
         }
     }
 
-    /// How many runs are measured at once because their writes take little of the processors. `None` where that would disturb, or
-    /// is not known: of systems other than the lab's, and without delays.
+    /// The number of runs, if all can run in parallel at a low CPU load. The load is predictable only for labnode with
+    /// injected delays.
     fn together(&self, backend: &dyn Backend) -> Option<NonZeroU32> {
         let is_lab = self.experiment.system.kind.as_str() == SystemName::LABNODE;
-        if !self.is_free || !is_lab || backend.is_virtual_time() || self.quorums.len() > MOST_TOGETHER {
+        if !self.is_auto || !is_lab || backend.is_virtual_time() || self.quorums.len() > MAX_PARALLEL_RUNS {
             return None;
         }
         let rates: Option<Vec<f64>> = self.quorums.iter().map(|quorum| self.rate_per_s(*quorum)).collect();
-        let processors = thread::available_parallelism().map_or(1.0, |number| number.get() as f64);
-        let busy = rates?.iter().sum::<f64>() * WRITE_S / processors;
+        let cpus = thread::available_parallelism().map_or(1.0, |number| number.get() as f64);
+        let busy = rates?.iter().sum::<f64>() * CPU_PER_WRITE_S / cpus;
         let runs = u32::try_from(self.quorums.len()).ok().and_then(NonZeroU32::new).filter(|runs| runs.get() > 1)?;
-        (busy <= MOST_BUSY).then(|| {
+        (busy <= MAX_CPU_LOAD).then(|| {
             note!(
-                "all {runs} quorums are measured at once: that takes {:.0} % of this machine's processors; `--jobs 1` takes one \
-                 after the other",
+                "measuring all {runs} quorums in parallel (about {:.0}% CPU load); use `--jobs 1` to run them \
+                 sequentially",
                 (100.0 * busy).ceil()
             );
             runs
         })
     }
 
-    /// How many writes a second a run makes, if software took no time. `None` if that is not known.
+    /// The expected writes per second without overhead, or `None` if it cannot be predicted.
     fn rate_per_s(&self, quorum: Quorum) -> Option<f64> {
         let experiment = self.experiment.at(quorum);
         let workload = &experiment.workload;
@@ -194,12 +193,12 @@ impl Job {
         }
     }
 
-    /// `, round 2 of 3`; nothing of one round.
-    pub(super) fn of_rounds(&self) -> String {
+    /// Text such as `, round 2 of 3`, or an empty string if there is only one round.
+    pub(super) fn round_suffix(&self) -> String {
         if self.rounds > 1 { format!(", round {} of {}", self.round, self.rounds) } else { String::new() }
     }
 
-    /// Warns of quorums that no write can reach: they may be run, to see the refusals.
+    /// Warns about quorums above the follower count. They are allowed, so that users can observe the failures.
     pub(super) fn warn_of_impossible(&self) {
         for (quorum, followers) in self.impossible() {
             note!("W = {quorum} can never be reached by {followers} followers: every write should fail");
@@ -207,31 +206,28 @@ impl Job {
     }
 
     /// Explains failed writes where W is above the number of followers.
-    pub(super) fn tell_impossible(&self, runs: &[Summary]) {
+    pub(super) fn explain_impossible(&self, runs: &[Summary]) {
         for (quorum, followers) in self.impossible() {
             let Some((_, run)) = self.quorums.iter().zip(runs).find(|(other, _)| **other == quorum) else { continue };
-            let never = format!("{followers} followers can never acknowledge one {quorum} times");
+            let reason = format!("{followers} followers cannot provide {quorum} acknowledgements");
             let what = match run.n {
-                0 => format!("every write failed, since {never}"),
-                n => format!(
-                    "{n} writes were acknowledged, though {never}: the system waits for fewer, and does not say so"
-                ),
+                0 => format!("every write failed, since {reason}"),
+                n => format!("{n} writes were acknowledged, though {reason}: the system silently waits for fewer"),
             };
             note!(
-                "W = {quorum}: {what}; a report with other quorums leaves this run out, and deleting {} removes it",
+                "W = {quorum}: {what}; reports with other quorums exclude this run; delete {} to remove it",
                 self.data.run(quorum).display()
             );
         }
     }
 
-    /// Quorums that no write can reach, and the number of followers that are too few for each.
+    /// Each quorum that exceeds its follower count, with that count.
     fn impossible(&self) -> impl Iterator<Item = (Quorum, Followers)> {
         let runs = self.quorums.iter().map(|quorum| (*quorum, self.experiment.at(*quorum).followers));
         runs.filter(|(quorum, followers)| quorum.get() > followers.get())
     }
 
-    /// Whether `--resume` may keep the run at this quorum. An error if there is one made under other conditions: the two would
-    /// not be one experiment.
+    /// Whether `--resume` can keep the saved run at `quorum`. Fails if that run was made under different conditions.
     pub(super) fn keeps(&self, quorum: Quorum, backend: &dyn Backend) -> anyhow::Result<bool> {
         let path = self.data.run(quorum);
         if !path.exists() {
@@ -250,7 +246,7 @@ impl Job {
         .collect();
         if !differences.is_empty() {
             bail!(
-                "{}: this run was made with another {}; run without --resume to make all of them anew",
+                "{}: this run was made with another {}; run without --resume to repeat all runs",
                 path.display(),
                 differences.join(" and another ")
             );

@@ -1,4 +1,4 @@
-//! Measures one run on nodes that have started.
+//! Measures one run on nodes that are already started.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,10 +21,10 @@ use crate::load::{Progress, RunRecord, await_ready, record, record_across_machin
 use crate::model::{Endpoints, Quorum, StopRequest};
 use crate::systems::{Clock, LeaderChange, System};
 
-/// How long a system may take to say something of itself at the end.
+/// The timeout for collecting a system's diagnostics after the run.
 const NOTES_LIMIT: Duration = Duration::from_secs(5);
 
-/// A run, and where its nodes are.
+/// The configuration of a run and the addresses of its nodes.
 #[derive(Serialize, Deserialize)]
 pub(super) struct MeasuredRun {
     pub(super) name: ExperimentName,
@@ -33,10 +33,10 @@ pub(super) struct MeasuredRun {
     pub(super) endpoints: Endpoints,
 }
 
-/// What a load brought, and when labctl could not measure.
+/// The recorded results of a run, and the conditions under which they were measured.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Measurement {
-    /// The machine that drove the load.
+    /// The machine that generated the load.
     pub(super) host: HostFacts,
     pub(super) recorded: RunRecord,
     pub(super) cost: Option<LoadCost>,
@@ -44,12 +44,12 @@ pub(super) struct Measurement {
     pub(super) leader_changes: Vec<LeaderChangeFacts>,
     /// The version of the running server.
     pub(super) version: String,
-    /// What the system said of itself at the end.
+    /// Diagnostics collected from the system after the run.
     pub(super) notes: BTreeMap<String, String>,
 }
 
 impl MeasuredRun {
-    /// Waits for the nodes and then for `may_measure`, and records the run. Blocks.
+    /// Waits for the nodes to be ready and for `may_measure`, then records the run. Blocks the calling thread.
     pub(super) fn measure(
         &self,
         system: &dyn System,
@@ -108,7 +108,7 @@ impl MeasuredRun {
             ended = watch.ended_node(cluster, cancel) => return Err(ended.into()),
             never = gaps.watch(&clock) => match never {},
         };
-        // They are worth having, but not waiting for.
+        // Diagnostics are optional, so a timeout is not an error.
         let notes = timeout(NOTES_LIMIT, session.notes()).await.unwrap_or_default();
         let changes = session.leader_changes().into_iter();
         let change =
@@ -120,13 +120,13 @@ impl MeasuredRun {
     }
 }
 
-/// Drives a load on a separate runtime, on this thread alone: a write that is handed from one thread to another costs
-/// more than the write.
+/// Runs the load on a dedicated single-threaded runtime, because handing a write to another thread costs more than
+/// sending it.
 fn on_one_thread<T>(load: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
     block_in_place(|| {
         let runtime = Builder::new_current_thread().enable_all().build().context("cannot start a runtime")?;
         let done = runtime.block_on(load);
-        // A blocking call may still be under way with the cluster: the next one waits for it.
+        // A blocking cluster call may still be running. The next call waits for it through the cluster's mutex.
         runtime.shutdown_background();
         done
     })

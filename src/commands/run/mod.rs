@@ -58,7 +58,7 @@ struct Finished {
 }
 
 /// The activity shown after an interruption while no node is running.
-const STARTING: &str = "ending";
+const STARTING: &str = "exiting";
 
 /// Runs the selected experiments one after the other.
 pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
@@ -85,7 +85,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     }
     machine::raise_open_files();
     if let Some(others) = DataFolder::at(&paths.data).other_files() {
-        note!("{} holds {others}, which labctl did not write: all of that stays as it is", paths.data.display());
+        note!("{} contains {others}, which labctl did not write and will not change", paths.data.display());
     }
     let _lock = DataFolder::lock(&paths.data)?;
     jobs.iter().filter(|job| job.round == 1).try_for_each(|job| check_folder(job.data.path(), "runs"))?;
@@ -144,9 +144,9 @@ async fn run_job(
             say!("\n{}\n\n{}", answer.sentence, answer_table(&answer));
         }
     }
-    job.tell_impossible(&finished.runs);
+    job.explain_impossible(&finished.runs);
     if !finished.nothing_written.is_empty() {
-        note!("no write succeeded: `labctl probe {}` shows one write, and what its answer was taken for", job.name);
+        note!("no write succeeded: `labctl probe {}` shows one write and how its response is interpreted", job.name);
     }
     // An interruption during the report takes effect only now that the report is complete.
     if cancel.is_cancelled() {
@@ -159,16 +159,17 @@ async fn run_job(
 /// Cleans up after killed runs, chooses a backend, and checks that the machine has enough resources.
 async fn prepare(job: &Job, cancel: &CancellationToken) -> anyhow::Result<Arc<dyn Backend>> {
     for path in job.data.clear_unfinished()? {
-        note!("removed {}, a run that a labctl that was killed had not finished", path.display());
+        note!("removed {}, an incomplete run left by a killed labctl process", path.display());
     }
     let nodes = |quorum: &Quorum| job.system.nodes(&job.experiment.at(*quorum), *quorum);
     let nodes = job.quorums.first().map(nodes).unwrap_or_default();
     let backend =
         nodes::choose_backend(job.system.as_ref(), &job.experiment, &nodes, Some(job.swarm.clone()), cancel).await?;
     let (cleaner, cancel) = (Arc::clone(&backend), cancel.clone());
-    let cleared = spawn_blocking(move || cleaner.remove_orphans(&cancel)).await.context("removing what is left")??;
+    let cleared =
+        spawn_blocking(move || cleaner.remove_orphans(&cancel)).await.context("removing leftover resources")??;
     for name in cleared.removed {
-        note!("removed {name}, which a labctl that was killed had left behind");
+        note!("removed {name}, left behind by a killed labctl process");
     }
     cleared.left_alone.iter().for_each(|project| note!("left alone {project}"));
     if !backend.is_virtual_time() && !job.experiment.backend.spans_machines() {
@@ -179,7 +180,7 @@ async fn prepare(job: &Job, cancel: &CancellationToken) -> anyhow::Result<Arc<dy
             machine::check_memory(&job.system.nodes(&largest, quorum))?;
         }
     }
-    note!("experiment {}{}, backend {}", job.name, job.of_rounds(), backend.describe());
+    note!("experiment {}{}, backend {}", job.name, job.round_suffix(), backend.describe());
     Ok(backend)
 }
 
@@ -224,7 +225,7 @@ async fn run_quorums(
             cancel_rest.cancel();
         }
         activity.set("stopping the nodes");
-        turns.is_saved();
+        turns.mark_saved();
     }
     failed.map_or(Ok(()), Err)
 }
@@ -246,13 +247,10 @@ fn save(
             // Earlier results are archived only after the new run has been written completely.
             let staged = data.stage(&path)?;
             if let Some((earlier, aside)) = placement.set_unlike_aside()? {
-                note!(
-                    "set aside in {}: {earlier}; `labctl aside` lists and removes what was set aside",
-                    aside.display()
-                );
+                note!("moved previous results to {} ({earlier}); `labctl aside` lists the archives", aside.display());
             }
             if let Some(aside) = staged.put_in_place()? {
-                note!("the earlier {} is now {}", path.display(), aside.display());
+                note!("moved the previous {} to {}", path.display(), aside.display());
             }
             data
         }
@@ -267,7 +265,7 @@ fn save(
     }
     let expected = data.manifest.config.expect.consistent_at.contains(&quorum);
     if expected && consistency.verdict != Verdict::Consistent {
-        note!("W = {quorum} was expected to end consistent, and did not");
+        note!("W = {quorum} was expected to end consistent, but did not");
         finished.expectations_missed.push(quorum.get());
     }
     finished.runs.push(summary);

@@ -1,4 +1,4 @@
-//! How a run is getting on, on stderr and on a terminal only, and what came of it, in one line.
+//! The progress bar of a run, and the result line printed after it.
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
@@ -14,30 +14,29 @@ use crate::load::Progress;
 use crate::metrics::{NothingWritten, Summary, is_gone};
 use crate::model::{NodeId, Quorum, TimeSpan, ignore_poison};
 
-/// How often the bar is drawn.
 const REDRAW: Duration = Duration::from_millis(100);
 
-/// Latencies are counted by their whole milliseconds; those that are longer count as this.
+/// The last bucket of the latency histogram, which also counts all longer latencies.
 const MAX_LATENCY_MS: usize = 10_000;
 
-/// A bar with the writes done and their running median.
+/// A progress bar that shows the completed writes and their median latency.
 ///
-/// It has its own thread, which looks at a few numbers every [`REDRAW`]. The load adds to these numbers and does
-/// nothing else, whether or not somebody sees the bar: what is measured does not depend on who watches.
+/// A separate thread draws the bar every [`REDRAW`]. The load only updates counters, and does so even when the bar is
+/// hidden, so the display does not affect the measurement.
 pub(super) struct Bar {
     state: Arc<State>,
-    /// The thread, and what is dropped when the bar is to go.
+    /// The drawing thread, and the sender whose drop stops it.
     running: Mutex<Option<(Sender<()>, JoinHandle<()>)>>,
 }
 
-/// What the load tells and the display looks at.
+/// State shared between the load and the drawing thread.
 struct State {
     done: AtomicU64,
-    /// How many `ok` writes took each number of whole milliseconds.
+    /// A histogram of successful writes, with one bucket per millisecond.
     by_latency_ms: Vec<AtomicU32>,
-    /// What may still change a follower once all are done, and 1 more; 0 before.
+    /// The number of replication messages in flight after the last write, plus 1. It is 0 until then.
     settling: AtomicU64,
-    /// What is being done before and after the load.
+    /// The label of the current stage.
     stage: Mutex<&'static str>,
 }
 
@@ -51,8 +50,7 @@ impl State {
         }
     }
 
-    /// The median of the `ok` writes in whole milliseconds: the greater of the two middle ones of an even number. `None`
-    /// without any.
+    /// The upper median of the successful writes, in whole milliseconds.
     fn median_ms(&self) -> Option<usize> {
         let counts: Vec<u64> = self.by_latency_ms.iter().map(|count| count.load(Ordering::Relaxed).into()).collect();
         let mut left = counts.iter().sum::<u64>() / 2;
@@ -68,18 +66,18 @@ impl State {
         let stage = *ignore_poison(self.stage.lock());
         match (self.settling.load(Ordering::Relaxed).checked_sub(1), self.median_ms()) {
             _ if stage != WRITES => stage.to_owned(),
-            (Some(in_flight), _) => format!("writes; settling, {in_flight} still in flight"),
+            (Some(in_flight), _) => format!("writes; draining, {in_flight} still in flight"),
             (None, Some(median_ms)) => format!("writes, median {median_ms} ms"),
             (None, None) => stage.to_owned(),
         }
     }
 }
 
-/// The stage in which the load is.
+/// The label of the stage in which writes are sent.
 const WRITES: &str = "writes";
 
 impl Bar {
-    /// A bar for one quorum; indicatif hides it where stderr is no terminal.
+    /// Creates the bar for one quorum. It is hidden unless stderr is a terminal.
     pub(super) fn new(quorum: Quorum, writes: u64) -> Self {
         let bar = bars().add(ProgressBar::new(writes));
         bar.set_style(bar_style("{prefix} {bar:30.cyan/dim} {pos}/{len} {msg}"));
@@ -88,11 +86,11 @@ impl Bar {
         let (running, ended) = channel();
         let watched = Arc::clone(&state);
         let thread = thread::Builder::new().name("progress".to_owned()).spawn(move || display(&bar, &watched, &ended));
-        // Without a thread for it there is no bar.
+        // If the thread cannot start, the run continues without a bar.
         Self { state, running: Mutex::new(thread.ok().map(|thread| (running, thread))) }
     }
 
-    /// Says what is being done, beside the bar.
+    /// Sets the label next to the bar.
     pub(super) fn stage(&self, stage: &'static str) {
         *ignore_poison(self.state.stage.lock()) = stage;
     }
@@ -111,7 +109,7 @@ impl Bar {
     pub(super) fn finish(&self) {
         if let Some((running, thread)) = ignore_poison(self.running.lock()).take() {
             drop(running);
-            // A panic of the display is no reason to lose the run.
+            // A panic in the drawing thread must not discard the run.
             let _ = thread.join();
         }
     }
@@ -131,7 +129,7 @@ impl Progress for Bar {
     }
 }
 
-/// Draws the bar every [`REDRAW`], until it is to go.
+/// Redraws the bar until the sender of `ended` is dropped.
 fn display(bar: &ProgressBar, state: &State, ended: &Receiver<()>) {
     while ended.recv_timeout(REDRAW) == Err(RecvTimeoutError::Timeout) {
         draw(bar, state);
@@ -145,13 +143,13 @@ fn draw(bar: &ProgressBar, state: &State) {
     bar.tick();
 }
 
-/// One quorum's result in one line. `copies` is how many copies the settled run was judged by: 0 if the leader could not be asked.
-pub(super) fn result_line(summary: &Summary, copies: u64, run: &RunData) -> String {
+/// One quorum's result in one line. `values` is the number of follower values compared with the leader.
+pub(super) fn result_line(summary: &Summary, values: u64, run: &RunData) -> String {
     if let Some(NothingWritten { writes, reason }) = NothingWritten::of(run) {
-        return format!("W={}  none of {writes} writes succeeded; the first: {reason}", summary.quorum);
+        return format!("W={}  none of {writes} writes succeeded; first error: {reason}", summary.quorum);
     }
     let mut line = format!("W={}  {} ok", summary.quorum, summary.n);
-    for (count, word) in [(summary.failed, "failed"), (summary.unknown, "without an answer")] {
+    for (count, word) in [(summary.failed, "failed"), (summary.unknown, "without a response")] {
         if count > 0 {
             line += &format!(", {count} {word}");
         }
@@ -164,29 +162,29 @@ pub(super) fn result_line(summary: &Summary, copies: u64, run: &RunData) -> Stri
         line += &format!("  median {median:.1} ms");
     }
     line += &match summary.diverged {
-        Some(_) if has_shown_nothing(run) => "  no follower ever showed any key: copies not compared".to_owned(),
-        Some(diverged) => format!("  {diverged} of {copies} copies wrong"),
+        Some(_) if has_shown_nothing(run) => "  no follower returned any key: values not compared".to_owned(),
+        Some(diverged) => format!("  {diverged} of {values} values divergent"),
         None => format!("  {}", not_compared(run)),
     };
     format!("{line}  {:.1} s", summary.wall_s)
 }
 
-/// Whether it is unknown what followers hold: they answered every read as if they had no path for it.
+/// Whether some follower's contents are unknown because it responded to every read as if the endpoint did not exist.
 fn has_shown_nothing(run: &RunData) -> bool {
     let unreadable = run.manifest.unreadable.iter();
     unreadable.filter(|(node, _)| !run.settled.contains_key(node)).any(|(_, why)| *why == Unreadable::NothingShown)
 }
 
-/// Why it is not known how many copies wrong.
+/// The reason why the number of divergent values is unknown.
 fn not_compared(run: &RunData) -> &'static str {
     if is_gone(run, NodeId::Leader) {
-        "leader gone: copies not compared"
+        "leader down: values not compared"
     } else if !run.contradictions.is_empty() {
-        "files contradict each other: copies not compared"
+        "files contradict each other: values not compared"
     } else if run.settled.contains_key(&NodeId::Leader) {
-        "did not settle"
+        "replication did not finish"
     } else {
-        "leader not read: copies not compared"
+        "leader not read: values not compared"
     }
 }
 
@@ -226,20 +224,20 @@ mod tests {
     }
 
     #[test]
-    fn tells_what_is_done_before_and_after() {
+    fn shows_the_current_stage() {
         let bar = bar();
         bar.stage("starting");
         assert_eq!(bar.state.message(), "starting");
         bar.load_begins();
         bar.write_done(&write(1, WriteOutcome::Ok));
         bar.settling(3);
-        assert_eq!(bar.state.message(), "writes; settling, 3 still in flight");
+        assert_eq!(bar.state.message(), "writes; draining, 3 still in flight");
         bar.stage("stopping the nodes");
         assert_eq!(bar.state.message(), "stopping the nodes");
     }
 
     #[test]
-    fn a_finished_bar_takes_whatever_else_is_told() {
+    fn a_finished_bar_accepts_further_updates() {
         let bar = bar();
         bar.finish();
         bar.write_done(&write(1, WriteOutcome::Ok));

@@ -1,4 +1,4 @@
-//! One run: a fresh cluster at one quorum, loaded, recorded and taken down.
+//! One run at one quorum: starts the nodes, records the workload, and stops the nodes.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -25,8 +25,7 @@ use crate::model::{NodeId, Quorum, TimeSpan, ignore_poison};
 use crate::sim::simulate_watched;
 use crate::systems::{System, limits};
 
-/// Runs one quorum of an experiment, when its turn comes, and returns everything there is to keep of it. Whatever fails, the
-/// cluster is down by then.
+/// Waits for its turn, runs one quorum, and returns the data to save. The cluster is stopped if the run fails.
 pub(super) async fn run_quorum(
     job: &Job,
     quorum: Quorum,
@@ -42,12 +41,12 @@ pub(super) async fn run_quorum(
         false => on_cluster(job, quorum, backend, bar, turn, cancel).await,
     }?;
     for step in faults_left_out(&run) {
-        note!("W = {quorum}: the load was over before `{step}`, which was left out");
+        note!("W = {quorum}: skipped `{step}`, because the workload had already finished");
     }
     Ok(run)
 }
 
-/// Runs in virtual time, on a thread of its own.
+/// Runs in virtual time on a blocking thread.
 async fn simulated(
     name: &ExperimentName,
     experiment: &Experiment,
@@ -64,7 +63,7 @@ async fn simulated(
     Ok(simulated.await.context("the simulation panicked")??)
 }
 
-/// Runs on real nodes: starts them, loads them and stops them.
+/// Runs on real nodes.
 async fn on_cluster(
     job: &Job,
     quorum: Quorum,
@@ -77,17 +76,17 @@ async fn on_cluster(
     bar.stage("starting the nodes");
     let running = ignore_poison(job.running.lock()).take();
     let cluster = running.map_or_else(|| cluster(job, quorum, backend), Ok)?;
-    let loaded = load(job, quorum, &cluster, &turn, cancel, &bar).await;
+    let measurement = load(job, quorum, &cluster, &turn, cancel, &bar).await;
     let finished = Timestamp::now();
     let (turns, jobs) = (turn.turns(), turn.jobs());
     drop(turn);
     turns.may_stop().await;
     bar.stage("stopping the nodes");
     let (mut logs, facts) = cluster.with(|cluster| (cluster.logs(), cluster.facts())).await;
-    let is_kept = match &loaded {
-        Ok(loaded) if job.keeps_nodes_after(quorum) => {
-            let left = broken_for_good(&job.experiment, &loaded.recorded.faults);
-            cluster.mend(left, cancel).await.is_ok()
+    let is_kept = match &measurement {
+        Ok(measurement) if job.keeps_nodes_after(quorum) => {
+            let actions = recovery_actions(&job.experiment, &measurement.recorded.faults);
+            cluster.mend(actions, cancel).await.is_ok()
         }
         _ => false,
     };
@@ -98,26 +97,26 @@ async fn on_cluster(
         cluster.with(|cluster| cluster.down()).await
     };
     bar.finish();
-    // First, since it may be what is behind any other error.
-    let exhausted = loaded.as_ref().ok().and_then(|loaded| loaded.recorded.exhausted.as_ref());
+    // Check resource limits first, because hitting one may have caused any other error.
+    let exhausted = measurement.as_ref().ok().and_then(|measurement| measurement.recorded.exhausted.as_ref());
     check_limits(job.system.as_ref(), &logs, exhausted)?;
-    let mut loaded = loaded?;
+    let mut measurement = measurement?;
     down?;
-    add_notes(&mut logs, std::mem::take(&mut loaded.notes));
-    tell_disturbances(quorum, &loaded, &turns, job.experiment.workload.concurrency.get());
+    add_notes(&mut logs, std::mem::take(&mut measurement.notes));
+    warn_about_noise(quorum, &measurement, &turns, job.experiment.workload.concurrency.get());
     let times = Times { started, finished, wall_us: TimeSpan::from(wall.elapsed()) };
-    let manifest = manifest(job, quorum, (backend.node_sha256(), facts), &loaded, &times, jobs)?;
-    Ok(loaded.recorded.into_run(manifest, logs))
+    let manifest = manifest(job, quorum, (backend.node_sha256(), facts), &measurement, &times, jobs)?;
+    Ok(measurement.recorded.into_run(manifest, logs))
 }
 
-/// What mends the nodes that the faults of a run have broken without an end.
-fn broken_for_good(experiment: &Experiment, done: &[FaultRow]) -> Vec<FaultAction> {
+/// Actions that undo the run's permanent faults.
+fn recovery_actions(experiment: &Experiment, done: &[FaultRow]) -> Vec<FaultAction> {
     let is_done = |fault: &&Fault| done.iter().any(|row| row.node == fault.node && row.kind == fault.kind.event());
-    let endless = experiment.faults.iter().filter(|fault| fault.until.is_none()).filter(is_done);
-    endless.map(Fault::ending).collect()
+    let permanent = experiment.faults.iter().filter(|fault| fault.until.is_none()).filter(is_done);
+    permanent.map(Fault::ending).collect()
 }
 
-/// The nodes of a run, not started yet.
+/// Creates a run's cluster without starting it.
 fn cluster(job: &Job, quorum: Quorum, backend: &dyn Backend) -> anyhow::Result<SharedCluster> {
     let (system, experiment) = (job.system.as_ref(), &job.experiment.at(quorum));
     let (nodes, own_delays) = (system.nodes(experiment, quorum), system.capabilities().own_delays);
@@ -145,27 +144,28 @@ async fn load(
     }
 }
 
-/// Says what may have made latencies longer, and what nodes held before the run.
-fn tell_disturbances(quorum: Quorum, loaded: &Measurement, turns: &Turns, concurrency: u32) {
-    if !loaded.gaps.is_empty() {
-        let length_us: TimeSpan = loaded.gaps.iter().map(|gap| gap.length_us).sum();
+/// Warns about conditions that may have inflated latency, and about nodes that were not empty.
+fn warn_about_noise(quorum: Quorum, measurement: &Measurement, turns: &Turns, concurrency: u32) {
+    if !measurement.gaps.is_empty() {
+        let length_us: TimeSpan = measurement.gaps.iter().map(|gap| gap.length_us).sum();
         note!(
-            "W = {quorum}: labctl or this machine stood still during the run ({} ms in all): latencies may be too long",
+            "W = {quorum}: labctl or this machine stalled during the run ({} ms in total); latencies may be \
+             inflated",
             length_us.get() / 1_000
         );
     }
-    if let Some(text) = not_empty(&loaded.recorded.held_before) {
+    if let Some(text) = not_empty(&measurement.recorded.held_before) {
         note!("W = {quorum}: {text}");
     }
-    let busy = loaded.cost.and_then(|cost| cost.machine_busy).filter(|busy| *busy >= MACHINE_SATURATED);
-    if let Some(busy) = busy.filter(|_| turns.tells_of_machine()) {
+    let busy = measurement.cost.and_then(|cost| cost.machine_busy).filter(|busy| *busy >= MACHINE_SATURATED);
+    if let Some(busy) = busy.filter(|_| turns.should_warn_about_load()) {
         let fewer = match concurrency {
             1 => String::new(),
-            many => format!("fewer writes at a time (`concurrency = {}`), or ", many.div_ceil(4)),
+            many => format!("lower concurrency (`concurrency = {}`), or ", many.div_ceil(4)),
         };
         note!(
-            "W = {quorum}: this machine was too busy to tell what the system takes ({:.0} % of its processors' time): try {fewer}a \
-             machine with more processors",
+            "W = {quorum}: this machine was too busy for an accurate measurement ({:.0}% CPU utilization); \
+             try {fewer}a machine with more CPU cores",
             busy * 100.0
         );
     }
@@ -177,16 +177,16 @@ struct Times {
     wall_us: TimeSpan,
 }
 
-/// Under which conditions a run came about; `node_sha256` is the hash of the nodes' program.
+/// Records the conditions of a run. `node_sha256` is the hash of the node binary.
 fn manifest(
     job: &Job,
     quorum: Quorum,
     (node_sha256, backend): (Option<String>, BackendFacts),
-    loaded: &Measurement,
+    measurement: &Measurement,
     times: &Times,
     jobs: Option<NonZeroU32>,
 ) -> anyhow::Result<Manifest> {
-    let (recorded, config) = (&loaded.recorded, job.experiment.at(quorum));
+    let (recorded, config) = (&measurement.recorded, job.experiment.at(quorum));
     Ok(Manifest {
         schema: SCHEMA,
         experiment: job.name.clone(),
@@ -194,13 +194,13 @@ fn manifest(
         config_sha256: config_sha256(&config).context("cannot write the configuration as JSON")?,
         seed: config.seed,
         config,
-        system: Some(job.system.facts(loaded.version.clone())),
+        system: Some(job.system.facts(measurement.version.clone())),
         backend,
         node_sha256,
         git: machine::git(),
         labctl_version: env!("CARGO_PKG_VERSION").to_owned(),
         argv: command_line(),
-        host: Some(loaded.host.clone()),
+        host: Some(measurement.host.clone()),
         started: Some(times.started.to_string()),
         finished: Some(times.finished.to_string()),
         load_us: recorded.load_us,
@@ -215,34 +215,32 @@ fn manifest(
         held_before: recorded.held_before.clone(),
         reading: recorded.reading,
         jobs,
-        load_cost: loaded.cost,
-        gaps: loaded.gaps.clone(),
-        leader_changes: loaded.leader_changes.clone(),
+        load_cost: measurement.cost,
+        gaps: measurement.gaps.clone(),
+        leader_changes: measurement.leader_changes.clone(),
         clocks: recorded.clocks.clone(),
     })
 }
 
-/// Whether labctl or a process of the run met a limit of the machine: by what it says itself, or,
-/// of one that can no longer be asked, by its log.
+/// Fails if labctl or a node hit a resource limit. The logs cover nodes that can no longer be queried.
 fn check_limits(
     system: &dyn System,
     logs: &BTreeMap<String, Vec<u8>>,
-    told: Option<&(String, String)>,
+    reported: Option<&(String, String)>,
 ) -> Result<(), LimitError> {
-    let of_labctl = limits::met().map(|what| ("labctl".to_owned(), what.to_owned()));
+    let local = limits::met().map(|what| ("labctl".to_owned(), what.to_owned()));
     let logged = || logs.iter().find_map(|(node, log)| Some((node.clone(), system.limit_met(log)?)));
-    of_labctl.or_else(|| told.cloned()).or_else(logged).map_or(Ok(()), |(who, what)| Err(LimitError::Met { who, what }))
+    local.or_else(|| reported.cloned()).or_else(logged).map_or(Ok(()), |(who, what)| Err(LimitError::Met { who, what }))
 }
 
-/// That stores held something before the first write. `None` if they did not.
+/// A warning if any node contained data before the first write.
 fn not_empty(held: &BTreeMap<NodeId, u64>) -> Option<String> {
     let nodes: Vec<String> = held.iter().map(|(node, count)| format!("{node} {count}")).collect();
     let nodes = Some(nodes.join(", ")).filter(|nodes| !nodes.is_empty())?;
-    Some(format!("the nodes were not empty before the first write (entries: {nodes}); what was there is left out"))
+    Some(format!("the nodes were not empty before the first write (entries: {nodes}); those entries are ignored"))
 }
 
-/// Puts what a system says of itself beside the logs. What a node printed is worth more than a
-/// note of the same name.
+/// Adds the system's diagnostics to the logs, without replacing a log of the same name.
 fn add_notes(logs: &mut BTreeMap<String, Vec<u8>>, notes: BTreeMap<String, String>) {
     for (name, text) in notes {
         logs.entry(name).or_insert_with(|| text.into_bytes());
@@ -254,7 +252,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn notes_lie_beside_the_logs_and_replace_none() {
+    fn diagnostics_never_replace_a_log() {
         let mut logs = BTreeMap::from([("leader".to_owned(), b"starts".to_vec())]);
         let notes = [("leader", "info"), ("leader-info", "role:master")];
         add_notes(&mut logs, notes.map(|(name, text)| (name.to_owned(), text.to_owned())).into());
@@ -262,10 +260,10 @@ mod tests {
     }
 
     #[test]
-    fn stores_that_were_not_empty_are_told_in_one_line() {
+    fn non_empty_nodes_produce_one_warning() {
         let text = not_empty(&[(NodeId::Leader, 20), (NodeId::Follower(0), 19)].into());
         let expected =
-            "the nodes were not empty before the first write (entries: leader 20, f1 19); what was there is left out";
+            "the nodes were not empty before the first write (entries: leader 20, f1 19); those entries are ignored";
         assert_eq!((text.as_deref(), not_empty(&BTreeMap::new())), (Some(expected), None));
     }
 }

@@ -1,7 +1,8 @@
-//! A load that is driven from a container beside the nodes: `labctl drive`, and the labctl that has started it.
+//! Generates the load from a container in the nodes' network. `labctl run` starts `labctl drive` there.
 //!
-//! Both are the same program, and exchange lines of JSON. The driver gets its run, then sends [`Message`]s. A request is answered by
-//! an empty line once it is done; if it fails, the run is over. The driver ends when its input does, so it outlives no labctl.
+//! The two processes exchange lines of JSON. The driver reads its run and then sends [`Message`]s. The caller confirms
+//! each request with an empty line, or aborts the run if the request fails. The driver exits when its input closes, so
+//! it cannot outlive the caller.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -28,21 +29,20 @@ use crate::load::Progress;
 use crate::model::{Act, BackendFacts, Endpoints, NodeId, Packed, ProxyOrder, TimeSpan, ignore_poison};
 use crate::systems::{limits, system_of};
 
-/// How often the driver says how far it is.
+/// How often the driver reports progress.
 const HEARTBEAT: Duration = Duration::from_secs(1);
-/// After this long without a message it is given up.
+/// The driver is considered dead after this long without a message.
 const SILENCE_LIMIT: Duration = Duration::from_mins(2);
-/// How long the name of a container on another machine may take to become known.
+/// The timeout for resolving the name of a container on another machine.
 const NAME_LIMIT: Duration = Duration::from_secs(30);
 
-/// What the driver says.
+/// A message from the driver. `MayMeasure`, `Check` and `Inject` are requests that the caller must confirm.
 #[derive(Serialize, Deserialize)]
 enum Message {
-    /// Requests: to wait for the run's turn, to look whether the nodes run, to end or start one.
     MayMeasure,
     Check,
     Inject(NodeId, Act),
-    /// The writes that have ended since the last such message.
+    /// The writes completed since the previous progress message.
     Progress(Vec<(WriteOutcome, TimeSpan)>),
     Copy(ReplicationRow),
     Arrival(ArrivalRow),
@@ -53,7 +53,7 @@ enum Message {
     },
 }
 
-/// Has a driver measure a run, and does for it what needs the engine.
+/// Measures a run through a remote driver, and serves the driver's requests that need the Docker engine.
 pub(super) async fn measure(
     run: &MeasuredRun,
     driver: RemoteDriver,
@@ -68,15 +68,16 @@ pub(super) async fn measure(
         BufReader::new(output).lines().map_while(Result::ok).try_for_each(|line| sender.blocking_send(line))
     })?;
     let lost = |how: &str| ClusterError::Setup(format!("the container that drives the load {how}"));
-    // If the driver has ended, so has its output, which says it below.
+    // If the driver has exited, the loop below reports the end of its output.
     let _ = writeln!(input, "{}", serde_json::to_string(&(run, controls))?);
     let (mut replication, mut arrivals) = (Packed::default(), Packed::default());
     let serve = async {
         loop {
             let line =
-                tokio::time::timeout(SILENCE_LIMIT, messages.recv()).await.map_err(|_| lost("does not answer"))?;
-            let line = line.ok_or_else(|| lost("has ended before the run"))?;
-            let message = serde_json::from_str(&line).map_err(|error| lost(&format!("was cut off: {error}")))?;
+                tokio::time::timeout(SILENCE_LIMIT, messages.recv()).await.map_err(|_| lost("does not respond"))?;
+            let line = line.ok_or_else(|| lost("exited before the run finished"))?;
+            let message =
+                serde_json::from_str(&line).map_err(|error| lost(&format!("sent an invalid message: {error}")))?;
             let is_request = matches!(message, Message::MayMeasure | Message::Check | Message::Inject(..));
             match message {
                 Message::MayMeasure => {
@@ -144,8 +145,8 @@ fn measure_here(
     }
     let cluster = DrivenCluster { caller: Arc::clone(caller), proxies, endpoints: run.endpoints.clone() };
     let system = system_of(&Experiment { quorums: vec![run.quorum], ..run.experiment.clone() })?;
-    let asked = Arc::clone(caller);
-    let may_measure = async { drop(spawn_blocking(move || asked.request(Message::MayMeasure)).await) };
+    let requester = Arc::clone(caller);
+    let may_measure = async { drop(spawn_blocking(move || requester.request(Message::MayMeasure)).await) };
     run.measure(
         system.as_ref(),
         &SharedCluster::new(Box::new(cluster)),
@@ -163,7 +164,9 @@ fn resolve(address: &str) -> anyhow::Result<SocketAddr> {
         }
         thread::sleep(Duration::from_millis(100));
     }
-    anyhow::bail!("{address} is not known on the swarm's network; are ports 7946 and 4789 open between the machines?")
+    anyhow::bail!(
+        "{address} does not resolve on the swarm's network; are ports 7946 and 4789 open between the machines?"
+    )
 }
 
 fn send(messages: impl IntoIterator<Item = Message>) {
@@ -174,25 +177,25 @@ fn send(messages: impl IntoIterator<Item = Message>) {
     }
 }
 
-/// The labctl that has started this driver.
+/// The driver's connection to the labctl process that started it.
 struct Caller {
-    answers: Mutex<mpsc::Receiver<()>>,
-    untold: Mutex<Vec<(WriteOutcome, TimeSpan)>>,
+    confirmations: Mutex<mpsc::Receiver<()>>,
+    unreported: Mutex<Vec<(WriteOutcome, TimeSpan)>>,
 }
 
 impl Caller {
     fn listen() -> Arc<Self> {
-        let (sender, answers) = mpsc::channel();
+        let (sender, confirmations) = mpsc::channel();
         thread::spawn(move || {
             let _ = io::stdin().lines().map_while(Result::ok).try_for_each(|_| sender.send(()));
             process::exit(0);
         });
-        let caller = Arc::new(Self { answers: Mutex::new(answers), untold: Mutex::default() });
-        let told = Arc::clone(&caller);
+        let caller = Arc::new(Self { confirmations: Mutex::new(confirmations), unreported: Mutex::default() });
+        let reporter = Arc::clone(&caller);
         thread::spawn(move || {
             loop {
                 thread::sleep(HEARTBEAT);
-                let writes = mem::take(&mut *ignore_poison(told.untold.lock()));
+                let writes = mem::take(&mut *ignore_poison(reporter.unreported.lock()));
                 send([Message::Progress(writes)]);
             }
         });
@@ -201,21 +204,21 @@ impl Caller {
 
     /// Blocks until the request is done.
     fn request(&self, request: Message) {
-        let answers = ignore_poison(self.answers.lock());
+        let confirmations = ignore_poison(self.confirmations.lock());
         send([request]);
-        let _ = answers.recv();
+        let _ = confirmations.recv();
     }
 }
 
 impl Progress for Caller {
     fn write_done(&self, row: &WriteRow) {
-        ignore_poison(self.untold.lock()).push((row.outcome, row.latency_us));
+        ignore_poison(self.unreported.lock()).push((row.outcome, row.latency_us));
     }
 
     fn settling(&self, _: u64) {}
 }
 
-/// The cluster as the driver has it: it reaches the proxies, and asks its caller for the rest.
+/// The driver's view of the cluster. It controls the proxies directly and delegates everything else to the caller.
 struct DrivenCluster {
     caller: Arc<Caller>,
     proxies: Proxies,
@@ -223,8 +226,8 @@ struct DrivenCluster {
 }
 
 impl DrivenCluster {
-    fn carry_out(&mut self, node: NodeId, act: Act) -> Result<(), ProxyError> {
-        // A swarm takes seconds to end a container. Meanwhile nothing that a killed node has sent may arrive.
+    fn perform(&mut self, node: NodeId, act: Act) -> Result<(), ProxyError> {
+        // A swarm takes seconds to kill a container. Hold the node's messages so that none is delivered meanwhile.
         if act == Act::Kill {
             self.proxies.hold(node)?;
         }
@@ -237,7 +240,7 @@ impl DrivenCluster {
             Act::Mute => self.proxies.order(node, ProxyOrder::Mute),
             Act::Slow { added_ms } => self.proxies.order(node, ProxyOrder::Slow { added_ms }),
             Act::Pass => self.proxies.order(node, ProxyOrder::Pass),
-            // As on local processes, a hidden node is one that the load does not ask.
+            // As with local processes, the load generator hides a node by not contacting it.
             Act::Start | Act::Freeze | Act::Thaw | Act::Hide | Act::Show => Ok(()),
         }
     }
@@ -253,7 +256,7 @@ impl Cluster for DrivenCluster {
     }
 
     fn inject(&mut self, node: NodeId, acts: &[Act], _: &CancellationToken) -> Result<Endpoints, ClusterError> {
-        acts.iter().try_for_each(|act| self.carry_out(node, *act)).map_err(proxy_error)?;
+        acts.iter().try_for_each(|act| self.perform(node, *act)).map_err(proxy_error)?;
         Ok(self.endpoints.clone())
     }
 

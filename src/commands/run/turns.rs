@@ -1,4 +1,4 @@
-//! Which steps of an experiment's runs may take place at the same time.
+//! Schedules the runs of an experiment, controlling which of their phases may overlap.
 
 use std::cell::Cell;
 use std::num::NonZeroU32;
@@ -10,32 +10,31 @@ use tokio_util::sync::CancellationToken;
 
 use crate::clusters::ClusterError;
 
-/// What runs may have in common.
+/// How runs may overlap in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Overlap {
-    /// All runs use the same nodes.
+    /// Runs do not overlap, for example because they share nodes.
     OneByOne,
-    /// The nodes of a run start while those of the run before it stop. Nothing else goes on while a run is measured.
+    /// A run's nodes start while the previous run's nodes stop. Nothing overlaps a measurement.
     StartWhilePreviousStops,
-    /// This many runs may be measured at the same time.
+    /// Up to this many runs are measured in parallel.
     Runs(NonZeroU32),
-    /// All runs, of which there are this many, are measured at the same time: once the nodes of all have started, and before any
-    /// stop.
+    /// All runs are measured in parallel, after all nodes have started and before any stop. The value is the run count.
     Together(NonZeroU32),
 }
 
-/// Gives each run its turn, in the order of their numbers. Clones share it.
+/// Admits runs in numerical order. Clones share the state.
 #[derive(Debug, Clone)]
 pub(super) struct Turns {
     overlap: Overlap,
-    /// How many runs have been measured, or need not be.
+    /// The number of runs that have been measured or skipped.
     measured: Arc<watch::Sender<usize>>,
-    /// How many runs are saved, and their nodes gone.
+    /// The number of runs that have been saved and have released their nodes.
     saved: Arc<watch::Sender<usize>>,
     /// How many runs have started their nodes, or never will.
     started: Arc<watch::Sender<usize>>,
-    /// Whether a run has said that the machine was too busy.
-    has_told: Arc<AtomicBool>,
+    /// Whether a run has already warned about CPU load.
+    has_warned: Arc<AtomicBool>,
 }
 
 impl Turns {
@@ -45,7 +44,7 @@ impl Turns {
             measured: Arc::default(),
             saved: Arc::default(),
             started: Arc::default(),
-            has_told: Arc::default(),
+            has_warned: Arc::default(),
         }
     }
 
@@ -57,7 +56,7 @@ impl Turns {
         }
     }
 
-    /// How many runs may be on their way: those that are measured, and one that is about to end.
+    /// The maximum number of active runs, including one that is shutting down.
     pub(super) fn width(&self) -> usize {
         match self.overlap {
             Overlap::OneByOne => 1,
@@ -65,7 +64,7 @@ impl Turns {
         }
     }
 
-    /// The turn of a run by its number, from 0 in the order in which runs are saved.
+    /// The turn of run `number`. Runs are numbered from 0 in the order in which they are saved.
     pub(super) fn turn(&self, number: usize) -> Turn {
         Turn { number, turns: self.clone(), has_started: Cell::new(false) }
     }
@@ -77,18 +76,18 @@ impl Turns {
         }
     }
 
-    /// Whether a run is to say that the machine was too busy: of runs that were measured at once, one speaks for all.
-    pub(super) fn tells_of_machine(&self) -> bool {
-        !matches!(self.overlap, Overlap::Together(_)) || !self.has_told.swap(true, Ordering::Relaxed)
+    /// Whether this run should warn about CPU load. Runs that are all measured together share one warning.
+    pub(super) fn should_warn_about_load(&self) -> bool {
+        !matches!(self.overlap, Overlap::Together(_)) || !self.has_warned.swap(true, Ordering::Relaxed)
     }
 
-    /// Takes note that the next run is saved.
-    pub(super) fn is_saved(&self) {
+    /// Records that the next run has been saved.
+    pub(super) fn mark_saved(&self) {
         self.saved.send_modify(|saved| *saved += 1);
     }
 }
 
-/// The turn of one run, which is dropped once the run has been measured.
+/// One run's place in the schedule. Dropping it marks the run as measured.
 #[derive(Debug)]
 pub(super) struct Turn {
     number: usize,
@@ -96,19 +95,19 @@ pub(super) struct Turn {
     has_started: Cell<bool>,
 }
 
-/// Waits until this counter has reached a number.
+/// Waits until the counter reaches `number`.
 async fn wait_for(runs: &watch::Sender<usize>, number: usize) {
-    // The sender lives as long as this.
+    // Waiting cannot fail while the sender is borrowed.
     let _ = runs.subscribe().wait_for(|runs| *runs >= number).await;
 }
 
 impl Turn {
-    /// Those of all runs.
+    /// The shared schedule.
     pub(super) fn turns(&self) -> Turns {
         self.turns.clone()
     }
 
-    /// How many runs are measured side by side. `None` if one follows the other.
+    /// The number of parallel runs, or `None` if runs are sequential.
     pub(super) fn jobs(&self) -> Option<NonZeroU32> {
         match self.turns.overlap {
             Overlap::Runs(jobs) | Overlap::Together(jobs) => Some(jobs),
@@ -116,15 +115,15 @@ impl Turn {
         }
     }
 
-    /// Waits until the run's nodes may start: runs start in the order of their numbers, since each waits
-    /// for those before it when it is measured.
+    /// Waits until the run's nodes may start. Runs must start in order, because each measurement waits for earlier
+    /// runs.
     pub(super) async fn may_start(&self, cancel: &CancellationToken) -> Result<(), ClusterError> {
         let mut measured = self.turns.measured.subscribe();
         let jobs = self.turns.jobs();
         tokio::select! {
             biased;
             () = cancel.cancelled() => Err(ClusterError::Interrupted),
-            // The sender lives as long as this.
+            // Waiting cannot fail, because `self` owns the sender.
             _ = measured.wait_for(|measured| self.number < *measured + jobs) => Ok(()),
         }
     }
@@ -171,21 +170,21 @@ mod tests {
     }
 
     #[test]
-    fn a_run_starts_once_the_one_before_is_measured_and_is_measured_once_that_is_saved() {
+    fn only_startup_overlaps_the_previous_run() {
         let turns = Turns::new(Overlap::StartWhilePreviousStops);
         let [first, second] = [0, 1].map(|number| turns.turn(number));
-        // Even if it comes first.
+        // The second run waits even if it asks first.
         assert!(!may_start(&second));
         assert!(may_start(&first) && may_measure(&first));
         assert!(!may_start(&second));
         drop(first);
         assert!(may_start(&second) && !may_measure(&second));
-        turns.is_saved();
+        turns.mark_saved();
         assert!(may_measure(&second));
     }
 
     #[test]
-    fn as_many_runs_are_measured_side_by_side_as_was_said() {
+    fn the_job_count_limits_parallel_runs() {
         let turns = Turns::new(Overlap::Runs(2.try_into().unwrap()));
         let [first, second, third, fourth] = [0, 1, 2, 3].map(|number| turns.turn(number));
         assert!(!may_start(&third));
@@ -211,14 +210,14 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_need_not_be_measured_holds_up_none() {
+    fn a_skipped_run_does_not_block_the_next() {
         let turns = Turns::new(Overlap::StartWhilePreviousStops);
         drop(turns.turn(0));
         assert!(may_start(&turns.turn(1)));
     }
 
     #[test]
-    fn who_waits_for_a_turn_can_be_interrupted() {
+    fn waiting_for_a_turn_can_be_interrupted() {
         let turns = Turns::new(Overlap::OneByOne);
         let cancel = CancellationToken::new();
         cancel.cancel();

@@ -1,5 +1,4 @@
-//! What may spoil a run while it is measured: a node that ends by itself, a load that takes all of this machine's processors, and
-//! times in which labctl stood still.
+//! Detects conditions that invalidate a measurement: node crashes, CPU saturation, and stalls of labctl itself.
 
 use std::convert::Infallible;
 use std::sync::Mutex;
@@ -22,16 +21,15 @@ use crate::model::{Micros, Quorum, TimeSpan, ignore_poison};
 use crate::systems::Clock;
 use labctl_core::platform;
 
-/// How long the nodes are left alone after they were looked at: asking a Docker engine takes processor time from the
-/// measurement.
+/// The minimum interval between node checks. Querying Docker takes CPU time away from the measurement.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// Passes on how a run is getting on, measures what the load costs, and has the nodes looked at after a write that was not
-/// acknowledged. If a node has ended, every further write may wait for it until its time limit, and the load may take hours.
+/// Forwards progress, measures CPU usage, and triggers a node check after each unacknowledged write. Without that
+/// check, a crashed node could make every remaining write wait for its timeout, which could take hours.
 pub(super) struct RunWatch<'a> {
     watched: &'a dyn Progress,
     write_failed: Notify,
-    begun: Mutex<Option<ProcessorTime>>,
+    begun: Mutex<Option<CpuTime>>,
     cost: Mutex<Option<LoadCost>>,
     writes: AtomicU64,
     experiment: &'a ExperimentName,
@@ -39,18 +37,17 @@ pub(super) struct RunWatch<'a> {
 }
 
 impl<'a> RunWatch<'a> {
-    /// Passes on to `watched` how a run of this experiment at this quorum is getting on.
     pub(super) fn new(watched: &'a dyn Progress, experiment: &'a ExperimentName, quorum: Quorum) -> Self {
         let (write_failed, begun, cost, writes) = Default::default();
         Self { watched, write_failed, begun, cost, writes, experiment, quorum }
     }
 
-    /// The cost of the load. `None` until it has ended.
+    /// The CPU cost of the load, or `None` until the load has finished.
     pub(super) fn cost(&self) -> Option<LoadCost> {
         *ignore_poison(self.cost.lock())
     }
 
-    /// Looks at the nodes after writes that were not acknowledged. Returns once a node has ended that labctl did not stop.
+    /// Checks the nodes after unacknowledged writes. Returns when a node has exited unexpectedly.
     pub(super) async fn ended_node(&self, cluster: &SharedCluster, cancel: &CancellationToken) -> ClusterError {
         loop {
             self.write_failed.notified().await;
@@ -65,7 +62,7 @@ impl<'a> RunWatch<'a> {
 impl Progress for RunWatch<'_> {
     fn load_begins(&self) {
         self.watched.load_begins();
-        *ignore_poison(self.begun.lock()) = Some(ProcessorTime::now());
+        *ignore_poison(self.begun.lock()) = Some(CpuTime::now());
     }
 
     fn write_done(&self, row: &WriteRow) {
@@ -79,8 +76,8 @@ impl Progress for RunWatch<'_> {
 
     fn followers_show_nothing(&self) {
         note!(
-            "W = {}: the leader shows what was written, and no follower has shown any key: they may have no such path, or get \
-             no copies; `labctl probe {}` shows their answers",
+            "W = {}: the leader has the written data, but no follower has returned any key; the followers may \
+             lack the read endpoint or receive no replication. `labctl probe {}` shows their responses",
             self.quorum,
             self.experiment
         );
@@ -89,7 +86,7 @@ impl Progress for RunWatch<'_> {
     fn load_ended(&self) {
         let begun = *ignore_poison(self.begun.lock());
         let writes = self.writes.load(Ordering::Relaxed);
-        *ignore_poison(self.cost.lock()) = begun.map(|begun| begun.until(ProcessorTime::now(), writes));
+        *ignore_poison(self.cost.lock()) = begun.map(|begun| begun.until(CpuTime::now(), writes));
         self.watched.load_ended();
     }
 
@@ -98,25 +95,25 @@ impl Progress for RunWatch<'_> {
     }
 }
 
-/// The writes of all runs that this labctl has made: those that are measured side by side share its processor time.
+/// The writes of all runs in this process, used to apportion CPU time among parallel runs.
 static ALL_WRITES: AtomicU64 = AtomicU64::new(0);
 
-/// Processor time that had been used by one moment, and the writes that had been made.
+/// A snapshot of the CPU time used and the writes completed.
 #[derive(Debug, Clone, Copy)]
-struct ProcessorTime {
+struct CpuTime {
     writes: u64,
     own: Duration,
     machine: Option<MachineTicks>,
 }
 
-impl ProcessorTime {
+impl CpuTime {
     fn now() -> Self {
-        // Never negative.
+        // The conversion cannot fail, because CPU time is never negative.
         let own = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
         Self { writes: ALL_WRITES.load(Ordering::Relaxed), own, machine: MachineTicks::read() }
     }
 
-    /// The cost until `later` of a run that made `writes` of the writes in between.
+    /// One run's share of the CPU time until `later`, in proportion to its `writes`.
     fn until(self, later: Self, writes: u64) -> LoadCost {
         let machine_busy = self.machine.zip(later.machine).and_then(|(before, after)| before.busy_until(after));
         let share = writes as f64 / (later.writes - self.writes).max(writes).max(1) as f64;
@@ -125,33 +122,33 @@ impl ProcessorTime {
     }
 }
 
-/// Ticks of all processors since the machine's start, as `/proc/stat` counts them.
+/// Ticks of all CPUs since boot, from `/proc/stat`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct MachineTicks {
     idle: u64,
     all: u64,
 }
 
-/// Fewest ticks of all processors together of which a share is told: they are 10 ms long.
+/// The minimum number of 10 ms ticks needed to estimate utilization.
 const MIN_TICKS: u64 = 50;
 
 impl MachineTicks {
     fn read() -> Option<Self> {
-        // Programs of a lower priority than ours give way to us.
-        let is_first = getpriority_process(None).is_ok_and(|nice| nice <= 0);
-        Self::parse(&platform::read_proc("stat").ok()?, is_first)
+        // Niced processes yield the CPU to labctl, unless labctl is niced too.
+        let has_priority = getpriority_process(None).is_ok_and(|nice| nice <= 0);
+        Self::parse(&platform::read_proc("stat").ok()?, has_priority)
     }
 
-    /// The first line: user, nice, system, idle, iowait, irq, softirq, steal. What follows is part of user. The time of programs
-    /// with a low priority (nice) counts as idle if `is_nice_free`.
+    /// Parses the first line: user, nice, system, idle, iowait, irq, softirq, steal. Later fields are already included
+    /// in user. Nice time counts as idle if `is_nice_free`.
     fn parse(stat: &str, is_nice_free: bool) -> Option<Self> {
-        let of_all = stat.lines().next()?.strip_prefix("cpu ")?;
-        let ticks: Vec<u64> = of_all.split_whitespace().take(8).map(str::parse).collect::<Result<_, _>>().ok()?;
+        let totals = stat.lines().next()?.strip_prefix("cpu ")?;
+        let ticks: Vec<u64> = totals.split_whitespace().take(8).map(str::parse).collect::<Result<_, _>>().ok()?;
         let nice = if is_nice_free { *ticks.get(1)? } else { 0 };
         Some(Self { idle: nice + ticks.get(3)? + ticks.get(4)?, all: ticks.iter().sum() })
     }
 
-    /// The share of the time until `later` in which processors were busy, 0 to 1. `None` of too short a time.
+    /// The CPU utilization until `later`, from 0 to 1, or `None` if the interval is too short.
     fn busy_until(self, later: Self) -> Option<f64> {
         let all = later.all.checked_sub(self.all).filter(|all| *all >= MIN_TICKS)?;
         let idle = later.idle.saturating_sub(self.idle).min(all);
@@ -159,27 +156,26 @@ impl MachineTicks {
     }
 }
 
-/// How often labctl looks at the clocks.
+/// The interval at which the clocks are sampled.
 const TICK: Duration = Duration::from_millis(10);
 
-/// Less than this is the ordinary work of a scheduler. On two cores with 18 processes ready to
-/// run, 99.9 % of 12 472 waits were late by less than 70 ms and six by more than 100 ms, up to a
-/// second: in those, latencies were too long by as much. In 100 writes, 10 at a time, a shorter
-/// gap moves the mean by less than 10 ms.
+/// The shortest stall worth reporting; shorter delays are normal scheduling noise. On two cores with 18 runnable
+/// processes, 99.9% of 12,472 timers fired less than 70 ms late, and six fired 100 ms to 1 s late. With 100 writes at
+/// concurrency 10, a shorter stall shifts the mean by less than 10 ms.
 const MIN_GAP: Duration = Duration::from_millis(100);
 
-/// Times in which labctl itself stood still, on the load's clock: what it measured meanwhile was its own doing.
+/// Periods in which labctl was stalled or suspended. Latencies that overlap them are inflated.
 #[derive(Debug, Default)]
 pub(super) struct Gaps {
     seen: Mutex<Vec<GapFacts>>,
 }
 
-/// What the clocks say at one moment.
+/// One sample of the clocks.
 #[derive(Debug, Clone, Copy)]
 struct Reading {
-    /// The load's clock, which stands still while the machine sleeps.
+    /// The load's clock, which stops while the machine is suspended.
     now_us: Micros,
-    /// How far the clock that does not stand still is ahead of the one that does.
+    /// The total time for which the machine has been suspended.
     slept_us: TimeSpan,
 }
 
@@ -188,7 +184,7 @@ impl Reading {
         Self { now_us: clock.now_us().into(), slept_us: platform::suspended_time().into() }
     }
 
-    /// The gaps between this reading and one that was to follow after [`TICK`].
+    /// The gaps between this sample and `next`, which was due one [`TICK`] later.
     fn gaps_until(self, next: Self) -> impl Iterator<Item = GapFacts> {
         let due_us = self.now_us + TimeSpan::from(TICK);
         let stalled = GapFacts { start_us: due_us, length_us: next.now_us.since(due_us), kind: GapKind::Stalled };
@@ -199,8 +195,8 @@ impl Reading {
 }
 
 impl Gaps {
-    /// Looks at the clocks again and again. To be polled by the task that drives the load, so
-    /// that it sees what that task sees.
+    /// Samples the clocks forever. Poll this from the task that drives the load, so that it experiences the same
+    /// stalls.
     pub(super) async fn watch(&self, clock: &Clock) -> Infallible {
         let mut last = Reading::take(clock);
         loop {
@@ -211,7 +207,7 @@ impl Gaps {
         }
     }
 
-    /// The gaps of a run, with times from its start. Collecting long traces after its end disturbs nothing.
+    /// The gaps that overlap a run, relative to its start. Later stalls, such as while collecting traces, are harmless.
     pub(super) fn during(&self, start_us: Micros, end_us: Micros) -> Vec<GapFacts> {
         let seen = ignore_poison(self.seen.lock());
         let during = seen.iter().filter(|gap| gap.start_us + gap.length_us >= start_us && gap.start_us <= end_us);
@@ -238,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cost_is_that_of_the_load_alone() {
+    fn cpu_cost_is_measured_during_the_load() {
         struct Unwatched;
         impl Progress for Unwatched {
             fn write_done(&self, _: &WriteRow) {}
@@ -248,8 +244,8 @@ mod tests {
         let metered = RunWatch::new(&Unwatched, &name, Quorum::constant(1));
         assert_eq!(metered.cost(), None);
         metered.load_begins();
-        let used = ProcessorTime::now().own;
-        while ProcessorTime::now().own < used + Duration::from_millis(2) {}
+        let used = CpuTime::now().own;
+        while CpuTime::now().own < used + Duration::from_millis(2) {}
         metered.load_ended();
         let cost = metered.cost().unwrap();
         assert!(cost.cpu_us >= TimeSpan::new(2_000), "{cost:?}");
@@ -263,18 +259,18 @@ mod tests {
     }
 
     #[test]
-    fn late_by_a_tenth_of_a_second_is_a_gap_and_less_is_not() {
+    fn the_stall_threshold_is_100_ms() {
         assert_eq!(gaps((1_000, 7), (110_999, 7)), []);
         assert_eq!(gaps((1_000, 7), (111_000, 7)), [(11_000, 100_000, GapKind::Stalled)]);
     }
 
     #[test]
-    fn a_machine_that_slept_is_told_by_the_clock_that_goes_on() {
+    fn a_suspend_is_reported_as_a_gap() {
         assert_eq!(gaps((1_000, 7), (11_500, 30_000_007)), [(1_000, 30_000_000, GapKind::Suspended)]);
     }
 
     #[test]
-    fn times_are_from_the_runs_start_and_what_was_over_by_then_is_left_out() {
+    fn gaps_are_limited_to_the_run_and_relative_to_its_start() {
         let gap = |start_us| GapFacts { start_us, length_us: TimeSpan::new(200_000), kind: GapKind::Stalled };
         let gaps =
             Gaps { seen: Mutex::new(vec![gap(Micros::ZERO), gap(Micros::new(900_000)), gap(Micros::new(2_000_000))]) };

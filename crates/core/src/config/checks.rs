@@ -19,7 +19,8 @@ pub fn refuse_values(workload: &Workload) -> Option<String> {
     (writes * value_bytes > MAX_VALUES_BYTES).then(|| {
         let max_bytes = MAX_VALUES_BYTES / writes;
         format!(
-            "the values of {writes} writes must be at most {max_bytes} bytes long (1 GiB in all), not {value_bytes}"
+            "the values of {writes} writes must be at most {max_bytes} bytes long (1 GiB in total), not \
+             {value_bytes}"
         )
     })
 }
@@ -39,12 +40,12 @@ pub(super) fn check(path: &str, experiment: &Experiment, problems: &mut Problems
     let Experiment { quorums, expect, reads, network, .. } = experiment;
     check_workload(&experiment.workload, &mut report);
     if network.coherence_ms.is_some() && experiment.link_order() == LinkOrder::Independent {
-        let message = " is only for ordered links; set link = \"ordered\" or leave it out";
+        let message = " applies only to ordered links; set link = \"ordered\" or remove this key";
         report("network.coherence_ms", &["network.link"], message);
     }
     if experiment.after_leader_death == AfterLeaderDeath::Promote && !experiment.loses_its_leader() {
-        let message = ": promote needs a fault that kills or stops the leader and has no until, so that a follower takes its \
-                       place; add one, or leave after_leader_death out";
+        let message = ": promote requires a fault that kills or stops the leader and has no `until`; add such a fault, or \
+             remove this key";
         report("after_leader_death", &["fault"], message);
     }
     let followers_at = |quorum: &Quorum| experiment.at(*quorum).followers;
@@ -74,9 +75,9 @@ fn check_workload(workload: &Workload, report: &mut Report<'_>) {
         report("workload.value_bytes", &["workload.writes"], &format!(": {limit}"));
     }
     let is_open = workload.pacing == Pacing::Open;
-    let only_open = " is only for an open loop; set pacing = \"open\" or leave it out";
+    let only_open = " applies only to an open loop; set pacing = \"open\" or remove this key";
     if is_open && workload.rate_per_s.is_none() {
-        let message = ": \"open\" needs rate_per_s, the number of writes that start in a second";
+        let message = ": \"open\" needs rate_per_s, the number of writes per second";
         report("workload.pacing", &["workload.rate_per_s"], &format!("{message}: {}", Rate::accepted()));
     }
     if !is_open && workload.rate_per_s.is_some() {
@@ -86,7 +87,7 @@ fn check_workload(workload: &Workload, report: &mut Report<'_>) {
         report("workload.arrivals", &["workload.pacing"], only_open);
     }
     if workload.key_order != KeyOrder::Zipf && workload.zipf_exponent.is_some() {
-        let message = " is only for keys by zipf; set key_order = \"zipf\" or leave it out";
+        let message = " applies only to Zipf-distributed keys; set key_order = \"zipf\" or remove this key";
         report("workload.zipf_exponent", &["workload.key_order"], message);
     }
 }
@@ -105,13 +106,13 @@ fn check_limits(experiment: &Experiment, report: &mut Report<'_>) {
             report("expect.survive", &["followers"], &message);
         }
         Some(Survive::Zone) if network.zones.followers_beside_leader().is_none() => {
-            let message = " is \"zone\", so network.zones must say which nodes fail together: \
+            let message = " is \"zone\", so network.zones must specify which nodes fail together: \
                            zones = { east = [\"leader\", \"f1\"], west = [\"f2\"] }";
             report("expect.survive", &["network.zones"], message);
         }
         None if expect.writes_may_pause || expect.successor != Successor::Best => {
             let key = if expect.writes_may_pause { "expect.writes_may_pause" } else { "expect.successor" };
-            report(key, &["expect.survive"], " is about a death of nodes: add survive, or leave it out");
+            report(key, &["expect.survive"], " has no effect without `survive`; add `survive` or remove this key");
         }
         _ => {}
     }
@@ -153,7 +154,7 @@ pub(super) fn warn(
             if links.always_times_out(slow_ms) && !links.always_times_out(*min_ms) {
                 warn(
                     place.clone(),
-                    format!("`{fault}`: while it lasts, {}", links.timeout_message(fault.node, slow_ms)),
+                    format!("`{fault}`: during this fault, {}", links.timeout_message(fault.node, slow_ms)),
                 );
             }
         }
@@ -164,7 +165,7 @@ pub(super) fn warn(
                 let (writes, concurrency) = (experiment.workload.writes, experiment.workload.concurrency);
                 let seconds = load.as_secs_f64();
                 let limit = format!("{writes} writes, {concurrency} at a time, take at most {seconds:.1} s");
-                warn(place.clone(), format!("`{fault}` {what} while the load lasts: {limit}"));
+                warn(place.clone(), format!("`{fault}` {what} before the workload finishes: {limit}"));
             }
         }
     }
@@ -199,7 +200,7 @@ impl Links {
 
     fn timeout_message(&self, follower: NodeId, min_ms: f64) -> String {
         format!(
-            "every copy to {follower} is given up: it takes at least {min_ms} ms, and replication_timeout_s is {}",
+            "every message to {follower} times out: it takes at least {min_ms} ms, and replication_timeout_s is {}",
             self.replication_timeout_ms / 1000.0
         )
     }
@@ -213,7 +214,7 @@ impl Links {
         match in_time.get(needed) {
             // `check` reports a quorum that exceeds the follower count.
             None if needed < self.min_ms.len() => {
-                Some(format!("only {} followers can answer within replication_timeout_s", in_time.len()))
+                Some(format!("only {} followers can respond within replication_timeout_s", in_time.len()))
             }
             Some(min_ms) if *min_ms >= self.request_timeout_ms => Some(format!(
                 "it takes at least {min_ms} ms, and global_request_timeout_s is {}",

@@ -86,7 +86,7 @@ fn read_quantiles(
         if file.value.is_some() {
             problems.add(
                 file.span,
-                format!("{}file and quantiles_ms exclude each other; leave out one of them", fields.path),
+                format!("{}file and quantiles_ms are mutually exclusive; remove one of them", fields.path),
             );
         }
         return reported(new(quantiles), table.span, &format!("{}quantiles_ms", fields.path), problems);
@@ -164,7 +164,7 @@ impl Setting for Distribution {
         let distribution = Option::<Distribution>::read(fields, key, None, problems);
         if is_distribution {
             if let Some(span) = bound {
-                let message = "delay replaces min_delay_ms and max_delay_ms; leave out one or the other";
+                let message = "delay replaces min_delay_ms and max_delay_ms; use only one of the two forms";
                 problems.add(span, format!("{}{message}", fields.path));
             }
             return distribution.unwrap_or(lab);

@@ -49,7 +49,7 @@ settings! {
         faults: Vec<Fault> = Vec::new(), key "fault";
         /// The action to take after a fault has permanently stopped the leader.
         #[serde(default, skip_serializing_if = "is_default")]
-        after_leader_death: AfterLeaderDeath = AfterLeaderDeath::Nothing, words_if_changed "after the leader's death: {}";
+        after_leader_death: AfterLeaderDeath = AfterLeaderDeath::Nothing, words_if_changed "on leader failure: {}";
         /// Settings for measuring stale reads.
         #[serde(default, skip_serializing_if = "is_default")]
         reads: Reads = Reads::default();
@@ -124,7 +124,7 @@ impl FollowersByQuorum {
 
 impl fmt::Display for FollowersByQuorum {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("2 W of them at each W")
+        f.write_str("2W followers at each W")
     }
 }
 

@@ -281,7 +281,7 @@ impl<'i> Fields<'i> {
                 .filter(|(distance, _, known)| *distance <= known.len().max(name.len()) / 3);
             let hint = match near {
                 Some((_, _, known)) => format!("did you mean `{known}`?"),
-                None => format!("the keys here are {}", self.known.join(", ")),
+                None => format!("valid keys are {}", self.known.join(", ")),
             };
             problems.add(key.span(), format!("unknown key `{}{name}`; {hint}", self.path));
         }

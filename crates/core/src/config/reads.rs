@@ -43,21 +43,21 @@ impl fmt::Display for Reads {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let list = |items: Vec<String>| items.join(", ");
         write!(f, "reads from R = {}", list(self.replicas.iter().map(ToString::to_string).collect()))?;
-        for (what, delay) in [("requests", &self.request_delay), ("answers", &self.response_delay)] {
+        for (what, delay) in [("requests", &self.request_delay), ("responses", &self.response_delay)] {
             if let Some(delay) = delay {
                 write!(f, "; {what} {}", delay.in_words())?;
             }
         }
         if !self.at_ms.is_empty() {
-            write!(f, "; {} ms after", list(self.at_ms.iter().map(ToString::to_string).collect()))?;
+            write!(f, "; {} ms after the acknowledgement", list(self.at_ms.iter().map(ToString::to_string).collect()))?;
         }
         match self.probe {
             Probing::Auto => {}
-            Probing::On => f.write_str("; followers are probed")?,
-            Probing::Off => f.write_str("; followers are not probed")?,
+            Probing::On => f.write_str("; followers are polled")?,
+            Probing::Off => f.write_str("; followers are not polled")?,
         }
         if let Some(interval) = self.probe_ms {
-            write!(f, "; probed every {interval} ms")?;
+            write!(f, "; polled every {interval} ms")?;
         }
         Ok(())
     }

@@ -218,7 +218,7 @@ fn kind_of(
     let implied = kinds.contains(&name.as_str()).then(|| name.clone());
     let accepted = match &implied {
         Some(implied) => {
-            format!("\"{implied}\", the kind of which the table has the name; give another kind another name")
+            format!("\"{implied}\" to match the table's name (rename the table to use another kind)")
         }
         None => one_of(kinds),
     };

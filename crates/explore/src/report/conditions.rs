@@ -1,10 +1,10 @@
-//! The conditions that an exploration varied, in words.
+//! Describes the settings of an exploration, and groups its points by the settings that vary.
 
 use crate::{PointConditions, PointRow};
 use labctl_core::config::KeyOrder;
 use labctl_report::number::{count, grouped, list};
 
-/// The conditions in words, without N and W: what the points of a panel have in common.
+/// Describes each setting except N and W. The points of one panel share these settings.
 fn words(conditions: &PointConditions) -> [String; 7] {
     [
         conditions.delays_in_words(),
@@ -13,21 +13,21 @@ fn words(conditions: &PointConditions) -> [String; 7] {
         count(u64::from(conditions.writes), "write"),
         match conditions.key_order {
             KeyOrder::Rotation => count(u64::from(conditions.keys), "key"),
-            drawn => format!("{} by {drawn}", count(u64::from(conditions.keys), "key")),
+            drawn => format!("{} ({drawn})", count(u64::from(conditions.keys), "key")),
         },
-        format!("{} at once", grouped(u64::from(conditions.concurrency))),
+        format!("concurrency {}", grouped(u64::from(conditions.concurrency))),
         match conditions.rate_per_s {
             None => format!("{} pacing", conditions.pacing),
-            Some(rate) => format!("{} pacing at {} writes a second", conditions.pacing, grouped(u64::from(rate))),
+            Some(rate) => format!("{} pacing at {} writes/s", conditions.pacing, grouped(u64::from(rate))),
         },
     ]
 }
 
 /// The points of one condition at every N and W.
 pub(super) struct ConditionGroup<'a> {
-    /// What distinguishes it from the other panels; empty if it is the only one.
+    /// The settings that distinguish this panel, or an empty string if there is only one panel.
     pub(super) title: String,
-    /// By N: its points in their order.
+    /// The points, grouped by follower count.
     pub(super) by_followers: Vec<(u32, Vec<&'a PointRow>)>,
 }
 
@@ -38,8 +38,8 @@ pub(super) fn condition_groups(points: &[PointRow]) -> Vec<ConditionGroup<'_>> {
     for point in points {
         let words = words(&point.conditions);
         let index = panels.iter().position(|(shared, _)| *shared == words).unwrap_or_else(|| {
-            let told = words.iter().zip(varied).filter(|(_, varied)| *varied).map(|(word, _)| word.clone());
-            let title = told.collect::<Vec<_>>().join(", ");
+            let varying = words.iter().zip(varied).filter(|(_, varied)| *varied).map(|(word, _)| word.clone());
+            let title = varying.collect::<Vec<_>>().join(", ");
             panels.push((words, ConditionGroup { title, by_followers: Vec::new() }));
             panels.len() - 1
         });
@@ -53,7 +53,7 @@ pub(super) fn condition_groups(points: &[PointRow]) -> Vec<ConditionGroup<'_>> {
     panels.into_iter().map(|(_, panel)| panel).collect()
 }
 
-/// For each of the words, whether points differ in it.
+/// Whether each setting in [`words`] varies between the points.
 fn varied(points: &[PointRow]) -> [bool; 7] {
     let all: Vec<_> = points.iter().map(|point| words(&point.conditions)).collect();
     std::array::from_fn(|i| all.windows(2).any(|pair| pair[0][i] != pair[1][i]))
@@ -61,9 +61,9 @@ fn varied(points: &[PointRow]) -> [bool; 7] {
 
 /// The columns that distinguish points, N and W last.
 pub(super) fn columns(points: &[PointRow]) -> Vec<&'static str> {
-    let names = ["delay", "order", "link", "writes", "keys", "at once", "pacing"];
-    let told = names.into_iter().zip(varied(points)).filter_map(|(name, varied)| varied.then_some(name));
-    told.chain(["N", "W"]).collect()
+    let names = ["delay", "order", "link", "writes", "keys", "concurrency", "pacing"];
+    let varying = names.into_iter().zip(varied(points)).filter_map(|(name, varied)| varied.then_some(name));
+    varying.chain(["N", "W"]).collect()
 }
 
 /// The cells of these columns for one point.
@@ -71,8 +71,8 @@ pub(super) fn cells(points: &[PointRow]) -> impl Fn(&PointRow) -> Vec<String> {
     let varied = varied(points);
     move |point| {
         let words = words(&point.conditions).into_iter().zip(varied);
-        let told = words.filter_map(|(word, varied)| varied.then_some(word));
-        told.chain([point.conditions.followers.to_string(), point.conditions.quorum.to_string()]).collect()
+        let varying = words.filter_map(|(word, varied)| varied.then_some(word));
+        varying.chain([point.conditions.followers.to_string(), point.conditions.quorum.to_string()]).collect()
     }
 }
 
@@ -85,7 +85,7 @@ pub(super) fn subtitle(points: &[PointRow]) -> String {
     let axes: Vec<String> =
         (0..7).map(|axis| list(&distinct(points, |conditions| words(conditions)[axis].clone()))).collect();
     format!(
-        "Experiment {}, simulated in virtual time: {} followers; {}. {} a point, seeds {} to {}.",
+        "Experiment {}, simulated in virtual time: {} followers; {}. {} per point, seeds {} to {}.",
         first.experiment,
         list(&followers),
         axes.join("; "),
@@ -95,16 +95,16 @@ pub(super) fn subtitle(points: &[PointRow]) -> String {
     )
 }
 
-/// The command that makes these points.
+/// The command that reproduces these points.
 pub(super) fn command(points: &[PointRow]) -> String {
     let Some(first) = points.first().map(|point| &point.conditions) else {
         return String::new();
     };
-    let axis = |of: fn(&PointConditions) -> String| distinct(points, of).join(",");
+    let axis = |field: fn(&PointConditions) -> String| distinct(points, field).join(",");
     let is_range = points.iter().all(|point| point.conditions.min_delay_ms.is_some());
     let delays = if is_range {
-        let bound = |of: fn(&PointConditions) -> Option<u32>| {
-            let all = distinct(points, |conditions| of(conditions).map_or_else(String::new, |ms| ms.to_string()));
+        let bound = |field: fn(&PointConditions) -> Option<u32>| {
+            let all = distinct(points, |conditions| field(conditions).map_or_else(String::new, |ms| ms.to_string()));
             all.join(",")
         };
         format!("--min-delay-ms {} --max-delay-ms {}", bound(|c| c.min_delay_ms), bound(|c| c.max_delay_ms))
@@ -140,8 +140,8 @@ fn repeated(option: &str, values: Vec<String>) -> String {
 }
 
 /// The distinct values of one condition, in order of appearance.
-fn distinct(points: &[PointRow], of: impl Fn(&PointConditions) -> String) -> Vec<String> {
-    points.iter().map(|point| of(&point.conditions)).fold(Vec::new(), |mut values, value| {
+fn distinct(points: &[PointRow], field: impl Fn(&PointConditions) -> String) -> Vec<String> {
+    points.iter().map(|point| field(&point.conditions)).fold(Vec::new(), |mut values, value| {
         if !values.contains(&value) {
             values.push(value);
         }

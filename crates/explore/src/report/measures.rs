@@ -1,4 +1,4 @@
-//! What an exploration measures: each a figure, a row of small multiples, and the sentence that says what it shows.
+//! The plotted metrics, and the sentence that summarizes each metric's trend.
 
 use std::fmt;
 
@@ -7,40 +7,39 @@ use crate::PointRow;
 use labctl_metrics::{Interval, chance};
 use labctl_report::number::{count, fixed, percent};
 
-/// Half the width of a 95 % interval in standard errors, in large samples.
+/// The half-width of a 95% confidence interval in standard errors, for large samples.
 const Z: f64 = 1.96;
 
-/// A value and its 95 % interval, if it has one.
+/// A value and its 95% confidence interval, if known.
 pub(super) type Value = (f64, Option<Interval>);
 
-/// A figure against W and N.
+/// A metric plotted against W for each N.
 pub(super) struct Measure {
     /// The PNG file's name.
     pub(super) file: &'static str,
-    /// What is on the vertical axis, with its unit.
+    /// The label of the vertical axis, including the unit.
     pub(super) axis: &'static str,
-    /// How to read it.
+    /// The explanation printed below the plot.
     pub(super) reading: &'static str,
-    /// Whether all panels share one scale. False if values differ by magnitudes between them.
+    /// Whether all panels share one scale. False if their values can differ by orders of magnitude.
     pub(super) one_scale: bool,
-    /// In the axis' unit.
+    /// The simulated value, in the unit of the axis.
     pub(super) value: fn(&PointRow) -> Option<Value>,
-    /// The same by theory, if there is one.
+    /// The predicted value, if any.
     pub(super) predicted: fn(&PointRow) -> Option<f64>,
-    /// A value in words.
+    /// Formats a value with its unit.
     pub(super) words: fn(f64) -> String,
-    /// Its name at the beginning of a sentence.
+    /// The metric's name as the subject of a sentence.
     pub(super) subject: &'static str,
 }
 
-/// Mean latency.
 pub(super) const LATENCY: Measure = Measure {
     file: "latency.png",
     axis: "Mean write latency, ms",
-    reading: "One line for each number of followers N. Solid: simulated, with 95 % intervals, most too narrow to be seen. \
-              Dashed: the mean of the W-th smallest of N delays, exact if all have one distribution and \
-              acknowledgements take no time, otherwise from 100,000 draws; on ordered links that change, from \
-              other simulated runs. Each panel has its own scale.",
+    reading: "Solid lines show the simulated mean for each follower count N. Most 95% confidence intervals are too \
+         narrow to see. Dashed lines show the expected W-th smallest of N delays. This prediction is exact for \
+         identical links with instant acknowledgements. Otherwise it comes from 100,000 samples, or from separate \
+         simulations for ordered links with jitter. Each panel has its own scale.",
     one_scale: false,
     value: |point| {
         let value = point.figures.mean_ms?;
@@ -52,12 +51,12 @@ pub(super) const LATENCY: Measure = Measure {
     subject: "Mean latency",
 };
 
-/// The share of runs with a wrong copy.
 pub(super) const DIVERGENCE: Measure = Measure {
     file: "divergence.png",
-    axis: "Runs with a wrong copy, %",
-    reading: "Runs in which some follower held another value than the leader for some key after every message had \
-              arrived, with 95 % intervals. One line for each number of followers N.",
+    axis: "Runs with divergent values, %",
+    reading: "A run diverges if any follower's value differs from the leader's after every message has arrived. There \
+         is one line per follower count N, with 95% confidence intervals. A larger W can make divergence less \
+         frequent, but does not prevent concurrent writes from arriving out of order.",
     one_scale: true,
     value: |point| {
         let (share, interval) = chance(point.figures.diverged_runs, point.conditions.seeds)?;
@@ -69,61 +68,57 @@ pub(super) const DIVERGENCE: Measure = Measure {
     },
     predicted: |_| None,
     words: |share| percent(share / 100.0),
-    subject: "The share of runs with a wrong copy",
+    subject: "The share of runs with divergent values",
 };
 
-/// The chance of a stale read.
 pub(super) const STALENESS: Measure = Measure {
     file: "staleness.png",
     axis: "Stale reads at the acknowledgement, %",
-    reading: "The chance that a read from one random follower, at the moment a write is acknowledged, does not see \
-              that write. One line for each number of followers N. Dashed: by theory, (N - W) / N if \
-              acknowledgements take no time, otherwise from 100,000 draws.",
+    reading: "The plot shows the probability that a random follower has not received a write when the write is \
+         acknowledged, for each follower count N. Dashed lines are predictions: (N - W) / N with instant \
+         acknowledgements, and otherwise an estimate from 100,000 samples.",
     one_scale: true,
     value: |point| Some((point.figures.stale_at_ack? * 100.0, None)),
     predicted: |point| Some(point.figures.predicted_stale_at_ack? * 100.0),
     words: |share| percent(share / 100.0),
-    subject: "The chance of a stale read from one follower",
+    subject: "The probability of a stale read from one follower",
 };
 
-/// The time until nearly all reads are fresh.
 pub(super) const VISIBLE: Measure = Measure {
     file: "visible.png",
-    axis: "Time until 99 % of reads see a write, ms",
-    reading: "The time after a write's acknowledgement from which on 99 % of reads from one random follower return it \
-              (t-visibility). One line for each number of followers N. Dashed: by theory. Each panel has its own \
-              scale.",
+    axis: "Time until 99% of reads see a write, ms",
+    reading: "The plot shows the time from a write's acknowledgement until 99% of reads from a random follower return \
+         it (t-visibility), for each follower count N. Dashed lines are predictions. Each panel has its own scale.",
     one_scale: false,
     value: |point| Some((point.figures.t99_ms?, None)),
     predicted: |point| point.figures.predicted_t99_ms,
     words: |ms| format!("{} ms", fixed(ms, 1)),
-    subject: "The time until 99 % of reads see a write",
+    subject: "The time until 99% of reads see a write",
 };
 
-/// The chance that the leader's death loses something for good.
 pub(super) const CRASH: Measure = Measure {
     file: "crash.png",
-    axis: "Crashes that lose an acknowledged write for good, %",
-    reading: "The chance that, when the leader dies at a random moment of the load, some acknowledged write is on no \
-              follower: not there yet, or replaced by an older one. One line for each number of followers N.",
+    axis: "Crashes that lose an acknowledged write, %",
+    reading: "The plot shows the probability that a leader crash at a random time loses an acknowledged write, for \
+         each follower count N. A write is lost if, on every follower, it has not arrived or was overwritten by an \
+         older write.",
     one_scale: true,
     value: |point| Some((point.figures.crash_loses_chance * 100.0, None)),
     predicted: |_| None,
     words: |share| percent(share / 100.0),
-    subject: "The chance that a crash loses a write for good",
+    subject: "The probability that a crash loses a write",
 };
 
-/// How many writes are lost if a random follower takes over.
 pub(super) const FAILOVER: Measure = Measure {
     file: "failover.png",
     axis: "Acknowledged writes lost by promoting one random follower",
-    reading: "How many acknowledged writes a random follower lacks at a random moment of the load: what is lost when \
-              it takes over without asking the others. One line for each number of followers N. Each panel has its own scale.",
+    reading: "The plot shows the mean number of acknowledged writes lost if a random follower is promoted at a random \
+         time, for each follower count N. Each panel has its own scale.",
     one_scale: false,
     value: |point| Some((point.figures.failover_loses, None)),
     predicted: |_| None,
     words: |writes| format!("{} writes", fixed(writes, 2)),
-    subject: "The loss when a random follower takes over",
+    subject: "The loss when a random follower is promoted",
 };
 
 fn around(value: f64, error: f64) -> Interval {
@@ -134,7 +129,7 @@ fn around(value: f64, error: f64) -> Interval {
 pub(super) struct Trend {
     /// Without a full stop.
     pub(super) sentence: String,
-    /// These conditions, and in how many others the measure is 0 at every quorum.
+    /// The conditions to which the sentence refers, and the number of conditions in which the metric is always 0.
     pub(super) place: String,
 }
 
@@ -148,10 +143,11 @@ struct Ends {
 
 impl Trend {
     pub(super) fn new(measure: &Measure, points: &[PointRow]) -> Self {
-        let courses: Vec<Ends> = condition_groups(points).iter().flat_map(|panel| courses(measure, panel)).collect();
-        let spread = |course: &Ends| (course.last.1 - course.first.1).abs();
-        // `max_by` takes the last of equals: reversed, the first.
-        let widest = courses.iter().rev().max_by(|a, b| spread(a).total_cmp(&spread(b)));
+        let line_ends: Vec<Ends> =
+            condition_groups(points).iter().flat_map(|panel| line_ends(measure, panel)).collect();
+        let spread = |ends: &Ends| (ends.last.1 - ends.first.1).abs();
+        // `max_by` returns the last of equal elements, so reverse to get the first.
+        let widest = line_ends.iter().rev().max_by(|a, b| spread(a).total_cmp(&spread(b)));
         let Some(Ends { name, first, last, .. }) = widest else {
             return Self { sentence: format!("{}: no point has a value", measure.subject), place: String::new() };
         };
@@ -163,17 +159,17 @@ impl Trend {
             let (from, to) = (words(first.1), words(last.1));
             format!("{} {verb} from {from} at W = {} to {to} at W = {}", measure.subject, first.0, last.0)
         };
-        let zeros = courses.iter().filter(|course| course.is_zero).count();
+        let zeros = line_ends.iter().filter(|ends| ends.is_zero).count();
         let elsewhere = match zeros {
             0 => String::new(),
-            _ => format!("; {} throughout in {} of {}", words(0.0), zeros, count(courses.len() as u64, "condition")),
+            _ => format!("; {} throughout in {} of {}", words(0.0), zeros, count(line_ends.len() as u64, "condition")),
         };
         Self { sentence, place: format!("{name}{elsewhere}") }
     }
 }
 
-fn courses(measure: &Measure, panel: &ConditionGroup<'_>) -> Vec<Ends> {
-    let course = |(followers, points): &(u32, Vec<&PointRow>)| {
+fn line_ends(measure: &Measure, panel: &ConditionGroup<'_>) -> Vec<Ends> {
+    let ends = |(followers, points): &(u32, Vec<&PointRow>)| {
         let values = || points.iter().filter_map(|point| Some((point.conditions.quorum, (measure.value)(point)?.0)));
         let names = [format!("N = {followers}"), panel.title.clone()];
         Some(Ends {
@@ -183,7 +179,7 @@ fn courses(measure: &Measure, panel: &ConditionGroup<'_>) -> Vec<Ends> {
             is_zero: values().all(|(_, value)| value == 0.0),
         })
     };
-    panel.by_followers.iter().filter_map(course).collect()
+    panel.by_followers.iter().filter_map(ends).collect()
 }
 
 impl fmt::Display for Trend {

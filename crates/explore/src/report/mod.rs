@@ -1,5 +1,4 @@
-//! The report of an exploration: `report.html`, `report.md` and figures, made from its points
-//! alone.
+//! Writes an exploration's `report.html`, `report.md` and plots from its result rows.
 
 mod conditions;
 mod measures;
@@ -21,23 +20,21 @@ use labctl_report::figures::{Figures, Legend, whiskers};
 use labctl_report::number::{count, fixed, grouped, interval, maybe, ms, percent};
 use labctl_report::{files, page};
 
-/// Colours of the numbers of followers. After six they repeat; labels tell the lines apart.
+/// One color per follower count. Colors repeat after six, but each line also has a label.
 const HUES: [Hue; 6] = [Hue::Blue, Hue::Vermillion, Hue::Green, Hue::Purple, Hue::Orange, Hue::Sky];
 
-/// The measures of the answer at the top.
+/// The metrics in the summary.
 const MAIN: [&Measure; 4] = [&LATENCY, &DIVERGENCE, &STALENESS, &CRASH];
 
-/// Panels that a figure has at most.
 const MAX_PANELS: usize = 24;
 
-/// What the intervals and times mean.
-const METHOD: &str =
-    "Intervals are 95 % intervals over runs with different seeds. Times are virtual and exact to the microsecond.";
+const METHOD: &str = "Intervals are 95% confidence intervals over runs with different seeds. Times are virtual and exact to \
+     the microsecond.";
 
 /// Writes the report on these points into `folder`. Returns the files, the report first.
 ///
 /// # Errors
-/// [`ReportError`]; each file is then either whole or as it was before.
+/// If rendering or writing fails. Each file is then either complete or unchanged.
 pub fn write_exploration(points: &[PointRow], folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
     let mut figures = Figures::default();
     let document = document(points, &mut figures)?;
@@ -50,14 +47,14 @@ pub fn write_exploration(points: &[PointRow], folder: &Path) -> Result<Vec<PathB
     Ok(all.iter().map(|(name, _)| folder.join(name)).collect())
 }
 
-/// The whole document, and its figures.
+/// Builds the document, and adds its plots to `figures`.
 fn document(points: &[PointRow], figures: &mut Figures) -> Result<Document, ReportError> {
     let mut draw = |measure: &Measure| figure(measure, points, figures);
     let sections = vec![
-        section("latency", "What it costs: latency", vec![draw(&LATENCY)?]),
-        section("divergence", "What it buys: replicas that agree", vec![draw(&DIVERGENCE)?]),
-        section("staleness", "What it buys: fresh reads", vec![draw(&STALENESS)?, draw(&VISIBLE)?]),
-        section("crash", "What it buys: writes that outlive the leader", vec![draw(&CRASH)?, draw(&FAILOVER)?]),
+        section("latency", "Write latency", vec![draw(&LATENCY)?]),
+        section("divergence", "Divergence between replicas", vec![draw(&DIVERGENCE)?]),
+        section("staleness", "Stale reads", vec![draw(&STALENESS)?, draw(&VISIBLE)?]),
+        section("crash", "Writes lost in a leader crash", vec![draw(&CRASH)?, draw(&FAILOVER)?]),
         all_points(points),
         section(
             "reproduce",
@@ -69,7 +66,7 @@ fn document(points: &[PointRow], figures: &mut Figures) -> Result<Document, Repo
     let conditions = format!("{} of {}.", count(runs, "simulated run"), count(points.len() as u64, "point"));
     let findings = MAIN.iter().map(|measure| Trend::new(measure, points).to_string());
     Ok(Document {
-        title: "What a write quorum buys and costs, under many conditions".to_owned(),
+        title: "Simulated effects of the write quorum".to_owned(),
         subtitle: conditions::subtitle(points),
         answer: std::iter::once(conditions).chain(findings).chain([METHOD.to_owned()]).collect(),
         warnings: warnings(points),
@@ -82,13 +79,16 @@ fn section(id: &'static str, heading: &'static str, blocks: Vec<Block>) -> Secti
     Section { id, heading, blocks, ..Section::default() }
 }
 
-/// What a reader must know before believing the rest.
+/// Caveats that affect the interpretation of the results.
 fn warnings(points: &[PointRow]) -> Vec<String> {
     let unsettled: u64 = points.iter().map(|point| point.figures.unsettled_runs).sum();
     let lost: u64 = points.iter().map(|point| point.figures.failed + point.figures.unknown).sum();
     let mut warnings = Vec::new();
     if unsettled > 0 {
-        warnings.push(format!("{} did not settle: their divergence is not final.", count(unsettled, "run")));
+        warnings.push(format!(
+            "{} ended with messages in flight, so their divergence is not final.",
+            count(unsettled, "run")
+        ));
     }
     if lost > 0 {
         warnings.push(format!("{} not acknowledged: latencies cover only the others.", were(lost)));
@@ -152,7 +152,7 @@ fn numbers(measure: &Measure, points: &[PointRow]) -> Table {
     let predicted: &[&str] = if has_prediction { &["predicted"] } else { &[] };
     Table::new(measure.axis)
         .numbers(&conditions::columns(points))
-        .numbers(&["value", "95 % interval"])
+        .numbers(&["value", "95% CI"])
         .numbers(predicted)
         .rows(points.iter().map(row))
 }
@@ -184,15 +184,29 @@ fn all_points(points: &[PointRow]) -> Section {
         row
     };
     let table = Table::new(
-        "Latency and lag in ms. Behind and diverged: copies (one follower's value for one key) that differed from the \
-         leader's at the last acknowledgement, and for good. Runs: those with any diverged copy. Stale: reads from one \
-         random follower at the acknowledgement that miss the write; t99: ms after it from which on 99 % see the write. \
-         Crash and lost: the chance that the leader's death loses an acknowledged write for good, and how many it loses \
-         on average; failover: how many writes are lost if one random follower takes over. points.csv has all columns.",
+        "Times are in ms. \"behind\" and \"divergent\" count follower values that differed from the leader's \
+         at the last acknowledgement and at the end, and \"runs\" is the share of runs that diverged. \
+         \"stale\" is the share of reads that miss a write at its acknowledgement, and \"t99\" is the time \
+         until 99% see it. \"crash\" is the probability that a leader crash loses an acknowledged write, \
+         \"lost\" is the mean number lost, and \"failover\" is the mean number lost if a random follower is \
+         promoted. points.csv has all columns.",
     )
     .numbers(&conditions::columns(points))
-    .numbers(&["ok", "not ok", "mean", "predicted", "median", "p95", "p99", "behind", "wrong", "runs", "stale", "t99"])
+    .numbers(&[
+        "ok",
+        "not ok",
+        "mean",
+        "predicted",
+        "median",
+        "p95",
+        "p99",
+        "behind",
+        "divergent",
+        "runs",
+        "stale",
+        "t99",
+    ])
     .numbers(&["lag", "lag p99", "crash", "lost", "failover"])
     .rows(points.iter().map(row));
-    section("points", "Every point", vec![Block::Details { summary: "The figures".into(), table }])
+    section("points", "Every point", vec![Block::Details { summary: "All metrics".into(), table }])
 }

@@ -40,7 +40,7 @@ fn points() -> Vec<PointRow> {
 }
 
 #[test]
-fn the_same_points_give_the_same_files_and_say_what_was_found() {
+fn the_report_is_deterministic_and_states_the_trends() {
     let (points, folder) = (points(), tempfile::tempdir().unwrap());
     let write = || {
         let written = write_exploration(&points, folder.path()).unwrap();
@@ -52,11 +52,12 @@ fn the_same_points_give_the_same_files_and_say_what_was_found() {
     let markdown = String::from_utf8(files[1].clone()).unwrap();
     for expected in [
         "64 simulated runs of 16 points.",
-        "3 and 5 followers; 0 to 100 ms; arrival order and version order; independent links; 30 writes; 10 keys; 10 at once",
+        "3 and 5 followers; 0 to 100 ms; arrival order and version order; independent links; 30 writes; 10 \
+         keys; concurrency 10",
         "Mean latency rises from",
-        "The chance of a stale read from one follower falls from 80 % at W = 1 to 0 % at W = 5",
+        "The probability of a stale read from one follower falls from 80 % at W = 1 to 0 % at W = 5",
         "0 % throughout in 2 of 4 conditions",
-        "The time until 99 % of reads see a write falls from",
+        "The time until 99% of reads see a write falls from",
         "labctl explore -e quorum --quorums 1,2,3,4,5 --followers 3,5 --min-delay-ms 0 --max-delay-ms 100 \
          --order arrival,version --link independent --writes 30 --keys 10 --concurrency 10 --pacing window --seed 42 --seeds 4",
     ] {
@@ -65,7 +66,7 @@ fn the_same_points_give_the_same_files_and_say_what_was_found() {
 }
 
 #[test]
-fn panels_are_told_apart_by_what_varies_alone() {
+fn panel_titles_contain_only_the_varying_settings() {
     let points = points();
     let panels = conditions::condition_groups(&points);
     let titles: Vec<&str> = panels.iter().map(|panel| panel.title.as_str()).collect();

@@ -92,7 +92,7 @@ impl FromStr for FaultEvent {
 
     fn from_str(name: &str) -> Result<Self, String> {
         let mut all = Self::BEGINNINGS.into_iter().chain(Self::ENDS);
-        all.find(|event| event.name() == name).ok_or_else(|| format!("`{name}` is not done to nodes"))
+        all.find(|event| event.name() == name).ok_or_else(|| format!("unknown fault event `{name}`"))
     }
 }
 

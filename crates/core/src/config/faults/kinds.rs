@@ -154,10 +154,10 @@ impl FaultKind {
         match self {
             Self::Partition(Partition { from: CutFrom::Leader }) => Some(": to cut off the leader, set from = \"all\""),
             Self::Slow(_) => Some(
-                " must be a follower: what the leader sends to it is slowed. To slow every follower, set the delay of the \
-                 network",
+                " must be a follower, because `slow` delays the leader's messages to that node. To slow every \
+                 follower, increase the network delay",
             ),
-            Self::Mute(_) => Some(" must be a follower: what it sends to the leader is held back"),
+            Self::Mute(_) => Some(" must be a follower, because `mute` blocks that node's messages to the leader"),
             Self::Partition(_) | Self::Kill(_) | Self::Stop(_) | Self::Pause(_) => None,
         }
     }

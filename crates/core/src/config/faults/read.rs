@@ -72,7 +72,7 @@ fn read_fault(fault_path: &str, fields: &mut Fields<'_>, problems: &mut Problems
     let fault = |node| Fault { at: at.value, node, kind, until: until.as_ref().map(|until| until.value) };
     if let Some(zone) = zone {
         if let Some(node) = node {
-            let message = "node and zone exclude each other; leave out one of them";
+            let message = "node and zone are mutually exclusive; remove one of them";
             problems.add(node.span, format!("{}{message}", fields.path));
         }
         return read_zone(&zone, &kind, size, &fields.path, problems).into_iter().map(fault).collect();
@@ -117,7 +117,7 @@ fn read_key_of<T: Accepted + DeserializeOwned>(
         return fields.optional(key, problems);
     }
     if let Some(value) = fields.take(key) {
-        let message = format!("{}{key} is for kind = \"{owner}\" alone; leave it out", fields.path);
+        let message = format!("{}{key} applies only to kind = \"{owner}\"; remove this key", fields.path);
         problems.add(value.span(), message);
     }
     Located { value: None, span: fields.span.clone(), good: true }
@@ -138,7 +138,7 @@ fn read_zone(
             return Vec::new();
         }
         let accepted = match problems.zones.names().as_slice() {
-            [] => "a zone of network.zones, of which there are none".to_owned(),
+            [] => "a zone defined in network.zones (none is defined)".to_owned(),
             names => one_of(names),
         };
         problems.refuse(zone.span(), &format!("{path}zone"), &accepted);

@@ -92,11 +92,11 @@ fn text(content: Vec<u8>) -> Result<String, Problem> {
     }
     if let Some(units) = utf_16(&content) {
         let text = String::from_utf16_lossy(&units);
-        return Err(Problem::at(&text, 0..0, "the file must be UTF-8 text, and this is UTF-16; save it as UTF-8"));
+        return Err(Problem::at(&text, 0..0, "the file must be UTF-8 text, but it is UTF-16; save it as UTF-8"));
     }
     String::from_utf8(content).map_err(|error| {
         let (at, text) = (error.utf8_error().valid_up_to(), String::from_utf8_lossy(error.as_bytes()).into_owned());
-        Problem::at(&text, at..at, "the file must be UTF-8 text, and from here on it is not")
+        Problem::at(&text, at..at, "the file must be UTF-8 text, but this byte is not valid UTF-8")
     })
 }
 
@@ -112,7 +112,7 @@ fn syntax_problem(input: &str, error: &toml::de::Error) -> Problem {
         return Problem::at(
             input,
             line_start..line_start + line.len(),
-            "this line is of Markdown, around the file; delete it",
+            "this line is a Markdown code fence; remove it",
         );
     }
     Problem::at(input, span, error.message().replace('\n', ", "))

@@ -58,7 +58,7 @@ settings! {
 
 ranged_number!(
     /// A timeout in seconds, from a millisecond to an hour.
-    Timeout, "a time limit", "a number of seconds", 0.001..=3_600.0
+    Timeout, "a timeout", "a number of seconds", 0.001..=3_600.0
 );
 ranged_number!(
     /// How long an ordered link keeps one delay, in milliseconds, from a microsecond to an hour.
@@ -215,7 +215,7 @@ fn override_in_words(overrides: &FollowerNetwork) -> String {
         ack.map(|ack| format!("acknowledgements {}", ack.in_words())),
     ];
     let parts: Vec<String> = parts.into_iter().flatten().collect();
-    if parts.is_empty() { "as the others".to_owned() } else { parts.join(", ") }
+    if parts.is_empty() { "no overrides".to_owned() } else { parts.join(", ") }
 }
 
 #[cfg(test)]

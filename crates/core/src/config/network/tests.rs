@@ -130,7 +130,7 @@ fn networks_in_words() {
     assert_eq!(
         network.delays_in_words(Followers::constant(5)),
         "38 % Pareto (from 1.05 ms, shape 1.51) or 62 % exponential (mean 5.4645 ms), acknowledgements always 3 ms \
-         plus 1 ms; f1: as the others; f3: 1500 ms more; f5: log-normal (median 90 ms, sigma 0.2)"
+         plus 1 ms; f1: no overrides; f3: 1500 ms more; f5: log-normal (median 90 ms, sigma 0.2)"
     );
     let far = FollowerNetwork {
         delay: Some(distribution("constant(9)")),

@@ -27,13 +27,13 @@ settings! {
         value_bytes: ValueBytes = ValueBytes::default(), words_if_changed "values of {} bytes";
         /// How keys are chosen: round-robin, uniformly at random, or from a Zipf distribution.
         #[serde(default, skip_serializing_if = "is_default")]
-        key_order: KeyOrder = KeyOrder::Rotation, words_if_changed "keys by {}";
+        key_order: KeyOrder = KeyOrder::Rotation, words_if_changed "{} key order";
         /// Skew of the key distribution, if `key_order` is `zipf`.
         #[serde(default, skip_serializing_if = "is_default")]
         zipf_exponent: Option<ZipfExponent> = None, words_if_given "Zipf exponent {}";
         /// Writes started per second. Required if `pacing` is `open`.
         #[serde(default, skip_serializing_if = "is_default")]
-        rate_per_s: Option<Rate> = None, words_if_given "{} writes a second";
+        rate_per_s: Option<Rate> = None, words_if_given "{} writes/s";
         /// Spacing of the start times, if `pacing` is `open`.
         #[serde(default, skip_serializing_if = "is_default")]
         arrivals: Option<Arrivals> = None, words_if_given "{} arrivals";
