@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::path::Path;
 
+use labctl_run::machine;
+
+use super::experiments;
 use super::output::say;
-use super::{experiments, machine};
 use crate::clusters::{BACKENDS, DoctorLine, predict_backend};
 use crate::commands::cli::{Exit, Paths};
 use crate::config::{BackendChoice, Config, SystemConfig, default_settings};

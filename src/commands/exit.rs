@@ -3,9 +3,9 @@
 use std::error::Error;
 use std::io;
 
+use labctl_run::machine::LimitError;
 use rustix::io::Errno;
 
-use super::machine::LimitError;
 use crate::clusters::ClusterError;
 use crate::commands::cli::Exit;
 use crate::data::DataError;

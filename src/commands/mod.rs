@@ -11,7 +11,6 @@ pub mod exit;
 mod experiments;
 mod explore;
 mod init;
-mod machine;
 mod nodes;
 mod output;
 mod probe;
@@ -33,10 +32,11 @@ use std::process::{self, ExitCode};
 use anyhow::Context;
 use clap::CommandFactory;
 use clap_complete::{Shell, generate};
+use labctl_run::measure::remote;
 use rustix::process::geteuid;
 
-use self::output::say;
 pub use self::output::usage;
+use self::output::{note, say};
 use crate::clusters::{Supervision, supervise, supervise_session};
 use crate::commands::cli::{Cli, Command, Exit};
 use crate::systems::{program, run_filters};
@@ -71,7 +71,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Report(args) => report::report(&cli.paths, &args),
         Command::Aside(args) => aside::aside(&cli.paths, &args),
         Command::Up(args) => block_on(up::up(&cli.paths, &args))?,
-        Command::Drive => block_on(run::drive())?,
+        Command::Drive => match remote::drive(exit::message, |text| note!("{text}"))? {},
         Command::Down => block_on(up::down(&cli.paths))?,
         Command::Doctor => doctor::doctor(&cli.paths),
         Command::Explore(args) => block_on(explore::run(&cli.paths, &args))?,

@@ -11,6 +11,9 @@
 
 pub mod catalog;
 pub mod load;
+pub mod machine;
+pub mod measure;
 pub mod nodes;
+pub mod probe;
 pub mod sim;
 pub mod systems;

@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use anyhow::{Context, bail};
+use labctl_run::measure::Overlap;
 
-use super::turns::Overlap;
 use crate::clusters::Backend;
 use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run};
 use crate::commands::experiments::network_in_words;

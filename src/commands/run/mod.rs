@@ -1,12 +1,8 @@
 //! `labctl run`: turns each selected experiment into a job per round, runs its quorums, and writes the report.
 
 mod job;
-mod measure;
 mod progress;
 mod quorum;
-mod remote;
-mod turns;
-mod watch;
 
 use std::collections::BTreeSet;
 use std::panic::resume_unwind;
@@ -16,6 +12,8 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use futures_util::{StreamExt as _, stream};
+use labctl_run::machine;
+use labctl_run::measure::Turns;
 use serde::Serialize;
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
@@ -23,11 +21,9 @@ use tokio_util::sync::CancellationToken;
 
 use self::job::{Job, RunningNodes};
 use self::progress::result_line;
-pub(super) use self::remote::drive;
-use self::turns::Turns;
 use super::output::{self, answer_table, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
-use super::{experiments, machine, nodes, report};
+use super::{experiments, nodes, report};
 use crate::clusters::{Backend, ClusterError};
 use crate::commands::cli::{Exit, Format, Paths, Run};
 use crate::config::ExperimentName;

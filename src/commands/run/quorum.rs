@@ -6,20 +6,19 @@ use std::time::Instant;
 
 use anyhow::Context;
 use jiff::Timestamp;
+use labctl_run::machine::{self, LimitError};
+use labctl_run::measure::{MeasuredRun, Measurement, Turn, Turns, remote};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::job::Job;
-use super::measure::{MeasuredRun, Measurement};
 use super::progress::Bar;
-use super::remote;
-use super::turns::{Turn, Turns};
 use crate::clusters::{Backend, ClusterSpec};
-use crate::commands::machine::{self, LimitError};
 use crate::commands::nodes::SharedCluster;
 use crate::commands::output::note;
 use crate::config::{Experiment, ExperimentName, Fault, FaultAction};
 use crate::data::{BackendFacts, FaultRow, Manifest, RunData, SCHEMA, command_line, config_sha256};
+use crate::load::Progress as _;
 use crate::metrics::{MACHINE_SATURATED, faults_left_out};
 use crate::model::{NodeId, Quorum, TimeSpan, ignore_poison};
 use crate::sim::simulate_watched;
@@ -134,13 +133,19 @@ async fn load(
 ) -> anyhow::Result<Measurement> {
     let endpoints = cluster.up(cancel).await?;
     let run = MeasuredRun { name: job.name.clone(), experiment: job.experiment.at(quorum), quorum, endpoints };
-    let may_measure = async || {
+    let may_measure = async {
         bar.stage("waiting for its turn");
         turn.may_measure().await;
     };
     match cluster.with(|cluster| cluster.remote_driver()).await? {
-        None => run.measure(job.system.as_ref(), cluster, may_measure(), cancel, bar),
-        Some(driver) => remote::measure(&run, driver, cluster, may_measure, cancel, bar).await,
+        None => run.measure(job.system.as_ref(), cluster, Box::pin(may_measure), cancel, bar, |text| note!("{text}")),
+        Some(driver) => {
+            let begin = Box::pin(async {
+                may_measure.await;
+                bar.load_begins();
+            });
+            remote::measure(&run, driver, cluster, begin, cancel, &|outcome, latency| bar.count(outcome, latency)).await
+        }
     }
 }
 

@@ -8,11 +8,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::clusters::ClusterError;
+use labctl_clusters::ClusterError;
 
 /// How runs may overlap in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Overlap {
+pub enum Overlap {
     /// Runs do not overlap, for example because they share nodes.
     OneByOne,
     /// A run's nodes start while the previous run's nodes stop. Nothing overlaps a measurement.
@@ -25,7 +25,7 @@ pub(super) enum Overlap {
 
 /// Admits runs in numerical order. Clones share the state.
 #[derive(Debug, Clone)]
-pub(super) struct Turns {
+pub struct Turns {
     overlap: Overlap,
     /// The number of runs that have been measured or skipped.
     measured: Arc<watch::Sender<usize>>,
@@ -38,7 +38,7 @@ pub(super) struct Turns {
 }
 
 impl Turns {
-    pub(super) fn new(overlap: Overlap) -> Self {
+    pub fn new(overlap: Overlap) -> Self {
         Self {
             overlap,
             measured: Arc::default(),
@@ -57,7 +57,7 @@ impl Turns {
     }
 
     /// The maximum number of active runs, including one that is shutting down.
-    pub(super) fn width(&self) -> usize {
+    pub fn width(&self) -> usize {
         match self.overlap {
             Overlap::OneByOne => 1,
             Overlap::StartWhilePreviousStops | Overlap::Runs(_) | Overlap::Together(_) => self.jobs() + 1,
@@ -65,31 +65,31 @@ impl Turns {
     }
 
     /// The turn of run `number`. Runs are numbered from 0 in the order in which they are saved.
-    pub(super) fn turn(&self, number: usize) -> Turn {
+    pub fn turn(&self, number: usize) -> Turn {
         Turn { number, turns: self.clone(), has_started: Cell::new(false) }
     }
 
     /// Waits until nodes may stop without disturbing a measurement.
-    pub(super) async fn may_stop(&self) {
+    pub async fn may_stop(&self) {
         if let Overlap::Together(runs) = self.overlap {
             wait_for(&self.measured, runs.get() as usize).await;
         }
     }
 
     /// Whether this run should warn about CPU load. Runs that are all measured together share one warning.
-    pub(super) fn should_warn_about_load(&self) -> bool {
+    pub fn should_warn_about_load(&self) -> bool {
         !matches!(self.overlap, Overlap::Together(_)) || !self.has_warned.swap(true, Ordering::Relaxed)
     }
 
     /// Records that the next run has been saved.
-    pub(super) fn mark_saved(&self) {
+    pub fn mark_saved(&self) {
         self.saved.send_modify(|saved| *saved += 1);
     }
 }
 
 /// One run's place in the schedule. Dropping it marks the run as measured.
 #[derive(Debug)]
-pub(super) struct Turn {
+pub struct Turn {
     number: usize,
     turns: Turns,
     has_started: Cell<bool>,
@@ -103,12 +103,12 @@ async fn wait_for(runs: &watch::Sender<usize>, number: usize) {
 
 impl Turn {
     /// The shared schedule.
-    pub(super) fn turns(&self) -> Turns {
+    pub fn turns(&self) -> Turns {
         self.turns.clone()
     }
 
     /// The number of parallel runs, or `None` if runs are sequential.
-    pub(super) fn jobs(&self) -> Option<NonZeroU32> {
+    pub fn jobs(&self) -> Option<NonZeroU32> {
         match self.turns.overlap {
             Overlap::Runs(jobs) | Overlap::Together(jobs) => Some(jobs),
             Overlap::OneByOne | Overlap::StartWhilePreviousStops => None,
@@ -117,7 +117,7 @@ impl Turn {
 
     /// Waits until the run's nodes may start. Runs must start in order, because each measurement waits for earlier
     /// runs.
-    pub(super) async fn may_start(&self, cancel: &CancellationToken) -> Result<(), ClusterError> {
+    pub async fn may_start(&self, cancel: &CancellationToken) -> Result<(), ClusterError> {
         let mut measured = self.turns.measured.subscribe();
         let jobs = self.turns.jobs();
         tokio::select! {
@@ -129,7 +129,7 @@ impl Turn {
     }
 
     /// Waits until no other run can disturb this measurement.
-    pub(super) async fn may_measure(&self) {
+    pub async fn may_measure(&self) {
         match self.turns.overlap {
             Overlap::Runs(_) => {}
             Overlap::Together(runs) => {

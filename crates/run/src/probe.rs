@@ -2,9 +2,9 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::config::Experiment;
-use crate::model::{NodeId, TimeSpan, WriteId, WriteOutcome};
 use crate::systems::{Clock, Explained, PlannedWrite, ProbeStep, Session};
+use labctl_core::config::Experiment;
+use labctl_core::model::{NodeId, TimeSpan, WriteId, WriteOutcome};
 
 /// How long to wait for replication beyond the longest network delay.
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(2);
@@ -16,15 +16,15 @@ const VERSIONED_KEY: &str = "probe-b";
 
 /// The requests of a probe and the problems that they revealed.
 #[derive(Debug, Default)]
-pub(super) struct Probed {
+pub struct Probed {
     /// Each request in order, with its label.
-    pub(super) steps: Vec<(&'static str, Explained)>,
+    pub steps: Vec<(&'static str, Explained)>,
     /// Problems with the mapping or the system. If there are none, the system can be measured.
-    pub(super) problems: Vec<String>,
+    pub problems: Vec<String>,
 }
 
 /// Writes to the leader, then reads and dumps the leader and one follower. Failures are recorded as problems.
-pub(super) async fn ask(session: &dyn Session, experiment: &Experiment, clock: &Clock) -> Probed {
+pub async fn probe_session(session: &dyn Session, experiment: &Experiment, clock: &Clock) -> Probed {
     let mut probed = Probed::default();
     let first = planned(0, KEY);
     if probed.write(session, &first, "write").await.is_some() {

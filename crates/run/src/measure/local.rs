@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use futures_util::future::LocalBoxFuture;
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Builder;
 use tokio::task::block_in_place;
@@ -12,57 +13,58 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::watch::{Gaps, RunWatch};
-use crate::clusters::ClusterError;
-use crate::commands::machine;
-use crate::commands::nodes::{FaultInjector, SharedCluster, end_of_a_node, explain};
-use crate::config::{Experiment, ExperimentName};
-use crate::data::{GapFacts, HostFacts, LeaderChangeFacts, LoadCost};
 use crate::load::{Progress, RunRecord, await_ready, record, record_across_machines};
-use crate::model::{Endpoints, Quorum, StopRequest};
+use crate::machine;
+use crate::nodes::{FaultInjector, SharedCluster, end_of_a_node, explain};
 use crate::systems::{Clock, LeaderChange, System};
+use labctl_clusters::ClusterError;
+use labctl_core::config::{Experiment, ExperimentName};
+use labctl_core::data::{GapFacts, HostFacts, LeaderChangeFacts, LoadCost};
+use labctl_core::model::{Endpoints, Quorum, StopRequest};
 
 /// The timeout for collecting a system's diagnostics after the run.
 const NOTES_LIMIT: Duration = Duration::from_secs(5);
 
 /// The configuration of a run and the addresses of its nodes.
 #[derive(Serialize, Deserialize)]
-pub(super) struct MeasuredRun {
-    pub(super) name: ExperimentName,
-    pub(super) experiment: Experiment,
-    pub(super) quorum: Quorum,
-    pub(super) endpoints: Endpoints,
+pub struct MeasuredRun {
+    pub name: ExperimentName,
+    pub experiment: Experiment,
+    pub quorum: Quorum,
+    pub endpoints: Endpoints,
 }
 
 /// The recorded results of a run, and the conditions under which they were measured.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Measurement {
+pub struct Measurement {
     /// The machine that generated the load.
-    pub(super) host: HostFacts,
-    pub(super) recorded: RunRecord,
-    pub(super) cost: Option<LoadCost>,
-    pub(super) gaps: Vec<GapFacts>,
-    pub(super) leader_changes: Vec<LeaderChangeFacts>,
+    pub host: HostFacts,
+    pub recorded: RunRecord,
+    pub cost: Option<LoadCost>,
+    pub gaps: Vec<GapFacts>,
+    pub leader_changes: Vec<LeaderChangeFacts>,
     /// The version of the running server.
-    pub(super) version: String,
+    pub version: String,
     /// Diagnostics collected from the system after the run.
-    pub(super) notes: BTreeMap<String, String>,
+    pub notes: BTreeMap<String, String>,
 }
 
 impl MeasuredRun {
     /// Waits for the nodes to be ready and for `may_measure`, then records the run. Blocks the calling thread.
-    pub(super) fn measure(
+    pub fn measure(
         &self,
         system: &dyn System,
         cluster: &SharedCluster,
-        may_measure: impl Future<Output = ()>,
+        may_measure: LocalBoxFuture<'_, ()>,
         cancel: &CancellationToken,
         progress: &dyn Progress,
+        warn: fn(&str),
     ) -> anyhow::Result<Measurement> {
         on_one_thread(async {
             tokio::select! {
                 biased;
                 () = cancel.cancelled() => Err(ClusterError::Interrupted.into()),
-                measured = self.load(system, cluster, may_measure, cancel, progress) => match measured {
+                measured = self.load(system, cluster, may_measure, cancel, progress, warn) => match measured {
                     Ok(measured) => Ok(measured),
                     Err(error) => Err(explain(error, cluster, cancel).await),
                 },
@@ -74,9 +76,10 @@ impl MeasuredRun {
         &self,
         system: &dyn System,
         cluster: &SharedCluster,
-        may_measure: impl Future<Output = ()>,
+        may_measure: LocalBoxFuture<'_, ()>,
         cancel: &CancellationToken,
         progress: &dyn Progress,
+        warn: fn(&str),
     ) -> anyhow::Result<Measurement> {
         let Self { ref name, ref experiment, quorum, ref endpoints } = *self;
         let clock = Clock::monotonic();
@@ -96,7 +99,7 @@ impl MeasuredRun {
             stop_signal: nodes.first().map_or_else(StopRequest::default, |node| node.lifecycle.stop).signal,
             restart: system.capabilities().restart,
         };
-        let (gaps, watch) = (Gaps::default(), RunWatch::new(progress, name, quorum));
+        let (gaps, watch) = (Gaps::default(), RunWatch::new(progress, name, quorum, warn));
         let recording = async {
             match experiment.backend.spans_machines() {
                 true => record_across_machines(session.as_ref(), experiment, &injector, &clock, &watch).await,

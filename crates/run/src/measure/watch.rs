@@ -11,14 +11,13 @@ use tokio::sync::Notify;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::clusters::ClusterError;
-use crate::commands::nodes::{SharedCluster, check_nodes};
-use crate::commands::output::note;
-use crate::config::ExperimentName;
-use crate::data::{GapFacts, GapKind, LoadCost, WriteOutcome, WriteRow};
 use crate::load::Progress;
-use crate::model::{Micros, Quorum, TimeSpan, ignore_poison};
+use crate::nodes::{SharedCluster, check_nodes};
 use crate::systems::Clock;
+use labctl_clusters::ClusterError;
+use labctl_core::config::ExperimentName;
+use labctl_core::data::{GapFacts, GapKind, LoadCost, WriteOutcome, WriteRow};
+use labctl_core::model::{Micros, Quorum, TimeSpan, ignore_poison};
 use labctl_core::platform;
 
 /// The minimum interval between node checks. Querying Docker takes CPU time away from the measurement.
@@ -34,12 +33,18 @@ pub(super) struct RunWatch<'a> {
     writes: AtomicU64,
     experiment: &'a ExperimentName,
     quorum: Quorum,
+    warn: fn(&str),
 }
 
 impl<'a> RunWatch<'a> {
-    pub(super) fn new(watched: &'a dyn Progress, experiment: &'a ExperimentName, quorum: Quorum) -> Self {
+    pub(super) fn new(
+        watched: &'a dyn Progress,
+        experiment: &'a ExperimentName,
+        quorum: Quorum,
+        warn: fn(&str),
+    ) -> Self {
         let (write_failed, begun, cost, writes) = Default::default();
-        Self { watched, write_failed, begun, cost, writes, experiment, quorum }
+        Self { watched, write_failed, begun, cost, writes, experiment, quorum, warn }
     }
 
     /// The CPU cost of the load, or `None` until the load has finished.
@@ -75,12 +80,11 @@ impl Progress for RunWatch<'_> {
     }
 
     fn followers_show_nothing(&self) {
-        note!(
+        (self.warn)(&format!(
             "W = {}: the leader has the written data, but no follower has returned any key; the followers may \
              lack the read endpoint or receive no replication. `labctl probe {}` shows their responses",
-            self.quorum,
-            self.experiment
-        );
+            self.quorum, self.experiment
+        ));
     }
 
     fn load_ended(&self) {
@@ -241,7 +245,7 @@ mod tests {
             fn settling(&self, _: u64) {}
         }
         let name = "quorum".parse().unwrap();
-        let metered = RunWatch::new(&Unwatched, &name, Quorum::constant(1));
+        let metered = RunWatch::new(&Unwatched, &name, Quorum::constant(1), |_| {});
         assert_eq!(metered.cost(), None);
         metered.load_begins();
         let used = CpuTime::now().own;

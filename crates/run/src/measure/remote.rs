@@ -1,10 +1,11 @@
 //! Generates the load from a container in the nodes' network. `labctl run` starts `labctl drive` there.
 //!
-//! The two processes exchange lines of JSON. The driver reads its run and then sends [`Message`]s. The caller confirms
+//! The two processes exchange lines of JSON. The driver reads its run and then sends messages. The caller confirms
 //! each request with an empty line, or aborts the run if the request fails. The driver exits when its input closes, so
 //! it cannot outlive the caller.
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::net::{SocketAddr, ToSocketAddrs as _};
 use std::sync::{Arc, Mutex, mpsc};
@@ -12,23 +13,24 @@ use std::time::{Duration, Instant};
 use std::{mem, process, thread};
 
 use anyhow::Context as _;
+use futures_util::future::LocalBoxFuture;
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
-use super::measure::{MeasuredRun, Measurement};
-use super::progress::Bar;
-use crate::clusters::network::{Proxies, ProxyError};
-use crate::clusters::{Cluster, ClusterError, RemoteDriver};
-use crate::commands::cli::Exit;
-use crate::commands::nodes::{SharedCluster, check_nodes};
-use crate::commands::{exit, machine};
-use crate::config::Experiment;
-use crate::data::{ArrivalRow, ReplicationRow, WriteOutcome, WriteRow};
+use super::local::{MeasuredRun, Measurement};
 use crate::load::Progress;
-use crate::model::{Act, BackendFacts, Endpoints, NodeId, Packed, ProxyOrder, TimeSpan, ignore_poison};
+use crate::machine;
+use crate::nodes::{SharedCluster, check_nodes};
 use crate::systems::{limits, system_of};
+use labctl_clusters::network::{Proxies, ProxyError};
+use labctl_clusters::{Cluster, ClusterError, RemoteDriver};
+use labctl_core::config::Experiment;
+use labctl_core::data::{ArrivalRow, ReplicationRow, WriteOutcome, WriteRow};
+use labctl_core::model::{Act, BackendFacts, Endpoints, NodeId, Packed, ProxyOrder, TimeSpan, ignore_poison};
 
+/// labctl's exit code for output that cannot be written.
+const EXIT_OUTPUT_FAILED: i32 = 5;
 /// How often the driver reports progress.
 const HEARTBEAT: Duration = Duration::from_secs(1);
 /// The driver is considered dead after this long without a message.
@@ -54,13 +56,25 @@ enum Message {
 }
 
 /// Measures a run through a remote driver, and serves the driver's requests that need the Docker engine.
-pub(super) async fn measure(
+/// `on_write` receives the outcome and latency of each write.
+pub fn measure<'a>(
+    run: &'a MeasuredRun,
+    driver: RemoteDriver,
+    cluster: &'a SharedCluster,
+    may_measure: LocalBoxFuture<'a, ()>,
+    cancel: &'a CancellationToken,
+    on_write: &'a dyn Fn(WriteOutcome, TimeSpan),
+) -> LocalBoxFuture<'a, anyhow::Result<Measurement>> {
+    Box::pin(serve_driver(run, driver, cluster, may_measure, cancel, on_write))
+}
+
+async fn serve_driver(
     run: &MeasuredRun,
     driver: RemoteDriver,
     cluster: &SharedCluster,
-    may_measure: impl AsyncFn(),
+    mut may_measure: LocalBoxFuture<'_, ()>,
     cancel: &CancellationToken,
-    bar: &Bar,
+    on_write: &dyn Fn(WriteOutcome, TimeSpan),
 ) -> anyhow::Result<Measurement> {
     let RemoteDriver { mut input, output, controls } = driver;
     let (sender, mut messages) = tokio::sync::mpsc::channel(1_024);
@@ -80,16 +94,13 @@ pub(super) async fn measure(
                 serde_json::from_str(&line).map_err(|error| lost(&format!("sent an invalid message: {error}")))?;
             let is_request = matches!(message, Message::MayMeasure | Message::Check | Message::Inject(..));
             match message {
-                Message::MayMeasure => {
-                    may_measure().await;
-                    bar.load_begins();
-                }
+                Message::MayMeasure => may_measure.as_mut().await,
                 Message::Check => check_nodes(cluster, cancel).await.map_or(Ok(()), Err)?,
                 Message::Inject(node, act) => {
                     let cancel = cancel.clone();
                     cluster.with(move |cluster| cluster.inject(node, &[act], &cancel)).await?;
                 }
-                Message::Progress(writes) => writes.into_iter().for_each(|(outcome, took)| bar.count(outcome, took)),
+                Message::Progress(writes) => writes.into_iter().for_each(|(outcome, took)| on_write(outcome, took)),
                 Message::Copy(row) => replication.push(row),
                 Message::Arrival(row) => arrivals.push(row),
                 Message::Done(mut done) => {
@@ -110,13 +121,14 @@ pub(super) async fn measure(
     Ok(cancel.run_until_cancelled(serve).await.unwrap_or(Err(ClusterError::Interrupted))?)
 }
 
-/// `labctl drive`.
-pub(crate) async fn drive() -> anyhow::Result<Exit> {
+/// The driver's main function. It blocks until standard input closes, and then exits the process. `describe` formats an
+/// error for the caller.
+pub fn drive(describe: fn(&anyhow::Error) -> String, warn: fn(&str)) -> anyhow::Result<Infallible> {
     let line = io::stdin().lines().next().context("`labctl drive` is started by `labctl run`")??;
     let (run, controls): (MeasuredRun, BTreeMap<NodeId, String>) = serde_json::from_str(&line)?;
     let caller = Caller::listen();
     machine::raise_open_files();
-    match measure_here(&run, &controls, &caller) {
+    match measure_here(&run, &controls, &caller, warn) {
         Ok(mut done) => {
             let recorded = &mut done.recorded;
             recorded.exhausted =
@@ -128,16 +140,19 @@ pub(crate) async fn drive() -> anyhow::Result<Exit> {
             Some(ClusterError::Node { node, reason, .. }) => {
                 Message::Failed { node: Some(node.clone()), reason: reason.clone() }
             }
-            _ => Message::Failed { node: None, reason: exit::message(&error) },
+            _ => Message::Failed { node: None, reason: describe(&error) },
         }]),
     }
-    std::future::pending().await
+    loop {
+        thread::park();
+    }
 }
 
 fn measure_here(
     run: &MeasuredRun,
     controls: &BTreeMap<NodeId, String>,
     caller: &Arc<Caller>,
+    warn: fn(&str),
 ) -> anyhow::Result<Measurement> {
     let mut proxies = Proxies::default();
     for (node, control) in controls {
@@ -150,9 +165,10 @@ fn measure_here(
     run.measure(
         system.as_ref(),
         &SharedCluster::new(Box::new(cluster)),
-        may_measure,
+        Box::pin(may_measure),
         &CancellationToken::new(),
         caller.as_ref(),
+        warn,
     )
 }
 
@@ -173,7 +189,7 @@ fn send(messages: impl IntoIterator<Item = Message>) {
     let mut output = io::BufWriter::new(io::stdout().lock());
     let sent = messages.into_iter().try_for_each(|message| writeln!(output, "{}", serde_json::to_string(&message)?));
     if sent.and_then(|()| output.flush()).is_err() {
-        process::exit(Exit::Machine as i32);
+        process::exit(EXIT_OUTPUT_FAILED);
     }
 }
 

@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-use crate::config::Experiment;
-use crate::data::{GitFacts, HostFacts};
-use crate::model::NodeSpec;
 use crate::systems::System;
+use labctl_core::config::Experiment;
+use labctl_core::data::{GitFacts, HostFacts};
+use labctl_core::model::NodeSpec;
 use labctl_core::platform;
 
 /// The host properties that affect latency.
-pub(super) fn facts() -> HostFacts {
+pub fn facts() -> HostFacts {
     let uname = rustix::system::uname();
     HostFacts {
         os: format!("{} {}", std::env::consts::OS, std::env::consts::ARCH),
@@ -33,7 +33,7 @@ fn memory_mib(name: &str) -> Option<u64> {
 }
 
 /// The free space on the file system that contains `folder`, in MiB, if available.
-pub(super) fn free_disk_mib(folder: &Path) -> Option<u64> {
+pub fn free_disk_mib(folder: &Path) -> Option<u64> {
     let stat = rustix::fs::statvfs(folder).ok()?;
     Some(stat.f_bavail.saturating_mul(stat.f_frsize) / (1024 * 1024))
 }
@@ -42,7 +42,7 @@ pub(super) fn free_disk_mib(folder: &Path) -> Option<u64> {
 const GIT_LIMIT: Duration = Duration::from_secs(10);
 
 /// The commit checked out here. `None` outside a repository, without git, or if git hangs.
-pub(super) fn git() -> Option<GitFacts> {
+pub fn git() -> Option<GitFacts> {
     let (sender, found) = mpsc::channel();
     // If git hangs, the thread is abandoned.
     thread::spawn(move || sender.send(query_git()));
@@ -74,7 +74,7 @@ const PER_CHILD: u64 = 4;
 
 /// A resource limit that a run would exceed or has hit.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum LimitError {
+pub enum LimitError {
     #[error(
         "{who} may need {needed} open files, and the hard limit is {allowed}: raise it (`ulimit -Hn {needed}`, as \
          root) or lower the experiment's `concurrency` or `followers`"
@@ -94,7 +94,7 @@ pub(super) enum LimitError {
 
 /// Raises the soft limit on open files as far as possible. Child processes inherit the limit. [`check_open_files`]
 /// reports a limit that is still too low.
-pub(super) fn raise_open_files() {
+pub fn raise_open_files() {
     let mut limit = getrlimit(Resource::Nofile);
     let raised = limit.maximum.unwrap_or(platform::MAX_OPEN_FILES).min(platform::MAX_OPEN_FILES);
     limit.current = limit.current.map(|current| current.max(raised));
@@ -104,11 +104,7 @@ pub(super) fn raise_open_files() {
 }
 
 /// Rejects a run that may exceed the limit on open files. Set `with_nodes` if the nodes are child processes.
-pub(super) fn check_open_files(
-    system: &dyn System,
-    experiment: &Experiment,
-    with_nodes: bool,
-) -> Result<(), LimitError> {
+pub fn check_open_files(system: &dyn System, experiment: &Experiment, with_nodes: bool) -> Result<(), LimitError> {
     let limit = getrlimit(Resource::Nofile);
     match (needs(system, experiment, with_nodes).into_iter().max_by_key(|(_, needed)| *needed), limit.current) {
         (Some((who, needed)), Some(allowed)) if needed > allowed => Err(LimitError::TooFew { who, needed, allowed }),
@@ -117,7 +113,7 @@ pub(super) fn check_open_files(
 }
 
 /// Rejects nodes that need more memory than is available.
-pub(super) fn check_memory(nodes: &[NodeSpec]) -> Result<(), LimitError> {
+pub fn check_memory(nodes: &[NodeSpec]) -> Result<(), LimitError> {
     let needed_mib: u64 = nodes.iter().map(|node| node.lifecycle.memory_mib).sum();
     match memory_mib("MemAvailable:") {
         Some(free_mib) if needed_mib > free_mib => {

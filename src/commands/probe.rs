@@ -1,12 +1,10 @@
 //! `labctl probe`: sends one write, one read and one dump, and shows how each mapping rule interprets the responses.
 
-mod ask;
-
 use anyhow::{Context, bail};
+use labctl_run::probe::{Probed, probe_session};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
-use self::ask::Probed;
 use super::experiments;
 use super::nodes::{SharedCluster, choose_backend, end_of_a_node, explain};
 use super::output::{note, say, say_json};
@@ -108,7 +106,7 @@ async fn probe_when_ready(
             ended = end_of_a_node(cluster, cancel) => return Err(ended.into()),
         }
         cluster.with(|cluster| cluster.start_epoch()).await?;
-        anyhow::Ok(ask::ask(session.as_ref(), experiment, &clock).await)
+        anyhow::Ok(probe_session(session.as_ref(), experiment, &clock).await)
     };
     tokio::select! {
         biased;
