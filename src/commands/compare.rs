@@ -111,9 +111,9 @@ fn render(layout: &Layout, [left, right]: [&str; 2], comparison: &Comparison) ->
     for line in one_sided(comparison) {
         text += &format!("\n{line}\n");
     }
-    text += &format!("\n{heading}Latency, ms: A, B and their difference, with 95 % intervals\n\n");
-    let columns = ["W", "n A", "n B", "mean", "median", "p95", "p99"];
-    text += &layout.table(columns, comparison.runs.iter().map(latency));
+    text += &format!("\n{heading}Write latency (ms)\n\n");
+    let columns = ["W", "writes A", "writes B", "metric", "A", "B", "B - A", "95% CI of B - A"];
+    text += &layout.table(columns, comparison.runs.iter().flat_map(latency));
     text += &missing_value_notes(comparison);
     text += &format!("\n{heading}Divergent values (follower-key pairs)\n\n");
     let columns = ["W", "compared", "in both", "only in A", "only in B", "A ended", "B ended"];
@@ -168,22 +168,23 @@ fn one_sided(comparison: &Comparison) -> Vec<String> {
         .collect()
 }
 
-fn latency(run: &RunComparison) -> Vec<String> {
-    let mut row = vec![run.quorum.to_string(), run.left_n.to_string(), run.right_n.to_string()];
-    row.extend([&run.mean, &run.median, &run.p95, &run.p99].map(shift));
-    row
+/// One row per metric.
+fn latency(run: &RunComparison) -> [Vec<String>; 4] {
+    [("mean", &run.mean), ("median", &run.median), ("p95", &run.p95), ("p99", &run.p99)].map(|(metric, shift)| {
+        let labels = [run.quorum.to_string(), run.left_n.to_string(), run.right_n.to_string(), metric.to_owned()];
+        [labels, shift_cells(shift)].concat()
+    })
 }
 
-/// `10.0, 11.2: +1.2 (-0.3 to +2.7)`, with `?` for a bound that the data cannot give.
-fn shift(shift: &Shift) -> String {
-    let value = |value: Option<f64>| value.map_or_else(|| "-".to_owned(), |value| format!("{value:.1}"));
-    let both = format!("{}, {}", value(shift.left_ms), value(shift.right_ms));
-    let Some(difference) = shift.difference_ms else { return both };
-    if shift.interval_ms.lower.is_none() && shift.interval_ms.upper.is_none() {
-        return format!("{both}: {difference:+.1}");
-    }
-    let bound = |bound: Option<f64>| bound.map_or_else(|| "?".to_owned(), |bound| format!("{bound:+.1}"));
-    format!("{both}: {difference:+.1} ({} to {})", bound(shift.interval_ms.lower), bound(shift.interval_ms.upper))
+/// Both values, their difference, and its confidence interval. `?` marks a bound that the data cannot establish.
+fn shift_cells(shift: &Shift) -> [String; 4] {
+    let value = |ms: Option<f64>| ms.map_or_else(|| "-".to_owned(), |ms| format!("{ms:.1}"));
+    let signed = |ms: Option<f64>, missing: &str| ms.map_or_else(|| missing.to_owned(), |ms| format!("{ms:+.1}"));
+    let interval = match (shift.interval_ms.lower, shift.interval_ms.upper) {
+        (None, None) => "-".to_owned(),
+        (lower, upper) => format!("{} to {}", signed(lower, "?"), signed(upper, "?")),
+    };
+    [value(shift.left_ms), value(shift.right_ms), signed(shift.difference_ms, "-"), interval]
 }
 
 fn pairs(quorum: u32, pairs: &PairAgreement) -> Vec<String> {

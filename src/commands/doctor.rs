@@ -30,6 +30,9 @@ pub(super) fn doctor(paths: &Paths) -> anyhow::Result<Exit> {
     disk(paths.data.parent().unwrap_or(Path::new(".")));
     let config = experiments::read(paths);
     match &config {
+        Ok(config) if !paths.config.exists() => {
+            found("config", &count(config.experiments.len() as u64, "built-in experiment"));
+        }
         Ok(config) => {
             let experiments = count(config.experiments.len() as u64, "experiment");
             found("config", &format!("{}: {experiments}", paths.config.display()));

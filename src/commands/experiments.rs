@@ -107,12 +107,12 @@ pub(super) fn validate(paths: &Paths) -> anyhow::Result<Exit> {
     };
     say!("{}: {}, {status}", paths.config.display(), counted(config.experiments.len(), "experiment"));
     output::warn(paths, &config.warnings);
-    list(&config);
+    describe_all(&config);
     Ok(Exit::Success)
 }
 
 /// Prints the settings of each experiment.
-pub(super) fn list(config: &Config) {
+fn describe_all(config: &Config) {
     let width = config.experiments.keys().map(|name| name.as_str().len()).max().unwrap_or(0);
     for (name, experiment) in &config.experiments {
         let quorums: Vec<String> = experiment.quorums.iter().map(ToString::to_string).collect();

@@ -20,6 +20,7 @@ mod saved;
 mod signals;
 mod staleness;
 mod up;
+mod wrap;
 
 use std::env;
 use std::fs;

@@ -7,10 +7,11 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, bail};
-use comfy_table::{CellAlignment, LineStyle, Table, TableStyle, presets};
+use comfy_table::{CellAlignment, ContentArrangement, LineStyle, Table, TableStyle, presets};
 use indicatif::{MultiProgress, ProgressStyle};
 use serde::{Serialize, Serializer};
 
+use super::wrap::{WIDTH, wrap};
 use crate::commands::cli::{CompareFormat, Exit, Paths};
 use crate::config::Warning;
 use crate::report::charts::Scene;
@@ -171,7 +172,8 @@ impl Layout {
             CompareFormat::Text => Self { heading: "", item: "", is_markdown: false },
             CompareFormat::Markdown => Self { heading: "## ", item: "- ", is_markdown: true },
         };
-        say!("{}", render(&layout).trim_end());
+        let text = render(&layout);
+        say!("{}", if layout.is_markdown { text } else { wrap(&text) }.trim_end());
         Ok(())
     }
 
@@ -196,6 +198,8 @@ impl Layout {
         let mut table = table_of_figures(header, rows);
         if self.is_markdown {
             table.load_style(presets::ASCII_MARKDOWN);
+        } else {
+            table.set_content_arrangement(ContentArrangement::Dynamic).set_width(WIDTH);
         }
         format!("{table}\n")
     }

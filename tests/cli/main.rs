@@ -3,6 +3,7 @@
 
 mod advising;
 mod aside;
+mod catalog;
 mod checking;
 mod comparing;
 mod configuration;
@@ -16,6 +17,7 @@ mod installed;
 #[cfg(target_os = "linux")]
 mod interruption;
 mod output;
+mod overrides;
 #[cfg(target_os = "linux")]
 mod processes;
 mod proxies;

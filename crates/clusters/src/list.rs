@@ -37,7 +37,7 @@ pub fn choose(
     {
         return Ok(Arc::new(RunningNodes { endpoints: endpoints.clone(), system: request.system.to_owned() }));
     }
-    let lab = request.nodes.iter().filter(|node| node.program == NodeProgram::Labctl && !is_virtual_time);
+    let lab = request.nodes.iter().filter(|node| node.program == NodeProgram::Labctl);
     let ignored: BTreeSet<&str> =
         lab.flat_map(|node| set_variables(node.environment.keys().map(String::as_str))).map(|(name, _)| name).collect();
     if !ignored.is_empty() {

@@ -3,6 +3,7 @@
 mod advise;
 mod conformance;
 mod init;
+mod overrides;
 mod predict;
 mod runs;
 
@@ -19,6 +20,7 @@ use clap_complete::Shell;
 pub use self::advise::Advise;
 pub use self::conformance::Conformance;
 pub use self::init::{DelayUnit, DelayedBy, Init, Interface, QuorumTold};
+pub use self::overrides::OverrideArgs;
 pub use self::predict::Explore;
 pub use self::runs::{
     Aside, CheckConsistency, Compare, CompareFormat, Jobs, Probe, ReportArgs, Run, StalenessArgs, Up,
@@ -77,13 +79,13 @@ fn exit_codes() -> String {
 #[derive(Debug, Clone, Args)]
 pub struct Paths {
     /// Configuration file
-    #[arg(long, global = true, value_name = "FILE", default_value = "experiments.toml")]
+    #[arg(long, global = true, help_heading = "Paths", value_name = "FILE", default_value = "experiments.toml")]
     pub config: PathBuf,
     /// Directory for the measured data
-    #[arg(long, global = true, value_name = "DIR", default_value = "data")]
+    #[arg(long, global = true, help_heading = "Paths", value_name = "DIR", default_value = "data")]
     pub data: PathBuf,
     /// Directory for reports
-    #[arg(long, global = true, value_name = "DIR", default_value = "report")]
+    #[arg(long, global = true, help_heading = "Paths", value_name = "DIR", default_value = "report")]
     pub report: PathBuf,
 }
 
@@ -112,7 +114,7 @@ pub enum Command {
     Advise(Box<Advise>),
     /// List or remove archived runs and reports
     Aside(Aside),
-    /// Start a cluster for manual testing on ports 8080 to 8085
+    /// Start a cluster for manual testing on ports 8080 to 8085 (LABCTL_UP_PORT sets the first port)
     Up(Up),
     /// Stop the cluster started by `labctl up`, and clean up after killed runs
     Down,

@@ -74,14 +74,14 @@ pub struct Explore {
     pub format: Format,
 }
 
-fn order() -> impl TypedValueParser<Value = ReplicationOrder> {
+pub(super) fn order() -> impl TypedValueParser<Value = ReplicationOrder> {
     PossibleValuesParser::new(ReplicationOrder::ALL.map(ReplicationOrder::name)).map(|word| {
         // clap has already validated the word.
         word.parse().unwrap_or(ReplicationOrder::Arrival)
     })
 }
 
-fn link() -> impl TypedValueParser<Value = LinkOrder> {
+pub(super) fn link() -> impl TypedValueParser<Value = LinkOrder> {
     PossibleValuesParser::new(LinkOrder::ALL.map(LinkOrder::name)).map(|word| {
         // clap has already validated the word.
         word.parse().unwrap_or_default()

@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use clap::{Args, ValueEnum};
 
-use super::{ExperimentSelection, Format, QuorumSelection, millis};
+use super::{ExperimentSelection, Format, OverrideArgs, QuorumSelection, millis};
 use crate::config::{BackendChoice, ExperimentName, MAX_SEED};
 use crate::model::{Millis, Quorum, ReadQuorum};
 
@@ -63,6 +63,8 @@ pub struct Run {
     /// Save the data only; `labctl report` can write the report and check the limits later
     #[arg(long)]
     pub no_report: bool,
+    #[command(flatten)]
+    pub overrides: OverrideArgs,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,

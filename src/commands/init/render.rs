@@ -103,7 +103,7 @@ pub(super) fn render(answers: &Answers) -> String {
 schema = 1
 default = "{name}"
 
-# The experiment.
+# Measures {name} at each write quorum.
 [experiment.{name}]
 system = "{name}"
 {quorums}

@@ -1,16 +1,16 @@
 //! `labctl run`: turns each selected experiment into a job per round, runs its quorums, and writes the report.
 
 mod job;
+mod list;
 mod progress;
 mod quorum;
 
-use std::collections::BTreeSet;
 use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::sync::Arc;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use futures_util::{StreamExt as _, stream};
 use labctl_run::machine;
 use labctl_run::measure::Turns;
@@ -26,11 +26,12 @@ use super::signals::{self, Activity};
 use super::{experiments, nodes, report};
 use crate::clusters::{Backend, ClusterError};
 use crate::commands::cli::{Exit, Format, Paths, Run};
-use crate::config::ExperimentName;
+use crate::config::{Config, Experiment, ExperimentName, Overrides};
 use crate::data::{Conditions, DataError, DataFolder, Placement, RunData};
 use crate::metrics::{NothingWritten, RunConsistency, Summary, Verdict};
 use crate::model::{Quorum, ignore_poison};
 use crate::report::Answer;
+use crate::systems::KINDS;
 
 /// The result of one round of an experiment, as printed by `--format json`.
 #[derive(Serialize)]
@@ -60,12 +61,10 @@ const STARTING: &str = "exiting";
 pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     let config = experiments::read(paths)?;
     if args.list {
-        experiments::list(&config);
+        list::print(&config, paths);
         return Ok(Exit::Success);
     }
-    let selected = experiments::select(&config, args.experiment.as_ref())?;
-    let names: BTreeSet<&ExperimentName> = selected.iter().map(|(name, _)| name).collect();
-    output::warn(paths, config.warnings.iter().filter(|warning| names.contains(&warning.experiment)));
+    let selected = select(&config, paths, args)?;
     // Interleaves the rounds, so that drift affects all experiments alike.
     let rounds = (1..=args.rounds).flat_map(|round| selected.iter().map(move |selected| (round, selected)));
     // With several experiments, nodes kept between rounds would compete with the next experiment's nodes.
@@ -105,6 +104,24 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     let missed = finished.iter().any(|done| !done.expectations_missed.is_empty() || !done.nothing_written.is_empty());
     let limits = finished.iter().filter_map(|done| done.limits).min();
     Ok(if missed { Exit::Expectation } else { limits.unwrap_or(Exit::Success) })
+}
+
+/// The selected experiments with the overrides applied. Prints their warnings.
+fn select(config: &Config, paths: &Paths, args: &Run) -> anyhow::Result<Vec<(ExperimentName, Experiment)>> {
+    let selected = experiments::select(config, args.experiment.as_ref())?;
+    let overrides = Overrides::from(args.overrides);
+    if overrides == Overrides::default() {
+        let is_selected = |name: &ExperimentName| selected.iter().any(|(other, _)| other == name);
+        output::warn(paths, config.warnings.iter().filter(|warning| is_selected(&warning.experiment)));
+        return Ok(selected);
+    }
+    let apply = |(name, experiment)| {
+        let applied = overrides.apply(&name, experiment, &KINDS);
+        let (experiment, warnings) = applied.map_err(|conflict| anyhow!("experiment {name}: {conflict}"))?;
+        warnings.iter().for_each(|warning| note!("warning: experiment {name}: {warning}"));
+        Ok((name, experiment))
+    };
+    selected.into_iter().map(apply).collect()
 }
 
 /// Runs one round of an experiment, and writes the report after the last round.

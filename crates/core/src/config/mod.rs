@@ -13,7 +13,9 @@ mod experiment;
 mod faults;
 mod file;
 mod marking;
+mod misplaced;
 mod network;
+mod overrides;
 mod problem;
 mod reader;
 mod reads;
@@ -36,6 +38,7 @@ pub use faults::{
 pub use file::{Config, SCHEMA, parse};
 pub use marking::{CheckName, Marking};
 pub use network::{Coherence, FollowerNetwork, Network, Timeout};
+pub use overrides::Overrides;
 pub use problem::{ConfigError, Problem, Warning};
 pub use reader::{Fields, Problems};
 pub use reads::{ProbeInterval, Probing, Reads};

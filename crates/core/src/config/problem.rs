@@ -6,7 +6,13 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use super::saved_text::is_invisible;
+use crate::input::without_passwords;
 use crate::model::ExperimentName;
+
+/// The maximum number of characters quoted from a source line.
+const MAX_LINE_CHARS: usize = 200;
+/// The maximum length of a message, which may quote an arbitrarily long key.
+const MAX_MESSAGE_CHARS: usize = 1_000;
 
 /// Why a configuration cannot be used.
 #[derive(Debug)]
@@ -97,19 +103,23 @@ impl Problem {
 
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}:{}: {}", self.line, self.column, self.message)?;
-        let gutter = self.line.to_string();
+        let message = excerpt(&without_passwords(&self.message), 0, MAX_MESSAGE_CHARS);
+        writeln!(f, "{}:{}: {message}", self.line, self.column)?;
+        let skipped = if self.column > MAX_LINE_CHARS { self.column - MAX_LINE_CHARS / 2 } else { 0 };
+        let line = excerpt(&without_passwords(&self.text), skipped, MAX_LINE_CHARS);
         // Replace characters that would misalign the carets or be interpreted by the terminal.
-        let shown = self.text.replace('\t', " ").replace(|c: char| c.is_control() || is_invisible(c), "\u{fffd}");
-        writeln!(f, "  {gutter} | {shown}")?;
-        write!(
-            f,
-            "  {:gutter$} | {:indent$}{}",
-            "",
-            "",
-            "^".repeat(self.width),
-            gutter = gutter.len(),
-            indent = self.column - 1
-        )
+        let line = line.replace('\t', " ").replace(|c: char| c.is_control() || is_invisible(c), "\u{fffd}");
+        let number = self.line.to_string();
+        writeln!(f, "  {number} | {line}")?;
+        let indent = self.column - 1 - skipped;
+        let carets = "^".repeat(self.width.min(MAX_LINE_CHARS - indent));
+        write!(f, "  {:gutter$} | {:indent$}{carets}", "", "", gutter = number.len())
     }
+}
+
+/// At most `length` characters of `text` from index `start`, followed by `...` if the text continues.
+fn excerpt(text: &str, start: usize, length: usize) -> String {
+    let mut rest = text.chars().skip(start);
+    let excerpt: String = rest.by_ref().take(length).collect();
+    if rest.next().is_some() { excerpt + "..." } else { excerpt }
 }

@@ -11,7 +11,11 @@ use toml::de::{DeTable, DeValue};
 
 use super::problem::{Problem, Warning};
 use super::saved_text;
+use crate::input::without_passwords;
 use crate::model::{Accepted, ExperimentName, Followers, Zones};
+
+/// Further problems are dropped. Locating a problem scans the file, so a large invalid file would take quadratic time.
+const MAX_PROBLEMS: usize = 100;
 
 /// Reads a file whose path is relative to `experiments.toml`.
 pub(super) type ReadFile<'a> = &'a dyn Fn(&Path) -> io::Result<Vec<u8>>;
@@ -47,6 +51,9 @@ impl<'i> Problems<'i> {
     }
 
     pub fn add(&mut self, span: Range<usize>, message: impl Into<String>) {
+        if self.found.len() >= MAX_PROBLEMS {
+            return;
+        }
         let value = self.text_at(&span);
         let invisible_note = if value.contains('\n') { String::new() } else { saved_text::invisible_in(value) };
         self.found.push(Problem::at(self.input, span, message.into() + &invisible_note));
@@ -110,7 +117,7 @@ impl<'i> Problems<'i> {
 
     /// The first line of the text at `span`, up to 40 characters.
     pub fn shown(&self, span: &Range<usize>) -> String {
-        let text = self.text_at(span);
+        let text = without_passwords(self.text_at(span));
         let line = text.lines().next().unwrap_or_default();
         let clipped: String = line.chars().take(40).collect();
         if clipped.len() < text.trim_end().len() { clipped + "..." } else { clipped }

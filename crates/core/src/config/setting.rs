@@ -195,8 +195,8 @@ impl<T: Accepted + DeserializeOwned + PartialEq + fmt::Display> Setting for Vec<
 }
 
 accepts!(Millis: format!("a number of milliseconds from {} to {}", Self::MIN, Self::MAX));
-accepts!(u64: format!("an integer from 0 to {}", i64::MAX));
-accepts!(i64: "an integer");
+accepts!(u64: format!("a whole number from 0 to {}", i64::MAX));
+accepts!(i64: "a whole number");
 accepts!(bool: "true or false");
 accepts!(String: "a string in quotes");
 accepts!(PathBuf: "the path of a file, in quotes");

@@ -1,7 +1,6 @@
 //! Reads a whole `experiments.toml`, collecting all problems instead of stopping at the first.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::mem;
 use std::path::Path;
 
@@ -12,6 +11,7 @@ use toml::de::DeTable;
 use super::backend::SwarmSettings;
 use super::experiment::Experiment;
 use super::marking::Marking;
+use super::misplaced::report_misplaced_keys;
 use super::problem::{ConfigError, Problem, Warning};
 use super::reader::{Fields, Problems, ReadFile, Size};
 use super::saved_text::{refuse_pointer, utf_16};
@@ -20,10 +20,14 @@ use super::system::SystemConfig;
 use super::system_tables::{SystemKinds, SystemTables};
 use super::workload::{Workload, WriteCount};
 use super::{checks, saved_text};
+use crate::input::{self, MIB};
 use crate::model::{ExperimentName, Followers, LinkOrder, SystemName};
 
 /// The newest `schema` of `experiments.toml` that this labctl reads.
 pub const SCHEMA: i64 = 1;
+
+const MAX_CONFIG_BYTES: u64 = 4 * MIB;
+const MAX_DELAY_FILE_BYTES: u64 = 64 * MIB;
 
 /// A validated `experiments.toml`.
 #[derive(Debug, Clone, PartialEq)]
@@ -48,7 +52,8 @@ impl Config {
     /// # Errors
     /// If the file is unreadable or invalid. The error includes the location of every problem.
     pub fn read(path: &Path, kinds: &dyn SystemKinds) -> Result<Self, ConfigError> {
-        let bytes = fs::read(path).map_err(|source| ConfigError::Read { path: path.into(), source })?;
+        let bytes = input::read_file(path, MAX_CONFIG_BYTES)
+            .map_err(|source| ConfigError::Read { path: path.into(), source })?;
         Self::from_bytes(bytes, path, kinds)
     }
 
@@ -60,7 +65,8 @@ impl Config {
         let invalid = |problems| ConfigError::Invalid { path: path.into(), problems };
         let text = text(bytes).map_err(|problem| invalid(vec![problem]))?;
         let folder = path.parent().unwrap_or(Path::new(""));
-        let mut config = parse(&text, &|name| fs::read(folder.join(name)), kinds).map_err(invalid)?;
+        let mut config =
+            parse(&text, &|name| input::read_file(&folder.join(name), MAX_DELAY_FILE_BYTES), kinds).map_err(invalid)?;
         let measured = config.experiments.values_mut().map(|experiment| &mut experiment.system);
         config.systems.values_mut().chain(measured).for_each(|system| system.settings.set_file(path));
         Ok(config)
@@ -75,7 +81,7 @@ impl Config {
         let invalid = |problems| ConfigError::Invalid { path: origin.into(), problems };
         let root = DeTable::parse(input).map_err(|error| invalid(vec![syntax_problem(input, &error)]))?;
         let mut fields = Fields::new(root.into_inner(), 0..0, String::new(), Experiment::default().size());
-        let mut problems = Problems::new(input, &|name| fs::read(name));
+        let mut problems = Problems::new(input, &|name| input::read_file(name, MAX_DELAY_FILE_BYTES));
         let experiments = read_experiments(&mut fields, &SystemTables::new(self.systems.clone(), kinds), &mut problems);
         if !problems.found.is_empty() {
             return Err(invalid(problems.found));
@@ -208,6 +214,7 @@ fn read_experiment(
     systems: &SystemTables<'_>,
     problems: &mut Problems<'_>,
 ) -> Experiment {
+    report_misplaced_keys(fields, problems);
     let Size { followers, writes } = fields.size;
     // Replace an invalid size with the maximum, so that one mistake does not cause range errors in other settings.
     let is_given = |keys: &[&str]| fields.peek::<IgnoredAny>(keys).is_some();
@@ -222,6 +229,8 @@ fn read_experiment(
     if systems.has_followers_by_quorum(&default.system) && !fields.has("followers") {
         default = default.with_followers_by_quorum(fields.peek(&["quorums"]));
         fields.size.followers = default.followers;
+    } else {
+        default.quorums.retain(|quorum| quorum.get() <= fields.size.followers.get());
     }
     default.workload = Workload::with_pacing(fields.peek(&["workload", "pacing"]));
     let mut experiment = Experiment::read_from(fields, default, problems);

@@ -1,5 +1,7 @@
 //! `labctl explore`.
 
+mod table;
+
 use std::num::NonZero;
 use std::path::{Path, PathBuf};
 use std::thread::available_parallelism;
@@ -12,7 +14,7 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::experiments;
-use super::output::{bar_style, note, paths_as_text, say, say_json, table_of_figures};
+use super::output::{bar_style, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
 use crate::commands::cli::{Exit, Explore, Format, Paths};
 use crate::config::{Experiment, ExperimentName, Network, Pacing, SystemConfig, refuse_values};
@@ -21,7 +23,6 @@ use crate::explore::{
     Grid, MergeError, NAME, PartFacts, Point, PointConditions, PointRow, ResultsFile, Work, explore, merged, part_file,
     write_exploration,
 };
-use crate::metrics::chance;
 use crate::model::{Distribution, LinkOrder, QuorumControl, Shard, SystemName, as_uniform_ms, uniform_ms};
 use crate::sim::{SimError, can_simulate};
 use crate::systems::system_of;
@@ -130,8 +131,7 @@ async fn report(args: &Explore, rows: Vec<PointRow>) -> anyhow::Result<()> {
     match args.format {
         Format::Json => say_json(&Finished { points: &rows, written })?,
         Format::Text => {
-            let cells = rows.iter().map(|row| COLUMNS.iter().map(|(_, cell)| cell(row)));
-            say!("{}", table_of_figures(COLUMNS.map(|(name, _)| name), cells));
+            table::print(&rows);
             written.iter().for_each(|path| say!("  {}", path.display()));
         }
     }
@@ -266,37 +266,4 @@ fn simulate_missing(
     }
     result?;
     Ok(rows)
-}
-
-/// A column of the table: its name, and what stands there for a point.
-type Column = (&'static str, fn(&PointRow) -> String);
-
-/// The main figures of each point.
-const COLUMNS: [Column; 18] = [
-    ("delay", |row| row.conditions.delays_in_words()),
-    ("order", |row| row.conditions.order.to_string()),
-    ("links", |row| row.conditions.link.to_string()),
-    ("writes", |row| row.conditions.writes.to_string()),
-    ("keys", |row| row.conditions.keys.to_string()),
-    ("at once", |row| row.conditions.concurrency.to_string()),
-    ("pacing", |row| row.conditions.pacing.to_string()),
-    ("N", |row| row.conditions.followers.to_string()),
-    ("W", |row| row.conditions.quorum.to_string()),
-    ("mean ms", |row| ms(row.figures.mean_ms)),
-    ("predicted", |row| ms(row.figures.predicted_mean_ms)),
-    ("p99 ms", |row| ms(row.figures.p99_ms)),
-    ("wrong\ncopies", |row| format!("{:.2}", row.figures.diverged)),
-    ("runs with\nany", |row| percent(chance(row.figures.diverged_runs, row.conditions.seeds).map(|(share, _)| share))),
-    ("stale\nat ack", |row| percent(row.figures.stale_at_ack)),
-    ("99 % see it\nafter ms", |row| ms(row.figures.t99_ms)),
-    ("crash loses\na write", |row| percent(Some(row.figures.crash_loses_chance))),
-    ("failover\nloses", |row| format!("{:.2}", row.figures.failover_loses)),
-];
-
-fn ms(value: Option<f64>) -> String {
-    value.map_or_else(|| "-".to_owned(), |value| format!("{value:.1}"))
-}
-
-fn percent(share: Option<f64>) -> String {
-    share.map_or_else(|| "-".to_owned(), |share| format!("{:.1} %", share * 100.0))
 }

@@ -1,0 +1,165 @@
+//! Changes individual settings of a validated experiment, as the flags of `labctl run` do.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use super::checks;
+use super::experiment::{Experiment, FollowersByQuorum};
+use super::faults::Trigger;
+use super::network::Network;
+use super::reader::Problems;
+use super::system_tables::{SystemKinds, SystemTables};
+use super::workload::{Concurrency, KeyCount, WriteCount};
+use crate::model::{ExperimentName, Followers, LinkOrder, NodeId, Quorum, ReplicationOrder, as_uniform_ms, uniform_ms};
+
+/// Replacements for an experiment's settings. `None` keeps the experiment's value.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Overrides {
+    pub followers: Option<Followers>,
+    pub writes: Option<WriteCount>,
+    pub concurrency: Option<Concurrency>,
+    pub keys: Option<KeyCount>,
+    pub min_delay_ms: Option<u32>,
+    pub max_delay_ms: Option<u32>,
+    pub order: Option<ReplicationOrder>,
+    pub link: Option<LinkOrder>,
+}
+
+impl Overrides {
+    /// Returns the changed experiment and its warnings. The result passes the same checks as a configuration file.
+    ///
+    /// # Errors
+    /// A description of the conflict, if an override contradicts another setting or the system does not support it.
+    pub fn apply(
+        &self,
+        name: &ExperimentName,
+        mut experiment: Experiment,
+        kinds: &dyn SystemKinds,
+    ) -> Result<(Experiment, Vec<String>), String> {
+        let workload = &mut experiment.workload;
+        workload.writes = self.writes.unwrap_or(workload.writes);
+        workload.concurrency = self.concurrency.unwrap_or(workload.concurrency);
+        workload.keys = self.keys.unwrap_or(workload.keys);
+        experiment.network.order = self.order.unwrap_or(experiment.network.order);
+        if let Some(link) = self.link.filter(|link| *link != experiment.link_order()) {
+            experiment.network.link = Some(link);
+            experiment.network.coherence_ms = None;
+        }
+        if let Some(followers) = self.followers {
+            self.resize_network(&mut experiment, followers)?;
+            resize_quorums(&mut experiment, followers)?;
+            experiment.followers = followers;
+        }
+        if self.sets_delay() {
+            self.set_delay(&mut experiment)?;
+        }
+        check_faults(&experiment)?;
+        let warnings = validate(name, &experiment, kinds)?;
+        Ok((experiment, warnings))
+    }
+
+    fn sets_delay(&self) -> bool {
+        self.min_delay_ms.is_some() || self.max_delay_ms.is_some()
+    }
+
+    fn set_delay(&self, experiment: &mut Experiment) -> Result<(), String> {
+        if has_only_individual_delays(experiment) {
+            return Err(
+                "--min-delay-ms and --max-delay-ms have no effect, because network.follower sets the delay of \
+                        every follower"
+                    .to_owned(),
+            );
+        }
+        let network = &mut experiment.network;
+        let bounds = as_uniform_ms(&network.delay).or_else(|| as_uniform_ms(&Network::default().delay));
+        let (min, max) = bounds.unwrap_or_default();
+        let (min, max) = (self.min_delay_ms.unwrap_or(min), self.max_delay_ms.unwrap_or(max));
+        if min > max {
+            return Err(format!("--min-delay-ms ({min}) must not exceed --max-delay-ms ({max})"));
+        }
+        network.delay = uniform_ms(min, max)?;
+        Ok(())
+    }
+
+    /// Drops the settings of removed followers. Fails if labctl would have to guess the zones or a new follower's delay.
+    fn resize_network(&self, experiment: &mut Experiment, followers: Followers) -> Result<(), String> {
+        let before = experiment.followers;
+        if followers != before && !experiment.network.zones.names().is_empty() {
+            return Err(format!(
+                "--followers {followers} conflicts with network.zones, which lists {before} followers"
+            ));
+        }
+        if followers > before && has_only_individual_delays(experiment) && !self.sets_delay() {
+            return Err(format!(
+                "--followers {followers}: network.follower defines delays for only {before} followers; pass \
+                 --max-delay-ms to set the delay of the others"
+            ));
+        }
+        experiment.network.follower.retain(|node, _| node.is_in(followers));
+        Ok(())
+    }
+}
+
+fn has_only_individual_delays(experiment: &Experiment) -> bool {
+    let individual = &experiment.network.follower;
+    NodeId::followers(experiment.followers).all(|node| individual.get(&node).is_some_and(|link| link.delay.is_some()))
+}
+
+/// Adapts the quorums to a new follower count. A sweep of every quorum remains one; other lists lose unreachable values.
+fn resize_quorums(experiment: &mut Experiment, followers: Followers) -> Result<(), String> {
+    let (before, after) = (experiment.followers.get(), followers.get());
+    let sweep = |followers: u32| (1..=followers).map(Quorum::constant).collect::<Vec<_>>();
+    let quorums = if experiment.followers_by_quorum.0 {
+        // A majority-based cluster of a fixed size has exactly one quorum.
+        vec![Quorum::constant(after.div_ceil(2))]
+    } else if experiment.quorums == sweep(before) {
+        sweep(after)
+    } else {
+        experiment.quorums.iter().copied().filter(|quorum| quorum.get() <= after).collect()
+    };
+    if quorums.is_empty() {
+        return Err(format!("--followers {followers} is less than every value in `quorums`"));
+    }
+    let expected = &mut experiment.expect.consistent_at;
+    if *expected == [Quorum::constant(before)] {
+        // The expectation is about waiting for all followers, however many there are.
+        *expected = vec![Quorum::constant(after)];
+    } else if *expected == experiment.quorums {
+        expected.clone_from(&quorums);
+    }
+    expected.retain(|quorum| quorums.contains(quorum));
+    experiment.quorums = quorums;
+    experiment.followers_by_quorum = FollowersByQuorum(false);
+    Ok(())
+}
+
+/// Checks that the node and the writes that each fault refers to still exist.
+fn check_faults(experiment: &Experiment) -> Result<(), String> {
+    let (followers, writes) = (experiment.followers, experiment.workload.writes);
+    for fault in &experiment.faults {
+        if !fault.node.is_in(followers) {
+            return Err(format!("--followers {followers} removes {}, which the fault `{fault}` needs", fault.node));
+        }
+        for trigger in [fault.until, Some(fault.at)] {
+            if let Some(Trigger::Write(write)) = trigger
+                && write >= u64::from(writes.get())
+            {
+                return Err(format!("--writes must be greater than {write} for the fault `{fault}`, not {writes}"));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Runs the configuration file's checks, and returns their warnings or errors without source locations.
+fn validate(name: &ExperimentName, experiment: &Experiment, kinds: &dyn SystemKinds) -> Result<Vec<String>, String> {
+    let mut problems = Problems::new("", &|_| Err(io::ErrorKind::NotFound.into()));
+    checks::check("", experiment, &mut problems);
+    let capabilities = SystemTables::new(BTreeMap::new(), kinds).check("", experiment, &mut problems);
+    if !problems.found.is_empty() {
+        let messages: Vec<String> = problems.found.into_iter().map(|problem| problem.message).collect();
+        return Err(format!("the flags make it invalid: {}", messages.join("; ")));
+    }
+    checks::warn(name, "", experiment, capabilities, &mut problems);
+    Ok(problems.warnings.into_iter().map(|warning| warning.problem.message).collect())
+}

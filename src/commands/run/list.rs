@@ -1,0 +1,50 @@
+//! `labctl run --list`: one line per experiment.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use crate::catalog;
+use crate::commands::cli::Paths;
+use crate::commands::output::say;
+use crate::config::{Config, Experiment, ExperimentName, Section, sections};
+
+/// Longer purposes are truncated, so that each experiment fits on one line.
+const MAX_PURPOSE_CHARS: usize = 86;
+
+/// Prints the default experiment, then the rest of the user's file, then the built-in experiments.
+pub(super) fn print(config: &Config, paths: &Paths) {
+    let mut rows = Vec::new();
+    if paths.config.exists() {
+        // A pipe cannot be read a second time.
+        let text = paths.config.is_file().then(|| fs::read_to_string(&paths.config).ok()).flatten().unwrap_or_default();
+        let sections = sections(&text);
+        rows.extend(
+            config.experiments.iter().map(|(name, settings)| (name.clone(), purpose(name, settings, &sections))),
+        );
+    }
+    let defined: BTreeSet<ExperimentName> = rows.iter().map(|(name, _)| name.clone()).collect();
+    for entry in catalog::entries().filter(|entry| !defined.contains(&entry.name)) {
+        rows.push((entry.name.clone(), entry.purpose().unwrap_or_default().to_owned()));
+    }
+    rows.sort_by_key(|(name, _)| *name != config.default);
+    let label =
+        |name: &ExperimentName| if *name == config.default { format!("{name} (default)") } else { name.to_string() };
+    let width = rows.iter().map(|(name, _)| label(name).len()).max().unwrap_or(0);
+    for (name, purpose) in &rows {
+        say!("{:<width$}  {}", label(name), truncate(purpose));
+    }
+}
+
+/// The comment above the experiment, or a summary of its settings if there is no comment.
+fn purpose(name: &ExperimentName, experiment: &Experiment, sections: &[Section<'_>]) -> String {
+    let comment = sections.iter().find(|section| section.name == *name).and_then(Section::purpose);
+    let Experiment { system, followers, workload, .. } = experiment;
+    comment.map_or_else(|| format!("{system}, {followers} followers, {} writes", workload.writes), str::to_owned)
+}
+
+fn truncate(text: &str) -> String {
+    match text.char_indices().nth(MAX_PURPOSE_CHARS) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}
