@@ -15,7 +15,7 @@ fn faults(text: &str) -> Vec<Fault> {
         .faults
 }
 
-/// Problems as (line after the head, column, message).
+/// Problems as (line, column, message), with lines counted from the end of the common header.
 fn problems(text: &str) -> Vec<(usize, usize, String)> {
     let found = parse(&format!("{HEAD}{text}"), &|_| Err(std::io::ErrorKind::NotFound.into()), &labctl::systems::KINDS)
         .unwrap_err();
@@ -56,7 +56,7 @@ fn every_kind_is_read() {
 }
 
 #[test]
-fn every_problem_is_found_in_one_go_with_its_place() {
+fn all_problems_are_reported_with_their_locations() {
     let found = problems(
         &[
             "at = 100\nnode = \"f6\"\nkind = \"explode\"",
@@ -94,7 +94,7 @@ fn every_problem_is_found_in_one_go_with_its_place() {
 }
 
 #[test]
-fn a_leader_neither_comes_back_nor_is_slowed() {
+fn unsupported_leader_faults_are_rejected() {
     for (lines, part) in [
         ("kind = \"kill\"\nuntil = 9", "cannot be restarted"),
         ("kind = \"stop\"\nuntil = \"9s\"", "cannot be restarted"),
@@ -108,26 +108,26 @@ fn a_leader_neither_comes_back_nor_is_slowed() {
 }
 
 #[test]
-fn faults_that_meet_in_a_node_have_an_order() {
-    let of = |node: &str, kind: &str, at: &str, until: &str| {
+fn faults_on_one_node_must_not_overlap() {
+    let table = |node: &str, kind: &str, at: &str, until: &str| {
         let until = if until.is_empty() { String::new() } else { format!("\nuntil = {until}") };
         fault(&format!("at = {at}\nnode = \"{node}\"\nkind = \"{kind}\"{until}"))
     };
-    let kill = of("f1", "kill", "10", "20");
+    let kill = table("f1", "kill", "10", "20");
     for fine in [
-        of("f1", "pause", "20", "30"),
-        of("f1", "pause", "5", "10"),
-        of("f2", "kill", "15", ""),
-        // The way to a node, and the node.
-        of("f1", "partition", "15", "\"2s\""),
+        table("f1", "pause", "20", "30"),
+        table("f1", "pause", "5", "10"),
+        table("f2", "kill", "15", ""),
+        // A link fault may overlap a node fault.
+        table("f1", "partition", "15", "\"2s\""),
     ] {
         assert_eq!(faults(&format!("{kill}{fine}")).len(), 2, "{fine}");
     }
     for bad in [
-        of("f1", "pause", "19", "30"),
-        of("f1", "pause", "5", ""),
-        of("f1", "pause", "\"60s\"", ""),
-        of("f1", "partition\"\nfrom = \"all", "15", "25"),
+        table("f1", "pause", "19", "30"),
+        table("f1", "pause", "5", ""),
+        table("f1", "pause", "\"60s\"", ""),
+        table("f1", "partition\"\nfrom = \"all", "15", "25"),
     ] {
         let found = problems(&format!("{kill}{bad}"));
         assert!(found.len() == 1 && found[0].2.contains("may overlap `kill f1 at write 10"), "{found:?}");
@@ -148,7 +148,7 @@ fn a_list_of_faults_is_an_array_of_tables() {
 }
 
 #[test]
-fn a_fault_survives_the_manifest() {
+fn a_fault_round_trips_through_json() {
     let text = r#"{"at":30,"node":"f5","kind":"partition","from":"all","until":"4.5s"}"#;
     let fault: Fault = serde_json::from_str(text).unwrap();
     assert_eq!(fault.until, Some(Trigger::After("4.5s".parse().unwrap())));
@@ -166,41 +166,44 @@ fn a_fault_survives_the_manifest() {
 }
 
 #[test]
-fn the_end_of_a_fault_undoes_its_acts_the_last_first() {
+fn ending_a_fault_undoes_its_actions_in_reverse() {
     let ended = |kind: &str| {
         let fault: Fault = serde_json::from_str(&format!(r#"{{"at":0,"node":"f3","kind":{kind}}}"#)).unwrap();
         let (begun, ended) = (fault.beginning(), fault.ending());
         (begun.to_string(), begun.detail, begun.acts, ended.to_string(), ended.detail, ended.acts)
     };
-    let told = |event: &str| format!("{event} f3");
+    let describe = |event: &str| format!("{event} f3");
     let detail = |text: &str| Some(text.to_owned());
     assert_eq!(
         ended(r#""kill""#),
-        (told("kill"), detail("SIGKILL"), vec![Act::Kill], told("restart"), detail("empty"), vec![Act::Start])
+        (describe("kill"), detail("SIGKILL"), vec![Act::Kill], describe("restart"), detail("empty"), vec![Act::Start])
     );
     assert_eq!(
         ended(r#""stop""#),
-        (told("stop"), detail("SIGTERM"), vec![Act::Stop], told("restart"), detail("empty"), vec![Act::Start])
+        (describe("stop"), detail("SIGTERM"), vec![Act::Stop], describe("restart"), detail("empty"), vec![Act::Start])
     );
-    assert_eq!(ended(r#""pause""#), (told("pause"), None, vec![Act::Freeze], told("resume"), None, vec![Act::Thaw]));
+    assert_eq!(
+        ended(r#""pause""#),
+        (describe("pause"), None, vec![Act::Freeze], describe("resume"), None, vec![Act::Thaw])
+    );
     let (from, cut) = (detail("from leader"), vec![Act::Cut]);
     assert_eq!(
         ended(r#""partition","from":"leader""#),
-        (told("partition"), from.clone(), cut, told("heal"), from, vec![Act::Pass])
+        (describe("partition"), from.clone(), cut, describe("heal"), from, vec![Act::Pass])
     );
     let (from, cut) = (detail("from all"), vec![Act::Cut, Act::Hide]);
     assert_eq!(
         ended(r#""partition","from":"all""#),
-        (told("partition"), from.clone(), cut, told("heal"), from, vec![Act::Show, Act::Pass])
+        (describe("partition"), from.clone(), cut, describe("heal"), from, vec![Act::Show, Act::Pass])
     );
     assert_eq!(
         ended(r#""slow","delay_ms":9"#),
-        (told("slow"), detail("+9 ms"), vec![Act::Slow { added_ms: 9 }], told("heal"), None, vec![Act::Pass])
+        (describe("slow"), detail("+9 ms"), vec![Act::Slow { added_ms: 9 }], describe("heal"), None, vec![Act::Pass])
     );
 }
 
 #[test]
-fn what_a_row_of_faults_csv_tells_agrees_with_what_is_done() {
+fn fault_events_agree_with_their_actions() {
     for kind in [
         r#""kill""#,
         r#""stop""#,

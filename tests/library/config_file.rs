@@ -8,9 +8,9 @@ use labctl::model::ReplicationOrder;
 use labctl::systems::KINDS;
 use labctl::systems::fake::FAKES;
 
-static COMMITTED: std::sync::LazyLock<String> = std::sync::LazyLock::new(labctl::catalog::text);
+static CATALOG: std::sync::LazyLock<String> = std::sync::LazyLock::new(labctl::catalog::text);
 
-/// A file that names no other.
+/// Parses a configuration that refers to no other files.
 fn parse_alone(input: &str) -> Result<Config, Vec<Problem>> {
     parse(input, &|_| Err(std::io::ErrorKind::NotFound.into()), &KINDS)
 }
@@ -24,8 +24,8 @@ fn network(line: &str) -> String {
 }
 
 #[test]
-fn the_committed_file_holds_the_lab_and_its_counterexamples() {
-    let config = parse_alone(&COMMITTED).unwrap();
+fn the_catalog_contains_the_lab_and_its_variants() {
+    let config = parse_alone(&CATALOG).unwrap();
     assert_eq!(config.default.as_str(), "quorum");
     let get = |name: &str| &config.experiments[&name.parse::<ExperimentName>().unwrap()];
     assert_eq!(get("quorum"), &Experiment::default());
@@ -42,13 +42,13 @@ fn the_committed_file_holds_the_lab_and_its_counterexamples() {
 }
 
 #[test]
-fn an_experiment_that_says_nothing_is_the_lab() {
+fn an_empty_experiment_has_the_lab_defaults() {
     let config = parse_alone("default = \"mine\"\n[experiment.mine]\n").unwrap();
     assert_eq!(config.experiments.values().next().unwrap(), &Experiment::default());
 }
 
 #[test]
-fn every_problem_is_found_in_one_go_with_its_place() {
+fn all_problems_are_reported_with_their_locations() {
     let input = "schema = 1\n\
                  default = \"nobody\"\n\
                  [experiment.a]\n\
@@ -127,7 +127,7 @@ fn one_mistake_is_one_problem() {
 }
 
 #[test]
-fn characters_that_look_like_others_are_named_where_they_stand() {
+fn lookalike_characters_are_named_and_located() {
     for (line, column, cause) in [
         ("seed = 3\u{200b}", 9, "U+200B stands here: nobody sees it; delete it"),
         ("seed\u{a0}= 3", 5, "U+00A0 stands here: it looks like a blank; type a plain one"),
@@ -136,9 +136,9 @@ fn characters_that_look_like_others_are_named_where_they_stand() {
         ("```toml", 1, "this line is of Markdown, around the file; delete it"),
     ] {
         let found = problems(&format!("default = \"a\"\n[experiment.a]\n{line}\n"));
-        assert!(matches!(&found[..], [(3, at, told)] if *at == column && told.ends_with(cause)), "{found:?}");
+        assert!(matches!(&found[..], [(3, at, message)] if *at == column && message.ends_with(cause)), "{found:?}");
     }
-    // Where they do no harm they are left alone.
+    // The same characters are accepted where they are harmless.
     parse_alone("default = \"a\" # \u{201c}mine\u{201d}\n[experiment.a]\n").unwrap();
 }
 
@@ -150,7 +150,7 @@ fn a_problem_shows_the_line_and_marks_the_text() {
 }
 
 #[test]
-fn the_corpus_is_judged_as_its_names_say() {
+fn corpus_files_are_accepted_or_rejected_as_named() {
     let mut messages = String::new();
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/corpus/experiments");
     let mut judged = 0;
@@ -158,7 +158,7 @@ fn the_corpus_is_judged_as_its_names_say() {
     paths.sort();
     for path in paths {
         let name = path.file_name().unwrap().to_string_lossy().into_owned();
-        // With kinds that do not change when labctl learns to measure another.
+        // Fake systems keep the messages stable when a real system is added.
         match Config::read(&path, &FAKES) {
             Ok(_) => assert!(name.starts_with("good-"), "{name} was accepted"),
             Err(error) => {
@@ -171,7 +171,7 @@ fn the_corpus_is_judged_as_its_names_say() {
         judged += 1;
     }
     assert!(judged > 20);
-    // Every message in one place, to be read.
+    // One snapshot contains all messages, for easy review.
     insta::assert_snapshot!("messages", messages);
 }
 
@@ -182,7 +182,7 @@ fn warnings(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn what_can_have_no_effect_is_warned_of() {
+fn ineffective_settings_cause_warnings() {
     assert_eq!(
         warnings("quorums = [2, 5]\n[experiment.a.network.follower.f3]\nextra_ms = 2500\n"),
         [
@@ -216,10 +216,10 @@ fn what_can_have_no_effect_is_warned_of() {
 }
 
 #[test]
-fn what_may_have_an_effect_is_not_warned_of() {
-    assert_eq!(parse_alone(&COMMITTED).unwrap().warnings, []);
+fn effective_settings_cause_no_warnings() {
+    assert_eq!(parse_alone(&CATALOG).unwrap().warnings, []);
     let fault = |lines: &str| format!("[[experiment.a.fault]]\n{lines}\nuntil = \"15s\"\n");
-    // Writes to a leader that does not answer take as long as their client waits.
+    // A write to an unresponsive leader lasts until the client's timeout.
     assert!(warnings(&fault("node = \"leader\"\nkind = \"pause\"\nat = \"14s\"")).is_empty());
     assert!(warnings(&fault("node = \"f1\"\nkind = \"slow\"\ndelay_ms = 1999\nat = 3")).is_empty());
     assert!(warnings("[experiment.a.network.follower.f3]\nextra_ms = 1999\n").is_empty());
@@ -233,14 +233,14 @@ proptest::proptest! {
     }
 
     #[test]
-    fn no_mutation_of_the_committed_file_makes_it_panic(at in 0..COMMITTED.len(), junk in ".{0,5}") {
-        let at = COMMITTED.floor_char_boundary(at);
-        let _ = parse_alone(&format!("{}{junk}{}", &COMMITTED[..at], &COMMITTED[at..]));
+    fn a_mutated_catalog_never_panics(at in 0..CATALOG.len(), junk in ".{0,5}") {
+        let at = CATALOG.floor_char_boundary(at);
+        let _ = parse_alone(&format!("{}{junk}{}", &CATALOG[..at], &CATALOG[at..]));
     }
 }
 
 #[test]
-fn paths_among_the_settings_of_a_system_begin_in_the_folder_of_the_file() {
+fn system_paths_are_relative_to_the_configuration_file() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("experiments.toml");
     let text = "default = \"a\"\n[experiment.a]\nsystem = \"mine\"\nquorums = [1]\n[system.mine]\nkind = \"redis\"\n";
@@ -249,10 +249,39 @@ fn paths_among_the_settings_of_a_system_begin_in_the_folder_of_the_file() {
     let measured = &config.experiments.values().next().unwrap().system;
     assert_eq!(measured.settings.folder(), folder.path());
     assert_eq!(config.systems.values().next().unwrap().settings.folder(), folder.path());
-    // No manifest holds it.
+    // Manifests omit the directory.
     assert!(!serde_json::to_string(measured).unwrap().contains(folder.path().to_str().unwrap()));
-    // A system without settings stays the lab's own wherever the file lies.
+    // The default system compares equal regardless of the file's location.
     fs::write(&path, "default = \"a\"\n[experiment.a]\n").unwrap();
     let lab = Config::read(&path, &KINDS).unwrap();
     assert_eq!(lab.experiments.into_values().next().unwrap(), labctl::config::Experiment::default());
+}
+
+#[test]
+fn released_experiments_keep_their_configuration_hashes() {
+    let catalog = labctl::catalog::config().unwrap().experiments;
+    let released = parse_alone(include_str!("../released/catalog.toml")).unwrap().experiments;
+    assert_eq!(released.len(), 39);
+    let hash = |experiment| labctl::data::config_sha256(experiment).unwrap();
+    for (name, experiment) in &released {
+        assert_eq!(hash(&catalog[name]), hash(experiment), "{name}");
+    }
+}
+
+#[test]
+fn a_misplaced_key_is_reported_with_the_right_table() {
+    let found = problems("default = 'a'\n[experiment.a]\nwrites = 5\n[experiment.a.workload]\nfollowers = 3\n");
+    let messages: Vec<&str> = found.iter().map(|(_, _, message)| message.as_str()).collect();
+    assert_eq!(messages, ["`writes` belongs in [experiment.a.workload]", "`followers` belongs in [experiment.a]"]);
+}
+
+#[test]
+fn errors_are_bounded_and_hide_passwords() {
+    let printed = |line: &str| parse_alone(&network(line)).unwrap_err()[0].to_string();
+    for line in [format!("{} = 1", "k".repeat(200_000)), format!("order = {}5", " ".repeat(200_000))] {
+        assert!(printed(&line).len() < 2_000);
+    }
+    assert!(!printed("order = 'postgres://user:secret@localhost/db'").contains("secret"));
+    let unknown_keys: String = (0..500).map(|index| format!("key{index} = 1\n")).collect();
+    assert_eq!(problems(&network(&unknown_keys)).len(), 100);
 }

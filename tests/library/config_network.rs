@@ -6,7 +6,7 @@ use std::path::Path;
 use labctl::config::{Experiment, Network, parse};
 use labctl::model::{CatchUp, Followers};
 
-/// The delays of one folder.
+/// A fake directory of delay files.
 fn read_file(name: &Path) -> io::Result<Vec<u8>> {
     match name.to_str() {
         Some("delays.csv") => Ok("delay_ms\n3\n1\n\n2.5\n".into()),
@@ -30,8 +30,8 @@ fn network(text: &str) -> Network {
     read(&format!("[experiment.a.network]\n{text}\n")).unwrap().network
 }
 
-/// The messages of what is wrong in one line of the network's table.
-fn wrong(line: &str) -> Vec<String> {
+/// The error messages for one line in the network table.
+fn errors(line: &str) -> Vec<String> {
     let found = read(&format!("[experiment.a.network]\n{line}\n")).unwrap_err();
     assert!(found.iter().all(|(at, _, _)| *at == 2), "{found:?}");
     found.into_iter().map(|(_, _, message)| message).collect()
@@ -59,13 +59,13 @@ fn every_kind_of_distribution_is_read() {
 }
 
 #[test]
-fn a_distribution_may_have_a_table_of_its_own() {
+fn a_distribution_may_be_a_subtable() {
     let network = network("catch_up = \"snapshot\"\n[experiment.a.network.delay]\nkind = \"constant\"\nms = 7");
     assert_eq!((network.delay.to_string().as_str(), network.catch_up), ("constant(7)", CatchUp::Snapshot));
 }
 
 #[test]
-fn followers_differ() {
+fn followers_can_have_individual_delays() {
     let network = network(
         "min_delay_ms = 1\nmax_delay_ms = 3\n[experiment.a.network.follower.f3]\nextra_ms = 1500\n\
          [experiment.a.network.follower.f1]\nack_delay = { kind = \"constant\", ms = 2 }",
@@ -77,32 +77,32 @@ fn followers_differ() {
 }
 
 #[test]
-fn what_is_wrong_with_a_distribution_is_said_in_one_go() {
-    assert!(wrong("delay = 5")[0].contains("network.delay must be a table such as { kind = \"lognormal\""));
-    assert!(wrong("delay = { ms = 5 }")[0].contains("delay.kind is missing"));
-    assert!(wrong("delay = { kind = \"lognorml\" }")[0].ends_with("\"empirical\" or \"mixture\", not \"lognorml\""));
-    let found = wrong("delay = { kind = \"lognormal\", median = 5, sigma = 99 }");
+fn all_errors_in_a_distribution_are_reported() {
+    assert!(errors("delay = 5")[0].contains("network.delay must be a table such as { kind = \"lognormal\""));
+    assert!(errors("delay = { ms = 5 }")[0].contains("delay.kind is missing"));
+    assert!(errors("delay = { kind = \"lognorml\" }")[0].ends_with("\"empirical\" or \"mixture\", not \"lognorml\""));
+    let found = errors("delay = { kind = \"lognormal\", median = 5, sigma = 99 }");
     assert_eq!(found.len(), 3, "{found:?}");
     assert!(found[0].contains("delay.median_ms is missing"), "{found:?}");
     assert!(found[1].contains("did you mean `median_ms`?"), "{found:?}");
     assert!(found[2].contains("delay.sigma must be a number from 0.001 to 5, not 99"), "{found:?}");
     let uniform = "delay = { kind = \"uniform\", min_ms = 3, max_ms = 2 }";
-    assert!(wrong(uniform)[0].contains("network.delay: a uniform delay's lower bound (3 ms) must not exceed"));
+    assert!(errors(uniform)[0].contains("network.delay: a uniform delay's lower bound (3 ms) must not exceed"));
     assert!(
-        wrong("ack_delay = { kind = \"mixture\", parts = [] }")[0]
+        errors("ack_delay = { kind = \"mixture\", parts = [] }")[0]
             .contains("ack_delay.parts: a mixture must have 1 to")
     );
-    let part = wrong("delay = { kind = \"mixture\", parts = [{ kind = \"constant\", ms = -1 }] }");
+    let part = errors("delay = { kind = \"mixture\", parts = [{ kind = \"constant\", ms = -1 }] }");
     assert!(
         part[0].contains("delay.parts.weight is missing")
             && part[1].contains("delay.parts.ms must be a number of milliseconds from 0 to 3600000, not -1"),
         "{part:?}"
     );
-    assert!(wrong("catch_up = \"on\"")[0].ends_with("catch_up must be \"off\" or \"snapshot\", not \"on\""));
+    assert!(errors("catch_up = \"on\"")[0].ends_with("catch_up must be \"off\" or \"snapshot\", not \"on\""));
 }
 
 #[test]
-fn one_delay_has_one_form() {
+fn bounds_and_a_distribution_are_mutually_exclusive() {
     let found =
         read("[experiment.a.network]\nmax_delay_ms = 5\ndelay = { kind = \"constant\", ms = 1 }\n").unwrap_err();
     assert_eq!((found.len(), found[0].0), (1, 2));
@@ -110,7 +110,7 @@ fn one_delay_has_one_form() {
 }
 
 #[test]
-fn a_follower_that_is_not_there_has_no_delay() {
+fn an_override_for_an_unknown_follower_is_rejected() {
     for name in ["f4", "f0", "leader"] {
         let found = read(&format!("[experiment.a.network.follower.{name}]\nextra_ms = 1\n")).unwrap_err();
         assert!(found[0].2.contains("network.follower: the followers are f1 to f3, not `"), "{found:?}");
@@ -120,21 +120,21 @@ fn a_follower_that_is_not_there_has_no_delay() {
 }
 
 #[test]
-fn problems_of_a_file_name_it_and_the_line() {
+fn errors_in_a_delay_file_include_its_name_and_line() {
     for (file, message) in [
         ("words.csv", "delay.file: words.csv:3: each line must be one number of milliseconds, not `three`"),
         ("negative.csv", "negative.csv:2: a delay in ms must be 0 to 3600000, not -2"),
         ("one.csv", "one.csv: must have at least two delays"),
         ("none.csv", "none.csv: entity not found"),
     ] {
-        let found = wrong(&format!("delay = {{ kind = \"empirical\", file = \"{file}\" }}"));
+        let found = errors(&format!("delay = {{ kind = \"empirical\", file = \"{file}\" }}"));
         assert!(found[0].ends_with(message), "{found:?}");
     }
-    assert!(wrong("delay = { kind = \"empirical\" }")[0].contains("file is missing"));
+    assert!(errors("delay = { kind = \"empirical\" }")[0].contains("file is missing"));
     let descending = "delay = { kind = \"empirical\", quantiles_ms = [2, 1] }";
-    assert!(wrong(descending)[0].contains("delay.quantiles_ms: the quantiles of a distribution must ascend"));
+    assert!(errors(descending)[0].contains("delay.quantiles_ms: the quantiles of a distribution must ascend"));
     let both = "delay = { kind = \"empirical\", quantiles_ms = [1, 2], file = \"delays.csv\" }";
-    assert!(wrong(both)[0].contains("delay.file and quantiles_ms exclude each other"));
+    assert!(errors(both)[0].contains("delay.file and quantiles_ms exclude each other"));
 }
 
 #[test]

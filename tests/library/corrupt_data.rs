@@ -1,6 +1,5 @@
-//! Run directories that somebody or something has been at: whatever a file says, it is refused
-//! with its line, or else the analysis copes with it. `tests/corpus/data` holds what once was
-//! worth a thought, a folder for each file of a run.
+//! Damaged run directories must either be rejected with a file name and line, or be analyzed without a panic.
+//! `tests/corpus/data` contains regression cases, with one directory per data file.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,7 +12,7 @@ use labctl::metrics::{Account, Durability, Lag, LeaderEvidence, RunFigures, diag
 
 const FILES: [&str; 6] = ["writes.csv", "replication.csv", "arrivals.csv", "faults.csv", "manifest.json", "f1.json"];
 
-/// Texts that a field is not made for.
+/// Unexpected values to put in a field.
 const ODD: [&str; 16] = [
     "",
     "-1",
@@ -37,8 +36,8 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// A sound run of three followers and twenty writes in a temporary folder, with a fault.
-fn sound() -> (tempfile::TempDir, PathBuf) {
+/// A valid run with three followers, twenty writes and one fault, in a temporary directory.
+fn valid_run() -> (tempfile::TempDir, PathBuf) {
     let folder = tempfile::tempdir().unwrap();
     let (from, to) = (root().join("tests/golden/data/W2"), folder.path().join("W2"));
     for part in ["", "at-last-ack"] {
@@ -53,9 +52,8 @@ fn sound() -> (tempfile::TempDir, PathBuf) {
     (folder, to)
 }
 
-/// Loads a run and, if that works, puts it through the whole analysis, with and without what its
-/// files contradict each other in.
-fn judge(run: &Path) -> Result<(), DataError> {
+/// Loads a run and analyzes it twice: with and without its contradicted data.
+fn load_and_analyse(run: &Path) -> Result<(), DataError> {
     let run = RunData::load(run)?;
     analyse(&run);
     analyse(&run.without_contradicted());
@@ -71,7 +69,7 @@ fn analyse(run: &RunData) {
     serde_json::to_string(&run.contradictions).unwrap();
 }
 
-/// A refusal names the file, and is one line.
+/// Asserts that the error is a single line that names the file.
 fn check_refusal(error: &DataError, file: &str) {
     let text = error.to_string();
     assert!(text.contains(file) && !text.contains('\n'), "{file}: {text}");
@@ -79,9 +77,9 @@ fn check_refusal(error: &DataError, file: &str) {
 }
 
 #[test]
-fn the_corpus_is_judged_as_its_names_say() {
-    let (_folder, run) = sound();
-    judge(&run).unwrap();
+fn corpus_files_are_accepted_or_rejected_as_named() {
+    let (_folder, run) = valid_run();
+    load_and_analyse(&run).unwrap();
     for file in FILES {
         let before = fs::read(run.join(file)).unwrap();
         let folder = root().join("tests/corpus/data").join(file);
@@ -89,7 +87,7 @@ fn the_corpus_is_judged_as_its_names_say() {
         for entry in fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path()) {
             fs::copy(&entry, run.join(file)).unwrap();
             let name = entry.file_name().unwrap().to_string_lossy().into_owned();
-            match judge(&run) {
+            match load_and_analyse(&run) {
                 Ok(()) => assert!(name.starts_with("good-"), "{file}/{name} was accepted"),
                 Err(error) => {
                     assert!(name.starts_with("bad-"), "{file}/{name}: {error}");
@@ -103,16 +101,16 @@ fn the_corpus_is_judged_as_its_names_say() {
     }
 }
 
-/// What is done to a file's bytes.
+/// A mutation of a file's bytes.
 #[derive(Debug, Clone)]
 enum Damage {
-    /// A stretch is replaced.
+    /// Replaces a range of bytes.
     Bytes(Index, usize, Vec<u8>),
-    /// Everything from a place on is gone.
+    /// Truncates the file.
     Cut(Index),
-    /// A field, between commas, colons or ends of lines, is replaced.
+    /// Replaces a field delimited by commas, colons or line breaks.
     Field(Index, &'static str),
-    /// A line is there twice.
+    /// Duplicates a line.
     Twice(Index),
 }
 
@@ -156,14 +154,14 @@ impl Damage {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// Eight files at a time, since a sound run is most of the work.
+    /// Each case tries eight mutations, because creating the valid run takes most of the time.
     #[test]
     fn no_damage_makes_labctl_panic(cases in prop::collection::vec((select(&FILES[..]), damage()), 8)) {
-        let (_folder, run) = sound();
+        let (_folder, run) = valid_run();
         for (file, damage) in cases {
             let before = fs::read(run.join(file)).unwrap();
             fs::write(run.join(file), damage.apply(before.clone())).unwrap();
-            if let Err(error) = judge(&run) {
+            if let Err(error) = load_and_analyse(&run) {
                 assert!(!error.to_string().contains('\n'), "{file} {damage:?}: {error}");
             }
             fs::write(run.join(file), before).unwrap();

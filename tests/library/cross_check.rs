@@ -1,4 +1,4 @@
-//! What the simulation records contradicts nothing, whatever breaks; what is changed in it is named.
+//! Cross-checks between the files of a run. Simulated runs must pass under any fault, and tampering must be detected.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use tokio_util::sync::CancellationToken;
@@ -17,13 +17,13 @@ fn simulated(name: &ExperimentName, experiment: &Experiment, quorum: Quorum) -> 
     simulate(name, experiment, quorum, &CancellationToken::new()).unwrap()
 }
 
-/// The lab's run at W = 1, or that of another experiment.
+/// Simulates a built-in experiment at W=1.
 fn run_of(name: &str) -> RunData {
     let name = name.parse().unwrap();
     simulated(&name, &lab().experiments[&name], Quorum::try_from(1).unwrap())
 }
 
-fn told(run: &RunData) -> Vec<String> {
+fn messages(run: &RunData) -> Vec<String> {
     run.cross_check().iter().map(ToString::to_string).collect()
 }
 
@@ -38,20 +38,20 @@ fn no_experiment_of_the_lab_contradicts_itself() {
             }
             for quorum in experiment.quorums.clone() {
                 let run = simulated(&name, &experiment, quorum);
-                assert_eq!(told(&run), [""; 0], "{name}, seed {seed}, W = {quorum}");
+                assert_eq!(messages(&run), [""; 0], "{name}, seed {seed}, W = {quorum}");
             }
         }
     }
 }
 
-/// One follower's arrivals of one key, by place.
+/// The row indexes of one follower's arrivals for one key.
 fn arrivals_of(run: &RunData, follower: NodeId, key: &str) -> Vec<usize> {
     let rows = run.arrivals.iter().enumerate();
     rows.filter(|(_, row)| row.follower == follower && row.key == key).map(|(place, _)| place).collect()
 }
 
 #[test]
-fn whatever_is_changed_is_named_with_file_line_node_and_key() {
+fn tampering_is_reported_with_file_line_node_and_key() {
     type Change = fn(&mut RunData);
     let cases: [(Change, &str); 23] = [
         (|run| run.writes[3].version = None, "writes.csv:5: k3: write 3 is `ok` but has no version"),
@@ -127,13 +127,13 @@ fn whatever_is_changed_is_named_with_file_line_node_and_key() {
     for (change, expected) in cases {
         let mut run = sound.clone();
         change(&mut run);
-        let told = told(&run);
-        assert!(told.iter().any(|one| one.contains(expected)), "{expected}: {told:?}");
+        let messages = messages(&run);
+        assert!(messages.iter().any(|message| message.contains(expected)), "{expected}: {messages:?}");
     }
 }
 
 #[test]
-fn a_read_that_the_other_files_rule_out_is_named_and_no_read_is_used() {
+fn an_impossible_read_is_reported_and_all_reads_are_discarded() {
     type Change = fn(&mut labctl::data::ReadRow, &labctl::data::WriteRow);
     let cases: [(Change, &str); 4] = [
         (|read, _| read.key = "k4".into(), "found write 3, which wrote key k3"),
@@ -145,35 +145,41 @@ fn a_read_that_the_other_files_rule_out_is_named_and_no_read_is_used() {
     let mut experiment = lab().experiments[&name].clone();
     experiment.reads.probe = labctl::config::Probing::On;
     let sound = simulated(&name, &experiment, Quorum::try_from(1).unwrap());
-    assert_eq!(told(&sound), [""; 0]);
+    assert_eq!(messages(&sound), [""; 0]);
     let place = sound.reads.iter().position(|row| row.write == Some(WriteId::new(3))).unwrap();
     for (change, expected) in cases {
         let mut run = sound.clone();
         change(&mut run.reads[place], &sound.writes[3]);
-        let told = told(&run);
+        let messages = messages(&run);
         let file = format!("reads.csv:{}: f", place + 2);
-        assert!(told.iter().any(|one| one.starts_with(&file) && one.contains(expected)), "{expected}: {told:?}");
+        assert!(
+            messages.iter().any(|message| message.starts_with(&file) && message.contains(expected)),
+            "{expected}: {messages:?}"
+        );
         assert_eq!(run.without_contradicted().reads, []);
     }
     let mut run = labctl::data::without_trace(sound);
     run.reads[0].version = Some(Version::new(1));
     let expected =
         "reads.csv:2: f1, key k0: read 0 has a version, but according to manifest.json `store` reports no versions";
-    assert!(told(&run).iter().any(|one| one == expected), "{:?}", told(&run));
+    assert!(messages(&run).iter().any(|message| message == expected), "{:?}", messages(&run));
 }
 
 #[test]
-fn a_copy_that_arrived_after_its_acknowledgement_is_named() {
+fn an_arrival_after_its_acknowledgement_is_reported() {
     let mut run = run_of("quorum");
     let place = run.arrivals.len() - 1;
     run.arrivals.edit()[place].at_us += Micros::new(5_000);
-    let told = told(&run);
-    assert_eq!(told.len(), 1, "{told:?}");
-    assert!(told[0].starts_with("replication.csv:") && told[0].contains("before it arrived at"), "{told:?}");
+    let messages = messages(&run);
+    assert_eq!(messages.len(), 1, "{messages:?}");
+    assert!(
+        messages[0].starts_with("replication.csv:") && messages[0].contains("before it arrived at"),
+        "{messages:?}"
+    );
 }
 
 #[test]
-fn what_arrived_last_is_what_a_dump_holds_at_either_moment() {
+fn both_dumps_must_match_the_last_arrival() {
     let mut run = run_of("quorum");
     let places = arrivals_of(&run, NodeId::Follower(1), "k3");
     let last = run.arrivals.at(*places.last().unwrap()).version;
@@ -186,40 +192,48 @@ fn what_arrived_last_is_what_a_dump_holds_at_either_moment() {
         dump.store.remove("k4");
         dump.versions.remove("k4");
     }
-    let told = told(&run);
+    let messages = messages(&run);
     for file in ["f2.json", "at-last-ack/f2.json"] {
-        let of = |key: &str| told.iter().find(|one| one.starts_with(&format!("{file}: f2, key {key}: "))).cloned();
+        let for_key = |key: &str| {
+            messages.iter().find(|message| message.starts_with(&format!("{file}: f2, key {key}: "))).cloned()
+        };
         assert!(
-            of("k3").unwrap().contains(&format!("the dump holds version {other}, but according to arrivals.csv:")),
-            "{told:?}"
+            for_key("k3").unwrap().contains(&format!("the dump holds version {other}, but according to arrivals.csv:")),
+            "{messages:?}"
         );
-        assert!(of("k4").unwrap().contains("the dump lacks this key, but according to arrivals.csv:"), "{told:?}");
+        assert!(
+            for_key("k4").unwrap().contains("the dump lacks this key, but according to arrivals.csv:"),
+            "{messages:?}"
+        );
     }
-    assert!(told.iter().any(|one| one.ends_with(&format!("version {last} was the last to be applied"))), "{told:?}");
+    assert!(
+        messages.iter().any(|message| message.ends_with(&format!("version {last} was the last to be applied"))),
+        "{messages:?}"
+    );
 }
 
 #[test]
-fn the_leaders_database_in_a_followers_place_is_withheld_and_named() {
+fn a_leader_dump_saved_as_a_follower_dump_is_rejected() {
     let mut run = run_of("quorum");
     let leader = run.settled[&NodeId::Leader].clone();
     let own = run.settled.insert(NodeId::Follower(1), leader.clone()).unwrap();
     let differing = own.store.iter().filter(|(key, value)| leader.store.get(*key) != Some(value)).count();
     assert!(differing > 0);
-    let told = told(&run);
-    assert_eq!(told[0], "f2.json: f2: this is the dump of `leader`");
-    assert_eq!(told.len(), 1 + differing, "{told:?}");
-    // Renamed as well, it is known by what arrived.
+    let messages = messages(&run);
+    assert_eq!(messages[0], "f2.json: f2: this is the dump of `leader`");
+    assert_eq!(messages.len(), 1 + differing, "{messages:?}");
+    // Even with the node name changed, the arrivals expose the wrong dump.
     run.settled.get_mut(&NodeId::Follower(1)).unwrap().node = "f2".to_owned();
-    assert_eq!(self::told(&run)[0], "f2.json: f2: this is the dump of a leader");
+    assert_eq!(self::messages(&run)[0], "f2.json: f2: this is the dump of a leader");
     run.settled.get_mut(&NodeId::Follower(1)).unwrap().role = own.role;
-    assert_eq!(self::told(&run).len(), differing);
+    assert_eq!(self::messages(&run).len(), differing);
     let checked = run.clone().without_contradicted();
     assert!(!checked.settled.contains_key(&NodeId::Follower(1)) && checked.settled.len() == run.settled.len() - 1);
     assert_eq!((checked.arrivals.len(), checked.has_sound_writes()), (run.arrivals.len(), true));
 }
 
 #[test]
-fn a_contradicted_trace_is_withheld_and_contradicted_writes_are_unsound() {
+fn contradicted_traces_and_writes_are_not_used() {
     let mut run = run_of("quorum");
     run.arrivals.edit().swap(3, 4);
     let checked = run.clone().without_contradicted();
@@ -243,28 +257,28 @@ fn a_leader_that_is_behind_its_own_writes_is_named() {
         before.version.unwrap(),
         last.version.unwrap()
     );
-    assert_eq!(told(&run), [expected]);
+    assert_eq!(messages(&run), [expected]);
 }
 
 #[test]
-fn followers_that_compare_versions_say_what_they_applied() {
+fn applied_flags_must_agree_with_version_order() {
     let mut run = run_of("versioned");
     assert_eq!(run.manifest.config.network.order, ReplicationOrder::Version);
     let place = run.arrivals.iter().position(|row| !row.applied).unwrap();
     run.arrivals.edit()[place].applied = true;
-    let told = told(&run);
-    assert!(told[0].starts_with(&format!("arrivals.csv:{}: ", place + 2)), "{told:?}");
-    assert!(told[0].contains("which is not older"), "{told:?}");
+    let messages = messages(&run);
+    assert!(messages[0].starts_with(&format!("arrivals.csv:{}: ", place + 2)), "{messages:?}");
+    assert!(messages[0].contains("which is not older"), "{messages:?}");
 }
 
 #[test]
-fn evidence_that_died_contradicts_nothing() {
+fn missing_evidence_is_not_a_contradiction() {
     let mut run = run_of("quorum");
-    // A trace that forgot its oldest records.
+    // A trace that dropped its oldest records.
     run.manifest.trace_dropped = 20;
     run.arrivals.edit().drain(..20);
-    assert_eq!(told(&run), [""; 0]);
-    // A follower that was killed and came back empty after all was over.
+    assert_eq!(messages(&run), [""; 0]);
+    // A follower that was killed and restarted empty after the workload.
     let mut run = run_of("quorum");
     let at_us = run.manifest.last_ack_us() + run.manifest.load_us;
     let event = |kind| FaultRow { begun_us: at_us, ended_us: at_us, node: NodeId::Follower(1), kind, detail: None };
@@ -274,20 +288,20 @@ fn evidence_that_died_contradicts_nothing() {
         dump.store.clear();
         dump.versions.clear();
     }
-    assert_eq!(told(&run), [""; 0]);
+    assert_eq!(messages(&run), [""; 0]);
     // No trace at all.
     let mut run = run_of("quorum");
     run.arrivals.clear();
     run.replication.clear();
     run.writes.iter_mut().for_each(|row| (row.version, row.acks) = (None, None));
-    assert_eq!(told(&run), [""; 0]);
+    assert_eq!(messages(&run), [""; 0]);
 }
 
 #[test]
-fn a_leader_that_answers_too_early_is_a_finding_and_no_contradiction() {
+fn an_early_acknowledgement_is_not_a_contradiction() {
     let mut run = run_of("quorum");
     run.writes[7].latency_us = TimeSpan::new(10);
-    assert_eq!((told(&run), run.writes[7].outcome), (Vec::new(), WriteOutcome::Ok));
+    assert_eq!((messages(&run), run.writes[7].outcome), (Vec::new(), WriteOutcome::Ok));
 }
 
 #[test]
@@ -299,6 +313,6 @@ fn a_follower_that_is_brought_up_to_date_contradicts_nothing() {
     for seed in 1..=10 {
         experiment.seed = seed;
         let run = simulated(&name, &experiment, Quorum::try_from(3).unwrap());
-        assert_eq!(told(&run), [""; 0], "seed {seed}");
+        assert_eq!(messages(&run), [""; 0], "seed {seed}");
     }
 }
