@@ -1,8 +1,10 @@
-//! Tests of configuration and saved data that need several crates.
+//! Tests of configuration and saved data that need several crates, and the generated reference pages.
 
 mod config_faults;
 mod config_file;
 mod config_network;
 mod corrupt_data;
 mod cross_check;
+mod generated;
+mod reference_page;
 mod settings_page;

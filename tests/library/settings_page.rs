@@ -1,79 +1,159 @@
-//! docs/settings.md: every setting of an experiment, from the code.
+//! Generates docs/settings.md. The keys and their accepted values come from the parser's own error messages, so a key
+//! cannot be added without being documented.
 
-#![expect(clippy::expect_used, reason = "a test may panic")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]
 
-use std::path::Path;
-
+use labctl::config::{Expect, Experiment, FollowerNetwork, Marking, Network, Reads, SwarmSettings, Workload, parse};
+use labctl::model::{FAMILIES, Parameters};
+use labctl::systems::KINDS;
 use serde::Serialize;
 use serde_json::Value;
 
-use labctl::config::parse;
-use labctl::config::{Expect, Experiment, FollowerNetwork, Network, Reads, Workload};
-use labctl::systems::KINDS;
+use crate::generated::{assert_current, header, row};
 
-const HEAD: &str = "# Settings
+/// A key, its description, and the source text of its default, as returned by `help()`.
+type Help = (&'static str, String, &'static str);
 
-Every key of an experiment, what it must be, and what it is if you leave it out. What an experiment says is checked as a whole: `labctl
-validate` names each mistake with its line. [The lab](lab.md) has an example, [faults](faults.md) those of `[[experiment.NAME.fault]]`.
-Settings of a system stand on its page.
-";
+/// Keys of an experiment that are documented in separate sections.
+const SUBTABLES: [&str; 6] = ["network", "workload", "expect", "fault", "reads", "follower"];
 
-/// What is said of a value that is wrong for every setting. `None` of what follows from other keys.
-fn accepted(table: &str, key: &str) -> Option<String> {
-    let input = format!("schema = 1\ndefault = \"a\"\n[experiment.a{table}]\n{key} = -0.5\n");
-    let problems = parse(&input, &|_| Err(std::io::ErrorKind::NotFound.into()), &KINDS).expect_err(&input);
-    let told = problems.iter().find_map(|problem| problem.message.split_once(&format!("{key} must be ")));
-    let (_, rest) = told?;
-    Some(rest.split(", not -0.5").next().unwrap_or(rest).to_owned())
+/// Defaults that depend on other settings, or that the declaration does not show.
+const DERIVED_DEFAULTS: &[(&str, &str)] = &[
+    ("system", "`\"labnode\"`"),
+    ("quorums", "1 to `followers`, up to 5; `[1,2,3]` for etcd"),
+    ("followers", "`5`; 2W for etcd"),
+    ("delay", "uniform from `min_delay_ms` to `max_delay_ms`"),
+    ("link", "`\"independent\"` for labnode and nodes that inject their own delays, otherwise `\"ordered\"`"),
+    ("coherence_ms", "a tenth of the delay's p99, at least 1"),
+    ("zones", "none"),
+    ("concurrency", "`10`; `1000` if `pacing` is `open`"),
+    ("value_bytes", "`0`"),
+    ("zipf_exponent", "`0.99`"),
+    ("arrivals", "`\"poisson\"`"),
+    ("probe_ms", "a fiftieth of the longest delay, at least 1"),
+];
+
+/// Faults have a hand-written reader, and their accepted values depend on the experiment.
+const FAULT_KEYS: [[&str; 4]; 7] = [
+    [
+        "at",
+        "When the fault starts",
+        "a write number from 0, or a time up to an hour such as \"3.5s\" or \"250ms\"",
+        "required",
+    ],
+    ["until", "When the node restarts, resumes or reconnects", "like `at`, but later", "never"],
+    ["node", "The target node", "\"leader\", or a follower such as \"f1\"", "required, unless `zone` is set"],
+    ["zone", "Targets a whole zone instead of one node", "a name from `network.zones`", "none"],
+    ["kind", "The [kind of fault](faults.md)", "", "required"],
+    ["from", "For `partition`: cut off only the leader, or the clients too", "", "`\"leader\"`"],
+    ["delay_ms", "For `slow`: the delay added to the leader's messages", "", "required for `slow`"],
+];
+
+/// Sets `key` to a value that no setting accepts, and returns the part of the error message after `marker`.
+fn error_after(table: &str, key: &str, marker: &str) -> String {
+    let table = table.replace("NAME", "a").replace("fN", "f1");
+    let input = format!("default = 'b'\n[experiment.b]\n[{table}]\n{key} = -0.5\n");
+    let problems = parse(&input, &|_| Err(std::io::ErrorKind::NotFound.into()), &KINDS).unwrap_err();
+    let found = problems.iter().find_map(|problem| problem.message.split_once(marker));
+    found.unwrap_or_else(|| panic!("no `{marker}` in {problems:?}")).1.to_owned()
 }
 
-/// A default that the code names, such as `CatchUp::Off`, as a file has it.
-fn in_toml(code: &str) -> String {
-    match code.rsplit("::").next().unwrap_or(code) {
-        "None" | "default()" | "new()" => String::new(),
-        "ZERO" => "`0`".to_owned(),
-        "false" => "`false`".to_owned(),
-        name if name.chars().all(char::is_alphanumeric) => format!("`\"{}\"`", name.to_lowercase()),
-        _ => String::new(),
+fn keys(table: &str) -> Vec<String> {
+    error_after(table, "no-such-setting", "valid keys are ").split(", ").map(str::to_owned).collect()
+}
+
+fn accepted(table: &str, key: &str) -> String {
+    let accepted = error_after(table, key, &format!("{key} must be "));
+    if accepted.starts_with("a table such as { kind") {
+        return "a [distribution](#delay-distributions)".to_owned();
+    }
+    accepted.trim_end_matches(", not -0.5").replace("experiment.a", "experiment.NAME")
+}
+
+/// A key's default in TOML syntax. Manifests omit some defaults, which are then converted from their source text.
+fn default(key: &str, serialized: &Value, source: &str) -> String {
+    if let Some((_, derived)) = DERIVED_DEFAULTS.iter().find(|(other, _)| *other == key) {
+        return (*derived).to_owned();
+    }
+    if let Some(value) = serialized.get(key) {
+        return format!("`{value}`");
+    }
+    match source.trim_end_matches(".to_owned()") {
+        "None" | "BTreeMap::new()" => "none".to_owned(),
+        "Vec::new()" => "`[]`".to_owned(),
+        "Millis::ZERO" => "`0`".to_owned(),
+        call if call.contains('(') => panic!("add the default of `{key}` to DERIVED_DEFAULTS"),
+        constant => match constant.split_once("::") {
+            Some((_, variant)) => format!("`\"{}\"`", variant.to_lowercase()),
+            None => format!("`{constant}`"),
+        },
     }
 }
 
-fn section<T: Default + Serialize>(table: &str, help: Vec<(&'static str, String, &'static str)>) -> String {
-    let defaults = serde_json::to_value(T::default()).expect("settings are JSON");
-    let mut text =
-        format!("\n## `[experiment.NAME{table}]`\n\n| key | meaning | must be | default |\n|---|---|---|---|\n");
-    for (key, help, code) in help {
-        let Some(accepted) = accepted(&table.replace(".fI", ".f1"), key) else { continue };
-        let default = match defaults.get(key) {
-            // A table has its own section.
-            Some(Value::Object(_) | Value::Null) => String::new(),
-            Some(value) => format!("`{value}`"),
-            // Manifests leave it out.
-            None => in_toml(code),
+fn heading(table: &str) -> String {
+    format!("\n## `[{table}]`\n{}", header(["Key", "Description", "Accepted values", "Default"]))
+}
+
+fn section(table: &str, help: &[Help], defaults: impl Serialize) -> String {
+    let defaults = serde_json::to_value(defaults).unwrap();
+    let mut text = heading(table);
+    for key in keys(table).iter().filter(|key| !SUBTABLES.contains(&key.as_str())) {
+        let entry = help.iter().find(|(other, ..)| other == key);
+        let (_, description, source) = entry.unwrap_or_else(|| panic!("`{key}` has no description"));
+        let default = if table.ends_with("fN") && *source == "None" {
+            "inherited".to_owned()
+        } else {
+            default(key, &defaults, source)
         };
-        let help = help.trim().trim_end_matches('.').replace("`None`:", "Left out:").replace('|', "\\|");
-        let accepted = accepted.replace("experiment.a", "experiment.NAME");
-        text += &format!("| `{key}` | {help} | {} | {default} |\n", accepted.replace('|', "\\|"));
+        text += &row([&format!("`{key}`"), description.trim().trim_end_matches('.'), &accepted(table, key), &default]);
+    }
+    text
+}
+
+fn fault_section() -> String {
+    let table = "[experiment.NAME.fault]";
+    assert_eq!(keys(table), FAULT_KEYS.map(|[key, ..]| key));
+    let rows = FAULT_KEYS.map(|[key, description, values, default]| {
+        let values = if values.is_empty() { accepted(table, key) } else { values.to_owned() };
+        row([&format!("`{key}`"), description, &values, default])
+    });
+    heading(table) + &rows.concat()
+}
+
+fn distribution_section() -> String {
+    let mut text = "\n## Delay distributions\n".to_owned() + &header(["`kind`", "Required keys"]);
+    for family in FAMILIES {
+        let parameters = match &family.parameters {
+            Parameters::Numbers { numbers, .. } => {
+                let numbers = numbers.iter().map(|number| format!("`{}`: {}", number.key, number.accepted()));
+                numbers.collect::<Vec<_>>().join("; ")
+            }
+            Parameters::Quantiles(_) => {
+                "`file`: a file of measured delays; or `quantiles_ms`: a list of delays".to_owned()
+            }
+            Parameters::Parts(_) => "`parts`: a list of distributions, each with a relative `weight`".to_owned(),
+        };
+        text += &row([&format!("`\"{}\"`", family.name), &parameters]);
     }
     text
 }
 
 #[test]
-fn the_page_of_settings_is_that_of_the_code() {
-    let page = [
-        HEAD.to_owned(),
-        section::<Experiment>("", Experiment::help()),
-        section::<Network>(".network", Network::help()),
-        section::<FollowerNetwork>(".network.follower.fI", FollowerNetwork::help()),
-        section::<Workload>(".workload", Workload::help()),
-        section::<Reads>(".reads", Reads::help()),
-        section::<Expect>(".expect", Expect::help()),
-    ]
-    .concat();
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/settings.md");
-    if std::env::var_os("UPDATE_SETTINGS").is_some() {
-        std::fs::write(&path, &page).expect("docs/settings.md can be written");
-    }
-    let committed = std::fs::read_to_string(&path).unwrap_or_default();
-    assert!(committed == page, "docs/settings.md is stale: run this with UPDATE_SETTINGS=1 and read the difference");
+fn the_settings_reference_is_current() {
+    let mut network = Network::help();
+    network.push(("min_delay_ms", "Minimum of the uniformly distributed replication delay".to_owned(), ""));
+    network.push(("max_delay_ms", "Maximum of the uniformly distributed replication delay".to_owned(), ""));
+    let sections = [
+        section("experiment.NAME", &Experiment::help(), Experiment::default()),
+        section("experiment.NAME.network", &network, Network::default()),
+        section("experiment.NAME.network.follower.fN", &FollowerNetwork::help(), FollowerNetwork::default()),
+        section("experiment.NAME.workload", &Workload::help(), Workload::default()),
+        section("experiment.NAME.reads", &Reads::help(), Reads::default()),
+        section("experiment.NAME.expect", &Expect::help(), Expect::default()),
+        fault_section(),
+        section("conformance", &Marking::help(), ()),
+        section("swarm", &SwarmSettings::help(), ()),
+        distribution_section(),
+    ];
+    assert_current("docs/settings.md", "UPDATE_SETTINGS", &sections.concat());
 }

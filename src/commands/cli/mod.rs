@@ -52,7 +52,7 @@ pub enum Exit {
 
 impl Exit {
     /// Every code and its meaning, in ascending order.
-    const ALL: [(Self, &'static str); 7] = [
+    pub const ALL: [(Self, &'static str); 7] = [
         (Self::Success, "success"),
         (Self::Expectation, "an expectation or check failed, no W meets the limits, or all writes failed unexpectedly"),
         (Self::Usage, "invalid arguments, configuration or data"),
@@ -254,15 +254,6 @@ mod tests {
         assert_eq!("b,a".parse(), Ok(ExperimentSelection::Some(names)));
         for bad in ["", "a,", "a,a", "all,a", "A"] {
             assert!(bad.parse::<ExperimentSelection>().is_err(), "{bad}");
-        }
-    }
-
-    #[test]
-    fn the_reference_lists_every_code() {
-        let reference = include_str!("../../../docs/reference.md");
-        for (exit, meaning) in Exit::ALL {
-            let row = format!("| {} | {meaning}", exit as u8);
-            assert!(reference.lines().any(|line| line.starts_with(&row)), "no line `{row}`");
         }
     }
 }
