@@ -40,7 +40,7 @@ fn archives_are_listed_and_removed() {
     let lab = run_twice();
     let listed = lab.ok(&["aside"]);
     for expected in
-        ["data/aside.1", "W1, W3: seed 42 instead of 8", "report/aside.1", "report on small: seed 42", " in all"]
+        ["data/aside.1", "W1, W3: seed 42 instead of 8", "report/aside.1", "report on small: seed 42", " in total"]
     {
         assert!(listed.contains(expected), "{listed}");
     }
@@ -51,7 +51,7 @@ fn archives_are_listed_and_removed() {
     for name in ["data", "data/W1", "data/aside.9", "/"] {
         let ended = lab.run(&["aside", "--remove", name]);
         assert_eq!(ended.code, Some(2), "{ended:?}");
-        assert!(ended.stderr.contains("labctl has set nothing aside there"), "{}", ended.stderr);
+        assert!(ended.stderr.contains("no such archive"), "{}", ended.stderr);
     }
     assert!(lab.ok(&["aside", "--remove", "./report/aside.1/"]).starts_with("removed report/aside.1 ("));
     assert!(!lab.path("report/aside.1").exists() && lab.path("report/report.md").exists());
@@ -60,12 +60,15 @@ fn archives_are_listed_and_removed() {
     fs::write(lab.path("data/aside.1/W1/note.txt"), "mine").unwrap();
     let ended = lab.run(&["aside", "--remove", "all"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
-    assert!(ended.stderr.contains("data/aside.1 stays: it holds W1/note.txt, which labctl did not write"), "{ended:?}");
+    assert!(
+        ended.stderr.contains("kept data/aside.1: it contains W1/note.txt, which labctl did not write"),
+        "{ended:?}"
+    );
     assert!(lab.path("data/aside.1/W1/note.txt").exists());
     lab.ok(&["aside", "--remove", "data/aside.1"]);
     assert!(!lab.path("data/aside.1").exists() && lab.path("data/W1").exists());
     for args in [&["aside"][..], &["aside", "--remove", "all"]] {
-        assert_eq!(lab.ok(args), "nothing was set aside in data and report\n");
+        assert_eq!(lab.ok(args), "no archives in data or report\n");
     }
 }
 
@@ -78,7 +81,7 @@ fn handwritten_report_is_archived() {
     assert_eq!(ended.code, Some(0), "{ended:?}");
     assert!(ended.stderr.contains("set aside in report/aside.1: the earlier report"), "{}", ended.stderr);
     assert_eq!(lab.read("report/aside.1/report.md"), "my thesis");
-    assert!(lab.run(&["aside", "--remove", "all"]).stderr.contains("report/aside.1 stays: it holds report.md"));
+    assert!(lab.run(&["aside", "--remove", "all"]).stderr.contains("kept report/aside.1: it contains report.md"));
     assert_eq!(lab.read("report/aside.1/report.md"), "my thesis");
 }
 
@@ -99,7 +102,10 @@ fn unrelated_files_in_the_data_directory_are_kept() {
     fs::remove_dir_all(lab.path("data/W1")).unwrap();
     let ended = lab.run(&["run", "1", "--backend", "sim", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
-    assert!(ended.stderr.contains("data holds train.csv, which labctl did not write: all of that stays"), "{ended:?}");
+    assert!(
+        ended.stderr.contains("data contains train.csv, which labctl did not write and will not change"),
+        "{ended:?}"
+    );
     assert_eq!(lab.read("data/train.csv"), "mine");
 }
 

@@ -38,14 +38,18 @@ fn missing_quorum_is_reported_after_the_others_are_checked() {
 fn expectations_decide_the_exit_code() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "-e", "versioned"]);
-    assert!(lab.ok(&["check-consistency", "-e", "versioned"]).contains("consistent: all 6 copies match"));
+    assert!(lab.ok(&["check-consistency", "-e", "versioned"]).contains("consistent: all 6 follower values match"));
     lab.edit("experiments.toml", |text| text.replacen("order = \"version\"", "order = \"arrival\"", 1));
     let run = lab.run(&["run", "all", "-e", "versioned", "--backend", "sim"]);
     assert_eq!(run.code, Some(1), "{run:?}");
     let ended = lab.run(&["check-consistency", "-e", "versioned"]);
     assert_eq!(ended.code, Some(1), "{ended:?}");
-    assert!(ended.stdout.contains("inconsistent: ") && ended.stdout.contains(" of 6 copies wrong"), "{}", ended.stdout);
-    assert!(ended.stderr.contains("expects W = 1 to end consistent, and it did not"), "{}", ended.stderr);
+    assert!(
+        ended.stdout.contains("inconsistent: ") && ended.stdout.contains(" of 6 follower values differ"),
+        "{}",
+        ended.stdout
+    );
+    assert!(ended.stderr.contains("expects W = 1 to end consistent, but it did not"), "{}", ended.stderr);
 }
 
 #[test]
@@ -55,7 +59,7 @@ fn unsettled_run_has_an_unknown_verdict() {
     lab.edit("data/versioned/W1/manifest.json", |text| text.replace("\"settled\": true", "\"settled\": false"));
     let ended = lab.run(&["check-consistency", "-e", "versioned"]);
     assert_eq!(ended.code, Some(1), "{ended:?}");
-    assert!(ended.stdout.contains("unknown: the run did not settle"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("unknown: replication did not finish"), "{}", ended.stdout);
 }
 
 #[test]
@@ -199,17 +203,17 @@ fn runs_with_different_settings_are_never_combined() {
     assert_eq!(ended.code, Some(0), "{ended:?}");
     let expected = "data/W1, data/W3 differ from those of the new runs (seed 42 instead of 8)";
     assert!(ended.stderr.contains(expected), "{}", ended.stderr);
-    assert!(ended.stderr.contains("set aside in data/aside.1: data/W1, data/W3; "), "{}", ended.stderr);
+    assert!(ended.stderr.contains("moved previous results to data/aside.1 (data/W1, data/W3); "), "{}", ended.stderr);
     assert_eq!(lab.read("report/summary.csv").lines().count(), 2, "W = 3 alone");
     // If the user mixes the runs, every command excludes one and names it.
     fs::rename(lab.path("data/aside.1/W1"), lab.path("data/W1")).unwrap();
     for args in [&["check-consistency"][..], &["staleness"], &["report"], &["compare", "data", "--sim"]] {
         let ended = lab.run(args);
         assert!(ended.stderr.contains("In data W = "), "{args:?}: {}", ended.stderr);
-        assert!(ended.stderr.contains("is left out: made under other conditions than W = "), "{}", ended.stderr);
+        assert!(ended.stderr.contains("is excluded: the conditions differ from those of W = "), "{}", ended.stderr);
     }
     assert_eq!(lab.read("report/summary.csv").lines().count(), 2);
-    assert!(lab.read("report/report.md").contains("is left out: made under other conditions"));
+    assert!(lab.read("report/report.md").contains("is excluded: the conditions differ"));
 }
 
 #[test]
@@ -219,7 +223,7 @@ fn newest_of_mixed_runs_is_used() {
     lab.ok(&["run", "3", "--seed", "8", "--data", "b", "--no-report"]);
     fs::rename(lab.path("b/W3"), lab.path("data/W3")).unwrap();
     let ended = lab.run(&["check-consistency"]);
-    let expected = "In data W = 1 is left out: made under other conditions than W = 3 (seed 50 instead of 8)";
+    let expected = "In data W = 1 is excluded: the conditions differ from those of W = 3 (seed 50 instead of 8)";
     assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     assert!(!ended.stdout.contains("W=1"), "{}", ended.stdout);
 }

@@ -11,7 +11,7 @@ fn two_runs_of_one_seed_are_set_side_by_side() {
     lab.ok(&["run", "all", "--backend", "sim", "--data", "b", "--seed", "9", "--no-report"]);
     let same = lab.ok(&["compare", "data", "data"]);
     assert!(same.contains("The same on both sides."), "{same}");
-    assert!(same.contains("+0.0 (+0.0 to +0.0)"), "{same}");
+    assert!(same.contains("+0.0 to +0.0"), "{same}");
     let other = lab.ok(&["compare", "data", "b"]);
     assert!(other.contains("config.seed"), "{other}");
     assert!(lab.ok(&["compare", "data", "b", "--format", "markdown"]).contains("|---"));

@@ -4,7 +4,7 @@ use crate::lab::{Lab, SMALL};
 
 #[test]
 fn the_committed_experiments_are_sound() {
-    let lab = Lab::new(&labctl::catalog::text());
+    let lab = Lab::new(include_str!("../released/catalog.toml"));
     insta::assert_snapshot!(lab.ok(&["validate"]));
 }
 
@@ -29,7 +29,7 @@ fn ineffective_settings_cause_warnings() {
     insta::assert_snapshot!("warnings", ended.stderr);
     // A run warns only about its own experiment.
     let ended = lab.run(&["run", "1", "-e", "versioned", "--backend", "sim", "--no-report"]);
-    assert!(ended.stderr.contains("every copy to f3 is given up"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("every message to f3 times out"), "{}", ended.stderr);
     assert!(!ended.stderr.contains("kill f1"), "{}", ended.stderr);
 }
 

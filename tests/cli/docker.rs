@@ -196,7 +196,7 @@ fn up_over_local_processes_needs_replace_too() {
     let held = Lock::take(&lab.path("data"), ".up").unwrap();
     let ended = lab.run(&["up", "1", "--backend", "process"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    let holder = format!("the cluster of a labctl up, process {}, runs here", std::process::id());
+    let holder = format!("`labctl up` is already running here as process {}", std::process::id());
     assert!(ended.stderr.contains(&holder) && ended.stderr.contains("--replace"), "{}", ended.stderr);
     drop(held);
 }
@@ -222,7 +222,11 @@ fn missing_temp_directory_is_not_blamed_on_docker() {
             "{}",
             ended.stderr
         );
-        assert!(!ended.stdout.contains("nothing is up") && !ended.stdout.contains("there is no"), "{}", ended.stdout);
+        assert!(
+            !ended.stdout.contains("no cluster is running") && !ended.stdout.contains("there is no"),
+            "{}",
+            ended.stdout
+        );
     }
 }
 
@@ -257,11 +261,11 @@ fn port_in_use_gives_advice() {
     let (ended, port) = Lab::new(SMALL).up_on_taken_port();
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     assert!(ended.stderr.contains(&format!("cannot listen on 127.0.0.1:{port}")), "{}", ended.stderr);
-    assert!(ended.stderr.contains("`labctl down` stops an earlier cluster"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("stop an earlier cluster with `labctl down`"), "{}", ended.stderr);
 
     let taken = r#"case "$*" in *" up "*) echo 'Bind for 127.0.0.1:8080 failed: port is already allocated' >&2; exit 1 ;; esac"#;
     let ended = run(&[ENGINE, taken], &["up", "1", "--backend", "compose"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     assert!(ended.stderr.contains("port is already allocated"), "{}", ended.stderr);
-    assert!(ended.stderr.contains("`labctl down` stops an earlier cluster"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("stop an earlier cluster with `labctl down`"), "{}", ended.stderr);
 }

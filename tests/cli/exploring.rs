@@ -28,7 +28,7 @@ fn experiment_with_faults_is_rejected() {
     let lab = Lab::new(&format!("{SMALL}\n[[experiment.small.fault]]\nat = 5\nnode = \"f2\"\nkind = \"kill\"\n"));
     let ended = lab.run(&["explore", "--seeds", "1"]);
     assert_eq!(ended.code, Some(2), "{}", ended.stderr);
-    assert!(ended.stderr.contains("experiment small: explore simulates no faults"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("experiment small: explore does not simulate faults"), "{}", ended.stderr);
 }
 
 #[test]
@@ -37,9 +37,9 @@ fn unrelated_report_is_archived() {
     std::fs::create_dir(lab.path("here")).unwrap();
     std::fs::write(lab.path("here/report.md"), "a thesis").unwrap();
     let ended = explore(&lab, "here", "1");
-    assert!(ended.stderr.contains("set aside in here/aside.1"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("moved an unrelated report to here/aside.1"), "{}", ended.stderr);
     assert_eq!(lab.read("here/aside.1/report.md"), "a thesis");
-    assert!(!explore(&lab, "here", "1").stderr.contains("set aside"));
+    assert!(!explore(&lab, "here", "1").stderr.contains("unrelated report"));
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn results_are_deterministic_and_reused() {
     assert_eq!(lab.read("here/points.csv").lines().count(), 1 + 2 * (2 + 3));
 
     let again = explore(&lab, "here", "2");
-    assert!(again.stderr.contains("10 of 10 points are in here/points.csv already"), "{}", again.stderr);
+    assert!(again.stderr.contains("10 of 10 points are already in here/points.csv"), "{}", again.stderr);
     assert_eq!(first, results(&lab, "here"));
 }
 
@@ -72,7 +72,7 @@ fn merged_shards_equal_a_single_exploration() {
     }
     let ended = merge();
     assert_eq!(ended.code, Some(4), "{}", ended.stderr);
-    assert!(ended.stderr.contains("part 2/3 has 0 of its 3 points"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("shard 2/3 has 0 of its 3 points"), "{}", ended.stderr);
     assert_eq!(part("2/3", &[]).code, Some(0));
     assert_eq!(merge().code, Some(0));
     let is_part = |path: &std::path::Path| path.to_str().is_some_and(|path| path.contains("points-"));
@@ -80,7 +80,7 @@ fn merged_shards_equal_a_single_exploration() {
     assert_eq!(merged, results(&lab, "one"));
     let foreign = part("2/3", &["--keys", "3"]);
     assert_eq!(foreign.code, Some(2), "{}", foreign.stderr);
-    assert!(foreign.stderr.contains("parts/points-2-of-3.json: it is of another grid"), "{}", foreign.stderr);
+    assert!(foreign.stderr.contains("parts/points-2-of-3.json: this shard has a different grid"), "{}", foreign.stderr);
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn an_interrupted_exploration_keeps_its_points() {
 
     let rest = lab.run(&["explore", "--quorums", "1", "--writes", "5", "--seeds", "3"]);
     assert_eq!(rest.code, Some(0), "{}", rest.stderr);
-    assert!(rest.stderr.contains("1 of 1 points are in explore/points.csv already"), "{}", rest.stderr);
+    assert!(rest.stderr.contains("1 of 1 points are already in explore/points.csv"), "{}", rest.stderr);
 }
 
 #[test]
@@ -120,14 +120,14 @@ fn empty_grid_and_unrelated_output_are_rejected() {
     let large = lab.run(&["explore", "--experiment", "large", "--writes", "10,20000"]);
     assert_eq!(large.code, Some(2));
     let limit =
-        "experiment large: the values of 20000 writes must be at most 53687 bytes long (1 GiB in all), not 60000";
+        "experiment large: the values of 20000 writes must be at most 53687 bytes long (1 GiB in total), not 60000";
     assert!(large.stderr.contains(limit), "{}", large.stderr);
 
     std::fs::create_dir(lab.path("explore")).unwrap();
     std::fs::write(lab.path("explore/points.csv"), "a,b\n1,2\n").unwrap();
     let foreign = lab.run(&["explore", "--seeds", "1"]);
     assert_eq!(foreign.code, Some(2));
-    assert!(foreign.stderr.contains("explore/points.csv:1: these are not results"), "{}", foreign.stderr);
+    assert!(foreign.stderr.contains("explore/points.csv:1: this file was not written by"), "{}", foreign.stderr);
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn distributions_are_an_axis() {
         "{report}"
     );
     let again = lab.run(&args);
-    assert!(again.stderr.contains("2 of 2 points are in explore/points.csv already"), "{}", again.stderr);
+    assert!(again.stderr.contains("2 of 2 points are already in explore/points.csv"), "{}", again.stderr);
 
     let wrong = lab.run(&["explore", "--delay", "lognorm(5,0.5)"]);
     assert_eq!(wrong.code, Some(2));
@@ -163,7 +163,7 @@ fn database_is_modeled_with_its_follower_delays() {
     let lab = Lab::new(&format!("{SMALL}{redis}"));
     let ended = lab.run(&["explore", "-e", "redis", "--seeds", "3", "--out", "explored"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert!(ended.stderr.contains("redis is simulated as the lab's node over ordered links"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("redis is simulated as labnode over ordered links"), "{}", ended.stderr);
     let rows: Vec<&str> = ended.stdout.lines().filter(|line| line.contains("f2: always 20 ms")).collect();
     assert!(rows.len() == 2 && rows[0].contains(" 5.0 ") && rows[1].contains(" 20.0 "), "{}", ended.stdout);
 }

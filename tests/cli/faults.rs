@@ -265,7 +265,7 @@ fn fault_scheduled_after_the_workload_is_reported(backend: &str) {
 
     let ended: Ended = lab.run(&["run", "all"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert!(ended.stderr.contains("the load was over before `kill f1 at 60s`"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("skipped `kill f1 at 60s`"), "{}", ended.stderr);
     assert!(!lab.path("data/W1/faults.csv").exists());
     let report = lab.read("report/report.md");
     assert!(report.contains("Planned faults: kill f1 at 60s; none came up before the load was over."), "{report}");

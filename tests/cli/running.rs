@@ -69,7 +69,7 @@ fn seed_determines_the_delays() {
 fn each_experiment_has_its_own_directories() {
     let lab = Lab::new(SMALL);
     let printed = lab.ok(&["run", "all", "-e", "versioned"]);
-    assert!(printed.contains("  0 of ") && printed.contains("copies wrong"), "{printed}");
+    assert!(printed.contains("  0 of ") && printed.contains("values divergent"), "{printed}");
     assert!(lab.path("data/versioned/W1/writes.csv").is_file());
     assert!(lab.path("report/versioned/report.md").is_file());
     assert!(!lab.path("data/W1").exists());

@@ -10,7 +10,7 @@ fn read_quorums_and_times_are_computed_from_saved_runs() {
     lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     let ended = lab.run(&["staleness", "--replicas", "3,4"]);
     assert_eq!((ended.code, ended.stdout.as_str()), (Some(2), ""));
-    assert!(ended.stderr.contains("--replicas 4: a read can ask at most the 3 followers of "), "{}", ended.stderr);
+    assert!(ended.stderr.contains("--replicas must be at most 3, the follower count of "), "{}", ended.stderr);
     let text = lab.ok(&["staleness", "--replicas", "1,3", "--at-ms", "5,20.5"]);
     assert!(text.contains("20.5 ms") && text.contains("66.7 % (66.7 %)"), "{text}");
 

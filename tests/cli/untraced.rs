@@ -41,7 +41,7 @@ fn staleness_says_why_it_is_not_known() {
     let lab = lab();
     let why = "`store` provides no replication trace and its followers were not polled";
     let text = lab.ok(&["staleness", "--data", "store"]);
-    assert_eq!(text, format!("experiment small (store)\nnot known here: {why}\n"));
+    assert_eq!(text, format!("experiment small (store)\nunavailable: {why}\n"));
     let runs = json(&lab.ok(&["staleness", "--data", "store", "--format", "json"]));
     assert_eq!(runs[1], serde_json::json!({"experiment": "small", "quorum": 3, "withheld": why}));
 }
@@ -73,9 +73,9 @@ fn a_leader_that_emptied_its_followers_is_told_though_the_verdict_is_consistent(
         run
     });
     let text = lab.ok(&["check-consistency", "--data", "emptied"]);
-    assert!(text.contains("acknowledged writes are on no node any more"), "{text}");
+    assert!(text.contains("acknowledged writes were lost"), "{text}");
     let text = lab.ok(&["compare", "data", "emptied"]);
-    assert!(text.contains("Acknowledged writes that no node holds in the end"), "{text}");
+    assert!(text.contains("Lost acknowledged writes"), "{text}");
 }
 
 #[test]

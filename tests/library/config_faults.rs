@@ -100,7 +100,7 @@ fn unsupported_leader_faults_are_rejected() {
         ("kind = \"stop\"\nuntil = \"9s\"", "cannot be restarted"),
         ("kind = \"partition\"", "set from = \"all\""),
         ("kind = \"slow\"\ndelay_ms = 5", "node must be a follower"),
-        ("kind = \"mute\"", "node must be a follower: what it sends to the leader is held back"),
+        ("kind = \"mute\"", "node must be a follower, because `mute` blocks that node's messages to the leader"),
     ] {
         let found = problems(&fault(&format!("at = 1\nnode = \"leader\"\n{lines}")));
         assert!(found.len() == 1 && found[0].2.contains(part), "{found:?}");

@@ -133,7 +133,7 @@ fn lookalike_characters_are_named_and_located() {
         ("seed\u{a0}= 3", 5, "U+00A0 stands here: it looks like a blank; type a plain one"),
         ("backend = \u{201c}sim\u{201d}", 11, "U+201C stands here: write \" for it, the plain quote"),
         ("backend = \"sim\u{200b}\"", 11, "(U+200B stands in it, which nobody sees)"),
-        ("```toml", 1, "this line is of Markdown, around the file; delete it"),
+        ("```toml", 1, "this line is a Markdown code fence; remove it"),
     ] {
         let found = problems(&format!("default = \"a\"\n[experiment.a]\n{line}\n"));
         assert!(matches!(&found[..], [(3, at, message)] if *at == column && message.ends_with(cause)), "{found:?}");
@@ -186,8 +186,8 @@ fn ineffective_settings_cause_warnings() {
     assert_eq!(
         warnings("quorums = [2, 5]\n[experiment.a.network.follower.f3]\nextra_ms = 2500\n"),
         [
-            "3: no write at W = 5 can be acknowledged: only 4 followers can answer within replication_timeout_s",
-            "4: every copy to f3 is given up: it takes at least 2500 ms, and replication_timeout_s is 2",
+            "3: no write at W = 5 can be acknowledged: only 4 followers can respond within replication_timeout_s",
+            "4: every message to f3 times out: it takes at least 2500 ms, and replication_timeout_s is 2",
         ]
     );
     assert_eq!(
@@ -198,18 +198,20 @@ fn ineffective_settings_cause_warnings() {
     let quick = "[experiment.a.network]\nmax_delay_ms = 100\n";
     assert_eq!(
         warnings(&format!("{quick}{}", fault("kind = \"kill\"\nat = \"60s\""))),
-        ["5: `kill f1 at 60s` does not begin while the load lasts: 100 writes, 10 at a time, take at most 2.0 s"]
+        [
+            "5: `kill f1 at 60s` does not begin before the workload finishes: 100 writes, 10 at a time, take at most 2.0 s"
+        ]
     );
     assert_eq!(
         warnings(&fault("kind = \"pause\"\nat = 3\nuntil = \"60s\"")),
         [
-            "3: `pause f1 at write 3 until 60s` does not end while the load lasts: 100 writes, 10 at a time, take at most 21.0 s"
+            "3: `pause f1 at write 3 until 60s` does not end before the workload finishes: 100 writes, 10 at a time, take at most 21.0 s"
         ]
     );
     assert_eq!(
         warnings(&fault("kind = \"slow\"\nat = 3\ndelay_ms = 2000")),
         [
-            "3: `slow f1 by 2000 ms at write 3`: while it lasts, every copy to f1 is given up: it takes at least 2000 ms, \
+            "3: `slow f1 by 2000 ms at write 3`: during this fault, every message to f1 times out: it takes at least 2000 ms, \
           and replication_timeout_s is 2"
         ]
     );

@@ -106,7 +106,7 @@ fn bounds_and_a_distribution_are_mutually_exclusive() {
     let found =
         read("[experiment.a.network]\nmax_delay_ms = 5\ndelay = { kind = \"constant\", ms = 1 }\n").unwrap_err();
     assert_eq!((found.len(), found[0].0), (1, 2));
-    assert!(found[0].2.contains("leave out one or the other"), "{found:?}");
+    assert!(found[0].2.contains("use only one of the two forms"), "{found:?}");
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn errors_in_a_delay_file_include_its_name_and_line() {
     let descending = "delay = { kind = \"empirical\", quantiles_ms = [2, 1] }";
     assert!(errors(descending)[0].contains("delay.quantiles_ms: the quantiles of a distribution must ascend"));
     let both = "delay = { kind = \"empirical\", quantiles_ms = [1, 2], file = \"delays.csv\" }";
-    assert!(errors(both)[0].contains("delay.file and quantiles_ms exclude each other"));
+    assert!(errors(both)[0].contains("delay.file and quantiles_ms are mutually exclusive"));
 }
 
 #[test]

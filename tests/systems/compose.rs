@@ -132,7 +132,7 @@ fn paused_or_isolated_leader_recovers() {
         for follower in ["f1", "f2", "f3"] {
             assert_eq!(final_values(&lab, 3, follower), final_values(&lab, 3, "leader"), "{follower}");
         }
-        assert!(verdicts.contains("W=3  consistent: all 12 copies match"), "{verdicts}");
+        assert!(verdicts.contains("W=3  consistent: all 12 follower values match"), "{verdicts}");
     }
 }
 

@@ -57,7 +57,7 @@ fn assert_delayed(lab: &Lab) {
         let acknowledged = column(&writes, "version").iter().map(|version| version.parse::<u64>().unwrap()).max();
         assert_eq!(last, acknowledged);
     }
-    assert!(lab.ok(&["check-consistency"]).contains("W=2  consistent: all 16 copies match"));
+    assert!(lab.ok(&["check-consistency"]).contains("W=2  consistent: all 16 follower values match"));
     let report = lab.read("report/report.md");
     assert!(report.contains("one leader, 2 to 4 followers (2 W at each W)"), "{report}");
     assert!(report.contains("a follower of `etcd` acknowledges a write before it shows it"), "{report}");
@@ -92,7 +92,7 @@ fn containers_are_delayed_and_keep_their_data() {
     in_containers(&lab);
     let verdicts = run_and_check(&lab);
     assert_eq!(fault_events(&lab, 1), ["f2 kill SIGKILL", "f2 restart with its data"]);
-    assert!(verdicts.contains("W=1  consistent: all 40 copies match"), "{verdicts}");
+    assert!(verdicts.contains("W=1  consistent: all 40 follower values match"), "{verdicts}");
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn follower_catches_up_after_each_fault() {
         assert_eq!(fault_events(&lab, 1), expected);
         assert_eq!(column(&lab.read("data/W1/writes.csv"), "outcome"), vec!["ok"; 20], "a majority is left");
         assert_eq!(json(&lab, "data/W1/manifest.json")["settled"], true);
-        assert!(verdicts.contains("W=1  consistent: all 40 copies match"), "{verdicts}");
+        assert!(verdicts.contains("W=1  consistent: all 40 follower values match"), "{verdicts}");
     }
 }
 

@@ -53,14 +53,14 @@ fn run(lab: &Lab, code: i32) -> Ended {
 fn values_from_an_earlier_run_are_ignored() {
     let lab = lab("", "FILE = \"{name}.json\"\n");
     let first = run(&lab, 0);
-    assert!(first.stdout.contains("  0 of 40 copies wrong"), "{}", first.stdout);
+    assert!(first.stdout.contains("  0 of 40 values divergent"), "{}", first.stdout);
     assert!(!first.stderr.contains("not empty"), "{}", first.stderr);
     let fault = "[[experiment.mine.fault]]\nat = 0\nnode = \"f2\"\nkind = \"partition\"\n";
     lab.edit("experiments.toml", |text| format!("{text}{fault}"));
     // f2 receives no writes, but still has all keys from the first run.
     let second = run(&lab, 0);
-    assert!(second.stdout.contains("  20 of 40 copies wrong"), "{}", second.stdout);
-    let expected = "W = 1: the nodes were not empty before the first write (entries: leader 20, f1 20, f2 20); what was there is left out";
+    assert!(second.stdout.contains("  20 of 40 values divergent"), "{}", second.stdout);
+    let expected = "W = 1: the nodes were not empty before the first write (entries: leader 20, f1 20, f2 20); those entries are ignored";
     assert!(second.stderr.contains(expected), "{}", second.stderr);
     let manifest = json(&lab, "data/W1/manifest.json");
     let token = manifest["run_token"].as_str().unwrap();
@@ -74,7 +74,7 @@ fn values_from_an_earlier_run_are_ignored() {
 fn run_waits_for_retried_replication() {
     let lab = lab("retries", "");
     let ended = run(&lab, 0);
-    assert!(ended.stdout.contains("  0 of 40 copies wrong"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("  0 of 40 values divergent"), "{}", ended.stdout);
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn run_without_a_successful_write_reports_the_first_error() {
     let lab = lab("refuses", "");
     let ended = run(&lab, 1);
     let reason = "status 501: <b>no 'PUT' here</b>";
-    let line = format!("W=1  none of 20 writes succeeded; the first: {reason}\n");
+    let line = format!("W=1  none of 20 writes succeeded; first error: {reason}\n");
     assert!(ended.stdout.starts_with(&line), "{}", ended.stdout);
     assert!(ended.stderr.contains("`labctl probe mine` shows one write"), "{}", ended.stderr);
     let report = lab.read("report/report.md");
@@ -97,15 +97,19 @@ fn run_without_a_successful_write_reports_the_first_error() {
 fn unreadable_followers_are_not_treated_as_empty() {
     let lab = lab("unread", "[system.mine.dump]\nby = \"reads\"\n");
     let ended = run(&lab, 0);
-    assert!(ended.stderr.contains("W = 1: the leader shows what was written, and no follower"), "{}", ended.stderr);
-    assert!(ended.stdout.contains("  no follower ever showed any key: copies not compared"), "{}", ended.stdout);
+    assert!(ended.stderr.contains("W = 1: the leader has the written data, but no follower"), "{}", ended.stderr);
+    assert!(ended.stdout.contains("  no follower returned any key: values not compared"), "{}", ended.stdout);
     let summary = json(&lab, "report/summary.json");
     assert_eq!(summary["runs"][0]["consistency"]["verdict"], "unknown");
     assert_eq!(summary["runs"][0]["manifest"]["unreadable"]["f1"], "nothing_shown");
     assert_eq!(summary["diagnoses"], serde_json::json!([]), "{}", summary["diagnoses"]);
     assert!(!column(&lab.read("data/W1/reads.csv"), "outcome").iter().any(|outcome| outcome == "absent"));
     let probed = lab.run(&["probe", "mine"]);
-    assert!(probed.code == Some(2) && probed.stdout.contains("have followers a path for reads?"), "{}", probed.stdout);
+    assert!(
+        probed.code == Some(2) && probed.stdout.contains("that followers serve the read path"),
+        "{}",
+        probed.stdout
+    );
 }
 
 #[test]

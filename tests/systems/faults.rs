@@ -47,7 +47,7 @@ pub(crate) fn assert_ack_counts(lab: &Lab) {
 pub(crate) fn assert_caught_up(lab: &Lab, verdicts: &str) {
     assert_eq!(json(lab, "data/W3/manifest.json")["settled"], true);
     assert_eq!(final_values(lab, 3, "f3"), final_values(lab, 3, "leader"));
-    assert!(verdicts.contains("W=3  consistent: all 12 copies match in this run"), "{verdicts}");
+    assert!(verdicts.contains("W=3  consistent: all 12 follower values match the leader"), "{verdicts}");
     let report = render_report(lab);
     assert!(report.contains("| 3 | f3 | 4 | 0 | 0 | 0 | 0 | 0 | yes |"), "{report}");
 }
@@ -122,7 +122,10 @@ fn slow_link_delays_writes_that_need_the_replica() {
     assert_eq!(fault_events(&lab, 3), ["f3 slow +200 ms"]);
     for quorum in [1, 3] {
         assert!(outcomes(&lab, quorum).iter().all(|outcome| outcome == "ok"));
-        assert!(verdicts.contains(&format!("W={quorum}  consistent: all 12 copies match in this run")), "{verdicts}");
+        assert!(
+            verdicts.contains(&format!("W={quorum}  consistent: all 12 follower values match the leader")),
+            "{verdicts}"
+        );
     }
     // The first writes may have been sent before the fault took effect.
     let latencies = column(&lab.read("data/W3/writes.csv"), "latency_us");
@@ -170,7 +173,7 @@ pub(crate) fn assert_replicas_wiped(lab: &Lab, fault: &str) {
     assert!(outcomes.iter().take(5).all(|outcome| outcome == "ok"), "{outcomes:?}");
     assert!(leader.values().all(|value| !values.iter().take(5).any(|old| old == value)));
     let lost = verdicts.lines().find(|line| line.starts_with("W=3")).unwrap_or_default();
-    assert!(lost.contains("acknowledged writes are on no node any more"), "{lost}");
+    assert!(lost.contains("acknowledged writes were lost"), "{lost}");
 }
 
 #[test]

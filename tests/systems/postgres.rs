@@ -54,7 +54,7 @@ pub(crate) fn assert_nothing_lost(lab: &Lab, verdicts: &str) {
         assert_eq!(final_values(lab, 3, follower), leader, "{follower}");
     }
     // Writes sent while the leader was down do not exist, so the number of keys varies.
-    let consistent = format!("W=3  consistent: all {} copies match in this run", 3 * leader.len());
+    let consistent = format!("W=3  consistent: all {} follower values match the leader", 3 * leader.len());
     assert!(verdicts.contains(&consistent), "{verdicts}");
     let writes = lab.read("data/W3/writes.csv");
     let [keys, values] = ["key", "value"].map(|name| column(&writes, name));
@@ -78,7 +78,7 @@ fn latency_is_at_least_the_delay_of_the_awaited_standby() {
         assert!(info.contains(&format!("ANY {quorum} (f1, f2, f3)")), "{info}");
         assert!(info.contains("application_name=f2 state=streaming sync_state=quorum"), "{info}");
     }
-    assert!(lab.ok(&["check-consistency"]).contains("W=3  consistent: all 69 copies match"));
+    assert!(lab.ok(&["check-consistency"]).contains("W=3  consistent: all 69 follower values match"));
     let report = lab.read("report/report.md");
     assert!(report.contains("With `synchronous_commit = on` a follower acknowledges a write once"), "{report}");
 }

@@ -54,7 +54,7 @@ fn containers_are_delayed_and_leave_no_volume() {
         assert_eq!(column(&writes, "outcome"), vec!["ok"; 23]);
         assert!(column(&writes, "latency_us").iter().all(|us| us.parse::<u64>().unwrap() >= delay_ms * 1_000));
     }
-    assert!(lab.ok(&["check-consistency"]).contains("W=3  consistent: all 69 copies match"));
+    assert!(lab.ok(&["check-consistency"]).contains("W=3  consistent: all 69 follower values match"));
     assert_eq!(volumes("pg-volumes"), "");
 }
 

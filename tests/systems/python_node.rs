@@ -111,11 +111,11 @@ fn dialogue(student: &Student, start: &[(&str, &str)]) {
         // The interface, and how W is configured.
         ("Number [1]: ", "1"),
         ("Number [1]: ", ""),
-        ("Does its number count the leader too? [no]: ", "n"),
+        ("Does the system's quorum include the leader? [no]: ", "n"),
         // The source of the replication delay.
         ("Number [1]: ", ""),
-        ("Shortest delay of a copy, in ms [0]: ", ""),
-        ("Longest delay of a copy, in ms [1000]: ", "40"),
+        ("Minimum replication delay, in ms [0]: ", ""),
+        ("Maximum replication delay, in ms [1000]: ", "40"),
     ];
     rest.iter().for_each(|(question, line)| terminal.answer(question, line));
     let (status, shown) = terminal.end();

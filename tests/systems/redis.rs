@@ -53,7 +53,7 @@ fn a_probe_writes_reads_and_dumps() {
     require::redis();
     let probed = Lab::new(CONFIG).run(&["probe", "redis"]);
     assert_eq!(probed.code, Some(0), "{}{}", probed.stdout, probed.stderr);
-    for part in ["leader: write", "leader: read", "leader: dump", "f1: read", "every answer is as the mapping says"] {
+    for part in ["leader: write", "leader: read", "leader: dump", "f1: read", "all responses match the mapping"] {
         assert!(probed.stdout.contains(part), "{part}: {}", probed.stdout);
     }
 }

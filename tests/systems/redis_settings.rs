@@ -34,7 +34,7 @@ fn appendonly_leader_keeps_its_writes_across_a_restart() {
     for follower in ["f1", "f2", "f3"] {
         assert_eq!(final_values(&lab, 3, follower), leader, "{follower}");
     }
-    assert!(!verdicts.contains("on no node any more"), "{verdicts}");
+    assert!(!verdicts.contains("writes were lost"), "{verdicts}");
     let report = render_report(&lab);
     assert!(report.contains("With `appendonly yes` and `appendfsync everysec`"), "{report}");
 }

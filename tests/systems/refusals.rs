@@ -33,7 +33,7 @@ pub(crate) fn lab_with_script(config: &str, system: &str, script: &str) -> Lab {
 pub(crate) fn error_and_log(ended: &Ended) -> (String, String) {
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     // labctl may also report that it cleaned up after a concurrent test that killed another labctl.
-    let is_relevant = |line: &&str| !line.ends_with("backend process") && !line.ends_with("had left behind");
+    let is_relevant = |line: &&str| !line.ends_with("backend process") && !line.contains("left behind");
     let lines: Vec<&str> = ended.stderr.lines().filter(is_relevant).collect();
     let (first, log) = lines.split_first().unwrap();
     assert!(log.iter().all(|line| line.starts_with("    ")), "{}", ended.stderr);
@@ -110,5 +110,5 @@ fn version_check_times_out() {
 fn port_in_use_is_reported() {
     require::redis();
     let (line, _) = error_and_log(&Lab::new(CONFIG).up_on_taken_port().0);
-    assert!(line.contains("a port is taken; `labctl down` stops an earlier cluster"), "{line}");
+    assert!(line.contains("a port is in use; stop an earlier cluster with `labctl down`"), "{line}");
 }

@@ -106,7 +106,7 @@ fn capped_quorum() {
     let capped = shape.labctl(&["run", "4", "--backend", "process"]);
     assert_eq!(capped.code, Some(0), "{}", capped.stderr);
     assert_eq!(column(&shape.read("data/W4/writes.csv"), "outcome"), ["ok"; WRITES]);
-    let reported = "20 writes were acknowledged, though 3 followers can never acknowledge one 4 times";
+    let reported = "20 writes were acknowledged, though 3 followers cannot provide 4 acknowledgements";
     assert!(capped.stderr.contains(reported), "{}", capped.stderr);
     assert!(shape.read("report/report.md").contains("though 20 writes were acknowledged"));
 }
@@ -209,7 +209,7 @@ fn probe_accepts_a_correct_mapping_and_locates_a_wrong_rule() {
         "{}",
         correct.stdout
     );
-    assert!(correct.stdout.ends_with("every answer is as the mapping says: labctl can measure this system\n"));
+    assert!(correct.stdout.ends_with("all responses match the mapping: labctl can measure this system\n"));
     let file = shape.path("experiments.toml");
     fs::write(&file, shape.read("experiments.toml").replace("\".success\"", "\".sucess\"")).unwrap();
     let wrong = shape.labctl(&["probe", "always-200", "--backend", "process", "--format", "json"]);
@@ -235,6 +235,6 @@ fn probe_accepts_per_key_versions_and_rejects_constant_ones() {
     fs::write(&file, text).unwrap();
     let wrong = probe();
     assert_eq!(wrong.code, Some(2), "{}", wrong.stderr);
-    let reported = "problem: write.version: at probe-b version 7 came after version 7, and a version has to grow";
+    let reported = "problem: write.version: at probe-b version 7 came after version 7, but the version must increase";
     assert!(wrong.stdout.contains(reported), "{}", wrong.stdout);
 }

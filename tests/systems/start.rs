@@ -211,7 +211,7 @@ fn running_nodes_are_measured_and_left_running() {
     }
     let probed = run(&lab, &["probe", "mine"]);
     assert_eq!(probed.code, Some(0), "{}{}", probed.stdout, probed.stderr);
-    assert!(probed.stdout.ends_with("every answer is as the mapping says: labctl can measure this system\n"));
+    assert!(probed.stdout.ends_with("all responses match the mapping: labctl can measure this system\n"));
     let up = run(&lab, &["up", "2"]);
     assert!(up.stderr.contains("the nodes of mine run already: there is nothing to start"), "{}", up.stderr);
     let several = run(&lab, &["run", "1,2", "--no-report"]);

@@ -76,7 +76,7 @@ fn another_interface_is_asked_for_request_by_request() {
 #[test]
 fn input_that_ends_early_writes_nothing() {
     let (_, file) = dialogue(&[], "mine\n1\n");
-    assert_eq!(file.unwrap_err().to_string(), "the questions are not all answered: nothing was written");
+    assert_eq!(file.unwrap_err().to_string(), "the input ended before the last question; nothing was written");
 }
 
 #[test]
@@ -104,8 +104,8 @@ fn urls_determine_the_follower_count() {
     let running = file(&["--urls=http://127.0.0.1:1,127.0.0.1:2,127.0.0.1:3", "--interface=lab", "--quorum=per_start"]);
     assert!(running.contains("followers = 2\n") && running.contains("quorums = [1] "), "{running}");
     assert!(running.contains("# the W that the running nodes were started with\n"), "{running}");
-    assert!(running.contains("# Where the nodes run. labctl starts and stops none of them.\n"), "{running}");
-    assert!(!running.contains("fresh system") && !running.contains("How nodes start"), "{running}");
+    assert!(running.contains("# Where the nodes run. labctl does not start or stop them.\n"), "{running}");
+    assert!(!running.contains("fresh cluster") && !running.contains("How nodes start"), "{running}");
     assert!(
         running.contains(r#"urls = { leader = "http://127.0.0.1:1", followers = ["127.0.0.1:2", "127.0.0.1:3"] }"#)
     );
@@ -118,8 +118,7 @@ fn custom_api_flags_conflict_with_the_lab_interface() {
     let flag_error = |flags: &[&str]| check_interface(&args(flags)).map_err(|error| error.to_string());
     for flag in ["--write", "--status", "--ok", "--read", "--value", "--dump", "--entries"] {
         let given = format!("{flag}=200");
-        let refusal =
-            format!("{flag} describes another interface than the lab's; leave it out, or say --interface paths");
+        let refusal = format!("{flag} conflicts with --interface lab; remove it, or use --interface paths");
         assert_eq!(flag_error(&["--interface=lab", &given]), Err(refusal));
         assert_eq!(flag_error(&["--interface=paths", &given]), Ok(()));
         assert_eq!(flag_error(&[&given]), Ok(()));
@@ -131,14 +130,17 @@ fn custom_api_flags_conflict_with_the_lab_interface() {
 fn flags_that_are_missing_are_named_in_one_line() {
     assert_eq!(
         flag_error(&[]),
-        "there is no terminal to ask on; say how nodes start (--command, --compose or --urls) and their interface \
+        "cannot prompt without a terminal; specify how nodes start (--command, --compose or --urls) and their interface \
          (--interface lab, or --write and --read)"
     );
     assert_eq!(
         flag_error(&["--command=a", "--interface=paths"]),
-        "there is no terminal to ask on; say a write (--write)"
+        "cannot prompt without a terminal; specify a write (--write)"
     );
-    assert_eq!(flag_error(&["--compose=a", "--write=PUT /"]), "there is no terminal to ask on; say a read (--read)");
+    assert_eq!(
+        flag_error(&["--compose=a", "--write=PUT /"]),
+        "cannot prompt without a terminal; specify a read (--read)"
+    );
 }
 
 #[test]
@@ -167,5 +169,5 @@ fn flags_configure_custom_variables_and_a_node_without_reads() {
     }
     assert!(!file.contains(".read]") && !file.contains(".dump]"), "{file}");
     let wrong = collect(&args(&["--roles", "yes"]), &mut Questions::non_interactive()).unwrap_err().to_string();
-    assert_eq!(wrong, "--roles yes: must be 2 words with commas between them");
+    assert_eq!(wrong, "--roles yes: must be 2 comma-separated words");
 }

@@ -131,7 +131,7 @@ fn system_specific_errors_have_a_location() {
 fn a_missing_table_is_reported_at_the_system_key() {
     assert_eq!(
         problems("[experiment.a]\nsystem = \"remote\"\n"),
-        ["3:10: system.remote.url is missing; it must be a text in quotes"]
+        ["3:10: system.remote.url is missing; it must be a string in quotes"]
     );
     assert_eq!(default_settings("remote", &FAKES), None);
     assert!(default_settings("chain", &FAKES).is_some_and(|settings| !settings.is_empty()));

@@ -285,7 +285,7 @@ fn errors_give_the_location_and_accepted_values() {
     start.command = [""]
         9:18: system.mine.start.command: the program must not be empty
     start.command = ["a", 5]
-        9:23: system.mine.start.command[1] must be a text in quotes, not 5
+        9:23: system.mine.start.command[1] must be a string in quotes, not 5
     start.command = ["{port}", "{quorom}"]
         9:18: system.mine.start.command[0]: unknown placeholder {port}; the placeholders here are {role}, {name}, {index}; write {{ and }} for braces
         9:28: system.mine.start.command[1]: unknown placeholder {quorom}; did you mean {quorum}?
@@ -295,7 +295,7 @@ fn errors_give_the_location_and_accepted_values() {
     environment.Y = 3
         10:17: system.mine.environment.X: unknown placeholder {followrs}; did you mean {followers}?
         11:13: "" is not a valid variable name: it is empty or contains =
-        12:17: system.mine.environment.Y must be a text in quotes, not 3
+        12:17: system.mine.environment.Y must be a string in quotes, not 3
     start.command = ["a"]
     start.follower_list.each = "{ip}"
         10:28: system.mine.start.follower_list.each: unknown placeholder {ip}; the placeholders here are {host}, {port}, {name}, {index}; write {{ and }} for braces
@@ -315,12 +315,12 @@ fn errors_give_the_location_and_accepted_values() {
         9:26: system.mine.start.compose.port lists the followers' ports; set leader_port too
         9:31: system.mine.start.compose.port: each value must be a whole number from 1 to 65535, not 0
     start.compose = { port = 80, keep_volumes = "data" }
-        9:45: system.mine.start.compose.keep_volumes must be a list in brackets, each value a text in quotes, not "data"
+        9:45: system.mine.start.compose.keep_volumes must be a list in brackets, each value a string in quotes, not "data"
     start.compose = { port = 80, followers = "follower" }
         9:42: system.mine.start.compose.followers: all followers would be one service; add {index} to the name
     start.compose = { port = 80, followers = ["a", "a", 3] }
         9:48: system.mine.start.compose.followers lists a twice
-        9:53: system.mine.start.compose.followers: each value must be a text in quotes, not 3
+        9:53: system.mine.start.compose.followers: each value must be a string in quotes, not 3
     start.urls = { leader = "http://a/b" }
         9:14: system.mine.start.urls.followers is missing; it must be a list in brackets, each value the address of a node without a path, such as "http://127.0.0.1:8000"
         9:25: system.mine.start.urls.leader must be the address of a node without a path, such as "http://127.0.0.1:8000", not "http://a/b"
