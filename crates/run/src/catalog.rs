@@ -27,6 +27,7 @@ const TOPICS: &[&str] = &[
     include_str!("../catalog/postgres.toml"),
     include_str!("../catalog/etcd.toml"),
     include_str!("../catalog/cassandra.toml"),
+    include_str!("../catalog/mongodb.toml"),
 ];
 
 /// The definition of every built-in experiment, grouped by topic.

@@ -20,6 +20,8 @@ mod cassandra;
 mod etcd;
 #[path = "http/mod.rs"]
 mod http;
+#[path = "mongodb/mod.rs"]
+mod mongodb;
 #[path = "postgres/mod.rs"]
 mod postgres;
 #[path = "redis/mod.rs"]
@@ -38,6 +40,7 @@ pub static KINDS: &[&dyn SystemKind] = &[
     &postgres::PostgresKind,
     &etcd::EtcdKind,
     &cassandra::CassandraKind,
+    &mongodb::MongoKind,
     &http::HttpKind,
     &adapter::AdapterKind,
 ];

@@ -6,9 +6,12 @@
 mod checks;
 mod connections;
 mod delays;
+mod exclusive_pool;
 mod explained;
 pub mod labnode;
+mod leadership;
 mod list;
+mod retry;
 mod server_program;
 mod session;
 mod settings;

@@ -1,7 +1,7 @@
 //! etcd: a Raft group that elects its leader and commits each write on a majority of members.
 
 mod gateway;
-mod leadership;
+mod raft;
 mod session;
 mod wire;
 
@@ -13,7 +13,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use self::gateway::MAX_OPERATIONS;
-use self::leadership::Timing;
+use self::raft::Timing;
 use self::session::EtcdSession;
 use crate::systems::Clock;
 use crate::systems::server_program::{line_with, server_image, server_node, version_output};

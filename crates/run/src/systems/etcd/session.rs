@@ -9,9 +9,10 @@ use futures_util::future::{BoxFuture, join_all};
 use serde_json::json;
 
 use super::gateway::{Gateway, GatewayError, RANGE};
-use super::leadership::{Leadership, Statuses, Timing};
+use super::raft::{Statuses, Timing};
 use super::wire::{Bytes, PutReply, PutRequest, RangeReply, RangeRequest, StatusReply};
 use crate::systems::Clock;
+use crate::systems::leadership::Leadership;
 use crate::systems::session::{
     Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture, SettleLimits,
     WriteAnswer,
