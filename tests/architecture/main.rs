@@ -17,11 +17,11 @@ const MODULE_ORDER: &[(&str, &[&str])] = &[
     ("crates/run/src", &["systems", "load", "sim"]),
 ];
 
-/// Modules that may use only themselves and the listed parts of other labctl crates.
+/// Modules that may use only themselves and the listed modules of the workspace.
 const ALLOWED_BELOW: &[(&str, &str, &[&str])] = &[
     ("crates/report/src", "charts", &["labctl_core::model"]),
     ("crates/clusters/src", "network", &["labctl_core::config", "labctl_core::model"]),
-    ("src", "commands/cli", &["labctl_core::config", "labctl_core::model"]),
+    ("src", "commands/cli", &["crate::config", "crate::model", "labctl_core::config", "labctl_core::model"]),
 ];
 
 /// The only modules that may use `labnode`, in the crates that depend on it.
@@ -46,12 +46,10 @@ fn modules_use_only_lower_layers() {
 #[test]
 fn restricted_modules_use_only_their_allowed_dependencies() {
     for (root, module, allowed) in ALLOWED_BELOW {
-        let sources = Sources::read(root);
-        let mut imports = sources.edges();
-        imports.extend(sources.external_uses("labctl_"));
+        let sources = Sources::read(root); let mut imports = &sources.paths_used("crate::") | &sources.paths_used("labctl_");
         imports.retain(|(from, _)| is_in_module(from, root, module));
         assert!(!imports.is_empty(), "{root}/{module} does not exist");
-        imports.retain(|(_, to)| !is_in_module(to, root, module) && !allowed.iter().any(|path| to.starts_with(path)));
+        let own = format!("crate::{}", module.replace('/', "::")); imports.retain(|(_, to)| !to.starts_with(&own) && !allowed.iter().any(|path| to.starts_with(path)));
         assert!(imports.is_empty(), "{root}/{module} may use only {allowed:?}: {imports:#?}");
     }
 }
@@ -59,7 +57,7 @@ fn restricted_modules_use_only_their_allowed_dependencies() {
 #[test]
 fn only_designated_modules_use_labnode() {
     for (root, modules) in MAY_USE_LABNODE {
-        let mut imports = Sources::read(root).external_uses("labnode");
+        let mut imports = Sources::read(root).paths_used("labnode");
         imports.retain(|(file, _)| !modules.iter().any(|module| is_in_module(file, root, module)));
         assert!(imports.is_empty(), "only {modules:?} may use labnode: {imports:#?}");
     }
