@@ -1,5 +1,7 @@
-//! What worked against the released commit 4139a31 works: `tests/released` has what it wrote and understood.
+//! Compatibility with earlier releases. `tests/released` contains the commands and data of 4139a31, and its
+//! subdirectory `3f7e86c0` contains the additions of that release. These files are never regenerated.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -8,17 +10,19 @@ use labctl::commands::cli::Cli;
 use labctl::config::Config;
 use labctl::data::config_sha256;
 use labctl::systems::KINDS;
+use serde_json::Value;
 
-use crate::lab::{Lab, copy};
+use crate::lab::{Lab, copy, files};
 
 fn released(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(name)
 }
 
 #[test]
-fn every_command_and_flag_is_understood() {
-    for line in fs::read_to_string(released("commands")).unwrap().lines() {
-        // Words with a blank in them are in quotes.
+fn every_command_and_flag_is_accepted() {
+    let commands = ["commands", "3f7e86c0/commands"].map(|file| fs::read_to_string(released(file)).unwrap());
+    for line in commands.concat().lines() {
+        // Arguments that contain a space are quoted.
         let words = line.split('"').enumerate().flat_map(|(at, part)| match at % 2 {
             0 => part.split_whitespace().collect(),
             _ => vec![part],
@@ -28,7 +32,7 @@ fn every_command_and_flag_is_understood() {
 }
 
 #[test]
-fn the_committed_experiments_mean_what_they_meant() {
+fn configuration_hashes_are_unchanged() {
     let config = Config::read(&released("experiments.toml"), &KINDS).unwrap();
     let known = fs::read_to_string(released("configurations")).unwrap();
     for line in known.lines() {
@@ -45,7 +49,7 @@ fn data_of_either_schema_is_checked_reported_and_compared() {
     for schema in ["schema-1", "schema-2"] {
         let lab = Lab::new(&fs::read_to_string(released("experiments.toml")).unwrap());
         copy(&released(schema), &lab.path("data"));
-        let before = contents(&lab.path("data"));
+        let before = files(&lab.path("data"));
         for command in [&["check-consistency"][..], &["report"], &["staleness"], &["compare", "data", "data"]] {
             let ended = lab.run(command);
             assert!([Some(0), Some(1)].contains(&ended.code), "{schema}: {command:?}: {}", ended.stderr);
@@ -53,23 +57,12 @@ fn data_of_either_schema_is_checked_reported_and_compared() {
         for file in ["report.html", "report.md", "summary.csv", "summary.json", "quorum_vs_latency_full.png"] {
             assert!(lab.path(&format!("report/{file}")).is_file(), "{schema}: {file}");
         }
-        assert_eq!(contents(&lab.path("data")), before, "{schema}");
+        assert_eq!(files(&lab.path("data")), before, "{schema}");
     }
 }
 
-/// Every file below a folder with its content, but for locks.
-fn contents(folder: &Path) -> Vec<(PathBuf, Vec<u8>)> {
-    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    let mut files: Vec<_> = entries
-        .filter(|path| !path.ends_with(".lock"))
-        .flat_map(|path| if path.is_dir() { contents(&path) } else { vec![(path.clone(), fs::read(&path).unwrap())] })
-        .collect();
-    files.sort();
-    files
-}
-
 #[test]
-fn files_keep_their_columns_and_the_summary_its_fields() {
+fn columns_and_fields_of_4139a31_are_kept() {
     let lab = Lab::new(&fs::read_to_string(released("experiments.toml")).unwrap());
     lab.ok(&["run", "1,3", "--backend", "sim"]);
     let header = |text: &str| text.lines().next().unwrap().to_owned();
@@ -82,7 +75,7 @@ fn files_keep_their_columns_and_the_summary_its_fields() {
     let columns = "quorum,n,failed,unknown,mean_ms,median_ms,p95_ms,p99_ms,predicted_mean_ms,predicted_median_ms,predicted_p95_ms,\
                    predicted_p99_ms,overhead_p50_ms,overhead_p99_ms,behind_at_last_ack,diverged,wall_s,writes_in_gaps";
     assert!(summary.starts_with(columns), "{summary}");
-    let json: serde_json::Value = serde_json::from_str(&lab.read("report/summary.json")).unwrap();
+    let json: Value = serde_json::from_str(&lab.read("report/summary.json")).unwrap();
     assert!(json["schema"].is_number() && json["warnings"].is_array());
     for run in json["runs"].as_array().unwrap() {
         for column in columns.split(',') {
@@ -96,4 +89,44 @@ fn files_keep_their_columns_and_the_summary_its_fields() {
         }
         assert!(run["manifest"]["config_sha256"].is_string());
     }
+}
+
+/// Collects the path of every field under `value`, such as `$.runs[].quorum`.
+fn collect_fields(value: &Value, path: &str, fields: &mut BTreeSet<String>) {
+    fields.insert(path.to_owned());
+    match value {
+        Value::Object(object) => {
+            object.iter().for_each(|(key, child)| collect_fields(child, &format!("{path}.{key}"), fields))
+        }
+        Value::Array(items) => items.iter().for_each(|item| collect_fields(item, &format!("{path}[]"), fields)),
+        _ => {}
+    }
+}
+
+/// Each paragraph of `fields` starts with a command or a file name. Its other lines give the path of a JSON object and
+/// that object's fields, or `$` and the columns of a CSV file.
+#[test]
+fn columns_and_fields_of_3f7e86c0_are_kept() {
+    let lab = Lab::new(&fs::read_to_string(released("3f7e86c0/experiments.toml")).unwrap());
+    let mut missing = Vec::new();
+    for paragraph in fs::read_to_string(released("3f7e86c0/fields")).unwrap().split("\n\n") {
+        let (source, expected) = paragraph.split_once('\n').unwrap();
+        let output = match source.strip_prefix("labctl ") {
+            Some(args) => lab.ok(&args.split(' ').collect::<Vec<_>>()),
+            None => lab.read(source),
+        };
+        if source.ends_with(".csv") {
+            let columns = expected.trim_start_matches("$ ").trim_end().replace(' ', ",");
+            let header = output.lines().next().unwrap();
+            assert!(format!("{header},").starts_with(&format!("{columns},")), "{source}: {header}");
+            continue;
+        }
+        let mut fields = BTreeSet::new();
+        collect_fields(&serde_json::from_str(&output).unwrap(), "$", &mut fields);
+        for (object, names) in expected.lines().map(|line| line.split_once(' ').unwrap()) {
+            let paths = names.split(' ').map(|name| format!("{object}.{name}"));
+            missing.extend(paths.filter(|path| !fields.contains(path)).map(|path| format!("{source}: {path}")));
+        }
+    }
+    assert!(missing.is_empty(), "{missing:#?}");
 }
