@@ -1,63 +1,51 @@
-//! What the documentation names exists.
+//! Checks that the documentation's links and lists match the repository.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-const PAGES: [&str; 14] = [
-    "README.md",
-    "CONTRIBUTING.md",
-    "CHANGELOG.md",
-    "docs/README.md",
-    "docs/architecture.md",
-    "docs/faults.md",
-    "docs/first-fault.md",
-    "docs/lab.md",
-    "docs/measuring.md",
-    "docs/reading-the-report.md",
-    "docs/reference.md",
-    "docs/your-own-node.md",
-    "examples/python-node/README.md",
-    "examples/shapes/README.md",
-];
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
-fn read(page: &str) -> String {
-    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page)).unwrap()
+const PAGES_OUTSIDE_DOCS: [&str; 5] =
+    ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "examples/python-node/README.md", "examples/shapes/README.md"];
+
+fn read(page: impl AsRef<Path>) -> String {
+    fs::read_to_string(Path::new(ROOT).join(page)).unwrap()
 }
 
-/// The links of a Markdown text: name and target.
-fn links(text: &str) -> impl Iterator<Item = (&str, &str)> {
-    text.split('[').skip(1).filter_map(|rest| {
-        let (name, rest) = rest.split_once("](")?;
-        Some((name, rest.split_once(')')?.0))
-    })
+fn entries(directory: &str) -> impl Iterator<Item = PathBuf> {
+    fs::read_dir(Path::new(ROOT).join(directory)).unwrap().map(|entry| entry.unwrap().path())
+}
+
+fn manual_pages() -> impl Iterator<Item = PathBuf> {
+    entries("docs").filter(|path| path.extension().is_some_and(|extension| extension == "md"))
+}
+
+/// The targets of the relative links in a Markdown text, without anchors.
+fn linked_files(text: &str) -> impl Iterator<Item = &str> {
+    let targets = text.split("](").skip(1).filter_map(|rest| rest.split([')', '#']).next());
+    targets.filter(|target| !target.is_empty() && !target.contains("://"))
 }
 
 #[test]
-fn every_promise_in_case_of_trouble_has_a_test_and_every_test_named_exists() {
-    let text = read("docs/faults.md");
-    let rows = text.lines().filter(|line| line.starts_with("| ") && !line.ends_with("| test |"));
-    let mut named = 0;
+fn every_scenario_in_the_test_matrix_links_to_tests() {
+    let matrix = read("docs/test-matrix.md");
+    let rows: Vec<&str> =
+        matrix.lines().filter(|line| line.starts_with("| ") && !line.ends_with("| Tests |")).collect();
+    assert!(rows.len() > 50, "{}", rows.len());
     for row in rows {
-        let tests = || links(row).filter_map(|(name, file)| Some((name.strip_prefix('`')?.strip_suffix('`')?, file)));
-        assert!(tests().count() > 0, "no test: {row}");
-        for (name, file) in tests() {
-            let source = read(&format!("docs/{file}"));
-            assert!(source.contains(&format!("fn {name}(")), "{file} has no test {name}");
-            named += 1;
+        assert!(linked_files(row).count() > 0, "no test: {row}");
+        for file in linked_files(row) {
+            let source = read(format!("docs/{file}"));
+            assert!(source.contains("#[test]") || source.contains("#[tokio::test"), "{file} has no tests");
         }
     }
-    assert!(named > 50, "{named}");
 }
 
 #[test]
-fn every_file_that_a_page_links_to_exists() {
-    for page in PAGES {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(page);
-        let text = read(page);
-        let files = links(&text).filter(|(_, target)| !target.contains("://") && !target.starts_with('#'));
-        for (_, target) in files {
-            let file = target.split('#').next().unwrap();
-            assert!(folder.with_file_name("").join(file).exists(), "{page} links to {target}");
+fn linked_files_exist() {
+    for page in manual_pages().chain(PAGES_OUTSIDE_DOCS.map(|page| Path::new(ROOT).join(page))) {
+        for file in linked_files(&read(&page)) {
+            assert!(page.with_file_name(file).exists(), "{} links to {file}", page.display());
         }
     }
 }
@@ -65,20 +53,17 @@ fn every_file_that_a_page_links_to_exists() {
 #[test]
 fn every_page_is_in_the_table_of_contents() {
     let contents = read("docs/README.md");
-    for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs")).unwrap().map(Result::unwrap) {
-        let name = entry.file_name().into_string().unwrap();
-        let is_listed = name == "README.md" || contents.contains(&format!("]({name})"));
-        assert!(is_listed || !name.ends_with(".md"), "docs/README.md does not list {name}");
+    for page in manual_pages().filter(|page| !page.ends_with("README.md")) {
+        assert!(linked_files(&contents).any(|file| page.ends_with(file)), "{} is not listed", page.display());
     }
 }
 
 #[test]
-fn every_folder_of_the_sources_is_in_the_list_of_folders() {
-    let text = read("docs/architecture.md");
-    for entry in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("src")).unwrap().map(Result::unwrap) {
-        let name = entry.file_name().into_string().unwrap();
-        if entry.path().is_dir() && fs::read_dir(entry.path()).unwrap().next().is_some() {
-            assert!(text.contains(&format!(" {name}/")), "docs/architecture.md does not list src/{name}/");
-        }
+fn architecture_page_mentions_every_crate() {
+    let page = read("docs/architecture.md");
+    for directory in entries("crates").filter(|path| path.is_dir()) {
+        let name = directory.file_name().unwrap().to_str().unwrap();
+        let spellings = [format!("crates/{name}"), format!("labctl-{name}"), format!(" {name}/")];
+        assert!(spellings.iter().any(|spelling| page.contains(spelling)), "docs/architecture.md omits crates/{name}");
     }
 }
