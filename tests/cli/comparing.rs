@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::lab::{Lab, SMALL};
 
 #[test]
-fn two_runs_of_one_seed_are_set_side_by_side() {
+fn two_data_directories_are_compared() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     lab.ok(&["run", "all", "--backend", "sim", "--data", "b", "--seed", "9", "--no-report"]);
@@ -20,7 +20,7 @@ fn two_runs_of_one_seed_are_set_side_by_side() {
 }
 
 #[test]
-fn runs_are_held_against_the_simulation_of_their_seed() {
+fn runs_are_compared_with_their_simulation() {
     let compared = |lab: &Lab| -> serde_json::Value {
         serde_json::from_str(&lab.ok(&["compare", "data", "--sim", "--format", "json"])).unwrap()
     };
@@ -30,7 +30,7 @@ fn runs_are_held_against_the_simulation_of_their_seed() {
         assert_eq!(run["mean"]["difference_ms"], 0.0, "{run}");
         assert_eq!(run["pairs"]["agreeing"], run["pairs"]["judged"], "{run}");
     }
-    // What a fault does to real nodes, it does there: all writes that were under way when f2 died, and all later ones, fail.
+    // The simulation applies the same fault: writes in flight when f2 is killed, and all later writes, fail.
     let fault = "[[experiment.small.fault]]\nat = 5\nnode = \"f2\"\nkind = \"kill\"\n";
     let lab = Lab::new(&format!("{SMALL}\n{fault}").replace("max_delay_ms = 20", "max_delay_ms = 500"));
     lab.ok(&["run", "3", "--no-report"]);
@@ -53,7 +53,7 @@ fn folders_without_a_common_quorum_and_without_runs_are_refused() {
 }
 
 #[test]
-fn three_folders_are_set_side_by_side_as_systems() {
+fn three_directories_are_compared_as_systems() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     lab.ok(&["run", "all", "--backend", "sim", "--data", "b", "--seed", "9", "--no-report"]);
@@ -77,28 +77,28 @@ fn three_folders_are_set_side_by_side_as_systems() {
 }
 
 #[test]
-fn experiments_run_in_turn_round_by_round() {
+fn experiments_alternate_within_each_round() {
     let lab = Lab::new(SMALL);
     let rounds = ["run", "1", "-e", "small,versioned", "--backend", "sim", "--rounds", "2"];
     let ended = lab.run(&rounds);
     assert_eq!(ended.code, Some(0), "{ended:?}");
-    let told: Vec<&str> = ended.stderr.lines().filter(|line| line.contains("experiment ")).collect();
+    let progress: Vec<&str> = ended.stderr.lines().filter(|line| line.contains("experiment ")).collect();
     let expected = [("small", 1), ("versioned", 1), ("small", 2), ("versioned", 2)];
-    assert_eq!(told.len(), expected.len(), "{told:?}");
-    for (line, (name, round)) in told.iter().zip(expected) {
-        assert!(line.contains(&format!("experiment {name}, round {round} of 2")), "{told:?}");
+    assert_eq!(progress.len(), expected.len(), "{progress:?}");
+    for (line, (name, round)) in progress.iter().zip(expected) {
+        assert!(line.contains(&format!("experiment {name}, round {round} of 2")), "{progress:?}");
     }
     for folder in ["data/W1", "data/rounds/2/W1", "data/versioned/W1", "data/versioned/rounds/2/W1"] {
         assert!(lab.path(folder).join("manifest.json").is_file(), "{folder}");
     }
-    // Or they would all meet the same delays.
+    // Each round has its own seed, so that the delays differ.
     let seed = |folder: &str| {
         let manifest: Value = serde_json::from_str(&lab.read(&format!("{folder}/manifest.json"))).unwrap();
         manifest["seed"].as_u64()
     };
     assert_eq!([seed("data/W1"), seed("data/rounds/2/W1")], [Some(42), Some(43)]);
     assert!(lab.path("report/versioned/report.md").is_file());
-    // Rounds are no experiments of their own.
+    // Rounds do not count as separate experiments.
     assert_eq!(lab.run(&["check-consistency", "-e", "all"]).stdout.matches("experiment ").count(), 2);
     let dry = lab.ok(&["run", "1", "--backend", "sim", "--rounds", "2", "--dry-run"]);
     assert!(dry.contains("W=1 -> data/rounds/2/W1"), "{dry}");

@@ -1,4 +1,4 @@
-//! Every command that reads runs, of a system that keeps no trace.
+//! Commands that read the runs of a system without a replication trace.
 
 use labctl::data::{DataFolder, FaultEvent, FaultRow, RunData};
 use labctl::model::NodeId;
@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::lab::{Lab, SMALL};
 use labctl::data::without_trace;
 
-/// The lab's runs in `data`, and in `store` the same of a system without a trace.
+/// Creates traced runs in `data` and copies without the trace in `store`.
 fn lab() -> Lab {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
@@ -28,16 +28,16 @@ fn json(text: &str) -> Value {
 }
 
 #[test]
-fn verdicts_are_those_of_the_same_run_with_a_trace() {
+fn verdicts_do_not_depend_on_the_trace() {
     let lab = lab();
-    let (whole, own) = (lab.ok(&["check-consistency"]), lab.ok(&["check-consistency", "--data", "store"]));
-    assert_eq!(own.replace("(store)", "(data)"), whole);
-    let own = json(&lab.ok(&["check-consistency", "--data", "store", "--format", "json"]));
-    assert_eq!(own[0]["survival"]["lost"]["upper"], 0);
+    let (traced, untraced) = (lab.ok(&["check-consistency"]), lab.ok(&["check-consistency", "--data", "store"]));
+    assert_eq!(untraced.replace("(store)", "(data)"), traced);
+    let untraced = json(&lab.ok(&["check-consistency", "--data", "store", "--format", "json"]));
+    assert_eq!(untraced[0]["survival"]["lost"]["upper"], 0);
 }
 
 #[test]
-fn staleness_says_why_it_is_not_known() {
+fn staleness_explains_why_it_is_unavailable() {
     let lab = lab();
     let why = "`store` provides no replication trace and its followers were not polled";
     let text = lab.ok(&["staleness", "--data", "store"]);
@@ -62,7 +62,7 @@ fn a_report_is_written_and_two_systems_are_compared() {
 }
 
 #[test]
-fn a_leader_that_emptied_its_followers_is_told_though_the_verdict_is_consistent() {
+fn lost_writes_are_reported_despite_a_consistent_verdict() {
     let lab = lab();
     change(&lab, "emptied", |run| {
         let mut run = without_trace(run);
@@ -79,7 +79,7 @@ fn a_leader_that_emptied_its_followers_is_told_though_the_verdict_is_consistent(
 }
 
 #[test]
-fn a_trace_that_there_cannot_be_is_refused() {
+fn unexpected_trace_is_rejected() {
     let lab = lab();
     std::fs::copy(lab.path("data/W1/arrivals.csv"), lab.path("store/W1/arrivals.csv")).unwrap();
     let ended = lab.run(&["check-consistency", "--data", "store"]);
