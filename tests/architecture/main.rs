@@ -46,10 +46,12 @@ fn modules_use_only_lower_layers() {
 #[test]
 fn restricted_modules_use_only_their_allowed_dependencies() {
     for (root, module, allowed) in ALLOWED_BELOW {
-        let sources = Sources::read(root); let mut imports = &sources.paths_used("crate::") | &sources.paths_used("labctl_");
+        let sources = Sources::read(root);
+        let mut imports = &sources.paths_used("crate::") | &sources.paths_used("labctl_");
         imports.retain(|(from, _)| is_in_module(from, root, module));
         assert!(!imports.is_empty(), "{root}/{module} does not exist");
-        let own = format!("crate::{}", module.replace('/', "::")); imports.retain(|(_, to)| !to.starts_with(&own) && !allowed.iter().any(|path| to.starts_with(path)));
+        let own = format!("crate::{}", module.replace('/', "::"));
+        imports.retain(|(_, to)| !to.starts_with(&own) && !allowed.iter().any(|path| to.starts_with(path)));
         assert!(imports.is_empty(), "{root}/{module} may use only {allowed:?}: {imports:#?}");
     }
 }

@@ -71,11 +71,14 @@ impl Sources {
         edges
     }
 
-/// Pairs of a file and a path that it uses, for paths that start with `prefix`. Local paths start with `crate::`.
-pub(crate) fn paths_used(&self, prefix: &str) -> BTreeSet<(String, String)> {
-let uses = self.files.values().flat_map(|file| { let local = file.used.iter().map(|path| format!("crate::{}", path.join("::")));
-local.chain(file.external.clone()).map(|path| (file.path.clone(), path)) });
-uses.filter(|(_, path)| path.starts_with(prefix)).collect() }
+    /// Pairs of a file and a path that it uses, for paths that start with `prefix`. Local paths start with `crate::`.
+    pub(crate) fn paths_used(&self, prefix: &str) -> BTreeSet<(String, String)> {
+        let uses = self.files.values().flat_map(|file| {
+            let local = file.used.iter().map(|path| format!("crate::{}", path.join("::")));
+            local.chain(file.external.clone()).map(|path| (file.path.clone(), path))
+        });
+        uses.filter(|(_, path)| path.starts_with(prefix)).collect()
+    }
 
     /// Follows re-exports to the file that defines `path`.
     fn resolve(&self, path: &[String], depth: usize) -> Option<String> {

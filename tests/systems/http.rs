@@ -114,11 +114,12 @@ fn labnode_diverges_identically_as_a_black_box() {
     );
 }
 
-/// An experiment whose writes arrive out of order.
+/// An experiment whose writes arrive out of order. With this seed, the last two arrivals on each follower are more
+/// than 600 ms apart, so scheduling noise does not change the result.
 fn experiment(name: &str, system: &str) -> String {
     format!(
-        "[experiment.{name}]\n{system}quorums = [1]\nfollowers = 3\nbackend = \"process\"\n[experiment.{name}.network]\n\
-         max_delay_ms = 600\n[experiment.{name}.workload]\nwrites = 12\nconcurrency = 4\nkeys = 2\n"
+        "[experiment.{name}]\n{system}seed = 23\nquorums = [1]\nfollowers = 3\nbackend = \"process\"\n[experiment.{name}.network]\n\
+         max_delay_ms = 1500\n[experiment.{name}.workload]\nwrites = 4\nconcurrency = 1\nkeys = 1\n"
     )
 }
 

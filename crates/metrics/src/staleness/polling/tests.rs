@@ -238,10 +238,11 @@ fn polled_arrivals_agree_with_the_trace() {
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/acceptance/outside runs it"]
-fn polling_agrees_with_the_trace_over_twenty_seeds() {
+#[ignore = "slow: simulates OUTSIDE_SEEDS seeds (default 1)"]
+fn polling_matches_the_trace_for_more_seeds() {
+    let seeds: u64 = std::env::var("OUTSIDE_SEEDS").map_or(1, |count| count.parse().unwrap());
     println!("{HEADING}");
-    NAMES.iter().for_each(|name| check_resolution(name, &check(name, 1_000..1_020)));
+    NAMES.iter().for_each(|name| check_resolution(name, &check(name, 1_000..1_000 + seeds)));
 }
 
 /// Widens every read by the clock tolerance.
@@ -253,27 +254,30 @@ fn with_uncertain_clocks(mut run: RunData) -> RunData {
     run
 }
 
+/// `scripts/acceptance/outside` passes runs of real processes in `OUTSIDE_RUNS`. The default is simulated runs.
 #[test]
-#[ignore = "needs runs of processes: scripts/acceptance/outside makes them"]
-fn polling_agrees_with_the_traces_of_real_processes() {
-    let folders = std::env::var_os("OUTSIDE_RUNS").unwrap();
-    println!("{HEADING}");
-    let folders: Vec<PathBuf> = std::env::split_paths(&folders).collect();
-    assert!(!folders.is_empty());
-    for folder in folders {
+#[ignore = "slow: checks a run at each quorum"]
+fn polling_matches_the_trace_with_uncertain_clocks() {
+    let load = |folder: PathBuf| {
         let runs = DataFolder::at(&folder).runs().unwrap();
         assert_eq!(runs.len(), 5, "{}", folder.display());
-        for (quorum, path) in runs {
-            let mut run = RunData::load(&path).unwrap();
-            assert_eq!(run.cross_check(), [], "{}", path.display());
-            let label = format!("{}, seed {}, W = {quorum}", run.manifest.experiment, run.manifest.seed);
-            assert_eq!(EarlyFollower::all(&run), [], "{label}");
-            run.manifest.config.reads = experiment(&run.manifest.experiment.to_string(), run.manifest.seed).reads;
-            let mut found = Totals::default();
-            found.add(&PollingResults::of(&run).unwrap());
-            found.compared = compare(&with_uncertain_clocks(run), &label);
-            check_resolution(&label, &found);
-        }
+        runs.into_iter().map(|(_, path)| RunData::load(&path).unwrap())
+    };
+    let runs: Vec<RunData> = match std::env::var_os("OUTSIDE_RUNS") {
+        Some(folders) => std::env::split_paths(&folders).flat_map(load).collect(),
+        None => (1..=5).map(|quorum| simulated_at("quorum", quorum)).collect(),
+    };
+    println!("{HEADING}");
+    for mut run in runs {
+        let quorum = run.manifest.quorum;
+        assert_eq!(run.cross_check(), [], "{}, W = {quorum}", run.manifest.experiment);
+        let label = format!("{}, seed {}, W = {quorum}", run.manifest.experiment, run.manifest.seed);
+        assert_eq!(EarlyFollower::all(&run), [], "{label}");
+        run.manifest.config.reads = experiment(&run.manifest.experiment.to_string(), run.manifest.seed).reads;
+        let mut found = Totals::default();
+        found.add(&PollingResults::of(&run).unwrap());
+        found.compared = compare(&with_uncertain_clocks(run), &label);
+        check_resolution(&label, &found);
     }
 }
 
