@@ -16,15 +16,15 @@ const LABEL_SIZE: f64 = 14.0;
 const ASIDE: f64 = 3.0;
 
 /// What is drawn against W, and in which units.
-pub(crate) struct Chart {
-    pub(crate) y_title: &'static str,
+pub struct Chart {
+    pub y_title: &'static str,
     /// [`WIDE`] or [`NARROW`].
-    pub(crate) width: u32,
+    pub width: u32,
     /// Follows the values in labels.
-    pub(crate) unit: &'static str,
-    pub(crate) series: Vec<Line>,
+    pub unit: &'static str,
+    pub series: Vec<Line>,
     /// Values that a line of this colour should not exceed.
-    pub(crate) limits: Vec<(f64, Hue)>,
+    pub limits: Vec<(f64, Hue)>,
 }
 
 /// One line of a chart. Predictions without measurements are drawn too, and the reverse.
@@ -95,7 +95,7 @@ impl Line {
 
 impl Chart {
     /// One that has the page for itself, without limits.
-    pub(crate) const fn new(y_title: &'static str, unit: &'static str, series: Vec<Line>) -> Self {
+    pub const fn new(y_title: &'static str, unit: &'static str, series: Vec<Line>) -> Self {
         Self { y_title, width: WIDE, unit, series, limits: Vec::new() }
     }
 
@@ -106,7 +106,7 @@ impl Chart {
     }
 
     /// Draws it. A title, where given, states the finding, and a subtitle how to read it.
-    pub(crate) fn scene(&self, title: Option<(&str, &str)>) -> Scene {
+    pub fn scene(&self, title: Option<(&str, &str)>) -> Scene {
         let measured = self.series.iter().flat_map(|series| series.measured.iter().map(|point| point.quorum));
         let predicted = self.series.iter().flat_map(|series| series.predicted.iter().map(|(quorum, _)| *quorum));
         let quorums: BTreeSet<u32> = measured.chain(predicted).collect();
