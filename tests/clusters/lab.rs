@@ -13,7 +13,7 @@ use labctl::load::{NoFaults, Progress, await_ready, record};
 use labctl::model::{Act, NodeId, ReplicationOrder, Version, WriteId, uniform_ms};
 use labctl::systems::labnode::{Client, LabNode, LabNodeClient, LabSession};
 use labctl::systems::{PlannedWrite, System as _, WriteAnswer};
-use labctl_test_support::program;
+use labctl_test_support::{program, require};
 use labnode::clock::Clock;
 use labnode::wire::Role;
 use tokio::task::block_in_place;
@@ -134,7 +134,9 @@ async fn impossible_quorum_fails_the_write() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs docker"]
 async fn stopped_follower_fails_w5_but_not_w4() {
+    require::docker();
     for (quorum, expected) in [(5, WriteOutcome::Failed), (4, WriteOutcome::Ok)] {
         let mut lab = Lab::start(quorum, &experiment()).await;
         assert_eq!(lab.write(0).await.outcome, WriteOutcome::Ok);
