@@ -15,7 +15,8 @@ pub struct Counterexample {
     pub operations: Vec<Operation<String>>,
     /// The number of the read whose result contradicts the other operations.
     pub violating_operation: usize,
-    pub explanation: String,
+    /// Sentences that explain the contradiction.
+    pub explanation: Vec<String>,
 }
 
 impl Counterexample {

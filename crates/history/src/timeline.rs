@@ -47,7 +47,7 @@ impl Timeline {
             kind: operation.op,
             is_violation: number == example.violating_operation,
         };
-        let explanation = format!("Key {}: {}", name(&example.key), example.explanation);
+        let explanation = format!("Key {}: {}", name(&example.key), example.explanation.join(" "));
         Self { bars: (1..).zip(&example.operations).map(bar).collect(), explanation }
     }
 

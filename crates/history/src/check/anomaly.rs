@@ -55,33 +55,30 @@ impl<'a> Anomaly<'a> {
         }
     }
 
-    fn sentences(self, history: &History, number: impl Fn(&Entry) -> usize) -> String {
+    fn sentences(self, history: &History, number: impl Fn(&Entry) -> usize) -> Vec<String> {
         let value = |entry: &Entry| quoted(history.values.get(entry.value));
         let (read, returned) = (number(self.read()), value(self.read()));
         match self {
             Self::InvalidRead { write: None, .. } => {
-                format!("Operation {read} returned {returned}, but no operation wrote that value to this key.")
+                vec![format!("Read {read} returned {returned}, but no operation wrote that value to this key.")]
             }
-            Self::InvalidRead { write: Some(write), .. } if write.outcome == Outcome::Fail => format!(
-                "Operation {read} returned {returned}, but the write of that value failed. If a failed write can \
-                 still take effect, record its outcome as unknown."
-            ),
+            Self::InvalidRead { write: Some(write), .. } if write.outcome == Outcome::Fail => vec![
+                format!("Read {read} returned {returned}, but the write of that value failed."),
+                "If a failed write can still take effect, record its outcome as unknown.".to_owned(),
+            ],
             Self::InvalidRead { .. } => {
-                format!("Operation {read} returned {returned} before the write of that value started.")
+                vec![format!("Read {read} returned {returned} before the write of that value started.")]
             }
             Self::OldValue { newer, order, .. } => {
                 let (witness, expected) = (number(newer), value(newer));
                 let rule = format!(
-                    "Operation {read} started after operation {witness} finished, so it must return {expected} or a \
-                     newer value"
+                    "Read {read} started after operation {witness} ended, so it must return {expected} or a newer value."
                 );
-                match order.map(|pair| pair.map(&number)) {
-                    None => format!("{rule}, but it found the key absent."),
-                    Some([first, second]) => format!(
-                        "Operation {first} finished before operation {second} started, so {returned} is older than \
-                         {expected}. {rule}, but it returned {returned}."
-                    ),
-                }
+                let Some([first, second]) = order.map(|pair| pair.map(&number)) else {
+                    return vec![rule, "Instead, it found the key absent.".to_owned()];
+                };
+                let reason = format!("operation {first} ended before operation {second} started");
+                vec![rule, format!("Instead, it returned {returned}, which is older because {reason}.")]
             }
         }
     }

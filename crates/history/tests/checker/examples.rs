@@ -65,8 +65,10 @@ fn counterexample_is_explained_and_drawn_with_escaped_text() {
     assert_eq!(example.steps()[2], "Session 2 read \"<a>\" from key k (4 to 5 µs, line 5).");
     assert_eq!(
         example.explanation,
-        "Operation 1 finished before operation 2 started, so \"<a>\" is older than \"b\". Operation 3 started after \
-         operation 2 finished, so it must return \"b\" or a newer value, but it returned \"<a>\"."
+        [
+            "Read 3 started after operation 2 ended, so it must return \"b\" or a newer value.",
+            "Instead, it returned \"<a>\", which is older because operation 1 ended before operation 2 started."
+        ]
     );
     let timeline = Timeline::new(example);
     let bars: Vec<_> = timeline.bars.iter().map(|bar| (bar.span, bar.is_violation)).collect();
