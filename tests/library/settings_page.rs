@@ -3,7 +3,9 @@
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]
 
-use labctl::config::{Expect, Experiment, FollowerNetwork, Marking, Network, Reads, SwarmSettings, Workload, parse};
+use labctl::config::{
+    Clients, Expect, Experiment, FollowerNetwork, Marking, Network, Reads, SwarmSettings, Workload, parse,
+};
 use labctl::model::{FAMILIES, Parameters};
 use labctl::systems::KINDS;
 use serde::Serialize;
@@ -15,7 +17,7 @@ use crate::generated::{assert_current, header, row};
 type Help = (&'static str, String, &'static str);
 
 /// Keys of an experiment that are documented in separate sections.
-const SUBTABLES: [&str; 6] = ["network", "workload", "expect", "fault", "reads", "follower"];
+const SUBTABLES: [&str; 7] = ["network", "clients", "workload", "expect", "fault", "reads", "follower"];
 
 /// Defaults that depend on other settings, or that the declaration does not show.
 const DERIVED_DEFAULTS: &[(&str, &str)] = &[
@@ -148,6 +150,7 @@ fn the_settings_reference_is_current() {
         section("experiment.NAME.network", &network, Network::default()),
         section("experiment.NAME.network.follower.fN", &FollowerNetwork::help(), FollowerNetwork::default()),
         section("experiment.NAME.workload", &Workload::help(), Workload::default()),
+        section("experiment.NAME.clients", &Clients::help(), Clients::default()),
         section("experiment.NAME.reads", &Reads::help(), Reads::default()),
         section("experiment.NAME.expect", &Expect::help(), Expect::default()),
         fault_section(),

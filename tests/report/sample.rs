@@ -178,6 +178,7 @@ impl Played {
             arrivals: self.arrivals.into_iter().collect(),
             reads: Vec::new(),
             logs: BTreeMap::new(),
+            history: Default::default(),
             contradictions: Vec::new(),
         }
     }

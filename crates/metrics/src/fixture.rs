@@ -161,6 +161,7 @@ impl RunBuilder {
             at_last_ack,
             settled,
             logs: BTreeMap::new(),
+            history: Default::default(),
             contradictions: Vec::new(),
         }
     }

@@ -6,6 +6,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use super::backend::BackendChoice;
+use super::clients::Clients;
 use super::expect::Expect;
 use super::faults::Fault;
 use super::network::Network;
@@ -53,6 +54,9 @@ settings! {
         /// Settings for measuring stale reads.
         #[serde(default, skip_serializing_if = "is_default")]
         reads: Reads = Reads::default();
+        /// The reads that clients issue between their writes.
+        #[serde(default, skip_serializing_if = "is_default")]
+        clients: Clients = Clients::default(), words_if_changed "{}";
     }
 }
 

@@ -2,6 +2,7 @@
 
 use toml::de::{DeTable, DeValue};
 
+use super::clients::Clients;
 use super::expect::Expect;
 use super::experiment::Experiment;
 use super::network::Network;
@@ -15,6 +16,7 @@ pub(super) fn report_misplaced_keys(experiment: &mut Fields<'_>, problems: &mut 
         ("", Experiment::help()),
         ("network", Network::help()),
         ("workload", Workload::help()),
+        ("clients", Clients::help()),
         ("reads", Reads::help()),
         ("expect", Expect::help()),
     ];

@@ -6,6 +6,7 @@
 
 mod backend;
 mod checks;
+mod clients;
 mod delay;
 pub mod delays_file;
 mod expect;
@@ -30,12 +31,14 @@ pub use crate::model::ExperimentName;
 pub use backend::backends;
 pub use backend::{BackendChoice, SwarmSettings};
 pub use checks::refuse_values;
+pub use clients::{Clients, ReadShare, ReadTarget};
 pub use expect::{Expect, LeaderChecks, Successor, Survive};
 pub use experiment::{AfterLeaderDeath, Experiment, FollowersByQuorum, MAX_SEED};
 pub use faults::{
     CutFrom, Elapsed, Fault, FaultAction, FaultEvent, FaultKind, Kill, Partition, Pause, Slow, Stop, Trigger,
 };
 pub use file::{Config, SCHEMA, parse};
+pub use labctl_history::Guarantee;
 pub use marking::{CheckName, Marking};
 pub use network::{Coherence, FollowerNetwork, Network, Timeout};
 pub use overrides::Overrides;

@@ -205,10 +205,12 @@ fn size(folder: &Path) -> io::Result<u64> {
 }
 
 /// The files and folders of a run that labctl writes, besides the nodes' dumps.
-const OWN_NAMES: [&str; 10] = [
+const OWN_NAMES: [&str; 12] = [
     "manifest.json",
     "writes.csv",
     "reads.csv",
+    "history.csv",
+    "guarantees.json",
     "replication.csv",
     "arrivals.csv",
     "faults.csv",

@@ -3,6 +3,7 @@
 mod aside;
 mod cross_check;
 mod folder;
+mod history;
 mod lock;
 mod manifest;
 mod placement;
@@ -27,6 +28,7 @@ pub use without_trace::without_trace;
 pub use aside::{Archive, ArchiveRequest};
 pub use cross_check::{Contradiction, RunFile};
 pub use folder::DataFolder;
+pub use history::{ClientHistory, DocumentedGuarantees, HistoryRow};
 pub use lock::{Lock, command_line};
 pub use manifest::{
     GapFacts, GapKind, GitFacts, HostFacts, LeaderChangeFacts, LoadCost, Manifest, ReadingCost, SCHEMA, Unreadable,
@@ -67,6 +69,8 @@ pub struct RunData {
     pub arrivals: Packed<ArrivalRow>,
     /// One row per read and queried node, sorted by `read`.
     pub reads: Vec<ReadRow>,
+    /// The operations of the client sessions, if the workload has reads.
+    pub history: ClientHistory,
     /// The injected faults, in chronological order.
     pub faults: Vec<FaultRow>,
     /// The failover, if the experiment includes one.

@@ -6,13 +6,14 @@ use std::fs::File;
 use std::io::{self, Read as _, Seek as _};
 use std::path::{Path, PathBuf};
 
+use labctl_history::Kind;
 use serde::de::DeserializeOwned;
 
 use super::cross_check::MessageIndex;
 use super::manifest::OLDEST_SCHEMA;
 use super::{
-    ArrivalRow, DataError, FailoverRecord, FaultRow, Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, Snapshot,
-    WriteRow, at_once,
+    ArrivalRow, ClientHistory, DataError, FailoverRecord, FaultRow, HistoryRow, Manifest, ReadRow, ReplicationRow,
+    RunData, SCHEMA, Snapshot, WriteRow, at_once,
 };
 use crate::config::refuse_pointer;
 use crate::model::{Columns, Keys, Micros, NodeId, Packed, Quorum, RowIndex, TIME_LIMIT, TimeSpan};
@@ -46,6 +47,7 @@ impl RunData {
             at_last_ack: read_snapshot(&folder.join("at-last-ack"), &manifest)?,
             settled: read_snapshot(folder, &manifest)?,
             reads: read_reads(folder, &manifest)?,
+            history: read_history(folder, &manifest)?,
             failover: read_failover(folder, &manifest)?,
             faults,
             manifest,
@@ -297,6 +299,23 @@ fn read_reads(folder: &Path, manifest: &Manifest) -> Result<Vec<ReadRow>, DataEr
             row.inconsistency().or_else(|| check_times([row.start_us.abs(), row.latency_us]))
         }
     })
+}
+
+fn read_history(folder: &Path, manifest: &Manifest) -> Result<ClientHistory, DataError> {
+    if !manifest.config.clients.has_reads() {
+        return Ok(ClientHistory::default());
+    }
+    let path = folder.join("history.csv");
+    let (rows, last_line): (Vec<_>, _) =
+        read_csv(&path, |row: &HistoryRow| check_times([row.start_us.abs(), row.end_us.abs()]))?;
+    let (writes, planned) = (rows.iter().filter(|row| row.op == Kind::Write).count(), manifest.config.workload.writes);
+    if writes != planned.get() as usize {
+        let message = format!("expected {planned} writes but found {writes}; the file may be truncated");
+        return Err(invalid(&path, last_line, &message));
+    }
+    let history = ClientHistory { rows, documented: read_json(&folder.join("guarantees.json"))? };
+    history.select(|_| true).map_err(|error| invalid(&path, error.line as u64, &error.message))?;
+    Ok(history)
 }
 
 /// Reads `faults.csv`, which is absent if no faults were injected.

@@ -10,7 +10,9 @@ use tempfile::TempDir;
 
 use super::aside::{ArchiveRequest, archive_reason};
 use super::staging::{self, sync_folder};
-use super::{ArrivalRow, DataError, FaultRow, ReadRow, ReplicationRow, RunData, Snapshot, WriteRow, at_once};
+use super::{
+    ArrivalRow, DataError, FaultRow, HistoryRow, ReadRow, ReplicationRow, RunData, Snapshot, WriteRow, at_once,
+};
 use crate::model::Columns;
 use crate::platform::exchange;
 
@@ -42,6 +44,10 @@ impl RunData {
         }
         if !self.reads.is_empty() {
             write_csv::<ReadRow>(&folder.join("reads.csv"), self.reads.iter())?;
+        }
+        if self.manifest.config.clients.has_reads() {
+            write_csv::<HistoryRow>(&folder.join("history.csv"), self.history.rows.iter())?;
+            write_json(&folder.join("guarantees.json"), &self.history.documented)?;
         }
         if !self.faults.is_empty() {
             write_csv::<FaultRow>(&folder.join("faults.csv"), self.faults.iter())?;

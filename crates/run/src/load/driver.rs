@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use futures_util::stream::{self, FuturesUnordered, StreamExt};
 
 use super::plan::{Plan, Schedule};
-use crate::systems::{Clock, PlannedWrite, Session};
+use crate::systems::{Clock, PlannedWrite, Session, WriteAnswer};
 use labctl_core::config::{Experiment, Fault, FaultKind};
 use labctl_core::data::{WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, Quorum, WriteId};
@@ -54,11 +54,11 @@ pub(super) async fn drive(
 
 /// Sends and times writes.
 #[derive(Clone, Copy)]
-struct Client<'a> {
-    session: &'a dyn Session,
-    clock: &'a Clock,
-    start_us: Micros,
-    listeners: Listeners<'a>,
+pub(super) struct Client<'a> {
+    pub(super) session: &'a dyn Session,
+    pub(super) clock: &'a Clock,
+    pub(super) start_us: Micros,
+    pub(super) listeners: Listeners<'a>,
 }
 
 impl Client<'_> {
@@ -84,11 +84,20 @@ impl Client<'_> {
         rows
     }
 
-    /// Sends one write. Latency is measured from `intended` if it is given, and from now otherwise.
     async fn send(&self, write: &PlannedWrite, intended: Option<Micros>) -> WriteRow {
+        self.measure(write, intended, || self.session.write(write)).await
+    }
+
+    /// Sends one write with `send`. Latency is measured from `intended` if it is given, and from now otherwise.
+    pub(super) async fn measure<F: Future<Output = WriteAnswer>>(
+        &self,
+        write: &PlannedWrite,
+        intended: Option<Micros>,
+        send: impl FnOnce() -> F,
+    ) -> WriteRow {
         (self.listeners.started)(write.id);
         let sent_us = self.now() - self.start_us;
-        let response = self.session.write(write).await;
+        let response = send().await;
         let ended_us = response.answered_us.unwrap_or_else(|| self.now()) - self.start_us;
         let start_us = intended.unwrap_or(sent_us);
         let row = WriteRow {
@@ -153,7 +162,7 @@ mod tests {
     use futures_util::future::BoxFuture;
 
     use super::*;
-    use crate::systems::{Found, PendingCopies, SessionError, SettleLimits, Trace, WriteAnswer};
+    use crate::systems::{Found, PendingCopies, SessionError, SettleLimits, Trace};
     use labctl_core::config::{Arrivals, Kill, Pacing, Trigger, Workload};
     use labctl_core::model::{Endpoints, NodeId, StoreDump, TimeSpan};
 

@@ -1,5 +1,6 @@
 //! Generates the workload, injects faults and records the results of a run.
 
+mod clients;
 mod driver;
 mod failover;
 mod faults;
@@ -22,8 +23,8 @@ use serde::{Deserialize, Serialize};
 use crate::systems::SessionError;
 use labctl_clusters::ClusterError;
 use labctl_core::data::{
-    ArrivalRow, FailoverRecord, FaultRow, Manifest, ReadRow, ReadingCost, ReplicationRow, RunData, Snapshot,
-    Unreadable, WriteRow,
+    ArrivalRow, ClientHistory, FailoverRecord, FaultRow, HistoryRow, Manifest, ReadRow, ReadingCost, ReplicationRow,
+    RunData, Snapshot, Unreadable, WriteRow,
 };
 use labctl_core::model::{ClockFacts, Micros, NodeId, Packed, TimeSpan};
 
@@ -50,6 +51,9 @@ pub struct RunRecord {
     #[serde(skip)]
     pub arrivals: Packed<ArrivalRow>,
     pub reads: Vec<ReadRow>,
+    /// The client operations, if the workload has reads.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub history: Vec<HistoryRow>,
     pub faults: Vec<FaultRow>,
     /// The result of the failover, if the experiment requested one.
     pub failover: Option<FailoverRecord>,
@@ -87,6 +91,7 @@ pub struct RunRecord {
 impl RunRecord {
     pub fn into_run(self, manifest: Manifest, logs: BTreeMap<String, Vec<u8>>) -> RunData {
         let Self { writes, replication, arrivals, reads, faults, failover, at_last_ack, settled, .. } = self;
+        let documented = clients::documented_guarantees(&manifest.config, manifest.quorum);
         RunData {
             round: 1,
             manifest,
@@ -94,6 +99,7 @@ impl RunRecord {
             replication,
             arrivals,
             reads,
+            history: ClientHistory { rows: self.history, documented },
             faults,
             failover,
             at_last_ack,

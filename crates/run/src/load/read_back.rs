@@ -12,8 +12,9 @@ use super::faults::LoadState;
 use super::plan::Plan;
 use crate::systems::{Clock, Explained, PlannedWrite, ProbeStep, Session, SessionError};
 use labctl_core::config::Experiment;
-use labctl_core::data::{ReadOutcome, ReadRow, Snapshot};
+use labctl_core::data::{HistoryRow, ReadOutcome, ReadRow, Snapshot};
 use labctl_core::model::{Capabilities, Followers, Key, NodeId};
+use labctl_history::Outcome;
 
 /// Time allowed for a write to become visible, in addition to the maximum delay.
 const MARGIN: Duration = Duration::from_secs(2);
@@ -21,6 +22,7 @@ const MARGIN: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(20);
 /// The polling interval for followers that may have no read endpoint.
 const PATH_POLL: Duration = Duration::from_millis(200);
+const NO_ENDPOINT: &str = "no follower returned any key; the read endpoint may be missing";
 
 /// Whether the check applies. It is skipped for systems with traces, for logs (which have no keys), and for experiments
 /// with a leader fault.
@@ -134,13 +136,21 @@ pub(super) fn discard_follower_results(
     }
     for row in reads.iter_mut().filter(|row| row.outcome == ReadOutcome::Absent) {
         row.outcome = ReadOutcome::Failed;
-        row.error = Some("no follower returned any key; the read endpoint may be missing".to_owned());
+        row.error = Some(NO_ENDPOINT.to_owned());
     }
     let followers = dumps[1].keys().copied().filter(is_follower).collect();
     if dumps_use_reads {
         dumps.into_iter().for_each(|dumps| dumps.retain(|node, _| node.is_leader()));
     }
     followers
+}
+
+/// Marks the empty client reads from `followers` as failed, so that a missing endpoint is not reported as staleness.
+pub(super) fn discard_client_reads(history: &mut [HistoryRow], followers: &[NodeId]) {
+    let is_affected = |node: &str| node.parse().is_ok_and(|node| followers.contains(&node));
+    for row in history.iter_mut().filter(|row| row.value.is_none() && row.nodes.split(' ').any(is_affected)) {
+        (row.outcome, row.error) = (Outcome::Fail, Some(NO_ENDPOINT.to_owned()));
+    }
 }
 
 #[cfg(test)]

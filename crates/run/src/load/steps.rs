@@ -2,10 +2,11 @@
 
 use std::sync::Mutex;
 
-use futures_util::future::{OptionFuture, try_join3};
+use futures_util::future::{OptionFuture, try_join3, try_join4};
 use tokio::sync::watch;
 
-use super::driver::{LeaderWatchdog, Listeners, drive};
+use super::clients::Sessions;
+use super::driver::{Client, LeaderWatchdog, Listeners, drive};
 use super::failover::Survivors;
 use super::faults::{FaultRun, LoadState};
 use super::plan::Plan;
@@ -15,7 +16,7 @@ use super::snapshot::{Leftovers, snapshot};
 use super::{Progress, RecordError, RunRecord, read_back, traces};
 use crate::systems::{Clock, Session, system_of};
 use labctl_core::config::{AfterLeaderDeath, Experiment};
-use labctl_core::data::{FailoverRecord, Unreadable, WriteOutcome, WriteRow};
+use labctl_core::data::{FailoverRecord, HistoryRow, Unreadable, WriteOutcome, WriteRow};
 use labctl_core::model::{
     Capabilities, FailoverFacts, FailoverKind, Key, Micros, NodeId, TimeSpan, WriteId, ignore_poison,
 };
@@ -32,6 +33,11 @@ pub(super) struct RunSteps<'a> {
     failover: Option<FailoverFacts>,
     state: watch::Sender<LoadState>,
     sent: SentWrites,
+    watchdog: LeaderWatchdog,
+    /// The error of the most recent unanswered write.
+    last_error: Mutex<String>,
+    /// The writes that client sessions have completed.
+    session_writes: watch::Sender<Vec<WriteRow>>,
     /// Set once replication has drained.
     is_over: watch::Sender<bool>,
 }
@@ -55,8 +61,24 @@ impl<'a> RunSteps<'a> {
         let capabilities = system.as_ref().map_or(Capabilities::LABNODE, |system| system.capabilities());
         let leftovers = Leftovers::find(session, plan, experiment.followers, capabilities.append_log).await;
         let failover = system.and_then(|system| system.failover());
-        let (state, sent, is_over) = Default::default();
-        Self { session, experiment, clock, progress, plan, leftovers, capabilities, failover, state, sent, is_over }
+        let watchdog = LeaderWatchdog::new(experiment);
+        let (state, sent, last_error, session_writes, is_over) = Default::default();
+        Self {
+            session,
+            experiment,
+            clock,
+            progress,
+            plan,
+            leftovers,
+            capabilities,
+            failover,
+            state,
+            sent,
+            watchdog,
+            last_error,
+            session_writes,
+            is_over,
+        }
     }
 
     /// Injects the faults that precede the first write and opens connections. Returns the start time of the load.
@@ -89,35 +111,11 @@ impl<'a> RunSteps<'a> {
 
     /// Sends every write. Returns the rows and the time of the last response.
     async fn drive(&self, start_us: Micros) -> Result<(Vec<WriteRow>, Micros), RecordError> {
-        let (watchdog, last_error) = (LeaderWatchdog::new(self.experiment), Mutex::new(String::new()));
-        let started = |write: WriteId| {
-            self.sent.push(write);
-            self.state.send_modify(|state| state.started = write.get() + 1);
-        };
-        let done = |row: &WriteRow| {
-            self.progress.write_done(row);
-            if row.outcome == WriteOutcome::Ok {
-                self.state.send_if_modified(|state| {
-                    let is_first = state.acknowledged.is_none();
-                    state.acknowledged.get_or_insert(row.write);
-                    is_first
-                });
-            }
-            if row.outcome == WriteOutcome::Unknown {
-                *ignore_poison(last_error.lock()) = row.error.clone().unwrap_or_default();
-            }
-            // After a permanent session failure, no further write can succeed.
-            let ended = || (row.outcome == WriteOutcome::Unknown && self.session.failure().is_some()).then_some(1);
-            if let Some(writes) = watchdog.after(row).or_else(ended) {
-                self.state.send_modify(|state| state.unanswered = Some(writes));
-            }
-        };
-        let listeners = Listeners { started: &started, done: &done };
         let writes = tokio::select! {
             biased;
-            writes = drive(self.session, self.plan, self.clock, start_us, listeners) => writes,
+            writes = self.completed_writes(start_us) => writes,
             Some(writes) = unanswered(self.state.subscribe()) => {
-                let last = ignore_poison(last_error.lock()).clone();
+                let last = ignore_poison(self.last_error.lock()).clone();
                 return Err(self.session.failure().map_or(RecordError::Silent { writes, last }, RecordError::Session));
             }
         };
@@ -125,6 +123,62 @@ impl<'a> RunSteps<'a> {
         self.progress.load_ended();
         self.state.send_modify(|state| state.over = true);
         Ok((writes, last_ack_us))
+    }
+
+    /// Sends the writes, or waits for them if the client sessions send them.
+    async fn completed_writes(&self, start_us: Micros) -> Vec<WriteRow> {
+        if !self.experiment.clients.has_reads() {
+            let listeners =
+                Listeners { started: &|write| self.write_started(write), done: &|row| self.write_done(row) };
+            return drive(self.session, self.plan, self.clock, start_us, listeners).await;
+        }
+        // The channel cannot close, because `self` owns the sender.
+        let _ = self.session_writes.subscribe().wait_for(|rows| rows.len() == self.plan.writes.len()).await;
+        let mut rows = self.session_writes.send_replace(Vec::new());
+        rows.sort_by_key(|row| row.write);
+        rows
+    }
+
+    /// Runs the client sessions of a workload with reads. They run alongside the phases, because their final reads must
+    /// not delay the snapshot at the last acknowledgement.
+    async fn run_sessions(&self, start_us: Micros) -> Vec<HistoryRow> {
+        let Self { session, experiment, clock, plan, .. } = *self;
+        if !experiment.clients.has_reads() {
+            return Vec::new();
+        }
+        let done = |row: &WriteRow| {
+            self.write_done(row);
+            self.session_writes.send_modify(|rows| rows.push(row.clone()));
+        };
+        let listeners = Listeners { started: &|write| self.write_started(write), done: &done };
+        let client = Client { session, clock, start_us, listeners };
+        let history = Sessions { client, experiment, plan, leftovers: &self.leftovers }.run().await;
+        self.state.send_modify(|state| state.sessions_ended = true);
+        history
+    }
+
+    fn write_started(&self, write: WriteId) {
+        self.sent.push(write);
+        self.state.send_modify(|state| state.started = write.get() + 1);
+    }
+
+    fn write_done(&self, row: &WriteRow) {
+        self.progress.write_done(row);
+        if row.outcome == WriteOutcome::Ok {
+            self.state.send_if_modified(|state| {
+                let is_first = state.acknowledged.is_none();
+                state.acknowledged.get_or_insert(row.write);
+                is_first
+            });
+        }
+        if row.outcome == WriteOutcome::Unknown {
+            *ignore_poison(self.last_error.lock()) = row.error.clone().unwrap_or_default();
+        }
+        // After a permanent session failure, no further write can succeed.
+        let ended = || (row.outcome == WriteOutcome::Unknown && self.session.failure().is_some()).then_some(1);
+        if let Some(writes) = self.watchdog.after(row).or_else(ended) {
+            self.state.send_modify(|state| state.unanswered = Some(writes));
+        }
     }
 
     /// Takes one snapshot immediately and another after replication has drained.
@@ -139,6 +193,10 @@ impl<'a> RunSteps<'a> {
         let nodes = NodeId::all(self.experiment.followers);
         let (dumpable, absent_nodes): (Vec<NodeId>, Vec<NodeId>) = nodes.partition(can_dump);
         let at_last_ack = snapshot(session, &dumpable, &self.leftovers).await?;
+        if self.experiment.clients.has_reads() {
+            // A read that is still in flight may repair a follower.
+            let _ = self.state.subscribe().wait_for(|state| state.sessions_ended).await;
+        }
         let mut quiet = session.quiet().map(|quiet| quiet.differing);
         let survives_leader =
             |facts: &FailoverFacts| matches!(facts.kind, FailoverKind::Election | FailoverKind::AnyNode);
@@ -175,7 +233,7 @@ impl<'a> RunSteps<'a> {
         })
     }
 
-    /// Runs `work` while polling the followers, and adds the polling results to its record.
+    /// Runs `work` alongside the pollers and the client sessions, and adds their results to its record.
     pub(super) async fn with_polling(
         &self,
         start_us: Micros,
@@ -193,10 +251,12 @@ impl<'a> RunSteps<'a> {
             leftovers: &self.leftovers,
         };
         let probe = async { Ok(if is_probed { Some(readers.run(self.is_over.subscribe()).await) } else { None }) };
-        let (mut recorded, probed, lacks_endpoint) = tokio::select! {
-            done = try_join3(work, probe, self.followers_lack_read_endpoint(is_probed)) => done?,
+        let sessions = async { Ok(self.run_sessions(start_us).await) };
+        let (mut recorded, history, probed, lacks_endpoint) = tokio::select! {
+            done = try_join4(work, sessions, probe, self.followers_lack_read_endpoint(is_probed)) => done?,
             never = traces::take(self.session, self.experiment, self.state.subscribe()) => match never {},
         };
+        recorded.history = history;
         if let Some((reads, cost)) = probed {
             (recorded.reads, recorded.reading) = (reads, Some(cost));
         }
@@ -235,6 +295,7 @@ impl RunRecord {
     fn forget_followers(&mut self, dumps_use_reads: bool) {
         let dumps = [&mut self.at_last_ack, &mut self.settled];
         let followers = read_back::discard_follower_results(&mut self.reads, dumps, dumps_use_reads);
+        read_back::discard_client_reads(&mut self.history, &followers);
         self.absent_nodes.extend(followers.iter().filter(|_| dumps_use_reads));
         self.absent_nodes.sort_unstable();
         self.unreadable.extend(followers.into_iter().map(|node| (node, Unreadable::NothingShown)));

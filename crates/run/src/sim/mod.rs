@@ -100,10 +100,11 @@ pub fn simulate_and<T>(
     read: impl FnOnce(&RunData, &[Arc<Follower>], Micros) -> T,
 ) -> Result<T, SimError> {
     let spec = SimSpec::new(name, experiment, quorum);
-    let writes = experiment.workload.writes.get() as usize;
+    // Read repair adds arrivals beyond the one per write.
+    let arrivals = (!experiment.clients.read_repair).then(|| experiment.workload.writes.get() as usize);
     let result = in_virtual_time(async |clock| {
         spec.check_system()?;
-        let cluster = SimCluster::new(&spec, clock, Some(writes), direct)?;
+        let cluster = SimCluster::new(&spec, clock, arrivals, direct)?;
         let session = LabSession::new(cluster.client(&spec, clock), experiment, clock);
         let observed = observe(&session, experiment, &NoFaults, &clock, &Unwatched);
         let (recorded, start_us) = unless_cancelled(observed, cancel).await?;

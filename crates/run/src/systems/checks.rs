@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use clap::ValueEnum as _;
 
+use super::read_checks;
 use super::traits::System;
 use labctl_core::config::{
     AfterLeaderDeath, BackendChoice, Experiment, FollowersByQuorum, Network, Probing, UnsupportedSettings,
@@ -16,6 +17,7 @@ use labctl_core::model::{
 pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
     let (name, capabilities) = (system.name(), system.capabilities());
     check_network(name, capabilities, &experiment.network, unsupported);
+    read_checks::check(system, experiment, unsupported);
     let backend = experiment.backend;
     if backend.runs_as() == Some(RunsAs::VirtualTime) && !system.can_simulate() {
         let why = format!("{name} cannot run in virtual time");

@@ -11,6 +11,8 @@ mod explained;
 pub mod labnode;
 mod leadership;
 mod list;
+mod read_checks;
+mod reads;
 mod retry;
 mod server_program;
 mod session;
@@ -26,8 +28,9 @@ pub use self::labnode::{Clock, limits, program};
 #[cfg(any(test, feature = "test-support"))]
 pub use self::list::fake;
 pub use self::list::{KINDS, SystemError, presence_of, run_filters, system_of};
+pub use self::reads::{ReadLevels, ReadPath};
 pub use self::session::{
-    Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SettleLimits,
-    Trace, WriteAnswer,
+    ClientSession, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, ProbeStep, ReadRepair, Session,
+    SessionError, SettleLimits, Trace, WriteAnswer,
 };
 pub use self::traits::{Presence, System, SystemKind};

@@ -31,6 +31,16 @@ pub trait Session: Send + Sync {
     /// Reads a key from one node's local state. Returns `None` if the key is absent.
     fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>>;
 
+    /// Opens one client of a workload with reads. `None` if [`Self::write`] and [`Self::read`] are sufficient.
+    fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
+        None
+    }
+
+    /// The means for clients to repair followers, if the system has one.
+    fn read_repair(&self) -> Option<&dyn ReadRepair> {
+        None
+    }
+
     /// Whether [`Self::read_many`] needs only one request for any number of keys.
     fn reads_many(&self) -> bool {
         false
@@ -180,6 +190,21 @@ pub trait Session: Send + Sync {
     fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
         async { BTreeMap::new() }.boxed()
     }
+}
+
+/// One sequential client. It reads at `clients.read_level` and may carry state, such as a causal token, between operations.
+pub trait ClientSession: Send + Sync {
+    /// Like [`Session::write`].
+    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer>;
+
+    /// Sends a read to `node`, which may consult other nodes if the read level requires it.
+    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>>;
+}
+
+/// Client-side read repair.
+pub trait ReadRepair: Sync {
+    /// Stores `newest` on a follower, unless the follower already has a later version.
+    fn repair<'a>(&'a self, node: NodeId, key: &'a str, newest: &'a Found) -> SessionFuture<'a, ()>;
 }
 
 /// A follower's position in the replication log. A greater position is more up to date.

@@ -4,6 +4,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use super::Clock;
+use super::reads::ReadLevels;
 use super::session::{Session, SessionError};
 use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{Capabilities, Dialer, Endpoints, FailoverFacts, Hosting, NodeSpec, Quorum, SystemFacts};
@@ -116,6 +117,11 @@ pub trait System: Debug + Send + Sync {
 
     /// How a follower replaces a failed leader. `None` if labctl cannot fail this system over.
     fn failover(&self) -> Option<FailoverFacts> {
+        None
+    }
+
+    /// The system's read levels and guarantees. `None` if labctl does not know them.
+    fn read_levels(&self) -> Option<&dyn ReadLevels> {
         None
     }
 

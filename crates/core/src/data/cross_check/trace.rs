@@ -112,8 +112,9 @@ fn against_leader(facts: &Facts<'_>, row: &ArrivalRow) -> Option<String> {
         }
         _ => {}
     }
-    // Catch-up messages are sent in addition to those in the leader's trace.
-    if facts.run.manifest.config.network.catch_up != CatchUp::Off {
+    // Catch-up and read repair messages are sent in addition to those in the leader's trace.
+    let config = &facts.run.manifest.config;
+    if config.network.catch_up != CatchUp::Off || config.clients.read_repair && row.catch_up {
         return None;
     }
     let message = facts.copy(row.version, row.follower)?;

@@ -115,6 +115,7 @@ fn run() -> RunData {
         at_last_ack: snapshot.clone(),
         settled: snapshot,
         logs: [("leader".to_owned(), b"line\n".to_vec())].into(),
+        history: Default::default(),
         contradictions: Vec::new(),
     }
 }

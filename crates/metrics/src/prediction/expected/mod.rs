@@ -95,9 +95,9 @@ impl Expected {
     }
 
     /// A trial count that finishes in well under half a second: 2,000 for the lab's workload and fewer for larger ones.
-    /// Returns `None` if the workload is too large or uses catch-up, which is not modelled.
+    /// Returns `None` if the workload is too large or uses catch-up or reads, which are not modelled.
     pub fn affordable_trials(experiment: &Experiment) -> Option<u32> {
-        if experiment.network.catch_up != CatchUp::Off {
+        if experiment.network.catch_up != CatchUp::Off || experiment.clients.has_reads() {
             return None;
         }
         const DRAWS: u64 = 4_000_000;

@@ -70,8 +70,10 @@ impl Injector for NoFaults {
 pub(super) struct LoadState {
     /// The number of writes started. Writes start in ascending order.
     pub(super) started: u64,
-    /// Whether the workload has completed.
+    /// Whether every write has completed.
     pub(super) over: bool,
+    /// Whether the client sessions have also completed their reads.
+    pub(super) sessions_ended: bool,
     /// The write that was acknowledged first.
     pub(super) acknowledged: Option<WriteId>,
     /// The number of consecutive unanswered writes, set when the watchdog fires.

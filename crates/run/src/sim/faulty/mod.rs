@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use labnode::clock::Clock;
 use labnode::program::AlterLeader;
-use labnode::wire::{FollowerRecord, Health, LeaderRecord, StoreDump, TraceDump, TraceQuery, Value};
+use labnode::wire::{FollowerRecord, Health, LeaderRecord, Replicate, StoreDump, TraceDump, TraceQuery, Value};
 use tokio_util::sync::CancellationToken;
 
 use self::breakable::BreakableCluster;
@@ -139,6 +139,17 @@ impl BreakableClient {
         ignore_poison(self.inner.read()).clone()
     }
 
+    fn link_to(&self, node: NodeId) -> Option<&NodeLink> {
+        node.follower_index().map_or(Some(&self.link), |index| self.followers.get(index))
+    }
+
+    /// Waits until `node` can serve a client's request.
+    async fn reach(&self, node: NodeId) -> Result<(), String> {
+        let Some(link) = self.link_to(node) else { return Ok(()) };
+        let reached = self.clock.timeout(READ_LIMIT, link.answers_clients()).await;
+        reached.map_err(|_elapsed| "no answer in time")?.map_err(|refused| refused.to_string())
+    }
+
     /// Sends a write over the leader's link and waits for the response.
     async fn exchange(&self, write: &PlannedWrite) -> Result<WriteAnswer, Refused> {
         self.link.pass(&self.clock).await?;
@@ -165,20 +176,17 @@ impl Client for BreakableClient {
     }
 
     async fn value(&self, node: NodeId, key: &str) -> Result<Option<Value>, SessionError> {
-        let Some(link) = node.follower_index().and_then(|index| self.followers.get(index)) else {
-            return self.inner().value(node, key).await;
-        };
-        let unanswered = |reason: String| Err(unanswered(node, &format!("/kv/{key}"), reason));
-        match self.clock.timeout(READ_LIMIT, link.answers_clients()).await {
-            Ok(Ok(())) => self.inner().value(node, key).await,
-            Ok(Err(refused)) => unanswered(refused.to_string()),
-            Err(_elapsed) => unanswered("no answer in time".to_owned()),
-        }
+        self.reach(node).await.map_err(|reason| unanswered(node, &format!("/kv/{key}"), reason))?;
+        self.inner().value(node, key).await
+    }
+
+    async fn replicate(&self, node: NodeId, key: &str, body: &Replicate) -> Result<(), SessionError> {
+        self.reach(node).await.map_err(|reason| SessionError::new(node, "read repair", reason))?;
+        self.inner().replicate(node, key, body).await
     }
 
     async fn health(&self, node: NodeId) -> Result<Health, SessionError> {
-        let link = node.follower_index().map_or(Some(&self.link), |index| self.followers.get(index));
-        if link.is_some_and(|link| link.state().down) {
+        if self.link_to(node).is_some_and(|link| link.state().down) {
             return Err(unanswered(node, "/health", Refused.to_string()));
         }
         self.inner().health(node).await

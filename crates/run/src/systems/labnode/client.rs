@@ -12,7 +12,7 @@ use labnode::leader::Write;
 use labnode::node::Node;
 use labnode::store::Store;
 use labnode::wire::{
-    ErrorBody, FollowerRecord, Health, LeaderRecord, PutDone, StoreDump, TraceDump, TraceQuery, Value,
+    ErrorBody, FollowerRecord, Health, LeaderRecord, PutDone, Replicate, StoreDump, TraceDump, TraceQuery, Value,
 };
 
 use crate::systems::session::{PlannedWrite, SessionError, WriteAnswer};
@@ -36,6 +36,16 @@ pub trait Client: Clone + Send + Sync + 'static {
 
     /// `GET /kv/{key}`. `None` if the node does not have the key.
     fn value(&self, node: NodeId, key: &str) -> impl Future<Output = Result<Option<Value>, SessionError>> + Send;
+
+    /// `POST /replicate/{key}`, used for read repair.
+    fn replicate(
+        &self,
+        node: NodeId,
+        _key: &str,
+        _body: &Replicate,
+    ) -> impl Future<Output = Result<(), SessionError>> + Send {
+        std::future::ready(Err(SessionError::new(node, "read repair", "not supported by this client")))
+    }
 
     /// `GET /health`.
     fn health(&self, node: NodeId) -> impl Future<Output = Result<Health, SessionError>> + Send;
@@ -174,6 +184,14 @@ impl Client for DirectClient {
             version: entry.version,
             role,
         }))
+    }
+
+    async fn replicate(&self, node: NodeId, key: &str, body: &Replicate) -> Result<(), SessionError> {
+        let Some(Node::Follower(follower)) = self.nodes.get(&node) else {
+            return Err(SessionError::new(node, "read repair", "the node is not a follower"));
+        };
+        follower.replicate(key, body);
+        Ok(())
     }
 
     async fn health(&self, node: NodeId) -> Result<Health, SessionError> {

@@ -10,7 +10,7 @@ use hyper::Request;
 use hyper::header::{CONTENT_TYPE, HOST};
 use labnode::http_connection::{HttpAnswer, HttpConnection, IdleConnections, NoHttpAnswer};
 use labnode::wire::{
-    FollowerRecord, Health, LeaderRecord, Put, StoreDump, TraceDump, TraceQuery, Value, WRITE_ID_HEADER,
+    FollowerRecord, Health, LeaderRecord, Put, Replicate, StoreDump, TraceDump, TraceQuery, Value, WRITE_ID_HEADER,
 };
 use reqwest::StatusCode;
 use serde::de::DeserializeOwned;
@@ -131,6 +131,14 @@ impl Client for LabNodeClient {
 
     async fn value(&self, node: NodeId, key: &str) -> Result<Option<Value>, SessionError> {
         self.get_optional(node, &format!("/kv/{}", url_encoded(key)), READ_LIMIT).await
+    }
+
+    async fn replicate(&self, node: NodeId, key: &str, body: &Replicate) -> Result<(), SessionError> {
+        let url = self.urls.url(node, &format!("/replicate/{}", url_encoded(key)));
+        let request = self.client.post(url).json(body).timeout(READ_LIMIT);
+        // Reading the body returns the connection to the pool.
+        let response = async { request.send().await?.error_for_status()?.bytes().await };
+        response.await.map(drop).map_err(|error| SessionError::new(node, "read repair", chain(&error)))
     }
 
     async fn health(&self, node: NodeId) -> Result<Health, SessionError> {

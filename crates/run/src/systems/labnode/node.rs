@@ -11,11 +11,13 @@ use labnode::wire::Role;
 use super::http::LabNodeClient;
 use super::session::{LabSession, VERSION};
 use crate::systems::Clock;
+use crate::systems::reads::{ReadLevels, ReadPath};
 use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
-use labctl_core::config::{Experiment, SystemSettings, UnsupportedSettings};
+use labctl_core::config::{Experiment, Guarantee, ReadTarget, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{
-    Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, ImageSource, ImageSpec,
-    Lifecycle, LinkDelays, NodeId, NodeProgram, NodeSpec, Place, Quorum, Readiness, SystemName, Text, as_uniform_ms,
+    Capabilities, CatchUp, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, ImageSource,
+    ImageSpec, Lifecycle, LinkDelays, LinkOrder, NodeId, NodeProgram, NodeSpec, Place, Quorum, Readiness,
+    ReplicationOrder, SystemName, Text, as_uniform_ms,
 };
 
 /// The `labnode` system kind. It has no settings.
@@ -63,6 +65,26 @@ impl LabNode {
     }
 }
 
+impl ReadLevels for LabNode {
+    fn names(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    fn guarantees(&self, path: &ReadPath<'_>) -> Vec<Guarantee> {
+        let Experiment { network, clients, faults, .. } = path.experiment;
+        // Catch-up messages bypass an ordered link, and a fault can make the leader replace its connection.
+        let arrives_in_order =
+            path.experiment.link_order() == LinkOrder::Ordered && network.catch_up == CatchUp::Off && faults.is_empty();
+        let never_regresses =
+            clients.read_from == ReadTarget::Leader || network.order == ReplicationOrder::Version || arrives_in_order;
+        if never_regresses { path.local_guarantees(true) } else { Vec::new() }
+    }
+
+    fn has_client_repair(&self) -> bool {
+        true
+    }
+}
+
 impl System for LabNode {
     fn name(&self) -> &str {
         SystemName::LABNODE
@@ -70,6 +92,10 @@ impl System for LabNode {
 
     fn capabilities(&self) -> Capabilities {
         Capabilities::LABNODE
+    }
+
+    fn read_levels(&self) -> Option<&dyn ReadLevels> {
+        Some(self)
     }
 
     fn dialer(&self) -> Dialer {

@@ -4,12 +4,12 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use labnode::clock::Clock;
 use labnode::leader::{CATCH_UP_ATTEMPTS, CATCH_UP_POLL_INTERVAL};
-use labnode::wire::Health;
+use labnode::wire::{Health, Replicate};
 
 use super::client::Client;
 use super::traces::{TakenTraces, Timeline};
 use crate::systems::session::{
-    Found, PendingCopies, PlannedWrite, Session, SessionFuture, SettleLimits, Trace, WriteAnswer,
+    Found, PendingCopies, PlannedWrite, ReadRepair, Session, SessionFuture, SettleLimits, Trace, WriteAnswer,
 };
 use labctl_core::config::Experiment;
 use labctl_core::model::{CatchUp, Endpoints, Followers, LinkOrder, Micros, NodeId, StoreDump, Version};
@@ -85,6 +85,10 @@ impl<C: Client> Session for LabSession<C> {
         found.boxed()
     }
 
+    fn read_repair(&self) -> Option<&dyn ReadRepair> {
+        Some(self)
+    }
+
     fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
         self.client.store(node).boxed()
     }
@@ -124,6 +128,13 @@ impl<C: Client> Session for LabSession<C> {
 
     fn version(&self) -> SessionFuture<'_, String> {
         async { Ok(VERSION.to_owned()) }.boxed()
+    }
+}
+
+impl<C: Client> ReadRepair for LabSession<C> {
+    fn repair<'a>(&'a self, node: NodeId, key: &'a str, newest: &'a Found) -> SessionFuture<'a, ()> {
+        let body = Replicate { value: newest.value.clone(), version: newest.version.map(Version::get), catch_up: true };
+        async move { self.client.replicate(node, key, &body).await }.boxed()
     }
 }
 
