@@ -36,13 +36,13 @@ fn flag_error(arguments: &[&str]) -> String {
 }
 
 #[test]
-fn empty_answers_describe_the_labs_interface_as_a_local_process() {
+fn default_answers_describe_a_local_lab_node() {
     let (asked, file) = dialogue(&[], &"\n".repeat(20));
     insta::assert_snapshot!(format!("{asked}\n\n{}", file.unwrap()));
 }
 
 #[test]
-fn another_interface_is_asked_for_request_by_request() {
+fn a_custom_api_prompts_for_each_request() {
     let typed = [
         "mine2",
         "2",
@@ -80,7 +80,7 @@ fn input_that_ends_early_writes_nothing() {
 }
 
 #[test]
-fn flags_answer_everything_where_nobody_can_be_asked() {
+fn flags_replace_all_prompts() {
     insta::assert_snapshot!(file(&[
         "--name=kv",
         "--command=go run . --port={port}",
