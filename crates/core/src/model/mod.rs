@@ -19,7 +19,7 @@ mod row_index;
 #[cfg(feature = "schema")]
 pub mod schema;
 mod shard;
-mod store;
+pub mod store;
 mod system;
 mod text;
 mod time;

@@ -1,0 +1,60 @@
+//! Cassandra's consistency levels. See <https://cassandra.apache.org/doc/latest/cassandra/architecture/dynamo.html>.
+
+use super::definition::Target::Leader;
+use super::definition::{Instructions, SettingRequest, StoreModel};
+use super::rules::Rules;
+
+pub(super) const CASSANDRA: StoreModel = StoreModel {
+    words: "the level of W + 1 replicas",
+    remark: "a write waits for any W + 1 replicas, and the coordinator is assumed to be one of them",
+    successor: "any other node can coordinate the next write",
+    tested: true,
+    supports: |quorum, followers| level(quorum + 1, followers + 1).is_some(),
+    ..StoreModel::new("cassandra", "Cassandra", Rules::Leaderless, instructions)
+};
+
+const DEFAULT_WRITE_TIMEOUT_MS: u64 = 2000;
+
+/// The consistency level that waits for exactly this number of replicas.
+fn level(replicas: u32, replication_factor: u32) -> Option<&'static str> {
+    match replicas {
+        _ if replicas == replication_factor => Some("ALL"),
+        _ if replicas == replication_factor / 2 + 1 => Some("QUORUM"),
+        1 => Some("ONE"),
+        2 => Some("TWO"),
+        3 => Some("THREE"),
+        _ => None,
+    }
+}
+
+fn instructions(request: &SettingRequest<'_>) -> Instructions {
+    let nodes = request.nodes();
+    let read_replicas = Rules::Leaderless.nodes_per_read(request.quorum, request.followers);
+    let [write, read] = [request.quorum + 1, read_replicas].map(|replicas| level(replicas, nodes).unwrap_or("ALL"));
+    let setting = format!("CONSISTENCY {write}");
+
+    let mut conditions = vec![
+        format!("Read at consistency level {read} to see every acknowledged write."),
+        "These levels count replicas in all data centers. LOCAL_QUORUM avoids the remote round trip, but can lose writes if the local data center fails.".to_owned(),
+    ];
+    if request.timeout_ms() > DEFAULT_WRITE_TIMEOUT_MS {
+        conditions.push(format!(
+            "Raise write_request_timeout in cassandra.yaml to {}ms for this network.",
+            request.timeout_ms()
+        ));
+    }
+    Instructions {
+        conditions,
+        prepare: vec![Leader.step(
+            format!("In cqlsh, note the current level, and check that the total replication factor is {nodes}:"),
+            &["CONSISTENCY", "SELECT keyspace_name, replication FROM system_schema.keyspaces;"],
+        )],
+        apply: vec![Leader.step(
+            format!("Configure the driver to write at {write} and read at {read}. To write from cqlsh:"),
+            &[&setting],
+        )],
+        verify: vec![Leader.step(format!("The level must be {write}, and a write must succeed:"), &["CONSISTENCY"])],
+        undo: vec![Leader.step("Restore the driver's previous levels. The default in cqlsh is:", &["CONSISTENCY ONE"])],
+        setting: Some(setting),
+    }
+}

@@ -1,0 +1,45 @@
+//! Kafka's in-sync replicas. See <https://kafka.apache.org/documentation/#replication>.
+
+use super::definition::Target::Leader;
+use super::definition::{Instructions, SettingRequest, StoreModel};
+use super::rules::Rules;
+
+pub(super) const KAFKA: StoreModel = StoreModel {
+    words: "min.insync.replicas = W + 1",
+    remark: "a write waits for every in-sync replica, so the slowest one determines the latency at any W",
+    successor: "the controller chooses an in-sync replica, which has every acknowledged write",
+    system: None,
+    ..StoreModel::new("kafka", "Kafka", Rules::InSyncSet, instructions)
+};
+
+const TOPICS: &str = r#"kafka-topics.sh --bootstrap-server "$BROKER" --topic "$TOPIC""#;
+const CONFIGS: &str = r#"kafka-configs.sh --bootstrap-server "$BROKER" --entity-type topics --entity-name "$TOPIC""#;
+
+fn instructions(request: &SettingRequest<'_>) -> Instructions {
+    let minimum = format!("min.insync.replicas={}", request.quorum + 1);
+    Instructions {
+        setting: Some(format!("acks=all, {minimum}")),
+        conditions: vec![
+            "Every producer must use acks=all, and unclean.leader.election.enable must be false.".to_owned(),
+            "The controller quorum must survive the same failures as the brokers.".to_owned(),
+            "After a follower fails, writes stall until it leaves the in-sync set (replica.lag.time.max.ms)."
+                .to_owned(),
+        ],
+        prepare: vec![Leader.step(
+            format!(
+                "Set BROKER and TOPIC. Note the configuration, and check that each Isr lists {} brokers:",
+                request.nodes()
+            ),
+            &[&format!("{TOPICS} --describe")],
+        )],
+        apply: vec![Leader.step(
+            "Set acks=all in the producers, then configure the topic:",
+            &[&format!("{CONFIGS} --alter --add-config {minimum}")],
+        )],
+        verify: vec![Leader.step(format!("The output must contain {minimum}:"), &[&format!("{CONFIGS} --describe")])],
+        undo: vec![Leader.step(
+            "Set the value that you noted, or revert to the broker's default:",
+            &[&format!("{CONFIGS} --alter --delete-config min.insync.replicas")],
+        )],
+    }
+}

@@ -1,0 +1,55 @@
+//! MongoDB write concern. See <https://www.mongodb.com/docs/manual/reference/write-concern/>.
+
+use super::definition::Target::Leader;
+use super::definition::{Instructions, SettingRequest, StoreModel};
+use super::rules::Rules;
+
+pub(super) const MONGODB: StoreModel = StoreModel {
+    words: "w: W + 1",
+    remark: "`w` counts the primary as well as the secondaries",
+    successor: "a majority elects the new primary, and writes that had not reached a majority may be rolled back",
+    tested: true,
+    // Measured on MongoDB 8.0: a numeric `w` takes up to two round trips, and "majority" takes one.
+    max_round_trips: |quorum, followers| if quorum == Rules::majority_quorum(followers) { 1 } else { 2 },
+    majority_option: Some("w = \"majority\""),
+    ..StoreModel::new("mongodb", "MongoDB", Rules::Election, instructions)
+};
+
+fn instructions(request: &SettingRequest<'_>) -> Instructions {
+    let majority = Rules::majority_quorum(request.followers);
+    let w = if request.quorum == majority { "\"majority\"".to_owned() } else { (request.quorum + 1).to_string() };
+    let concern = format!("writeConcern: {{ w: {w}, j: true, wtimeout: {} }}", request.timeout_ms().max(5000));
+    let setting = format!("{{ {concern} }}");
+
+    let mut conditions = vec![
+        format!(
+            "The replica set has a primary only while {} of its {} members are connected.",
+            majority + 1,
+            request.nodes()
+        ),
+        "A write that reaches wtimeout is not undone; its outcome is unknown.".to_owned(),
+    ];
+    if request.quorum < majority {
+        conditions.insert(
+            0,
+            "This is weaker than the server's default: a failover can roll back acknowledged writes.".to_owned(),
+        );
+    }
+    Instructions {
+        conditions,
+        prepare: vec![Leader.step(
+            format!("Check that there are {} members, each with one vote, and no arbiter:", request.nodes()),
+            &["db.adminCommand({ replSetGetConfig: 1 })"],
+        )],
+        apply: vec![Leader.step("Pass the write concern above as an option of each write or transaction.", &[])],
+        verify: vec![Leader.step(
+            "The insert must return no writeConcernError:",
+            &[
+                &format!("db.runCommand({{ insert: \"labctl_check\", documents: [{{}}], {concern} }})"),
+                "db.runCommand({ drop: \"labctl_check\" })",
+            ],
+        )],
+        undo: vec![Leader.step("Remove the option. Writes then use the server's default write concern.", &[])],
+        setting: Some(setting),
+    }
+}

@@ -1,0 +1,38 @@
+//! `WAIT` in Redis and Valkey. See <https://redis.io/docs/latest/commands/wait/>.
+
+use super::definition::Target::{AllNodes, Leader};
+use super::definition::{Instructions, SettingRequest, StoreModel};
+use super::rules::Rules;
+
+pub(super) const REDIS: StoreModel = StoreModel {
+    words: "WAIT W",
+    remark: "`WAIT` returns when W replicas have the write in memory, or when it times out",
+    successor: "Sentinel promotes by `replica-priority`, and prefers the most up-to-date replica only if priorities are equal",
+    best_effort: true,
+    tested: true,
+    ..StoreModel::new("redis", "Redis", Rules::Promotion, instructions)
+};
+
+pub(super) const VALKEY: StoreModel = StoreModel { name: "valkey", title: "Valkey", tested: false, ..REDIS };
+
+fn instructions(request: &SettingRequest<'_>) -> Instructions {
+    let SettingRequest { quorum, followers, .. } = request;
+    let wait = format!("WAIT {quorum} {}", request.timeout_ms());
+    Instructions {
+        conditions: vec![
+            format!("A timeout is not an error. Treat a write as unconfirmed if WAIT returns less than {quorum}."),
+            "If the primary restarts without its latest writes, the replicas discard them too. Use appendonly yes with appendfsync always, or disable automatic restarts.".to_owned(),
+        ],
+        prepare: vec![
+            Leader.step(format!("On the primary, check that connected_slaves is {followers}:"), &["INFO replication"]),
+            AllNodes.step(
+                "On every node, check the persistence settings and that the priorities are equal:",
+                &["CONFIG GET append*", "CONFIG GET replica-priority"],
+            ),
+        ],
+        apply: vec![Leader.step("Send this after each write, on the same connection and outside MULTI:", &[&wait])],
+        verify: vec![Leader.step(format!("WAIT must return at least {quorum}:"), &["SET labctl:check 1 EX 60", &wait])],
+        undo: vec![Leader.step("Stop sending WAIT. It changes nothing on the server.", &[])],
+        setting: Some(wait),
+    }
+}
