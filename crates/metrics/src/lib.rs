@@ -63,8 +63,8 @@ pub use latency::overhead::{
 };
 pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline, write_lives};
 pub use limits::{
-    AskedNetwork, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, LimitFacts, LimitVerdict,
-    PredictedQuorum, QuorumChoice, RoundTime, decisive, in_three_digits, judge,
+    AskedNetwork, FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, LimitFacts,
+    LimitVerdict, PredictedQuorum, QuorumChoice, RoundTime, decisive, in_three_digits, judge, judge_for,
 };
 pub use loss::durability::{
     BreachedWrite, Durability, ExpectedLoss, Exposure, GuaranteeBreach, Loss, LossAtDeath, LossExpectation,

@@ -1,6 +1,8 @@
 use super::*;
-use labctl_core::config::FollowerNetwork;
-use labctl_core::model::NodeId;
+use crate::statistics::descriptive::{Interval, Quantile};
+use labctl_core::config::{Expect, Experiment, FollowerNetwork, Successor, Survive};
+use labctl_core::model::store::Rules;
+use labctl_core::model::{NodeId, Zones};
 
 #[test]
 fn times_have_three_digits() {
@@ -35,7 +37,7 @@ fn passing(expect: &Expect) -> Vec<u32> {
 }
 
 #[test]
-fn so_many_nodes_may_die_as_followers_have_acknowledged() {
+fn a_quorum_of_w_survives_w_failures() {
     let survive = |survive| Expect { survive: Some(survive), ..Expect::default() };
     assert_eq!(passing(&survive(Survive::Nodes(1))), [1, 2]);
     assert_eq!(passing(&survive(Survive::Nodes(2))), [0; 0]);
@@ -46,7 +48,7 @@ fn so_many_nodes_may_die_as_followers_have_acknowledged() {
 }
 
 #[test]
-fn links_without_order_guarantee_nothing() {
+fn unordered_links_guarantee_nothing() {
     let expect = Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() };
     let verdict = |lost| judge(&expect, &LimitFacts { none_lost_from: None, lost, ..facts(2) })[0].verdict.clone();
     assert!(matches!(verdict(Some(2.5)), LimitVerdict::Fails(why) if why.starts_with("2.5 acknowledged")));
@@ -61,20 +63,18 @@ fn one_run_is_judged_by_its_interval_and_several_by_their_spread() {
         let mut judged = judge(&expect, &LimitFacts { p99: Ok(rounds.to_vec()), ..facts(1) });
         judged.pop().unwrap().verdict
     };
-    let of = |value_ms, lower, upper| round(0.99, value_ms, (lower, upper), 100);
-    assert_eq!(verdict(&[of(40.0, Some(30.0), Some(59.0))]), LimitVerdict::Passes);
+    let p99 = |value_ms, lower, upper| round(0.99, value_ms, (lower, upper), 100);
+    assert_eq!(verdict(&[p99(40.0, Some(30.0), Some(59.0))]), LimitVerdict::Passes);
     assert!(
-        matches!(verdict(&[of(40.0, Some(30.0), None)]), LimitVerdict::NotJudged(why) if why.contains("--rounds 3"))
+        matches!(verdict(&[p99(40.0, Some(30.0), None)]), LimitVerdict::NotJudged(why) if why.contains("--rounds 3"))
     );
-    let fails = verdict(&[of(80.0, Some(64.3), None)]);
-    assert_eq!(fails, LimitVerdict::Fails("80.0 ms, at least 20.0 ms too much".to_owned()));
-    let plain = |value_ms| of(value_ms, None, None);
+    let fails = verdict(&[p99(80.0, Some(64.3), None)]);
+    assert_eq!(fails, LimitVerdict::Fails("80.0 ms, at least 20.0 ms over the limit".to_owned()));
+    let plain = |value_ms| p99(value_ms, None, None);
     assert_eq!(verdict(&[plain(40.0), plain(45.0), plain(59.0)]), LimitVerdict::Passes);
     assert!(matches!(verdict(&[plain(70.0), plain(61.0), plain(90.0)]), LimitVerdict::Fails(_)));
     let mixed = verdict(&[plain(23.0), plain(69.0), plain(40.0), plain(30.0)]);
-    assert!(
-        matches!(mixed, LimitVerdict::NotJudged(why) if why.starts_with("23.0 ms to 69.0 ms, 1 of 4 rounds above"))
-    );
+    assert!(matches!(mixed, LimitVerdict::NotJudged(why) if why.starts_with("23.0 ms to 69.0 ms, 1 of 4 rounds over")));
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn writes_that_were_not_acknowledged_count_as_slow() {
     let expect = Expect { p99_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
     let p99 = Ok(vec![round(0.99, 1.0, (Some(1.0), Some(1.0)), 1_000)]);
     let judged = judge(&expect, &LimitFacts { p99, unanswered: 0.2, ..facts(1) });
-    assert_eq!(judged[0].verdict, LimitVerdict::Fails("20 of 100 writes were not acknowledged at all".to_owned()));
+    assert_eq!(judged[0].verdict, LimitVerdict::Fails("20% of writes were not acknowledged".to_owned()));
 }
 
 fn network(delays_ms: &[f64]) -> AskedNetwork {
@@ -97,7 +97,7 @@ fn network(delays_ms: &[f64]) -> AskedNetwork {
 }
 
 #[test]
-fn the_nearest_followers_decide_and_limits_choose() {
+fn latency_is_that_of_the_wth_nearest_follower() {
     let mut asked = network(&[20.0, 70.0, 40.0]);
     asked.experiment.expect =
         Expect { p99_ms: Some(60.0.try_into().unwrap()), survive: Some(Survive::Nodes(1)), ..Expect::default() };
@@ -110,11 +110,31 @@ fn the_nearest_followers_decide_and_limits_choose() {
 }
 
 #[test]
-fn what_is_not_known_is_not_judged() {
+fn an_unknown_latency_is_inconclusive() {
     let mut asked = network(&[20.0]);
     asked.no_p99 = Some("10 pings are too few".to_owned());
     asked.experiment.expect = Expect { p99_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
     assert_eq!(asked.advise(&[1]).1.choice(), Some(QuorumChoice::NotJudged));
     (asked.no_p99, asked.longest_ms) = (None, 10.0);
     assert_eq!(asked.advise(&[1]).1.choice(), Some(QuorumChoice::AllFail));
+}
+
+#[test]
+fn a_measured_loss_or_failure_overrides_the_guarantee() {
+    let expect = Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() };
+    let verdict = |facts, measured_loss| {
+        let context = FailureContext { rules: Rules::Promotion, zones: &Zones::default(), measured_loss };
+        judge_for(&expect, &facts, &context).remove(0).verdict
+    };
+    assert_eq!(verdict(facts(1), Some(0)), LimitVerdict::Passes);
+    assert_eq!(verdict(facts(1), Some(7)), LimitVerdict::Fails("7 acknowledged writes were lost".to_owned()));
+    assert!(matches!(verdict(LimitFacts { lost: Some(1.0), ..facts(1) }, None), LimitVerdict::Fails(_)));
+    assert!(matches!(verdict(LimitFacts { unanswered: 0.4, ..facts(1) }, None), LimitVerdict::Fails(_)));
+}
+
+#[test]
+fn a_latency_limit_fails_if_every_write_failed() {
+    let expect = Expect { median_ms: Some(60.0.try_into().unwrap()), ..Expect::default() };
+    let judged = judge(&expect, &LimitFacts { unanswered: 1.0, ..LimitFacts::unknown(1, 3) });
+    assert!(matches!(judged[0].verdict, LimitVerdict::Fails(_)));
 }

@@ -1,0 +1,92 @@
+//! Checks the `survive` limit: no acknowledged write is lost, and the store stays available, when nodes fail together.
+
+use labctl_core::config::{Expect, Successor, Survive};
+use labctl_core::model::store::Rules;
+
+use super::facts::{FailureContext, LimitFacts};
+use super::verdict::LimitVerdict;
+
+/// Loss estimates are accurate to one decimal place, so a smaller mean is not evidence of a loss.
+const MIN_ESTIMATED_LOSS: f64 = 0.05;
+
+/// A run in which a larger fraction of the writes failed was not available.
+const MAX_UNACKNOWLEDGED: f64 = 0.01;
+
+pub(super) fn check(
+    survive: Survive,
+    expect: &Expect,
+    facts: &LimitFacts,
+    context: &FailureContext<'_>,
+) -> LimitVerdict {
+    if let Some(verdict) = observed_violation(expect, facts, context) {
+        return verdict;
+    }
+    let Some(failed) = failed_nodes(survive, facts, context) else {
+        return LimitVerdict::NotJudged("network.zones does not say which nodes fail together".to_owned());
+    };
+    let Some(min_quorum) = facts.none_lost_from else {
+        let reason = match facts.lost {
+            Some(_) => "no loss was observed, but this configuration does not guarantee durability",
+            None => "this configuration does not guarantee durability, and the loss was not measured",
+        };
+        return LimitVerdict::NotJudged(reason.to_owned());
+    };
+    if let Some(reason) = possible_loss(failed, min_quorum, expect.successor, facts, context.rules) {
+        return LimitVerdict::Fails(reason.to_owned());
+    }
+    outage(failed, facts, context.rules)
+        .filter(|_| !expect.writes_may_pause)
+        .map_or(LimitVerdict::Passes, LimitVerdict::Fails)
+}
+
+fn observed_violation(expect: &Expect, facts: &LimitFacts, context: &FailureContext<'_>) -> Option<LimitVerdict> {
+    Some(match (context.measured_loss, facts.lost) {
+        (Some(1), _) => LimitVerdict::Fails("1 acknowledged write was lost".to_owned()),
+        (Some(lost @ 2..), _) => LimitVerdict::Fails(format!("{lost} acknowledged writes were lost")),
+        (_, Some(lost)) if lost >= MIN_ESTIMATED_LOSS => {
+            LimitVerdict::Fails(format!("{lost:.1} acknowledged writes are lost per leader failure, on average"))
+        }
+        _ if facts.unanswered > MAX_UNACKNOWLEDGED && !expect.writes_may_pause => {
+            LimitVerdict::unacknowledged(facts.unanswered)
+        }
+        _ => return None,
+    })
+}
+
+/// The number of nodes that fail together. If the leader can move, the worst case is a leader in the largest zone.
+fn failed_nodes(survive: Survive, facts: &LimitFacts, context: &FailureContext<'_>) -> Option<u32> {
+    let zones = context.zones;
+    match survive {
+        Survive::Nodes(nodes) => Some(nodes),
+        Survive::Zone if context.rules.leader_moves() => {
+            zones.names().into_iter().filter_map(|zone| zones.nodes(zone)).map(|nodes| nodes.len() as u32).max()
+        }
+        Survive::Zone => facts.beside_leader.map(|followers| followers + 1),
+    }
+}
+
+fn possible_loss(
+    failed: u32,
+    min_quorum: u32,
+    successor: Successor,
+    facts: &LimitFacts,
+    rules: Rules,
+) -> Option<&'static str> {
+    let promotes_any = successor == Successor::Any;
+    let tolerated = rules.failures_without_loss(facts.quorum, facts.followers, promotes_any);
+    (failed > tolerated || facts.quorum < min_quorum).then_some(match rules {
+        Rules::Election if tolerated == 0 => "a write that has not reached a majority may be rolled back",
+        _ if failed > facts.quorum => "all the nodes that have an acknowledged write may fail together",
+        _ => "the promoted follower may lack acknowledged writes",
+    })
+}
+
+fn outage(failed: u32, facts: &LimitFacts, rules: Rules) -> Option<String> {
+    let LimitFacts { quorum, followers, .. } = *facts;
+    let nodes = followers + 1;
+    let per_write = nodes - rules.follower_failures_tolerated(quorum, followers);
+    let remaining = nodes.saturating_sub(failed);
+    let needs = [("writes", per_write), ("consistent reads", rules.nodes_per_read(quorum, followers))];
+    let (operations, required) = needs.into_iter().find(|(_, required)| *required > remaining)?;
+    Some(format!("{operations} stop, because they need {required} nodes and the failure leaves {remaining}"))
+}
