@@ -1,4 +1,4 @@
-//! `[experiment.NAME.expect]`: what must hold, and the limits by which W is chosen.
+//! `[experiment.NAME.expect]`: the expected results, and the limits used to choose W.
 
 use std::fmt;
 use std::num::NonZeroU32;
@@ -13,57 +13,58 @@ use super::setting::{choice, settings};
 use crate::model::{Accepted, Millis, Quorum, accepts, refusal};
 
 settings! {
-    /// What must hold. Limits are no part of a manifest: saved runs are judged by those of today.
+    /// Expected results and limits. Manifests do not record the limits, so saved runs are checked against the current
+    /// ones.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
     pub struct Expect {
-        /// Quorums at which every follower must end equal to the leader.
+        /// Quorums at which every follower must converge to the leader's values.
         consistent_at: Vec<Quorum> = Vec::new();
-        /// What half of the writes may take at most.
+        /// Maximum median write latency.
         #[serde(skip)]
         median_ms: Option<Millis> = None;
-        /// What 99 of 100 writes may take at most.
+        /// Maximum p99 write latency.
         #[serde(skip)]
         p99_ms: Option<Millis> = None;
-        /// How many nodes may die at once without the loss of an acknowledged write.
+        /// Number of simultaneous node failures that must not lose an acknowledged write.
         #[serde(skip)]
         survive: Option<Survive> = None, read_by read_survive;
-        /// Whether writes may wait until a node is back.
+        /// Whether writes may stop until a failed node recovers.
         #[serde(skip)]
         writes_may_pause: bool = false;
-        /// Which follower takes a dead leader's place.
+        /// Which follower is promoted when the leader fails.
         #[serde(skip)]
         successor: Successor = Successor::Best;
-        /// Whether the checks on the leader must find nothing.
+        /// Whether the leader must pass its correctness checks.
         #[serde(skip)]
         leader_checks: Option<LeaderChecks> = None;
     }
 }
 
-/// Nodes that may die at once, the leader among them.
+/// The simultaneous failures to survive. They include the leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Survive {
     Nodes(u32),
-    /// The leader, and every follower in its zone.
+    /// The leader's zone, or any zone if the store chooses its own leader.
     Zone,
 }
 
-/// Which follower takes a dead leader's place.
+/// Which follower is promoted when the leader fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Successor {
-    /// The one with the newest write
+    /// The most up-to-date follower
     #[default]
     Best,
-    /// Whichever: the worst choice counts
+    /// Any follower; the worst case is assumed
     Any,
 }
 
-/// What is required of the checks on the leader.
+/// The required result of the leader checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LeaderChecks {
-    /// None of them finds anything
+    /// No check reports a violation
     Pass,
 }
 
@@ -71,7 +72,7 @@ choice!(Successor);
 choice!(LeaderChecks);
 
 impl Expect {
-    /// Whether there are limits by which W is chosen.
+    /// Whether any limit is set.
     pub fn has_limits(&self) -> bool {
         self.median_ms.is_some() || self.p99_ms.is_some() || self.survive.is_some() || self.leader_checks.is_some()
     }
@@ -98,7 +99,7 @@ fn read_survive(
     problems: &mut Problems<'_>,
 ) -> Option<Survive> {
     let survive = fields.parsed(key, &Survive::accepted(), problems, |value| match value.get_ref().as_str() {
-        // A number in quotes is none.
+        // A quoted number is not accepted.
         Some(word) => (word == "zone").then_some(Survive::Zone),
         None => NonZeroU32::deserialize(value.into_deserializer()).ok().map(|nodes| Survive::Nodes(nodes.get())),
     });
