@@ -1,4 +1,4 @@
-//! `labctl advise`, and limits in an experiment: which W fits.
+//! `labctl advise` and the limits of an experiment.
 
 use std::fs;
 
@@ -8,6 +8,14 @@ use crate::lab::{Lab, SMALL};
 
 fn write(lab: &Lab, name: &str, text: &str) {
     fs::write(lab.path(name), text).unwrap();
+}
+
+fn words(command: &str) -> Vec<&str> {
+    command.split(' ').collect()
+}
+
+fn json(lab: &Lab, command: &str) -> Value {
+    serde_json::from_str(&lab.run(&words(&format!("{command} --format json"))).stdout).unwrap()
 }
 
 /// Three followers at 5, 12 and 30 ms, 300 pings each.
@@ -20,52 +28,70 @@ fn pings() -> String {
 }
 
 #[test]
-fn the_first_line_is_the_answer_and_the_second_the_setting() {
+fn the_first_line_is_the_recommendation_and_the_second_the_setting() {
     let lab = Lab::new("");
     write(&lab, "pings.txt", &pings());
-    let told = lab.ok(&["advise", "--ping", "pings.txt", "--p99", "20ms", "--survive", "1", "--store", "postgres"]);
-    let lines: Vec<&str> = told.lines().collect();
-    assert_eq!(lines[0], "Wait for 1 follower (W = 1): that passes your limits; up to W = 2 does.");
-    assert_eq!(lines[1], "PostgreSQL: synchronous_standby_names = 'ANY 1 (db2, db3, db4)'");
-    assert!(told.contains("Fails p99_ms = 20 at W = 3: 30.9 ms, at least 10.9 ms too much."), "{told}");
-    assert!(told.contains("--rounds 3"), "{told}");
+    let command = "advise --ping pings.txt --p99 20ms --survive 1 --store postgres";
+    assert_eq!(json(&lab, command)["setting"], Value::Null);
+    let output = lab.ok(&words(&format!("{command} --standby-name db2=a --standby-name db3=b --standby-name db4=c")));
+    let lines: Vec<&str> = output.lines().collect();
+    assert_eq!(lines[0], "Recommended: W=1. W=1 and W=2 meet your limits.");
+    assert_eq!(lines[1], "PostgreSQL: synchronous_standby_names = 'ANY 1 (a, b, c)'");
+    assert!(output.contains("p99_ms = 20 fails at W=3: 30.9 ms, at least 10.9 ms over the limit."), "{output}");
     let json = lab.ok(&["advise", "--ping", "pings.txt", "--p99", "20ms", "--format", "json"]);
     let json: Value = serde_json::from_str(&json).unwrap();
     assert_eq!((&json["quorum"], &json["quorums"][2]["limits"][0]["verdict"]), (&1.into(), &"fails".into()));
 }
 
 #[test]
-fn no_advice_rests_on_too_few_pings() {
+fn a_p99_limit_is_inconclusive_with_too_few_pings() {
     let lab = Lab::new("");
     write(&lab, "pings.txt", "db2 : 5.1 5.2 5.0 - 5.3\n");
-    let ended = lab.run(&["advise", "--ping", "pings.txt", "--p99", "20ms"]);
-    assert_eq!(ended.code, Some(4), "{ended:?}");
-    assert!(ended.stdout.starts_with("No W is known to pass your limits.\n"), "{}", ended.stdout);
-    assert!(
-        ended.stdout.contains("it takes 299 round trips to db2, not 5; `ping -i 0.2 -c 300 db2` tells"),
-        "{}",
-        ended.stdout
-    );
+    let result = lab.run(&["advise", "--ping", "pings.txt", "--p99", "20ms"]);
+    assert_eq!(result.code, Some(4), "{result:?}");
+    assert!(result.stdout.starts_with("No W is known to meet your limits.\n"), "{}", result.stdout);
+    assert!(result.stdout.contains("a p99 needs 299 samples, but db2 has 5"), "{}", result.stdout);
 }
 
 #[test]
-fn limits_that_no_network_can_hold_are_refused() {
+fn the_written_experiment_runs_and_its_measurements_replace_the_estimate() {
+    let lab = Lab::new("");
+    write(&lab, "pings.txt", &pings());
+    let advise = "advise --ping pings.txt --exclude db4 --work 1ms --survive 1 --write-experiment mine.toml";
+    let estimate = json(&lab, advise);
+    assert_eq!(estimate["followers"][1]["samples"], 300);
+    let command = estimate["command"].as_str().unwrap().strip_prefix("labctl ").unwrap();
+    lab.ok(&words(&format!("{command} --backend sim --no-report")));
+
+    let measured = json(&lab, "advise mine-data --config mine.toml");
+    assert_eq!((&measured["latency_source"], &measured["quorum"]), (&"measured".into(), &1.into()));
+    assert!((6.0..8.0).contains(&measured["quorums"][0]["median_ms"].as_f64().unwrap()), "{measured}");
+    assert!(lab.run(&words("advise mine-data --work 1ms")).stderr.contains("--work cannot be used"));
+    assert!(lab.run(&words(&format!("{advise} --p99 9ms"))).stderr.contains("already exists"));
+}
+
+#[test]
+fn impossible_limits_and_inapplicable_options_are_refused() {
     let lab = Lab::new("");
     for (arguments, expected) in [
         (&["--delay", "constant(5)", "--followers", "3", "--survive", "2"][..], "at least 4 followers, not 3"),
         (&["--delay", "constant(5)", "--survive", "2"], "there is 1 follower"),
         (&["--delay", "constant(5)", "--survive", "zone"], "--zone leader=east"),
+        (&["--delay", "constant(5)", "--delay", "constant(6)", "--followers", "5"], "does not match"),
+        (&["--regions", "us-east-1", "--followers", "5"], "cannot be used with"),
+        (&["--delay", "constant(5)", "--standby-name", "f1=a"], "requires --store postgres"),
+        (&["postgres://me:secret@127.0.0.1/app"], "does not connect"),
         (&["--regions", "mars:2", "--survive", "1"], "not `mars`"),
         (&["--delay", "constant(5)", "--p99", "soon"], "such as 60ms"),
     ] {
-        let ended = lab.run(&[&["advise"], arguments].concat());
-        assert_eq!(ended.code, Some(2), "{arguments:?} {ended:?}");
-        assert!(ended.stderr.contains(expected), "{}", ended.stderr);
+        let result = lab.run(&[&["advise"], arguments].concat());
+        assert_eq!(result.code, Some(2), "{arguments:?} {result:?}");
+        assert!(result.stderr.contains(expected), "{}", result.stderr);
     }
 }
 
 #[test]
-fn an_experiment_says_which_w_passes_its_limits_and_saved_runs_are_judged_by_those_of_today() {
+fn saved_runs_are_checked_against_the_current_limits() {
     let ordered = SMALL.replace("[experiment.small.network]\n", "[experiment.small.network]\nlink = \"ordered\"\n");
     let lab = Lab::new(&ordered);
     lab.ok(&["run", "all", "--backend", "sim"]);
@@ -75,15 +101,15 @@ fn an_experiment_says_which_w_passes_its_limits_and_saved_runs_are_judged_by_tho
     };
     let before = sha256(&lab);
     write(&lab, "experiments.toml", &format!("{ordered}[experiment.small.expect]\nsurvive = 1\n"));
-    let told = lab.ok(&["report"]);
-    assert!(told.contains("Wait for 1 follower (W = 1): that passes your limits"), "{told}");
-    // Limits are no other conditions: the runs stay.
+    let output = lab.ok(&["report"]);
+    assert!(output.contains("Wait for 1 follower (W = 1): that passes your limits"), "{output}");
+    // Limits are not part of the configuration hash, so the saved runs remain valid.
     let resumed = lab.run(&["run", "all", "--backend", "sim", "--resume"]);
     assert_eq!((resumed.code, sha256(&lab)), (Some(0), before), "{resumed:?}");
     assert!(resumed.stdout.contains("(kept)"), "{}", resumed.stdout);
     write(&lab, "experiments.toml", &format!("{ordered}[experiment.small.expect]\nsurvive = 3\n"));
-    let ended = lab.run(&["report"]);
-    assert_eq!(ended.code, Some(1), "{ended:?}");
-    assert!(ended.stdout.contains("No W passes your limits."), "{}", ended.stdout);
+    let result = lab.run(&["report"]);
+    assert_eq!(result.code, Some(1), "{result:?}");
+    assert!(result.stdout.contains("No W passes your limits."), "{}", result.stdout);
     assert!(lab.read("report/answer.csv").lines().nth(1).unwrap().ends_with(",fails"));
 }

@@ -1,4 +1,30 @@
-//! Recommends a write quorum from measured round-trip times.
+//! Recommends a write quorum for a network, a store and a set of limits.
+//!
+//! Describe the followers as [`Replica`]s, put them in a [`Question`], and call [`advise`]. The resulting [`Advice`] has one
+//! [`QuorumRow`] per W, the recommended W and the store's instructions. It can be formatted as text, JSON or a plot.
+//!
+//! [`sources`] builds questions from files and experiments, and [`round_trips`] parses the output of ping and similar
+//! tools. The failover rules and settings of each store are defined in
+//! [`labctl_core::model::store`]. Start reading at `recommend.rs`.
 
-pub mod network;
+mod caveats;
+mod evaluate;
+mod experiment;
+mod latency;
+mod output;
+mod question;
+mod recommend;
+mod replica;
 pub mod round_trips;
+mod runs;
+pub mod sources;
+#[cfg(test)]
+mod tests;
+
+pub use evaluate::{QuorumRow, evaluate};
+pub use experiment::experiment_toml;
+pub use latency::{Estimate, WriteLatency};
+pub use question::{AdviceError, Basis, MAX_FOLLOWERS, Question};
+pub use recommend::{Advice, FollowerRow, advise};
+pub use replica::{Delay, Probe, Replica, Summary};
+pub use runs::MeasuredRun;

@@ -1,35 +1,35 @@
-//! Holds advice against virtual time, over random networks.
+//! Checks advice for random networks against simulated runs.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::collections::BTreeMap;
 use std::thread::{self, available_parallelism};
 
+use labctl_advice::advise;
+use labctl_advice::sources::from_experiment;
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::{AfterLeaderDeath, Expect, Experiment, ExperimentName, FollowerNetwork, Survive};
-use crate::metrics::{AskedNetwork, FailoverFigures, Latency, QuorumChoice};
+use crate::metrics::{FailoverFigures, Latency};
 use crate::model::{LinkOrder, NodeId, Quorum, Zones, named_stream};
 use crate::sim::simulate;
 
-/// Runs without a fault for each piece of advice. It is refuted if the 99th percentile of each is a tenth above the limit.
+/// Fault-free runs per network. The advice is refuted if the p99 of every run exceeds the limit by 10%.
 const ROUNDS: u64 = 4;
 
-/// Networks that were tried.
 #[derive(Debug, Default)]
-struct Tried {
+struct Tally {
     advised: u32,
-    without_advice: u32,
     refuted: Vec<String>,
 }
 
-/// A random network with random limits, and how many nodes may die: the leader and those nearest to it, in half of the networks as
-/// one zone.
-fn network(rng: &mut ChaCha8Rng, most_followers: u32) -> (Experiment, u32) {
-    let followers: u32 = rng.random_range(1..=most_followers);
-    let dead = rng.random_range(1..=followers.div_ceil(2));
+/// Returns a random network with random limits, and the number of nodes that fail. These are the leader and its nearest
+/// followers, which form one zone in half of the networks.
+fn network(rng: &mut ChaCha8Rng, max_followers: u32) -> (Experiment, u32) {
+    let followers: u32 = rng.random_range(1..=max_followers);
+    let failures = rng.random_range(1..=followers.div_ceil(2));
     let mut experiment = Experiment { followers: i64::from(followers).try_into().unwrap(), ..Experiment::default() };
     experiment.workload.writes = 300.try_into().unwrap();
     experiment.network.link = Some(LinkOrder::Ordered);
@@ -42,14 +42,14 @@ fn network(rng: &mut ChaCha8Rng, most_followers: u32) -> (Experiment, u32) {
             .insert(NodeId::Follower(index), FollowerNetwork { delay, ..FollowerNetwork::default() });
     }
     let survive = if rng.random_bool(0.5) {
-        let beside = nearest(&experiment).into_iter().take(dead as usize - 1);
+        let beside = nearest(&experiment).into_iter().take(failures as usize - 1);
         let east: Vec<NodeId> = std::iter::once(NodeId::Leader).chain(beside).collect();
         let west = NodeId::all(experiment.followers).filter(|node| !east.contains(node)).collect();
         let zones = BTreeMap::from([("east".to_owned(), east), ("west".to_owned(), west)]);
         experiment.network.zones = Zones::new(zones, experiment.followers).unwrap();
         Survive::Zone
     } else {
-        Survive::Nodes(dead)
+        Survive::Nodes(failures)
     };
     let limit_ms: f64 = rng.random_range(5.0..200.0);
     experiment.expect = Expect {
@@ -58,10 +58,10 @@ fn network(rng: &mut ChaCha8Rng, most_followers: u32) -> (Experiment, u32) {
         writes_may_pause: rng.random_bool(0.5),
         ..Expect::default()
     };
-    (experiment, dead)
+    (experiment, failures)
 }
 
-/// The followers by how soon a write reaches them: those that die first are the worst for what was acknowledged.
+/// The followers, nearest first. Losing the nearest is the worst case, because they supply most acknowledgements.
 fn nearest(experiment: &Experiment) -> Vec<NodeId> {
     let links = experiment.network.links(experiment.followers.get());
     let mut nodes: Vec<(f64, NodeId)> = links
@@ -73,71 +73,52 @@ fn nearest(experiment: &Experiment) -> Vec<NodeId> {
     nodes.into_iter().map(|(_, node)| node).collect()
 }
 
-fn try_networks(seeds: impl Iterator<Item = u64>, most_followers: u32) -> Tried {
+fn try_networks(seeds: impl Iterator<Item = u64>, max_followers: u32) -> Tally {
     let (name, cancel): (ExperimentName, _) = ("trial".parse().unwrap(), CancellationToken::new());
-    let mut tried = Tried::default();
+    let mut tally = Tally::default();
     for seed in seeds {
         let mut rng: ChaCha8Rng = named_stream(seed, "test: advice");
-        let (experiment, dead) = network(&mut rng, most_followers);
-        let quorums: Vec<u32> = (1..=experiment.followers.get()).collect();
-        let asked = AskedNetwork {
-            experiment: experiment.clone(),
-            no_median: None,
-            no_p99: None,
-            longest_ms: f64::INFINITY,
-            waits_for_all: false,
-            keeps_order: true,
-        };
-        let Some(QuorumChoice::Passing { least, .. }) = asked.advise(&quorums).1.choice() else {
-            tried.without_advice += 1;
+        let (experiment, failures) = network(&mut rng, max_followers);
+        let Some(recommended) = advise(&from_experiment(&experiment)).unwrap().quorum else {
             continue;
         };
-        tried.advised += 1;
-        let quorum = Quorum::try_from(i64::from(least)).unwrap();
+        tally.advised += 1;
+        let quorum = Quorum::try_from(i64::from(recommended)).unwrap();
         let limit_ms = experiment.expect.p99_ms.unwrap().get();
         let is_above = |round: u64| {
             let run = simulate(&name, &Experiment { seed: round, ..experiment.clone() }, quorum, &cancel).unwrap();
             Latency::of(&run).p99.unwrap().value_ms > 1.1 * limit_ms
         };
         if (0..ROUNDS).all(is_above) {
-            tried.refuted.push(format!("network {seed}: W = {least} takes longer than {limit_ms:.1} ms"));
+            tally.refuted.push(format!("network {seed}: W = {recommended} takes longer than {limit_ms:.1} ms"));
         }
         let fault = |node: NodeId| serde_json::from_value(json!({ "at": 150, "node": node, "kind": "kill" })).unwrap();
-        let killed = std::iter::once(NodeId::Leader).chain(nearest(&experiment).into_iter().take(dead as usize - 1));
+        let killed =
+            std::iter::once(NodeId::Leader).chain(nearest(&experiment).into_iter().take(failures as usize - 1));
         let after_leader_death = AfterLeaderDeath::Promote;
         let broken = Experiment { faults: killed.map(fault).collect(), after_leader_death, ..experiment };
         let run = simulate(&name, &broken, quorum, &cancel).unwrap();
         let lost = FailoverFigures::of(&run).and_then(|figures| figures.lost).map(|lost| lost.upper);
         if lost != Some(0) {
-            tried.refuted.push(format!("network {seed}: W = {least} lost {lost:?} with {dead} nodes"));
+            tally.refuted.push(format!("network {seed}: W = {recommended} lost {lost:?} with {failures} nodes"));
         }
     }
-    tried
+    tally
 }
 
+/// `scripts/acceptance/advise` sets `ADVISE_NETWORKS` to try more and larger networks.
 #[test]
 fn advice_holds_in_virtual_time() {
-    let tried = try_networks(0..8, 3);
-    assert!(tried.advised > 1 && tried.refuted.is_empty(), "{tried:?}");
-}
-
-#[test]
-#[ignore = "takes minutes: scripts/acceptance/advise runs it"]
-fn advice_holds_over_a_thousand_networks() {
+    let (networks, max_followers) =
+        std::env::var("ADVISE_NETWORKS").map_or((8, 3), |count| (count.parse().unwrap(), 7));
     let threads = available_parallelism().unwrap().get();
-    let (mut advised, mut without, mut refuted) = (0, 0, Vec::new());
-    for hundred in (0..1_000).step_by(100) {
-        let tried: Vec<Tried> = thread::scope(|scope| {
-            let seeds = |first: usize| (hundred + first as u64..hundred + 100).step_by(threads);
-            let parts: Vec<_> = (0..threads).map(|first| scope.spawn(move || try_networks(seeds(first), 7))).collect();
-            parts.into_iter().map(|part| part.join().unwrap()).collect()
-        });
-        for part in tried {
-            advised += part.advised;
-            without += part.without_advice;
-            refuted.extend(part.refuted);
-        }
-        println!("{advised} networks with advice, {without} without, {} refuted", refuted.len());
-    }
-    assert!(refuted.is_empty(), "{refuted:#?}");
+    let tallies: Vec<Tally> = thread::scope(|scope| {
+        let spawn = |first| scope.spawn(move || try_networks((first..networks).step_by(threads), max_followers));
+        let workers: Vec<_> = (0..threads as u64).map(spawn).collect();
+        workers.into_iter().map(|worker| worker.join().unwrap()).collect()
+    });
+    let advised: u32 = tallies.iter().map(|tally| tally.advised).sum();
+    let refuted: Vec<_> = tallies.into_iter().flat_map(|tally| tally.refuted).collect();
+    println!("{advised} of {networks} networks have a recommendation; {} were refuted", refuted.len());
+    assert!(advised > 1 && refuted.is_empty(), "{refuted:#?}");
 }

@@ -12,55 +12,64 @@ use crate::model::{Accepted as _, Distribution, Followers, Millis, Store};
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("network").required(true))]
 pub struct Advise {
-    /// An experiment of experiments.toml, or a data folder, whose network and limits count
+    /// An experiment whose delays and limits to use, or a data directory whose measured latencies to use
     #[arg(value_name = "EXPERIMENT|DIR", group = "network")]
     pub experiment: Option<PathBuf>,
-    /// Measured round trips to the followers, as ping, fping, mtr, Prometheus and others write them; may be repeated
+    /// File of round trips from ping, fping, pg_stat_replication, Prometheus or a similar tool; repeatable
     #[arg(long, value_name = "FILE", group = "network", num_args = 1)]
     pub ping: Vec<PathBuf>,
-    /// A follower's delay there and back, such as "lognormal(5,0.5)"; repeated for each, or one for all `--followers`
+    /// Round-trip distribution, such as "lognormal(5,0.5)"; repeat it per follower, or combine it with --followers
     #[arg(long, value_name = "KIND(...)", group = "network")]
     pub delay: Vec<Distribution>,
-    /// Regions of a cloud and their followers; the first has the leader as well: us-east-1:2,eu-west-1:1
+    /// AWS regions with their follower counts, such as us-east-1:2,eu-west-1:1; the leader is in the first
     #[arg(long, value_name = "REGION:N,...", group = "network", value_delimiter = ',')]
     pub regions: Vec<String>,
-    /// How many followers have the one `--delay`
-    #[arg(long, value_name = "N", requires = "delay")]
+    /// Number of followers that share a single --delay
+    #[arg(long, value_name = "N", conflicts_with_all = ["experiment", "ping", "regions"])]
     pub followers: Option<Followers>,
-    /// What a follower takes beside the way: its disk and its work
+    /// Disk and processing time per write, added to every round trip
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub work: Option<Millis>,
-    /// Limit: what half of the writes may take at most, such as 20ms
+    /// Maximum median write latency, such as 20ms
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub median: Option<Millis>,
-    /// Limit: what 99 of 100 writes may take at most, such as 60ms
+    /// Maximum p99 write latency, such as 60ms
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub p99: Option<Millis>,
-    /// Limit: how many nodes may die at once, the leader among them, without the loss of an acknowledged write
+    /// Simultaneous node failures, including the leader, that must not lose an acknowledged write; or a whole zone
     #[arg(long, value_name = "N|zone")]
     pub survive: Option<Survive>,
-    /// Writes may then wait until a node is back
+    /// Allow writes to stop until a failed node recovers
     #[arg(long, requires = "survive")]
     pub writes_may_pause: bool,
-    /// Which follower takes the leader's place then
+    /// Which follower is promoted when the leader fails
     #[arg(long, value_enum, default_value_t, requires = "survive")]
     pub successor: Successor,
-    /// The zone of a node, which `--survive zone` needs of each: leader=east, db2=west; may be repeated
+    /// Zone of a node, such as leader=east or db2=west; repeat it for every node
     #[arg(long, value_name = "NODE=ZONE", conflicts_with = "regions")]
     pub zone: Vec<String>,
-    /// The store whose setting is to be printed
+    /// Database to configure: postgres, redis, valkey, mongodb, mysql, kafka, cassandra or etcd
     #[arg(long, value_name = "STORE")]
     pub store: Option<Store>,
-    /// Draw latency against W into this PNG file
+    /// PostgreSQL application_name of a follower, such as db2=standby_a; repeatable
+    #[arg(long, value_name = "FOLLOWER=NAME")]
+    pub standby_name: Vec<String>,
+    /// Host in a --ping file that is not a follower; repeatable
+    #[arg(long, value_name = "HOST", conflicts_with_all = ["experiment", "delay", "regions"])]
+    pub exclude: Vec<String>,
+    /// Write a configuration file that measures the recommendation, and print the command that runs it
+    #[arg(long, value_name = "FILE", conflicts_with = "experiment")]
+    pub write_experiment: Option<PathBuf>,
+    /// Plot latency against W in this PNG file
     #[arg(long, value_name = "FILE")]
     pub figure: Option<PathBuf>,
-    /// How the advice is printed
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
 }
 
-/// A time with its unit; without one it is in milliseconds.
-fn time(text: &str) -> Result<Millis, String> {
+/// Parses a duration. The default unit is milliseconds.
+pub(super) fn time(text: &str) -> Result<Millis, String> {
     let number = text.trim_end_matches(|c: char| !c.is_ascii_digit());
     let factor = match text[number.len()..].trim() {
         "" | "ms" => 1.0,

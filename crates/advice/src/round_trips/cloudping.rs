@@ -1,20 +1,21 @@
-//! Round trips between the regions of a cloud, as cloudping.co measures them: a table that labctl has, and the tables of its website,
-//! one percentile a file.
+//! Round trips between cloud regions from cloudping.co: a built-in table, and the JSON tables that the site exports.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
 use super::document::{JsonDocument, Ms};
-use super::host::{MeasuredHost, MeasuredHosts, RoundTrips, RoundTripsProblem, refuse};
+use super::host::{MeasuredHost, RoundTripsProblem, refuse};
+use super::hosts::{MeasuredHosts, Reading};
+use labctl_core::input::excerpt;
 
 /// Measured by CloudPing (cloudping.co) over the year to mid-2025; from commonwarexyz/monorepo, examples/simulator.
 const REGIONS: &str = include_str!("regions.csv");
 
-/// The round trip from one region to another: its median and its 90th percentile, each as share and milliseconds.
+/// The median and p90 round trip between two regions, as pairs of a fraction and milliseconds.
 ///
 /// # Errors
-/// Names the regions that are known.
+/// If a region is unknown. The message lists the known regions.
 pub fn region_round_trips(from: &str, to: &str) -> Result<Vec<(f64, f64)>, String> {
     let rows = || REGIONS.lines().skip(1).map(|line| line.split(',').collect::<Vec<_>>());
     let found = rows().find(|row| row[..2] == [from, to]);
@@ -23,14 +24,14 @@ pub fn region_round_trips(from: &str, to: &str) -> Result<Vec<(f64, f64)>, Strin
         let mut regions: Vec<String> = rows().map(|row| row[0].to_owned()).collect();
         regions.dedup();
         let unknown = if regions.iter().any(|region| region == from) { to } else { from };
-        format!("the regions are {}, not `{unknown}`", regions.join(", "))
+        format!("the regions are {}, not `{}`", regions.join(", "), excerpt(unknown))
     })
 }
 
 #[derive(Deserialize)]
 struct Table {
     metadata: Metadata,
-    /// By the region that asks, then by the one that answers.
+    /// Indexed by source region, then by destination region.
     data: BTreeMap<String, BTreeMap<String, Ms>>,
 }
 
@@ -40,18 +41,18 @@ struct Metadata {
     unit: String,
 }
 
-/// Reads one or more tables, each of another percentile. `None` if no document is one.
-pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+/// Reads one table per percentile. Returns `None` if no document is a cloudping table.
+pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<Reading>, RoundTripsProblem> {
     let mut pairs: BTreeMap<String, Vec<(f64, f64)>> = BTreeMap::new();
     for document in documents.iter().filter(|document| document.has_any(&["metadata"]) && document.has_any(&["data"])) {
         let Table { metadata, data } = document.read("cloudping")?;
         if metadata.unit != "milliseconds" {
-            return refuse(document.line, format!("the unit must be milliseconds, not `{}`", metadata.unit));
+            return refuse(document.line, format!("the unit must be milliseconds, not `{}`", excerpt(&metadata.unit)));
         }
         let percentile = metadata.percentile.strip_prefix("p_").and_then(|percentile| percentile.parse::<f64>().ok());
-        let share = percentile.ok_or_else(|| {
+        let share = percentile.filter(|percentile| (0.0..=100.0).contains(percentile)).ok_or_else(|| {
             let message =
-                "the table holds averages, which are no quantiles; ask for `percentile=p_50` and `percentile=p_99`";
+                "the table contains averages, not percentiles; ask for `percentile=p_50` and `percentile=p_99`";
             RoundTripsProblem::new(document.line, message)
         })? / 100.0;
         for (from, row) in data {
@@ -66,7 +67,7 @@ pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<RoundTrips>
     for (name, quantiles) in pairs {
         hosts.add(MeasuredHost::with_quantiles(&name, quantiles), 1)?;
     }
-    Ok(hosts.into_round_trips("cloudping", Vec::new()))
+    Ok(hosts.finish("cloudping", Vec::new()))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! JSON in a text: one document or several, with prompts and commands before and between them.
+//! Finds JSON documents in a text that may also contain shell prompts and commands.
 
 use std::collections::HashMap;
 
@@ -6,11 +6,12 @@ use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer};
 
 use super::host::{RoundTripsProblem, plausible, refuse};
+use super::hosts::{MAX_RECORDS, too_many};
 use labctl_core::config::delays_file::Unit;
 
 /// One JSON object.
 pub(super) struct JsonDocument<'a> {
-    /// Where it begins.
+    /// The line on which the object starts.
     pub(super) line: usize,
     text: &'a str,
     fields: HashMap<String, IgnoredAny>,
@@ -21,23 +22,23 @@ impl JsonDocument<'_> {
         keys.iter().any(|key| self.fields.contains_key(*key))
     }
 
-    /// Reads what a program has written.
+    /// Deserializes the output of `program`.
     ///
     /// # Errors
-    /// If a value is implausible or has another form; the line of that value.
+    /// If a value is implausible or has the wrong type. The error has the line of that value.
     pub(super) fn read<T: DeserializeOwned>(&self, program: &str) -> Result<T, RoundTripsProblem> {
         serde_json::from_str(self.text).map_err(|error| {
             let message = error.to_string();
             let message = match message.split_once(IMPLAUSIBLE) {
                 Some((_, message)) => message.split(" at line ").next().unwrap_or_default().to_owned(),
-                None => format!("not as {program} writes it; save its output unchanged"),
+                None => format!("unexpected format for {program}; save its output unchanged"),
             };
             RoundTripsProblem::new(self.line + error.line().max(1) - 1, message)
         })
     }
 }
 
-/// The JSON objects of a text, or nothing if it does not begin with one.
+/// Returns every JSON object that starts a line or follows another object.
 pub(super) fn documents(text: &str) -> Result<Vec<JsonDocument<'_>>, RoundTripsProblem> {
     let (mut documents, mut rest, mut line) = (Vec::new(), text, 1);
     while !rest.is_empty() {
@@ -52,16 +53,18 @@ pub(super) fn documents(text: &str) -> Result<Vec<JsonDocument<'_>>, RoundTripsP
         let fields = match stream.next() {
             Some(Ok(fields)) => fields,
             Some(Err(error)) if error.is_eof() => {
-                let message = "the JSON ends in the middle; save the program's whole output";
+                let message = "the JSON is truncated; save the program's whole output";
                 return refuse(line + error.line().max(1) - 1, message);
             }
             Some(Err(error)) => {
-                let message =
-                    format!("not JSON from column {} on; save the program's output unchanged", error.column());
+                let message = format!("invalid JSON at column {}; save the program's output unchanged", error.column());
                 return refuse(line + error.line().max(1) - 1, message);
             }
             None => break,
         };
+        if documents.len() == MAX_RECORDS {
+            return too_many(line, MAX_RECORDS, "JSON objects");
+        }
         let (document, after) = rest.split_at(stream.byte_offset());
         documents.push(JsonDocument { line, text: document, fields });
         line += document.matches('\n').count();
@@ -70,7 +73,7 @@ pub(super) fn documents(text: &str) -> Result<Vec<JsonDocument<'_>>, RoundTripsP
     Ok(documents)
 }
 
-/// Marks a message as one for people.
+/// Distinguishes our own messages from serde's, which are not shown to the user.
 const IMPLAUSIBLE: &str = "implausible: ";
 
 fn checked<E: serde::de::Error>(ms: f64) -> Result<f64, E> {
@@ -86,7 +89,7 @@ impl<'de> Deserialize<'de> for Ms {
     }
 }
 
-/// A round trip in milliseconds that is written as a text of seconds.
+/// A round trip in milliseconds, deserialized from a string of seconds.
 pub(super) struct MsOfSeconds(pub(super) f64);
 
 impl<'de> Deserialize<'de> for MsOfSeconds {

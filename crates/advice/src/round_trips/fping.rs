@@ -5,25 +5,30 @@ use std::collections::HashMap;
 use serde::Deserialize;
 
 use super::document::{JsonDocument, Ms};
-use super::host::{MeasuredHost, MeasuredHosts, ONLY_EXTREMES, RoundTrips, RoundTripsProblem, plausible, refuse};
+use super::host::{MeasuredHost, ONLY_EXTREMES, RoundTripsProblem, plausible, refuse};
+use super::hosts::{MeasuredHosts, Reading, check_size};
 use super::text::numbered;
+use labctl_core::input::excerpt;
 
-/// Reads what `fping -C`, `fping -c` or `fping -e` has printed. `None` if the text holds no such line.
-pub(super) fn read(text: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> {
-    let (mut targets, mut problem) = (Targets::default(), None);
+/// Reads the output of `fping -C`, `fping -c` or `fping -e`. Returns `None` for any other text.
+pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
+    let (mut targets, mut problem, mut samples) = (Targets::default(), None, 0);
     for (number, line) in numbered(text) {
-        // With `-D`, a time in brackets stands before each line.
+        check_size(targets.targets.len(), samples, number)?;
+        // With `-D`, each line starts with a timestamp in brackets.
         let line = line.strip_prefix('[').and_then(|line| line.split_once("] ")).map_or(line, |(_, line)| line);
         if let Some((name, time)) = line.split_once(" is alive (") {
             targets.named(name, number).probes.push(probe_time(time, number)?);
             continue;
         }
+        if let Some(name) = line.strip_suffix(" is unreachable").filter(|name| !name.contains(' ')) {
+            targets.named(name, number).probes.push(None);
+        }
         let Some((name, rest)) = line.split_once(" : ") else { continue };
         let (name, rest) = (name.trim(), rest.trim());
         if let Some(rest) = rest.strip_prefix("xmt/rcv/%") {
-            let summary = summary(rest).ok_or_else(|| {
-                RoundTripsProblem::new(number, "not as fping writes a summary; save its output unchanged")
-            })?;
+            let summary = summary(rest)
+                .ok_or_else(|| RoundTripsProblem::new(number, "malformed fping summary; save its output unchanged"))?;
             targets.named(name, number).summaries.push(summary);
         } else if let Some((_, probe)) = rest.strip_prefix('[').and_then(|rest| rest.split_once("], ")) {
             targets.named(name, number).probes.push(probe_time(probe, number)?);
@@ -33,6 +38,7 @@ pub(super) fn read(text: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> 
                     for ms in times.iter().flatten() {
                         plausible(*ms, number)?;
                     }
+                    samples += times.len();
                     targets.named(name, number).all.extend(times);
                 }
                 Err(word) => problem = problem.or(word.map(|word| (number, word))),
@@ -40,16 +46,16 @@ pub(super) fn read(text: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> 
         }
     }
     match problem {
-        // Other texts have such lines, too: `Total : 12 files`.
+        // A line such as `Total : 12 files` is an error only if the rest of the text is from fping.
         Some((line, word)) if !targets.targets.is_empty() => {
-            refuse(line, format!("each round trip must be a number of milliseconds or `-`, not `{word}`"))
+            refuse(line, format!("each round trip must be a number of milliseconds or `-`, not `{}`", excerpt(word)))
         }
-        _ => targets.into_round_trips(),
+        _ => targets.finish(),
     }
 }
 
-/// Reads what `fping -J` has printed. `None` if no document is one of fping's.
-pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+/// Reads the output of `fping -J`. Returns `None` if no document is from fping.
+pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<Reading>, RoundTripsProblem> {
     let is_event = |document: &&JsonDocument| document.has_any(&["resp", "timeout", "vSum", "summary"]);
     let mut targets = Targets::default();
     for document in documents.iter().filter(is_event) {
@@ -61,15 +67,15 @@ pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<RoundTrips>
             let values = values.into_iter().map(|value| value.map(|Ms(ms)| ms));
             targets.named(&host, document.line).all.extend(values);
         }
-        if let Some(Counted { host, xmt, rcv, least, greatest }) = event.summary {
-            let extremes = least.zip(greatest).map(|(Ms(least), Ms(greatest))| (least, greatest));
+        if let Some(Counted { host, xmt, rcv, min, max }) = event.summary {
+            let extremes = min.zip(max).map(|(Ms(min), Ms(max))| (min, max));
             targets.named(&host, document.line).summaries.push(Summary { sent: xmt, received: rcv, extremes });
         }
     }
-    targets.into_round_trips()
+    targets.finish()
 }
 
-/// A line of `fping -J`. It has one of these; kinds that are not here are to be ignored.
+/// One line of `fping -J`. Other kinds of event are ignored.
 #[derive(Deserialize)]
 struct Event {
     resp: Option<Probe>,
@@ -97,17 +103,17 @@ struct Counted {
     xmt: u32,
     rcv: u32,
     #[serde(rename = "rttMin")]
-    least: Option<Ms>,
+    min: Option<Ms>,
     #[serde(rename = "rttMax")]
-    greatest: Option<Ms>,
+    max: Option<Ms>,
 }
 
-/// What fping says of one target. It may say the same two or three times: of each probe, of all, and as a summary.
+/// The output for one target. fping may report the same probes three times: individually, as a list and as a summary.
 #[derive(Default)]
 struct Target {
     name: String,
     line: usize,
-    /// `None`: no answer.
+    /// `None` is a lost probe.
     probes: Vec<Option<f64>>,
     all: Vec<Option<f64>>,
     summaries: Vec<Summary>,
@@ -116,27 +122,27 @@ struct Target {
 struct Summary {
     sent: u32,
     received: u32,
-    /// The least and the greatest time.
+    /// The minimum and maximum time.
     extremes: Option<(f64, f64)>,
 }
 
 #[derive(Default)]
 struct Targets {
     targets: Vec<Target>,
-    places: HashMap<String, usize>,
+    indexes: HashMap<String, usize>,
 }
 
 impl Targets {
     fn named(&mut self, name: &str, line: usize) -> &mut Target {
         let next = self.targets.len();
-        let place = *self.places.entry(name.to_owned()).or_insert(next);
-        if place == next {
+        let index = *self.indexes.entry(name.to_owned()).or_insert(next);
+        if index == next {
             self.targets.push(Target { name: name.to_owned(), line, ..Target::default() });
         }
-        &mut self.targets[place]
+        &mut self.targets[index]
     }
 
-    fn into_round_trips(self) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+    fn finish(self) -> Result<Option<Reading>, RoundTripsProblem> {
         let (mut hosts, mut notes) = (MeasuredHosts::default(), Vec::new());
         for target in self.targets {
             let Target { name, line, probes, all, summaries } = target;
@@ -154,19 +160,19 @@ impl Targets {
                 continue;
             }
             // Older versions print nothing for a lost probe but count it.
-            let sent = sent.max(probes.len() as u64);
-            let times: Vec<f64> = probes.into_iter().flatten().collect();
-            let lost = sent - times.len() as u64;
-            hosts.add(MeasuredHost::with_each(&name, times, lost), line)?;
+            let unlisted = (probes.len() as u64..sent).map(|_| None);
+            for ms in probes.into_iter().chain(unlisted) {
+                hosts.add_probe(&name, ms, None, line)?;
+            }
         }
-        Ok(hosts.into_round_trips("fping", notes))
+        Ok(hosts.finish("fping", notes))
     }
 }
 
-/// `1.84 1.79 - 2.31 1.90`, where `-` is a lost probe.
+/// Parses `1.84 1.79 - 2.31 1.90`, where `-` is a lost probe.
 ///
 /// # Errors
-/// The first word that is neither, if it stands behind one that is.
+/// Returns the first invalid word, or `None` if the text does not start like such a list.
 fn all_times(text: &str) -> Result<Vec<Option<f64>>, Option<&str>> {
     let mut times = Vec::new();
     for word in text.split_whitespace() {
@@ -179,13 +185,13 @@ fn all_times(text: &str) -> Result<Vec<Option<f64>>, Option<&str>> {
     if times.is_empty() { Err(None) } else { Ok(times) }
 }
 
-/// `64 bytes, 1.84 ms (1.84 avg, 0% loss)`, `timed out (1.84 avg, 50% loss)`, or `1.84 ms)`.
+/// Parses `64 bytes, 1.84 ms (1.84 avg, 0% loss)`, `timed out (1.84 avg, 50% loss)` or `1.84 ms)`.
 fn probe_time(text: &str, line: usize) -> Result<Option<f64>, RoundTripsProblem> {
     let time = text.split_once(" ms").and_then(|(before, _)| before.rsplit(' ').next()?.parse().ok());
     time.map(|ms| plausible(ms, line)).transpose()
 }
 
-/// `loss = 5/4/20%, min/avg/max = 1.79/1.92/2.31`; without times if no probe was answered.
+/// Parses `loss = 5/4/20%, min/avg/max = 1.79/1.92/2.31`. The times are absent if every probe was lost.
 fn summary(text: &str) -> Option<Summary> {
     let mut counts = text.split_once(" = ")?.1.split('/');
     let (sent, received) = (counts.next()?.parse().ok()?, counts.next()?.parse().ok()?);

@@ -1,64 +1,82 @@
-//! Files of round trips that people have measured already, each as its program writes it. They are recognised by their
-//! content.
+//! Parses round trips that were measured with ping, fping, Prometheus and similar tools.
 //!
-//! A reader of a form returns `None` if the text is of another form, and a problem if it is of its own but cannot be
-//! used.
+//! The format is recognized from the content. Each format has a reader, which returns `None` for any other format, and an
+//! error if the text is in its format but is unusable.
 
 mod cloudping;
 mod document;
 mod fping;
 mod host;
+mod hosts;
 mod measured_table;
 mod mtr;
+mod other_tools;
 mod perf;
 mod ping;
 mod ping_line;
 mod postgres;
+mod powershell;
+mod probe_errors;
 mod prometheus;
+mod rounds;
 mod text;
+
+use labctl_core::config::saved_text::{decode, refuse_pointer};
+use labctl_core::input::{MIB, decode_text};
 
 pub use self::cloudping::region_round_trips;
 use self::host::refuse;
 pub use self::host::{MeasuredHost, RoundTimes, RoundTrips, RoundTripsProblem};
-use labctl_core::config::saved_text::{decode, refuse_pointer};
+pub(crate) use self::hosts::{Host, Reading, canonical};
+use self::hosts::{MAX_SAMPLES, too_many};
 
-const MOST_BYTES: usize = 64 << 20;
+pub(crate) const MAX_FILE_BYTES: u64 = 64 * MIB;
+/// Prometheus returns a whole response on one line, and `fping -C` prints all probes of a host on one line.
+const MAX_LINE_BYTES: u64 = 8 * MIB;
 
 const ACCEPTED: &str = "the output of ping, fping, `mtr --json`, `mtr --csv`, sockperf or `netperf -t TCP_RR`, \
-     an answer or a histogram of Prometheus, pg_stat_replication as CSV, a table of cloudping, \
+     a Prometheus response or histogram, pg_stat_replication, a cloudping table, \
      or a CSV file with the header `host,rtt_ms`";
 
-/// Reads a file of measured round trips. `name` is that of the file; it names the host where the content does not.
+/// Parses a file of measured round trips. The file's `name` labels the host if the content does not.
 ///
 /// # Errors
-/// If the file is of no known form, or a value in it cannot be a round trip.
+/// If the file is too large, has an unknown format, is ambiguous or contains an implausible value.
 pub fn read_round_trips(content: &[u8], name: &str) -> Result<RoundTrips, RoundTripsProblem> {
-    if content.len() > MOST_BYTES {
-        return refuse(1, "the file must have at most 64 MiB; a minute of pings is enough");
-    }
-    if let Some(message) = refuse_pointer(content) {
-        return refuse(1, message);
-    }
-    let text = text::plain(&text_of(content)?);
-    if text.trim().is_empty() {
-        return refuse(1, format!("the file is empty; it must hold {ACCEPTED}"));
-    }
-    refuse_others(&text)?;
-    let documents = document::documents(&text)?;
-    let found = match documents.as_slice() {
-        [] => read_text(&text, name)?,
-        documents => read_json(documents)?,
-    };
-    let line = documents.first().map_or(1, |document| document.line);
-    found
-        .ok_or_else(|| RoundTripsProblem::new(line, format!("no round trips are found; the file must hold {ACCEPTED}")))
+    let Reading { form, notes, warnings, hosts } = read(content, name)?;
+    Ok(RoundTrips {
+        form,
+        notes: [notes, warnings].concat(),
+        hosts: hosts.into_iter().map(|host| host.measured).collect(),
+    })
 }
 
-fn read_text(text: &str, name: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> {
-    let readers: [&dyn Fn() -> Result<Option<RoundTrips>, RoundTripsProblem>; 8] = [
+/// Like [`read_round_trips`], but keeps the rounds and the identity of each host.
+pub(crate) fn read(content: &[u8], name: &str) -> Result<Reading, RoundTripsProblem> {
+    check_content(content)?;
+    let text = text::plain(&text_of(content));
+    check_text(&text)?;
+    other_tools::reject(&text)?;
+    let unresolved = probe_errors::unresolved_hosts(&text)?;
+
+    let documents = document::documents(&text)?;
+    let found = if documents.is_empty() { read_text(&text, name)? } else { read_json(&documents)? };
+    let mut reading =
+        found.unwrap_or(Reading { form: "ping", notes: Vec::new(), warnings: Vec::new(), hosts: Vec::new() });
+    reading.hosts.extend(unresolved);
+    if reading.hosts.is_empty() {
+        let line = documents.first().map_or(1, |document| document.line);
+        return refuse(line, format!("no round trips were found; the file must contain {ACCEPTED}"));
+    }
+    Ok(reading)
+}
+
+fn read_text(text: &str, name: &str) -> Result<Option<Reading>, RoundTripsProblem> {
+    let readers: [&dyn Fn() -> Result<Option<Reading>, RoundTripsProblem>; _] = [
         &|| perf::read_sockperf(text, name),
         &|| perf::read_netperf(text, name),
         &|| prometheus::read(text),
+        &|| powershell::read(text, name),
         &|| ping::read(text, name),
         &|| fping::read(text),
         &|| mtr::read(text),
@@ -68,59 +86,47 @@ fn read_text(text: &str, name: &str) -> Result<Option<RoundTrips>, RoundTripsPro
     readers.iter().find_map(|read| read().transpose()).transpose()
 }
 
-fn read_json(documents: &[document::JsonDocument]) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+fn read_json(documents: &[document::JsonDocument]) -> Result<Option<Reading>, RoundTripsProblem> {
     let readers = [fping::read_json, mtr::read_json, cloudping::read_json, prometheus::read_json];
     readers.iter().find_map(|read| read(documents).transpose()).transpose()
 }
 
-/// The text of a file. Windows saves what ping prints in the console's own code page. Only letters beyond ASCII differ
-/// from UTF-8 there, and ping's output is understood without them.
-fn text_of(content: &[u8]) -> Result<String, RoundTripsProblem> {
+fn check_content(content: &[u8]) -> Result<(), RoundTripsProblem> {
+    if content.len() as u64 > MAX_FILE_BYTES {
+        return refuse(1, "the file is larger than the limit of 64 MiB; a minute of pings is enough");
+    }
     if content.starts_with(b"RRD\0") {
-        let message =
-            "this is a round-robin database, as of SmokePing; export it as a CSV file with the header `host,rtt_s`";
-        return refuse(1, message);
+        return refuse(
+            1,
+            "this is an RRD file, as used by SmokePing; export it as a CSV file with the header `host,rtt_s`",
+        );
     }
-    // `ping -a` rings the bell, 7.
-    let is_binary = |text: &str| text.contains(|c: char| c < '\u{7}');
-    let (text, problem) = match decode(content) {
-        Ok(text) => (text, None),
-        Err(problem) => (String::from_utf8_lossy(content).replace("\r\n", "\n"), Some(problem)),
-    };
-    if is_binary(&text) {
-        return refuse(1, format!("the file is no text; it must hold {ACCEPTED}"));
-    }
-    match problem {
-        Some((line, message)) if !matches!(ping::read(&text, ""), Ok(Some(_))) => refuse(line, message),
-        _ => Ok(text),
-    }
+    refuse_pointer(content).map_or(Ok(()), |message| refuse(1, message))
 }
 
-const REQUESTS: &str =
-    "times whole requests, with the store's own work in them; measure the network alone, as with `ping -c 300 HOST`";
-const THROUGHPUT: &str = "measures how much a link carries, not how long an answer takes; use `ping -c 300 HOST`";
+/// Windows saves ping's output in the console's code page, which is unknown. The ping reader needs only the ASCII
+/// characters. Any other file that is not Unicode is read as Windows-1252.
+fn text_of(content: &[u8]) -> String {
+    decode(content).unwrap_or_else(|_| {
+        let lossy = String::from_utf8_lossy(content);
+        if matches!(ping::read(&lossy, ""), Ok(Some(_))) { lossy.into_owned() } else { decode_text(content) }
+    })
+}
 
-/// A program, what only its output has in it, and why that is refused.
-const PROGRAMS: [(&str, &[&str], &str); 11] = [
-    ("k6", &["http_req_duration", "iteration_duration"], REQUESTS),
-    ("oha", &["\"latencyPercentiles\"", "Response time distribution:"], REQUESTS),
-    ("hey", &["response-time,DNS+dialup", "Response time histogram:"], REQUESTS),
-    ("vegeta", &["Latencies     [min", "\"bytes_in\""], REQUESTS),
-    ("wrk", &["Thread Stats   Avg"], REQUESTS),
-    ("ab", &["This is ApacheBench", "Time per request:"], REQUESTS),
-    ("pgbench", &["latency average = "], REQUESTS),
-    ("redis-benchmark", &["requests completed in"], REQUESTS),
-    ("iperf", &["\"bits_per_second\"", "[ ID] Interval"], THROUGHPUT),
-    ("mtr", &["Loss%   Snt   Last"], "has printed its table for people; save that of `mtr --json HOST`"),
-    ("traceroute", &[" hops max"], "shows the way to a host; use `ping -c 300 HOST` for its round trips"),
-];
-
-/// Refuses the output of a program that is known not to give round trips.
-fn refuse_others(text: &str) -> Result<(), RoundTripsProblem> {
-    for (program, signs, reason) in PROGRAMS {
-        if let Some(at) = signs.iter().find_map(|sign| text.find(sign)) {
-            let line = text[..at].matches('\n').count() + 1;
-            return refuse(line, format!("{program} {reason}"));
+fn check_text(text: &str) -> Result<(), RoundTripsProblem> {
+    if text.trim().is_empty() {
+        return refuse(1, format!("the file is empty; it must contain {ACCEPTED}"));
+    }
+    for (number, line) in text::numbered(text) {
+        if line.len() as u64 > MAX_LINE_BYTES {
+            return refuse(number, "the line is longer than the limit of 8 MiB");
+        }
+        if number > MAX_SAMPLES {
+            return too_many(number, MAX_SAMPLES, "lines");
+        }
+        // Character 7 is the bell, which `ping -a` prints.
+        if line.bytes().any(|byte| byte < 7) {
+            return refuse(1, format!("the file is not text; it must contain {ACCEPTED}"));
         }
     }
     Ok(())
@@ -129,4 +135,4 @@ fn refuse_others(text: &str) -> Result<(), RoundTripsProblem> {
 #[cfg(test)]
 mod refusal_tests;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -1,12 +1,14 @@
-//! The reports of mtr. Of each way, only the last hub counts, and only if it is the target.
+//! The reports of mtr. Only the last hop of a route is used, and only if it is the target.
 
 use std::net::IpAddr;
 
 use serde::Deserialize;
 
 use super::document::{JsonDocument, Ms};
-use super::host::{MeasuredHost, MeasuredHosts, ONLY_EXTREMES, RoundTrips, RoundTripsProblem, plausible, whole};
-use super::text::{TextTable, places};
+use super::host::{MeasuredHost, ONLY_EXTREMES, RoundTripsProblem, plausible, whole};
+use super::hosts::{MeasuredHosts, Reading};
+use super::text::{TextTable, column_indexes};
+use labctl_core::input::{NumberFormat, excerpt};
 
 #[derive(Deserialize)]
 struct Outer {
@@ -15,47 +17,47 @@ struct Outer {
 
 #[derive(Deserialize)]
 struct Report {
-    mtr: Way,
-    hubs: Vec<Hub>,
+    mtr: Route,
+    hubs: Vec<Hop>,
 }
 
 #[derive(Deserialize)]
-struct Way {
+struct Route {
     dst: String,
 }
 
 #[derive(Deserialize)]
-struct Hub {
+struct Hop {
     host: String,
     #[serde(rename = "Loss%")]
     loss_percent: f64,
     #[serde(rename = "Snt")]
     sent: u32,
     #[serde(rename = "Best")]
-    least: Ms,
+    min: Ms,
     #[serde(rename = "Wrst")]
-    greatest: Ms,
+    max: Ms,
 }
 
-/// Reads what `mtr --json` has printed, once or several times. `None` if no document is one of mtr's.
-pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+/// Reads one or more reports of `mtr --json`. Returns `None` if no document is from mtr.
+pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<Reading>, RoundTripsProblem> {
     let mut hosts = MeasuredHosts::default();
     for document in documents.iter().filter(|document| document.has_any(&["report"])) {
         let Outer { report } = document.read("mtr")?;
         let hub = report
             .hubs
             .last()
-            .ok_or_else(|| RoundTripsProblem::new(document.line, "mtr has found no way to the target; try `ping`"))?;
-        hosts.add(hub.to_host(&report.mtr.dst), document.line)?;
+            .ok_or_else(|| RoundTripsProblem::new(document.line, "mtr found no route to the target; try `ping`"))?;
+        hub.add_to(&mut hosts, &report.mtr.dst, document.line)?;
     }
-    Ok(hosts.into_round_trips("mtr", vec![ONLY_EXTREMES.to_owned()]))
+    Ok(hosts.finish("mtr", vec![ONLY_EXTREMES.to_owned()]))
 }
 
-/// Reads what `mtr --csv` has printed, once or several times. `None` if the text has no such table.
-pub(super) fn read(text: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+/// Reads one or more reports of `mtr --csv`. Returns `None` for any other text.
+pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let names = ["Mtr_Version", "Host", "Hop", "Ip", "Loss%", "Snt", "Best", "Wrst"];
-    let Some(table) = TextTable::find(text, |header| places(header, names)) else { return Ok(None) };
-    let [_, target, hop, ip, loss, sent, least, greatest] = table.columns;
+    let Some(table) = TextTable::find(text, |header| column_indexes(header, names)) else { return Ok(None) };
+    let [_, target, hop, ip, loss, sent, min, max] = table.columns;
     let mut hosts = MeasuredHosts::default();
     let mut rows = table.rows().peekable();
     while let Some(row) = rows.next() {
@@ -67,31 +69,39 @@ pub(super) fn read(text: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> 
             continue;
         }
         let number = |column| {
-            let message = || format!("`{}` must be a number; save mtr's output unchanged", row.cell(column));
-            row.number(column).ok_or_else(|| RoundTripsProblem::new(row.line, message()))
+            let message = || format!("`{}` must be a number; save mtr's output unchanged", excerpt(row.cell(column)));
+            NumberFormat::default().parse(row.cell(column)).map_err(|_| RoundTripsProblem::new(row.line, message()))
         };
         let ms = |column| plausible(number(column)?, row.line).map(Ms);
         let loss_percent = number(loss)?;
         let sent = u32::try_from(whole(number(sent)?)).unwrap_or(u32::MAX);
-        let (least, greatest) = (ms(least)?, ms(greatest)?);
-        let hub = Hub { host: row.cell(ip).to_owned(), loss_percent, sent, least, greatest };
-        hosts.add(hub.to_host(row.cell(target)), row.line)?;
+        let (min, max) = (ms(min)?, ms(max)?);
+        let hub = Hop { host: row.cell(ip).to_owned(), loss_percent, sent, min, max };
+        hub.add_to(&mut hosts, row.cell(target), row.line)?;
     }
-    Ok(hosts.into_round_trips("mtr", vec![ONLY_EXTREMES.to_owned()]))
+    Ok(hosts.finish("mtr", vec![ONLY_EXTREMES.to_owned()]))
 }
 
-impl Hub {
-    /// The target, if this last hub is it. mtr ends the way with `???` where the target does not answer.
-    fn to_host(&self, target: &str) -> MeasuredHost {
+impl Hop {
+    /// Records this last hop as the target. If the route ends at `???` or at a router, every probe counts as lost.
+    fn add_to(&self, hosts: &mut MeasuredHosts, target: &str, line: usize) -> Result<(), RoundTripsProblem> {
         let address = |name: &str| name.parse::<IpAddr>().ok();
         let is_other = address(&self.host).zip(address(target)).is_some_and(|(hub, target)| hub != target);
-        let share = if self.host == "???" || is_other { 1.0 } else { self.loss_percent / 100.0 };
+        let is_gateway = self.host != target && self.host.trim_start_matches('_') == "gateway";
+        let share = if self.host == "???" || is_other || is_gateway { 1.0 } else { self.loss_percent / 100.0 };
         let sent = u64::from(self.sent);
         let lost = whole(f64::from(self.sent) * share).min(sent);
         let answered = sent - lost;
         if answered == 0 {
-            return MeasuredHost::with_each(target, Vec::new(), lost);
+            return hosts.add(MeasuredHost::with_each(target, Vec::new(), lost), line);
         }
-        MeasuredHost::with_extremes(target, (answered, lost), (self.least.0, self.greatest.0))
+        if self.host != target {
+            hosts.warn(format!(
+                "The mtr route to {} ends at {}. Check that this is the follower and not a router.",
+                excerpt(target),
+                excerpt(&self.host)
+            ));
+        }
+        hosts.add(MeasuredHost::with_extremes(target, (answered, lost), (self.min.0, self.max.0)), line)
     }
 }

@@ -1,15 +1,17 @@
-//! The outputs of sockperf and netperf, which time a request and its answer in microseconds.
+//! The output of sockperf and netperf, which time requests and responses in microseconds.
 
-use super::host::{MeasuredHost, MeasuredHosts, RoundTrips, RoundTripsProblem, plausible, refuse};
+use super::host::{MeasuredHost, RoundTripsProblem, plausible, refuse};
+use super::hosts::{MeasuredHosts, Reading};
 use super::text::{leading_number, numbered, stem};
 use labctl_core::config::delays_file::Unit;
+use labctl_core::input::excerpt;
 
 /// The statistics of one server.
 struct Run<'a> {
     name: &'a str,
-    /// Where they begin.
+    /// The line on which the statistics start.
     line: usize,
-    /// 0: the program does not tell.
+    /// 0 if the tool does not report the count.
     answered: u64,
     lost: u64,
     quantiles: Vec<(f64, f64)>,
@@ -21,7 +23,7 @@ impl<'a> Run<'a> {
     }
 }
 
-/// The hosts of all runs. One without quantiles is refused with this message.
+/// Converts the runs to hosts. A run without quantiles is rejected with the message `no_quantiles`.
 fn into_hosts(runs: Vec<Run>, no_quantiles: &str) -> Result<MeasuredHosts, RoundTripsProblem> {
     let mut hosts = MeasuredHosts::default();
     for Run { name, line, answered, lost, quantiles } in runs {
@@ -34,8 +36,8 @@ fn into_hosts(runs: Vec<Run>, no_quantiles: &str) -> Result<MeasuredHosts, Round
     Ok(hosts)
 }
 
-/// Reads one or more outputs of sockperf. `None` if the text holds none. What it calls latency is half of the way there and back.
-pub(super) fn read_sockperf(text: &str, file: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+/// Reads one or more runs of sockperf, whose "latency" is half a round trip. Returns `None` for any other text.
+pub(super) fn read_sockperf(text: &str, file: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let mut runs: Vec<Run> = Vec::new();
     let (mut servers, mut server, mut lost) = (Vec::new(), 0, 0);
     let (mut factor, mut is_halved) = (1.0, false);
@@ -56,7 +58,7 @@ pub(super) fn read_sockperf(text: &str, file: &str) -> Result<Option<RoundTrips>
         } else if let Some(summary) = line.strip_prefix("Summary: ") {
             let is_half = summary.starts_with("Latency");
             if !is_half && !summary.starts_with("Round trip") {
-                return refuse(number, "sockperf has measured a throughput; run `sockperf ping-pong`");
+                return refuse(number, "sockperf measured throughput, not latency; run `sockperf ping-pong`");
             }
             is_halved |= is_half;
             factor = if is_half { 2.0 } else { 1.0 };
@@ -70,33 +72,33 @@ pub(super) fn read_sockperf(text: &str, file: &str) -> Result<Option<RoundTrips>
     }
     let note = "sockperf's latency is half of a round trip, so it is doubled";
     let notes = is_halved.then(|| note.to_owned()).into_iter().collect();
-    let no_quantiles = "sockperf has printed only an average, which is no median; save its whole output";
-    Ok(into_hosts(runs, no_quantiles)?.into_round_trips("sockperf", notes))
+    let no_quantiles = "sockperf printed only an average, which does not determine the median; save its whole output";
+    Ok(into_hosts(runs, no_quantiles)?.finish("sockperf", notes))
 }
 
-/// The quantile in `---> percentile 99.000 =  181.400` or `---> <MAX> observation = ...`: its share and its milliseconds.
+/// Parses `---> percentile 99.000 =  181.400` or `---> <MAX> observation = ...` into a fraction and milliseconds.
 fn sockperf_quantile(line: &str, number: usize, factor: f64) -> Result<Option<(f64, f64)>, RoundTripsProblem> {
-    let Some((what, value)) = line.strip_prefix("---> ").and_then(|line| line.split_once('=')) else {
+    let Some((label, value)) = line.strip_prefix("---> ").and_then(|line| line.split_once('=')) else {
         return Ok(None);
     };
-    let share = match what.trim() {
+    let share = match label.trim() {
         "<MIN> observation" => Some(0.0),
         "<MAX> observation" => Some(1.0),
         // 99.9 / 100 is 0.9990000000000001.
-        what => what
+        label => label
             .strip_prefix("percentile ")
             .and_then(|percent| percent.trim().parse().ok())
             .map(|percent: f64| (percent * 1e4).round() / 1e6),
     };
     let Some((share, (value, _))) = share.zip(leading_number(value.trim())) else {
-        return refuse(number, "not as sockperf writes a percentile; save its output unchanged");
+        return refuse(number, "malformed sockperf percentile; save its output unchanged");
     };
     Ok(Some((share, plausible(Unit::Microseconds.to_ms(value * factor), number)?)))
 }
 
 const NETPERF: &str = "netperf -t TCP_RR -H HOST -- -k MIN_LATENCY,P50_LATENCY,P90_LATENCY,P99_LATENCY,MAX_LATENCY";
 
-/// The quantiles that netperf knows: their share, and their names with `-k` and with `-o`.
+/// netperf's quantiles: the fraction, the name with `-k`, and the name with `-o`.
 const QUANTILES: [(f64, &str, &str); 5] = [
     (0.0, "MIN_LATENCY", "Minimum Latency Microseconds"),
     (0.5, "P50_LATENCY", "50th Percentile Latency Microseconds"),
@@ -105,14 +107,14 @@ const QUANTILES: [(f64, &str, &str); 5] = [
     (1.0, "MAX_LATENCY", "Maximum Latency Microseconds"),
 ];
 
-/// Reads one or more outputs of netperf. `None` if the text holds none.
-pub(super) fn read_netperf(text: &str, file: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+/// Reads one or more runs of netperf. Returns `None` for any other text.
+pub(super) fn read_netperf(text: &str, file: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let mut runs: Vec<Run> = Vec::new();
     let mut header: Vec<&str> = Vec::new();
     for (number, line) in numbered(text) {
         if let Some((test, ends)) = line.split_once(" TEST from ") {
             if !test.contains("REQUEST/RESPONSE") {
-                return refuse(number, format!("netperf has measured a throughput; run `{NETPERF}`"));
+                return refuse(number, format!("netperf measured throughput, not latency; run `{NETPERF}`"));
             }
             let name = ends.split_once(" to ").and_then(|(_, to)| to.split_whitespace().next());
             runs.push(Run::new(name.unwrap_or_else(|| stem(file)), number, 0));
@@ -134,17 +136,17 @@ pub(super) fn read_netperf(text: &str, file: &str) -> Result<Option<RoundTrips>,
             runs.last_mut().into_iter().for_each(|run| run.quantiles.push((share, ms)));
         }
     }
-    let no_quantiles = format!("netperf has printed no quantiles; run `{NETPERF}`");
-    Ok(into_hosts(runs, &no_quantiles)?.into_round_trips("netperf", Vec::new()))
+    let no_quantiles = format!("netperf printed no quantiles; run `{NETPERF}`");
+    Ok(into_hosts(runs, &no_quantiles)?.finish("netperf", Vec::new()))
 }
 
-/// The share and the time in milliseconds of a value. `None` if it is no quantile.
+/// Parses a field into a fraction and milliseconds. Returns `None` if the field is not a quantile.
 fn netperf_quantile(name: &str, value: &str, line: usize) -> Result<Option<(f64, f64)>, RoundTripsProblem> {
     let Some((share, ..)) = QUANTILES.iter().find(|(_, key, title)| [*key, *title].contains(&name)) else {
         return Ok(None);
     };
     let Ok(microseconds) = value.parse() else {
-        return refuse(line, format!("`{name}` must be a number of microseconds, not `{value}`"));
+        return refuse(line, format!("`{name}` must be a number of microseconds, not `{}`", excerpt(value)));
     };
     Ok(Some((*share, plausible(Unit::Microseconds.to_ms(microseconds), line)?)))
 }

@@ -1,22 +1,33 @@
-//! The output of ping, as each system writes it and in any language.
+//! The output of ping, on any operating system and in any language.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 
-use super::host::{MeasuredHost, MeasuredHosts, ONLY_EXTREMES, RoundTrips, RoundTripsProblem, plausible, refuse};
-use super::ping_line::{PingLine, understand};
+use super::host::{MeasuredHost, ONLY_EXTREMES, RoundTripsProblem, plausible, refuse};
+use super::hosts::{MAX_RECORDS, MeasuredHosts, Reading, check_size, too_many};
+use super::ping_line::{PingLine, classify};
 use super::text::{numbered, stem};
+use labctl_core::input::excerpt;
 
-/// Reads one or more outputs of ping. `None` if the text holds none.
-pub(super) fn read(text: &str, file: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+/// Reads one or more runs of ping. Returns `None` for any other text.
+pub(super) fn read(text: &str, file: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let (mut runs, mut is_ping) = (Runs::default(), false);
     for (number, text) in numbered(text) {
-        let line = understand(text);
+        let line = classify(text);
         is_ping |= match line {
-            PingLine::Answer { ms, .. } => plausible(ms, number).map(|_| true)?,
+            PingLine::Reply { ms, .. } => plausible(ms, number).map(|_| true)?,
             PingLine::Begin { is_windows, .. } => !is_windows,
             PingLine::Counts { .. } => !runs.all.is_empty(),
             _ => false,
         };
+        if runs.is_broadcast_reply(&line) {
+            return refuse(
+                number,
+                "several machines replied to one probe; ping each follower, not a broadcast address",
+            );
+        }
+        if runs.all.len() > MAX_RECORDS {
+            return too_many(number, MAX_RECORDS, "runs of ping");
+        }
         runs.add(line, number);
     }
     if !is_ping {
@@ -27,38 +38,38 @@ pub(super) fn read(text: &str, file: &str) -> Result<Option<RoundTrips>, RoundTr
         if run.is_quiet() && notes.is_empty() {
             notes.push(ONLY_EXTREMES.to_owned());
         }
-        let line = run.line;
-        hosts.add(run.into_host(stem(file))?, line)?;
+        run.add_to(&mut hosts, stem(file))?;
     }
-    Ok(hosts.into_round_trips("ping", notes))
+    Ok(hosts.finish("ping", notes))
 }
 
-/// One start of ping.
+/// One invocation of ping.
 #[derive(Default)]
 struct Run {
     name: Option<String>,
-    /// Where it begins.
+    address: Option<String>,
+    /// The line on which the run starts.
     line: usize,
     has_header: bool,
     is_windows: bool,
-    times: Vec<f64>,
-    /// Numbers of the answered probes.
-    answered: HashSet<u64>,
+    /// The round trips by sequence number.
+    replies: BTreeMap<u64, f64>,
     first: Option<u64>,
     last: u64,
-    /// Windows numbers nothing: each line without a time is a lost probe, until the blank line before the summary.
+    /// Windows prints no sequence numbers. Each line without a time is a lost probe, up to the blank line before the
+    /// summary.
     lines_without_time: u64,
     is_over: bool,
     counts: Option<(u32, u32)>,
     extremes: Option<(f64, f64)>,
 }
 
-/// The runs of a file. Those of several hosts may be mixed, as when they write to one file at the same time.
+/// The runs in a file. Their lines are interleaved if several pings wrote to the file concurrently.
 #[derive(Default)]
 struct Runs {
     all: Vec<Run>,
     /// The latest run of each name and address.
-    places: HashMap<String, usize>,
+    indexes: HashMap<String, usize>,
     current: usize,
 }
 
@@ -66,17 +77,31 @@ impl Runs {
     fn begin(&mut self, line: usize, name: Option<&str>, address: Option<&str>) -> &mut Run {
         self.current = self.all.len();
         for key in [name, address].into_iter().flatten() {
-            self.places.insert(key.to_owned(), self.current);
+            self.indexes.insert(key.to_owned(), self.current);
         }
-        self.all.push(Run { name: name.map(ToOwned::to_owned), line, ..Run::default() });
+        self.all.push(Run {
+            name: name.map(str::to_owned),
+            address: address.map(str::to_owned),
+            line,
+            ..Run::default()
+        });
         &mut self.all[self.current]
     }
 
-    /// Goes on with the latest run of this name or address. `false` if there is none.
+    /// Switches to the latest run with this name or address. Returns `false` if there is none.
     fn follow(&mut self, key: &str) -> bool {
-        let known = self.places.get(key).copied();
+        let known = self.indexes.get(key).copied();
         self.current = known.unwrap_or(self.current);
         known.is_some()
+    }
+
+    /// Whether the line is a duplicate reply from a machine that has not replied before.
+    fn is_broadcast_reply(&self, line: &PingLine) -> bool {
+        let PingLine::Reply { from: Some(from), sequence: Some(sequence), is_marked: true, .. } = line else {
+            return false;
+        };
+        !self.indexes.contains_key(from.address)
+            && self.all.get(self.current).is_some_and(|run| run.replies.contains_key(&u64::from(*sequence)))
     }
 
     fn add(&mut self, line: PingLine, number: usize) {
@@ -85,22 +110,22 @@ impl Runs {
                 let run = self.begin(number, Some(name), address);
                 (run.has_header, run.is_windows) = (true, is_windows);
             }
-            PingLine::Answer { from, sequence, ms, is_marked } => {
+            PingLine::Reply { from, sequence, ms, is_marked } => {
                 let known = from.is_none_or(|from| self.follow(from.address));
                 match (self.all.get(self.current), from) {
                     (Some(_), _) if known => {}
-                    // A host may answer from another address than that of its name.
-                    (Some(run), Some(from)) if run.has_header && !run.is_over && run.times.is_empty() => {
-                        self.places.insert(from.address.to_owned(), self.current);
+                    // A host may reply from an address other than the one that was pinged.
+                    (Some(run), Some(from)) if run.has_header && !run.is_over && run.replies.is_empty() => {
+                        self.indexes.insert(from.address.to_owned(), self.current);
                     }
                     _ => {
                         let run = self.begin(number, from.map(|from| from.name), from.map(|from| from.address));
                         run.is_windows = sequence.is_none();
                     }
                 }
-                if !self.all[self.current].answer(sequence, ms, is_marked) {
+                if !self.all[self.current].add_reply(sequence, ms, is_marked) {
                     let name = self.all[self.current].name.clone();
-                    self.begin(number, name.as_deref(), from.map(|from| from.address)).answer(sequence, ms, false);
+                    self.begin(number, name.as_deref(), from.map(|from| from.address)).add_reply(sequence, ms, false);
                 }
             }
             PingLine::Summary { name } => {
@@ -120,7 +145,7 @@ impl Runs {
 }
 
 impl Run {
-    /// The summary begins, which names the host.
+    /// Ends the run at its summary, which names the host.
     fn end(&mut self, name: &str) {
         self.is_over = true;
         if !self.has_header {
@@ -131,30 +156,29 @@ impl Run {
     /// Adds a line that names no host.
     fn add(&mut self, line: &PingLine) {
         match *line {
-            PingLine::Blank => self.is_over |= !self.times.is_empty() || self.lines_without_time > 0,
+            PingLine::Blank => self.is_over |= !self.replies.is_empty() || self.lines_without_time > 0,
             PingLine::Other => self.lines_without_time += u64::from(self.is_windows && !self.is_over),
             PingLine::Unanswered { sequence } => {
                 self.unwrapped(sequence);
             }
             PingLine::Counts { sent, received } => self.counts = Some((sent, received)),
-            PingLine::Extremes { least, greatest } => self.extremes = Some((least, greatest)),
-            PingLine::Begin { .. } | PingLine::Answer { .. } | PingLine::Summary { .. } => {}
+            PingLine::Extremes { min, max } => self.extremes = Some((min, max)),
+            PingLine::Begin { .. } | PingLine::Reply { .. } | PingLine::Summary { .. } => {}
         }
     }
 
-    /// Adds an answer. `false` if another run must have begun, because the probe is answered already.
-    fn answer(&mut self, sequence: Option<u16>, ms: f64, is_marked: bool) -> bool {
-        if let Some(sequence) = sequence {
-            let sequence = self.unwrapped(sequence);
-            if !self.answered.insert(sequence) {
-                return is_marked;
-            }
+    /// Adds a reply. Returns `false` if its sequence number was already used, which means that a new run has started.
+    fn add_reply(&mut self, sequence: Option<u16>, ms: f64, is_marked: bool) -> bool {
+        let position = self.replies.len() as u64 + self.lines_without_time;
+        let sequence = sequence.map_or(position, |sequence| self.unwrapped(sequence));
+        if self.replies.contains_key(&sequence) {
+            return is_marked;
         }
-        self.times.push(ms);
+        self.replies.insert(sequence, ms);
         true
     }
 
-    /// Notes that a probe was sent. Returns its number among all: those of the protocol have 16 bits and begin again.
+    /// Records that a probe was sent, and extends its 16-bit sequence number, which wraps around.
     fn unwrapped(&mut self, sequence: u16) -> u64 {
         const ROUND: u64 = 0x1_0000;
         let mut sequence = self.last / ROUND * ROUND + u64::from(sequence);
@@ -168,41 +192,60 @@ impl Run {
         sequence
     }
 
-    /// Whether there is a summary alone.
+    /// Whether the run has only a summary, as with `ping -q`.
     fn is_quiet(&self) -> bool {
-        self.times.is_empty() && self.lines_without_time == 0 && self.extremes.is_some()
+        self.replies.is_empty() && self.lines_without_time == 0 && self.extremes.is_some()
     }
 
-    /// Lost probes, by the lines of the probes.
-    fn gaps(&self) -> u64 {
-        let Some(first) = self.first else {
-            return if self.is_windows { self.lines_without_time } else { 0 };
+    /// The first sequence number and the number of probes sent.
+    fn probes_sent(&self) -> (u64, u64) {
+        let listed = self.replies.len() as u64;
+        // Linux counts from 1, and other systems from 0.
+        let first = self.first.map(|first| if self.has_header { first.min(1) } else { first });
+        let by_lines = first.map_or(listed + self.lines_without_time, |first| self.last + 1 - first);
+        // The summary's count of replies is unreliable: it includes late replies on macOS, and router errors on Windows.
+        let sent = match self.counts {
+            Some((sent, received)) if u64::from(received) == listed => sent.into(),
+            Some((sent, _)) => by_lines.max(sent.into()),
+            None => by_lines,
         };
-        // Linux counts from 1.
-        let first = if self.has_header { first.min(1) } else { first };
-        self.last + 1 - first - self.answered.len() as u64
+        (first.unwrap_or(0), sent)
     }
 
-    fn into_host(self, file: &str) -> Result<MeasuredHost, RoundTripsProblem> {
-        let name = self.name.as_deref().unwrap_or(file);
-        let listed = self.times.len() as u64;
-        let counts = self.counts.map(|(sent, received)| (u64::from(received), u64::from(sent - received)));
-        match (counts, self.extremes) {
-            (counts, Some(extremes)) if self.is_quiet() => {
-                plausible(extremes.0, self.line)?;
-                plausible(extremes.1, self.line)?;
-                let host = MeasuredHost::with_extremes(name, counts.unwrap_or((1, 0)), extremes);
-                Ok(MeasuredHost { has_counts: counts.is_some(), ..host })
-            }
-            (Some((received, _)), None) if received > 0 && listed == 0 && self.lines_without_time == 0 => {
-                refuse(self.line, "ping has printed no times; save its whole output, and leave out `-s`")
-            }
-            // Windows counts the answers of routers, "host unreachable", as received.
-            (Some((received, lost)), _) if received == listed => Ok(MeasuredHost::with_each(name, self.times, lost)),
-            _ => {
-                let lost = self.gaps();
-                Ok(MeasuredHost::with_each(name, self.times, lost))
-            }
+    fn add_to(&self, hosts: &mut MeasuredHosts, file: &str) -> Result<(), RoundTripsProblem> {
+        let (name, line) = (self.name.as_deref().unwrap_or(file), self.line);
+        if let Some(address) = &self.address
+            && let Some(earlier) = hosts.host(name, line)?.address.replace(address.clone())
+            && earlier != *address
+        {
+            let [name, earlier, address] = [name, &earlier, address].map(excerpt);
+            hosts.warn(format!("{name} was pinged at both {earlier} and {address}, and is counted as one follower."));
         }
+        let counts = self.counts.map(|(sent, received)| (u64::from(received), u64::from(sent - received)));
+        let listed = self.replies.len() as u64;
+        match (counts, self.extremes) {
+            (_, Some(extremes)) if self.is_quiet() => {
+                let host = MeasuredHost::with_extremes(name, counts.unwrap_or((1, 0)), extremes);
+                return hosts.add(MeasuredHost { has_counts: counts.is_some(), ..host }, line);
+            }
+            (Some((1.., _)), None) if listed == 0 && self.lines_without_time == 0 => {
+                return refuse(line, "ping printed no times; save its whole output, and leave out `-s`");
+            }
+            (Some((received, _)), _) if received > listed => {
+                hosts.note(format!("replies from {} that appear only in the summary count as lost", excerpt(name)));
+            }
+            _ => {}
+        }
+        self.add_probes(hosts, name)
+    }
+
+    fn add_probes(&self, hosts: &mut MeasuredHosts, name: &str) -> Result<(), RoundTripsProblem> {
+        let (first, sent) = self.probes_sent();
+        check_size(0, sent as usize, self.line)?;
+        let missing = (first..).filter(|sequence| !self.replies.contains_key(sequence));
+        let lost = missing.take((sent as usize).saturating_sub(self.replies.len())).map(|sequence| (sequence, None));
+        let probes: BTreeMap<u64, Option<f64>> =
+            self.replies.iter().map(|(sequence, ms)| (*sequence, Some(*ms))).chain(lost).collect();
+        probes.into_iter().try_for_each(|(sequence, ms)| hosts.add_probe(name, ms, Some(sequence), self.line))
     }
 }

@@ -1,41 +1,48 @@
-//! One line of ping's output. Every system and language has its own words, so a line is understood by its signs: a
-//! number with a unit behind `=` or `<` is a time, and `TTL` or a sequence number beside it makes it an answer.
+//! Classifies one line of ping's output.
+//!
+//! The wording depends on the operating system and language, so lines are recognized by their structure. A number with
+//! a unit after `=` or `<` is a time, and a time with a TTL or a sequence number is a reply.
 
 use std::net::IpAddr;
 
 use super::text::leading_number;
 use labctl_core::config::delays_file::Unit;
 
-/// What a line tells.
+/// No version of ping prints longer lines.
+const MAX_LINE_BYTES: usize = 512;
+
+/// The meaning of a line.
 pub(super) enum PingLine<'a> {
     Blank,
-    // Begins the probes of a host.
+    // The header of a run.
     Begin { name: &'a str, address: Option<&'a str>, is_windows: bool },
-    // `is_marked`: a remark in brackets follows, such as `(DUP!)`. Of `time<1ms`, `ms` is 1.
-    Answer { from: Option<Sender<'a>>, sequence: Option<u16>, ms: f64, is_marked: bool },
-    // A probe that got no answer, or none yet.
+    // `is_marked` means that a remark such as `(DUP!)` follows. `time<1ms` is read as 1 ms.
+    Reply { from: Option<Sender<'a>>, sequence: Option<u16>, ms: f64, is_marked: bool },
+    // A probe that has not received a reply.
     Unanswered { sequence: u16 },
-    // Begins the summary of a host.
+    // The first line of a summary.
     Summary { name: &'a str },
     Counts { sent: u32, received: u32 },
-    Extremes { least: f64, greatest: f64 },
+    Extremes { min: f64, max: f64 },
     Other,
 }
 
-/// Who answered.
+/// The source of a reply.
 #[derive(Clone, Copy)]
 pub(super) struct Sender<'a> {
     pub(super) name: &'a str,
     pub(super) address: &'a str,
 }
 
-pub(super) fn understand(line: &str) -> PingLine<'_> {
+pub(super) fn classify(line: &str) -> PingLine<'_> {
     let line = line.trim().trim_start_matches("^C");
     if line.is_empty() {
         return PingLine::Blank;
     }
-    // Most lines of other files have no such sign.
-    if !line.contains(['=', '<', '%', ':', '-', '(', '\u{ff1a}']) && !line.contains("seq") {
+    // Reject most lines of other formats cheaply. The length limit also bounds the quadratic work in `fields`.
+    if line.len() > MAX_LINE_BYTES
+        || (!line.contains(['=', '<', '%', ':', '-', '(', '\u{ff1a}']) && !line.contains("seq"))
+    {
         return PingLine::Other;
     }
     if let Some(begin) = unix_header(line) {
@@ -48,15 +55,15 @@ pub(super) fn understand(line: &str) -> PingLine<'_> {
     let fields = fields(line);
     let times: Vec<&Field> = fields.iter().filter(|field| !field.unit.is_empty() && !field.is_sequence()).collect();
     if let [_, _, _, ..] = times.as_slice() {
-        let least = times.iter().map(|time| time.ms()).fold(f64::INFINITY, f64::min);
-        return PingLine::Extremes { least, greatest: times.iter().map(|time| time.ms()).fold(0.0, f64::max) };
+        let min = times.iter().map(|time| time.ms()).fold(f64::INFINITY, f64::min);
+        return PingLine::Extremes { min, max: times.iter().map(|time| time.ms()).fold(0.0, f64::max) };
     }
     if let Some(time) = times.last() {
         let from = sender(line);
         // Windows prints nothing but the time for IPv6.
-        let stands_alone = from.is_some() && line.rsplit(": ").next().is_some_and(|last| last.starts_with(time.key));
-        if sequence.is_some() || stands_alone || fields.iter().any(|field| field.key.eq_ignore_ascii_case("ttl")) {
-            return PingLine::Answer { from, sequence, ms: time.ms(), is_marked: time.after.starts_with('(') };
+        let has_only_time = from.is_some() && line.rsplit(": ").next().is_some_and(|last| last.starts_with(time.key));
+        if sequence.is_some() || has_only_time || fields.iter().any(|field| field.key.eq_ignore_ascii_case("ttl")) {
+            return PingLine::Reply { from, sequence, ms: time.ms(), is_marked: time.after.starts_with('(') };
         }
     }
     if let Some(sequence) = sequence {
@@ -65,7 +72,7 @@ pub(super) fn understand(line: &str) -> PingLine<'_> {
     extremes(line).or_else(|| counts(line)).or_else(|| windows_header(line)).unwrap_or(PingLine::Other)
 }
 
-/// A value behind `=` or `<`.
+/// A number after `=` or `<`.
 struct Field<'a> {
     key: &'a str,
     value: f64,
@@ -75,10 +82,10 @@ struct Field<'a> {
 
 impl Field<'_> {
     fn is_sequence(&self) -> bool {
-        self.key.ends_with("seq")
+        self.key.ends_with("seq") || self.key == "icmp_req"
     }
 
-    /// Words that are no unit here are the language's word for milliseconds: ping prints nothing else.
+    /// An unknown unit is a translation of "ms", the only unit that localized versions of ping print.
     fn ms(&self) -> f64 {
         Unit::named(&self.unit.to_lowercase()).map_or(self.value, |unit| unit.to_ms(self.value))
     }
@@ -88,10 +95,10 @@ fn fields(line: &str) -> Vec<Field<'_>> {
     let field = |(at, _): (usize, &str)| {
         let (value, rest) = leading_number(line[at + 1..].trim_start())?;
         let rest = rest.trim_start();
-        // A text in a console's own code page has replacement characters where its letters were.
+        // Letters in a console code page were decoded as replacement characters.
         let after = rest.trim_start_matches(|c: char| c.is_alphabetic() || c == char::REPLACEMENT_CHARACTER);
         let word = &rest[..rest.len() - after.len()];
-        // A word before a sign is the next key.
+        // A word that is followed by `=` or `<` is the next key, not a unit.
         let is_key = after.trim_start().starts_with(['=', '<']);
         let key = line[..at].trim_end().rsplit(|c: char| c.is_whitespace() || c == ':').next()?;
         Some(Field { key, value, unit: if is_key { "" } else { word }, after: after.trim_start() })
@@ -99,9 +106,9 @@ fn fields(line: &str) -> Vec<Field<'_>> {
     line.match_indices(['=', '<']).filter_map(field).collect()
 }
 
-/// The number behind `icmp_seq=`, `icmp_seq ` or `seq=`.
+/// The number after `icmp_seq=`, `icmp_seq `, `seq=` or, in old versions of iputils, `icmp_req=`.
 fn sequence(line: &str) -> Option<u16> {
-    line.match_indices("seq").find_map(|(at, seq)| {
+    line.match_indices("seq").chain(line.match_indices("icmp_req")).find_map(|(at, seq)| {
         let rest = line[at + seq.len()..].strip_prefix(['=', ' '])?;
         let digits = rest.len() - rest.trim_start_matches(|c: char| c.is_ascii_digit()).len();
         rest[..digits].parse().ok()
@@ -119,7 +126,7 @@ fn unix_header(line: &str) -> Option<PingLine<'_>> {
     Some(PingLine::Begin { name: name.trim(), address: Some(address(rest)?), is_windows: false })
 }
 
-/// `Pinging db2 [10.0.2.7] with 32 bytes of data:`. `Ping statistics for 10.0.2.7:` has no number beside the address.
+/// Parses `Pinging db2 [10.0.2.7] with 32 bytes of data:`. Without a packet size, the line starts a summary.
 fn windows_header(line: &str) -> Option<PingLine<'_>> {
     let Sender { name, address } = sender(line.strip_suffix([':', '\u{ff1a}'])?)?;
     let has_size = line.split_whitespace().any(|word| leading_number(word).is_some() && !word.contains(address));
@@ -136,7 +143,7 @@ fn address(line: &str) -> Option<&str> {
     words.map(|word| word.trim_end_matches(['.', ':'])).find(|word| word.parse::<IpAddr>().is_ok())
 }
 
-/// The first address of a line with the name before it, if it stands in brackets: `db2 (10.0.2.7)`, `db2 [10.0.2.7]`.
+/// The first address of a line and, if the address is in brackets, the name before it: `db2 (10.0.2.7)`.
 fn sender(line: &str) -> Option<Sender<'_>> {
     let address = address(line)?;
     let (before, after) = line.split_once(address)?;
@@ -145,13 +152,13 @@ fn sender(line: &str) -> Option<Sender<'_>> {
     Some(Sender { name: name.unwrap_or(address), address })
 }
 
-/// `rtt min/avg/max/mdev = 1.790/1.842/2.310/0.120 ms`. The average is no quantile.
+/// Parses `rtt min/avg/max/mdev = 1.790/1.842/2.310/0.120 ms`. The average is not a quantile and is ignored.
 fn extremes(line: &str) -> Option<PingLine<'_>> {
-    let (least, rest) = leading_number(line.split_once('=')?.1.trim_start())?;
+    let (min, rest) = leading_number(line.split_once('=')?.1.trim_start())?;
     let (_, rest) = leading_number(rest.strip_prefix('/')?)?;
-    let (greatest, _) = leading_number(rest.strip_prefix('/')?)?;
-    // `5/5 packets, 0% loss, min/avg/ewma/max = ...` is the answer to a signal, while ping goes on.
-    (!line.contains('%')).then_some(PingLine::Extremes { least, greatest })
+    let (max, _) = leading_number(rest.strip_prefix('/')?)?;
+    // `5/5 packets, 0% loss, min/avg/ewma/max = ...` is an interim report that ping prints on SIGQUIT.
+    (!line.contains('%')).then_some(PingLine::Extremes { min, max })
 }
 
 /// `300 packets transmitted, 298 received, 0.666667% packet loss` and `Sent = 4, Received = 3, Lost = 1 (25% loss)`.

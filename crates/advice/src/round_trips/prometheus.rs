@@ -1,17 +1,18 @@
-//! Round trips that Prometheus has collected: the answer to a query, and histograms as programs expose them.
+//! Round trips from Prometheus: query responses, and histograms in the text exposition format.
 
 use std::collections::{BTreeMap, HashMap};
 
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 
 use super::document::{JsonDocument, MsOfSeconds};
-use super::host::{MeasuredHost, MeasuredHosts, RoundTrips, RoundTripsProblem, plausible, refuse, whole};
+use super::host::{MeasuredHost, RoundTripsProblem, plausible, refuse, whole};
+use super::hosts::{MeasuredHosts, Reading, check_size};
 use super::text::numbered;
 use labctl_core::config::delays_file::Unit;
+use labctl_core::input::excerpt;
 
-/// Reads metrics as programs expose them. `None` if there is no histogram in the text.
-pub(super) fn read(text: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+/// Reads the text exposition format. Returns `None` if the text contains no histogram.
+pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let (mut histograms, mut other) = (Histograms::default(), None);
     for (number, line) in numbered(text) {
         let name = line.split('{').next().unwrap_or_default();
@@ -19,30 +20,30 @@ pub(super) fn read(text: &str) -> Result<Option<RoundTrips>, RoundTripsProblem> 
         if is_bucket && !is_round_trip(name) {
             other = other.or(Some((number, name.trim_end_matches("_bucket"))));
         } else if is_bucket || name == "smokeping_requests_total" {
-            let message = "not as Prometheus writes a metric; save the program's output unchanged";
+            let message = "malformed Prometheus metric; save the program's output unchanged";
             let (_, labels, value) = sample(line).ok_or_else(|| RoundTripsProblem::new(number, message))?;
             histograms.add(labels, value, number)?;
         }
     }
     match other {
-        _ if !histograms.is_empty() => histograms.into_round_trips(),
+        _ if !histograms.is_empty() => histograms.finish(),
         Some((line, name)) => refuse(line, no_round_trips_in(Some(name))),
         None => Ok(None),
     }
 }
 
-/// Reads the answer to a query. `None` if no document is one.
-pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<RoundTrips>, RoundTripsProblem> {
-    let is_answer = |document: &&JsonDocument| document.has_any(&["status"]) && document.has_any(&["data", "error"]);
+/// Reads query responses. Returns `None` if no document is from Prometheus.
+pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<Reading>, RoundTripsProblem> {
+    let is_response = |document: &&JsonDocument| document.has_any(&["status"]) && document.has_any(&["data", "error"]);
     let (mut hosts, mut histograms) = (MeasuredHosts::default(), Histograms::default());
-    let mut answers = documents.iter().filter(is_answer).peekable();
-    if answers.peek().is_none() {
+    let mut responses = documents.iter().filter(is_response).peekable();
+    if responses.peek().is_none() {
         return Ok(None);
     }
-    for document in answers {
-        let Answer::<Described> { data, error } = document.read("Prometheus")?;
+    for document in responses {
+        let Response::<SeriesLabels> { data, error } = document.read("Prometheus")?;
         if let Some(error) = error {
-            return refuse(document.line, format!("Prometheus has refused the query: {error}"));
+            return refuse(document.line, format!("Prometheus rejected the query: {}", excerpt(&error)));
         }
         let series = data.map(|data| data.result).unwrap_or_default();
         if series.iter().any(|series| series.metric.contains_key("le")) {
@@ -52,10 +53,10 @@ pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<RoundTrips>
         }
     }
     if !histograms.is_empty() {
-        return histograms.into_round_trips();
+        return histograms.finish();
     }
-    hosts.into_round_trips("Prometheus query", Vec::new()).map(Some).ok_or_else(|| {
-        let message = format!("the answer to the query is empty; {QUERY}");
+    hosts.finish("Prometheus query", Vec::new()).map(Some).ok_or_else(|| {
+        let message = format!("the query result is empty; {QUERY}");
         RoundTripsProblem::new(documents.first().map_or(1, |document| document.line), message)
     })
 }
@@ -63,7 +64,7 @@ pub(super) fn read_json(documents: &[JsonDocument]) -> Result<Option<RoundTrips>
 const QUERY: &str = "ask for `probe_icmp_duration_seconds{phase=\"rtt\"}` over a range";
 
 #[derive(Deserialize)]
-struct Answer<T> {
+struct Response<T> {
     data: Option<Data<T>>,
     error: Option<String>,
 }
@@ -73,26 +74,26 @@ struct Data<T> {
     result: Vec<T>,
 }
 
-/// A series without its values, which have another meaning in a histogram.
+/// The labels of a series, which determine whether its values are times or bucket counts.
 #[derive(Deserialize)]
-struct Described {
+struct SeriesLabels {
     metric: Labels,
 }
 
 #[derive(Deserialize)]
 struct Series<V> {
     metric: Labels,
-    /// Over a range.
+    /// The timestamps and values of a range query.
     #[serde(default = "Vec::new")]
-    values: Vec<(IgnoredAny, V)>,
-    /// At one moment.
-    value: Option<(IgnoredAny, V)>,
+    values: Vec<(f64, V)>,
+    /// The timestamp and value of an instant query.
+    value: Option<(f64, V)>,
 }
 
-/// Adds counts of a histogram, which only grow: the last is that of all.
+/// Adds the buckets of a histogram. They are counters, so the last value of a series is its total.
 fn add_buckets(document: &JsonDocument, histograms: &mut Histograms) -> Result<(), RoundTripsProblem> {
-    let answer: Answer<Series<String>> = document.read("Prometheus")?;
-    for series in answer.data.into_iter().flat_map(|data| data.result) {
+    let response: Response<Series<String>> = document.read("Prometheus")?;
+    for series in response.data.into_iter().flat_map(|data| data.result) {
         if let Some(name) = series.metric.get("__name__").filter(|name| !is_round_trip(name)) {
             return refuse(document.line, no_round_trips_in(Some(name.trim_end_matches("_bucket"))));
         }
@@ -105,8 +106,8 @@ fn add_buckets(document: &JsonDocument, histograms: &mut Histograms) -> Result<(
 }
 
 fn add_samples(document: &JsonDocument, hosts: &mut MeasuredHosts) -> Result<(), RoundTripsProblem> {
-    let answer: Answer<Series<MsOfSeconds>> = document.read("Prometheus")?;
-    for series in answer.data.into_iter().flat_map(|data| data.result) {
+    let response: Response<Series<MsOfSeconds>> = document.read("Prometheus")?;
+    for series in response.data.into_iter().flat_map(|data| data.result) {
         let name = series.metric.get("__name__").map(String::as_str);
         match series.metric.get("phase").map(String::as_str) {
             Some("rtt") if name.is_none_or(|name| name == "probe_icmp_duration_seconds") => {}
@@ -114,24 +115,34 @@ fn add_samples(document: &JsonDocument, hosts: &mut MeasuredHosts) -> Result<(),
             _ => return refuse(document.line, no_round_trips_in(name)),
         }
         let host = host_of(&series.metric, document.line)?;
-        for (_, MsOfSeconds(ms)) in series.values.into_iter().chain(series.value) {
-            // blackbox_exporter writes 0 for a probe without an answer.
-            hosts.add_probe(host, Some(ms).filter(|ms| *ms > 0.0), document.line)?;
+        if hosts.contains(host) {
+            hosts.warn(merged_series(host));
+        }
+        for (timestamp, MsOfSeconds(ms)) in series.values.into_iter().chain(series.value) {
+            // blackbox_exporter reports 0 for a failed probe.
+            hosts.add_probe(host, Some(ms).filter(|ms| *ms > 0.0), Some(timestamp.to_bits()), document.line)?;
         }
     }
     Ok(())
 }
 
-/// Whether a histogram holds the times of messages and their answers, with no other work in them.
+/// Whether a metric measures network round trips without any processing time.
 fn is_round_trip(name: &str) -> bool {
     ["rtt", "round_trip", "smokeping_response"].iter().any(|word| name.contains(word))
 }
 
+fn merged_series(host: &str) -> String {
+    format!(
+        "Several series are combined for {}. Check that they all measure the same path from the leader.",
+        excerpt(host)
+    )
+}
+
 fn no_round_trips_in(name: Option<&str>) -> String {
     let reason = match name {
-        Some("probe_duration_seconds") => "`probe_duration_seconds` has the lookup of the host's name in it".to_owned(),
-        Some(name) => format!("`{name}` is not known to hold round trips"),
-        None => "the answer to the query does not name its metric".to_owned(),
+        Some("probe_duration_seconds") => "`probe_duration_seconds` includes the DNS lookup".to_owned(),
+        Some(name) => format!("`{}` is not a known round-trip metric", excerpt(name)),
+        None => "the query result does not name its metric".to_owned(),
     };
     format!("{reason}; {QUERY}, or for all buckets of `smokeping_response_duration_seconds`")
 }
@@ -139,7 +150,7 @@ fn no_round_trips_in(name: Option<&str>) -> String {
 /// The labels of a series, by name.
 type Labels = BTreeMap<String, String>;
 
-/// A sample as programs expose it: the metric's name, its labels and its value.
+/// Parses a line of the exposition format into the metric name, labels and value.
 fn sample(line: &str) -> Option<(&str, Labels, f64)> {
     let (name, mut rest) = line.split_once('{')?;
     let mut labels = Labels::new();
@@ -157,9 +168,9 @@ fn sample(line: &str) -> Option<(&str, Labels, f64)> {
     Some((name, labels, rest[1..].split_whitespace().next()?.parse().ok()?))
 }
 
-/// The label that names the other end.
+/// The value of the label that names the probed host. `host` may name the prober, so unambiguous labels come first.
 fn host_of(labels: &Labels, line: usize) -> Result<&str, RoundTripsProblem> {
-    const NAMES: [&str; 5] = ["host", "To", "target", "instance", "ip"];
+    const NAMES: [&str; 5] = ["To", "target", "host", "instance", "ip"];
     let name = NAMES.iter().find_map(|name| labels.get(*name));
     name.map(String::as_str).ok_or_else(|| {
         RoundTripsProblem::new(line, format!("a series must name its host in one of the labels {}", NAMES.join(", ")))
@@ -171,15 +182,15 @@ fn host_of(labels: &Labels, line: usize) -> Result<&str, RoundTripsProblem> {
 struct Histograms {
     /// In the order of the file.
     histograms: Vec<Histogram>,
-    places: HashMap<String, usize>,
+    indexes: HashMap<String, usize>,
 }
 
-/// A host may have several series, such as one for each of its addresses. They are added up. Of one series, the last
-/// sample counts, because counts only grow.
+/// The sum of a host's series, such as one per address. Buckets are counters, so only the last sample of a series is
+/// used.
 struct Histogram {
     host: String,
     line: usize,
-    /// By the upper bound, as bits: those of positive numbers have the numbers' order.
+    /// Keyed by the bits of the upper bound, which sort like the non-negative numbers that they encode.
     buckets: BTreeMap<u64, BTreeMap<Labels, f64>>,
     requests: BTreeMap<Labels, f64>,
 }
@@ -191,13 +202,14 @@ impl Histograms {
 
     /// Adds a bucket, or the number of requests if there is no label `le`.
     fn add(&mut self, labels: Labels, count: f64, line: usize) -> Result<(), RoundTripsProblem> {
+        check_size(self.histograms.len(), 0, line)?;
         let host = host_of(&labels, line)?;
-        let place = *self.places.entry(host.to_owned()).or_insert(self.histograms.len());
-        if place == self.histograms.len() {
+        let index = *self.indexes.entry(host.to_owned()).or_insert(self.histograms.len());
+        if index == self.histograms.len() {
             let (buckets, requests) = (BTreeMap::new(), BTreeMap::new());
             self.histograms.push(Histogram { host: host.to_owned(), line, buckets, requests });
         }
-        let histogram = &mut self.histograms[place];
+        let histogram = &mut self.histograms[index];
         let series = match labels.get("le").map(|bound| bound.parse::<f64>()) {
             Some(Ok(bound)) if bound >= 0.0 => histogram.buckets.entry(bound.abs().to_bits()).or_default(),
             Some(_) => return refuse(line, "the label `le` must be a number of seconds, or +Inf"),
@@ -207,19 +219,23 @@ impl Histograms {
         Ok(())
     }
 
-    fn into_round_trips(self) -> Result<Option<RoundTrips>, RoundTripsProblem> {
+    fn finish(self) -> Result<Option<Reading>, RoundTripsProblem> {
         let mut hosts = MeasuredHosts::default();
         for histogram in self.histograms.iter().filter(|histogram| !histogram.buckets.is_empty()) {
+            if histogram.buckets.values().any(|series| series.len() > 1) {
+                hosts.warn(merged_series(&histogram.host));
+            }
             hosts.add(histogram.to_host()?, histogram.line)?;
         }
-        Ok(hosts.into_round_trips("Prometheus histogram", Vec::new()))
+        Ok(hosts.finish("Prometheus histogram", Vec::new()))
     }
 }
 
 impl Histogram {
     fn to_host(&self) -> Result<MeasuredHost, RoundTripsProblem> {
-        let problem =
-            |message: &str| RoundTripsProblem::new(self.line, format!("the histogram of `{}` {message}", self.host));
+        let problem = |message: &str| {
+            RoundTripsProblem::new(self.line, format!("the histogram of `{}` {message}", excerpt(&self.host)))
+        };
         let mut quantiles: Vec<(f64, f64)> = Vec::new();
         let total = match self.buckets.last_key_value() {
             Some((bound, series)) if *bound == f64::INFINITY.to_bits() => series.values().sum::<f64>(),
@@ -236,7 +252,7 @@ impl Histogram {
             }
             let ms = Unit::Seconds.to_ms(f64::from_bits(*bound));
             if count == 0.0 {
-                // Nothing is as short as this.
+                // An empty bucket gives a lower bound for all round trips.
                 quantiles = vec![(0.0, ms)];
             } else if count > before && ms.is_finite() {
                 quantiles.push((count / total, plausible(ms, self.line)?));

@@ -1,34 +1,32 @@
-//! Each refusal with its message.
+//! The error message for each kind of unusable input.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use super::tests::sample;
-use super::{MOST_BYTES, read_round_trips};
+use super::{MAX_FILE_BYTES, read_round_trips};
 
 fn refused(content: impl AsRef<[u8]>) -> String {
     format!("line {}", read_round_trips(content.as_ref(), "db9.txt").unwrap_err())
 }
 
 #[test]
-fn files_that_hold_something_else() {
+fn unrecognized_files() {
     const ACCEPTED: &str = "the output of ping, fping, `mtr --json`, `mtr --csv`, sockperf or \
-         `netperf -t TCP_RR`, an answer or a histogram of Prometheus, pg_stat_replication as CSV, \
-         a table of cloudping, or a CSV file with the header `host,rtt_ms`";
+         `netperf -t TCP_RR`, a Prometheus response or histogram, pg_stat_replication, \
+         a cloudping table, or a CSV file with the header `host,rtt_ms`";
     for content in ["", " \n\n"] {
-        assert_eq!(refused(content), format!("line 1: the file is empty; it must hold {ACCEPTED}"));
+        assert_eq!(refused(content), format!("line 1: the file is empty; it must contain {ACCEPTED}"));
     }
     for content in ["db2,1.84\n", "Dear Ada,\nall is well.\n", "{\"a\": 1}", "1.84\n1.79\n", "--- a ---\nb : c\n"] {
-        let message = format!("line 1: no round trips are found; the file must hold {ACCEPTED}");
+        let message = format!("line 1: no round trips were found; the file must contain {ACCEPTED}");
         assert_eq!(refused(content), message, "{content}");
     }
     for content in [b"\x1f\x8b\x08\x00\x00\x00".as_slice(), b"\x7fELF\x02\x01\x01\x00", b"host,rtt_ms\na\x01,1\n"] {
-        assert_eq!(refused(content), format!("line 1: the file is no text; it must hold {ACCEPTED}"));
+        assert_eq!(refused(content), format!("line 1: the file is not text; it must contain {ACCEPTED}"));
     }
-    let rrd =
-        "line 1: this is a round-robin database, as of SmokePing; export it as a CSV file with the header `host,rtt_s`";
+    let rrd = "line 1: this is an RRD file, as used by SmokePing; export it as a CSV file with the header `host,rtt_s`";
     assert_eq!(refused("RRD\x000003"), rrd);
-    assert_eq!(refused(b"host,rtt_ms\nd\xfc2,1\n"), "line 2: not UTF-8; save the file as UTF-8");
-    let big = "line 1: the file must have at most 64 MiB; a minute of pings is enough";
-    assert_eq!(refused(vec![b'1'; MOST_BYTES + 1]), big);
+    let big = "line 1: the file is larger than the limit of 64 MiB; a minute of pings is enough";
+    assert_eq!(refused(vec![b'1'; MAX_FILE_BYTES as usize + 1]), big);
     let pointer = "version https://git-lfs.github.com/spec/v1\noid sha256:4d7a\nsize 12\n";
     assert!(refused(pointer).contains("`git lfs pull`"));
 }
@@ -47,35 +45,35 @@ fn programs_that_measure_something_else() {
         ("latency average = 1.234 ms", "pgbench"),
         ("  100000 requests completed in 1.23 seconds", "redis-benchmark"),
     ] {
-        let reason = "times whole requests, with the store's own work in them; measure the network alone, as with";
+        let reason = "times whole requests, including the server's processing; measure the network alone, as with";
         let message = format!("line 2: {program} {reason} `ping -c 300 HOST`");
         assert_eq!(refused(format!("$ {program}\n{line}\n")), message);
     }
     for (text, message) in [
         (
             "[ ID] Interval           Transfer     Bitrate",
-            "iperf measures how much a link carries, not how long an answer takes; use `ping -c 300 HOST`",
+            "iperf measures throughput, not latency; use `ping -c 300 HOST`",
         ),
         (
             "HOST: db1                         Loss%   Snt   Last   Avg  Best  Wrst StDev",
-            "mtr has printed its table for people; save that of `mtr --json HOST`",
+            "mtr text reports are not supported; save the output of `mtr --json HOST`",
         ),
         (
             "traceroute to db2 (10.0.2.7), 30 hops max, 60 byte packets",
-            "traceroute shows the way to a host; use `ping -c 300 HOST` for its round trips",
+            "traceroute shows the route to a host; use `ping -c 300 HOST` for its round trips",
         ),
         (
             "sockperf: Summary: Message Rate is 92 [msg/sec]",
-            "sockperf has measured a throughput; run `sockperf ping-pong`",
+            "sockperf measured throughput, not latency; run `sockperf ping-pong`",
         ),
         (
             "MIGRATED TCP STREAM TEST from 0.0.0.0 () port 0 AF_INET to 10.0.2.7 () port 0 AF_INET",
-            "netperf has measured a throughput; run `netperf -t TCP_RR -H HOST -- -k \
+            "netperf measured throughput, not latency; run `netperf -t TCP_RR -H HOST -- -k \
              MIN_LATENCY,P50_LATENCY,P90_LATENCY,P99_LATENCY,MAX_LATENCY`",
         ),
         (
             "http_request_duration_seconds_bucket{le=\"0.1\"} 4",
-            "`http_request_duration_seconds` is not known to hold round trips; ask for \
+            "`http_request_duration_seconds` is not a known round-trip metric; ask for \
              `probe_icmp_duration_seconds{phase=\"rtt\"}` over a range, or for all buckets of \
              `smokeping_response_duration_seconds`",
         ),
@@ -85,10 +83,9 @@ fn programs_that_measure_something_else() {
 }
 
 #[test]
-fn times_that_cannot_be() {
+fn implausible_times() {
     for (text, line, ms) in [
         ("host,rtt_ms\ndb2,1.84\ndb3,-8\n", 3, "-8"),
-        ("host,rtt_ms\ndb2,NaN\n", 2, "NaN"),
         ("host,rtt_s\ndb2,3601\n", 2, "3601000"),
         ("host,one_way_ms\ndb2,1800001\n", 2, "3600002"),
         ("64 bytes from 10.0.2.7: icmp_seq=1 ttl=63 time=-1.84 ms\n", 1, "-1.84"),
@@ -111,17 +108,17 @@ fn times_that_cannot_be() {
 }
 
 #[test]
-fn tables_that_lack_something() {
+fn malformed_tables() {
     for (text, message) in [
         ("host,rtt\ndb2,1.84\n", "line 1: `rtt` must name its unit, as in `host,rtt_ms`"),
         ("delay_ms\n1.84\n", "line 1: one column must name the host, as in `host,rtt_ms`"),
         ("host,rtt_ms\n", "line 1: rows with a host and a round trip must follow the header"),
         ("host,rtt_ms\n,1.84\n", "line 2: the row must name a host"),
-        ("host,rtt_ms\ndb2,1.84\ndb3\n", "line 3: the line must have 2 columns as the header has, and not 1"),
+        ("host,rtt_ms\ndb2,1.84\ndb3\n", "line 3: the header has 2 columns, but this row has 1"),
         (
-            "host,rtt_ms\ndb2,\"1,84\"\n",
-            "line 2: the round trip must be a number of milliseconds such as 1.84, or empty if no answer came, \
-             not `1,84`",
+            "host,rtt_ms\ndb2,NaN\n",
+            "line 2: the round trip must be a number of milliseconds such as 1.84, or empty for a lost probe, \
+             not `NaN`",
         ),
         (
             "host,min_rtt_ms,max_rtt_ms\ndb2,1,2\n",
@@ -131,12 +128,12 @@ fn tables_that_lack_something() {
             "host,latency_us (ms)\ndb2,1\n",
             "line 1: the header must name one unit, and `latency_us (ms)` names microseconds and milliseconds",
         ),
-        ("flush_lag\n00:00:00.1\n", "line 1: one column must name the standby; select `application_name`, too"),
+        ("flush_lag\n00:00:00.1\n", "line 2: one column must name the standby; select `application_name`, too"),
         ("application_name,flush_lag\n", "line 1: the view is empty: no standby is connected to this server"),
         (
             "application_name,flush_lag\na,@ 0.1 secs\n",
             "line 2: a lag must look like 00:00:00.00291, not `@ 0.1 secs`; \
-             it does after `SET intervalstyle = postgres`",
+             run `SET intervalstyle = postgres` before the query",
         ),
     ] {
         assert_eq!(refused(text), message);
@@ -144,28 +141,31 @@ fn tables_that_lack_something() {
 }
 
 #[test]
-fn outputs_that_are_not_whole() {
+fn truncated_or_edited_output() {
     let json = sample("mtr-json");
-    let cut = "line 29: the JSON ends in the middle; save the program's whole output";
+    let cut = "line 29: the JSON is truncated; save the program's whole output";
     assert_eq!(refused(&json[..700]), cut);
     let twice = "db2 : xmt/rcv/%loss = 2/2/0%, min/avg/max = 1/2/3\nP50_LATENCY=184\nP50_LATENCY=190\n";
     for (text, message) in [
-        ("{\"a\": 1,}", "line 1: not JSON from column 9 on; save the program's output unchanged"),
-        ("{\"resp\": {\"host\": \"a\", \"rtt\": \"x\"}}", "line 1: not as fping writes it; save its output unchanged"),
+        ("{\"a\": 1,}", "line 1: invalid JSON at column 9; save the program's output unchanged"),
+        (
+            "{\"resp\": {\"host\": \"a\", \"rtt\": \"x\"}}",
+            "line 1: unexpected format for fping; save its output unchanged",
+        ),
         ("db2 : 1.84\ndb3 : 1.8 x\n", "line 2: each round trip must be a number of milliseconds or `-`, not `x`"),
         (twice, "line 3: `db9` is measured twice, and summaries cannot be added up; keep one of them"),
         (
             "PING a (10.0.0.1) 4(32) bytes of data.\n\n--- a ping statistics ---\n\
              3 packets transmitted, 3 received, 0% packet loss\n",
-            "line 1: ping has printed no times; save its whole output, and leave out `-s`",
+            "line 1: ping printed no times; save its whole output, and leave out `-s`",
         ),
         (
             "sockperf: Summary: Latency is 92.100 usec\n",
-            "line 1: sockperf has printed only an average, which is no median; save its whole output",
+            "line 1: sockperf printed only an average, which does not determine the median; save its whole output",
         ),
         (
             "MIGRATED TCP REQUEST/RESPONSE TEST from 0.0.0.0 () port 0 AF_INET to a () port 0 AF_INET\n",
-            "line 1: netperf has printed no quantiles; run `netperf -t TCP_RR -H HOST -- -k \
+            "line 1: netperf printed no quantiles; run `netperf -t TCP_RR -H HOST -- -k \
              MIN_LATENCY,P50_LATENCY,P90_LATENCY,P99_LATENCY,MAX_LATENCY`",
         ),
     ] {
@@ -174,29 +174,29 @@ fn outputs_that_are_not_whole() {
 }
 
 #[test]
-fn answers_of_prometheus_and_cloudping() {
+fn unusable_prometheus_and_cloudping_responses() {
     const QUERY: &str = "ask for `probe_icmp_duration_seconds{phase=\"rtt\"}` over a range";
     let answer = |result: &str| format!("{{\"status\":\"success\",\"data\":{{\"result\":[{result}]}}}}");
     let buckets =
         |last: &str| format!("a_rtt_bucket{{host=\"a\",le=\"0.1\"}} 4\na_rtt_bucket{{host=\"a\",le=\"{last}\n");
     let more = "or for all buckets of `smokeping_response_duration_seconds`";
     for (text, message) in [
-        (answer(""), format!("the answer to the query is empty; {QUERY}")),
+        (answer(""), format!("the query result is empty; {QUERY}")),
         (
             answer("{\"metric\":{\"__name__\":\"probe_duration_seconds\",\"instance\":\"a\"},\"value\":[1,\"0.1\"]}"),
-            format!("`probe_duration_seconds` has the lookup of the host's name in it; {QUERY}, {more}"),
+            format!("`probe_duration_seconds` includes the DNS lookup; {QUERY}, {more}"),
         ),
         (
             answer("{\"metric\":{\"instance\":\"a\"},\"value\":[1,\"0.1\"]}"),
-            format!("the answer to the query does not name its metric; {QUERY}, {more}"),
+            format!("the query result does not name its metric; {QUERY}, {more}"),
         ),
         (
             answer("{\"metric\":{\"phase\":\"rtt\"},\"value\":[1,\"0.1\"]}"),
-            "a series must name its host in one of the labels host, To, target, instance, ip".to_owned(),
+            "a series must name its host in one of the labels To, target, host, instance, ip".to_owned(),
         ),
         (
             "{\"status\":\"error\",\"error\":\"1:3: parse error\"}".to_owned(),
-            "Prometheus has refused the query: 1:3: parse error".to_owned(),
+            "Prometheus rejected the query: 1:3: parse error".to_owned(),
         ),
         (
             buckets("0.2\"} 5"),
@@ -209,8 +209,7 @@ fn answers_of_prometheus_and_cloudping() {
         (
             "{\"metadata\":{\"percentile\":\"latency\",\"unit\":\"milliseconds\"},\"data\":{\"a\":{\"b\":1}}}"
                 .to_owned(),
-            "the table holds averages, which are no quantiles; ask for `percentile=p_50` and `percentile=p_99`"
-                .to_owned(),
+            "the table contains averages, not percentiles; ask for `percentile=p_50` and `percentile=p_99`".to_owned(),
         ),
     ] {
         assert_eq!(refused(text), format!("line 1: {message}"));

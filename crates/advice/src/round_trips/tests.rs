@@ -6,12 +6,12 @@ use std::path::Path;
 
 use super::{RoundTimes, RoundTrips, read_round_trips};
 
-pub(super) fn sample(file: &str) -> Vec<u8> {
+pub(crate) fn sample(file: &str) -> Vec<u8> {
     fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/corpus/round_trips").join(file)).unwrap()
 }
 
-/// What was understood, a host a line: how many probes were answered and lost, and each time or quantile.
-fn told(found: &RoundTrips) -> String {
+/// Formats one line per host: the counts of successful and lost probes, then each time or quantile.
+fn describe(found: &RoundTrips) -> String {
     let mut text = found.form.to_owned();
     for host in &found.hosts {
         let counts = if host.has_counts { format!("{}/{}", host.answered, host.lost) } else { "?".to_owned() };
@@ -26,11 +26,11 @@ fn told(found: &RoundTrips) -> String {
 }
 
 fn read_text(text: &str) -> String {
-    told(&read_round_trips(text.as_bytes(), "some/db9.txt").unwrap())
+    describe(&read_round_trips(text.as_bytes(), "some/db9.txt").unwrap())
 }
 
-/// The samples, with what is in them.
-const SAMPLES: [(&str, &str); 24] = [
+/// The sample files and their expected contents.
+pub(crate) const SAMPLES: [(&str, &str); 24] = [
     ("ping-linux", "ping\ndb2 5/1 1.84 0.917 12.3 214 1.79\ndb3 2/2 8.1 8.02"),
     (
         "ping-linux-languages",
@@ -70,9 +70,9 @@ const SAMPLES: [(&str, &str); 24] = [
 ];
 
 #[test]
-fn each_sample_is_read_rightly() {
+fn each_sample_is_read_correctly() {
     for (file, expected) in SAMPLES {
-        assert_eq!(told(&read_round_trips(&sample(file), file).unwrap()), expected, "{file}");
+        assert_eq!(describe(&read_round_trips(&sample(file), file).unwrap()), expected, "{file}");
     }
     let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/corpus/round_trips")).unwrap();
     assert_eq!(files.count(), SAMPLES.len());
@@ -93,18 +93,7 @@ fn a_file_is_read_however_it_was_saved() {
             text.trim_end().into(),
         ];
         for (index, content) in variants.iter().enumerate() {
-            assert_eq!(told(&read_round_trips(content, file).unwrap()), expected, "{file}, variant {index}");
-        }
-    }
-}
-
-#[test]
-fn a_file_that_is_cut_anywhere_is_read_or_refused() {
-    for (file, _) in SAMPLES {
-        let content = sample(file);
-        for end in (0..content.len()).step_by(23) {
-            let _ = read_round_trips(&content[..end], file);
-            let _ = read_round_trips(&content[end..], file);
+            assert_eq!(describe(&read_round_trips(content, file).unwrap()), expected, "{file}, variant {index}");
         }
     }
 }
@@ -121,7 +110,7 @@ fn outputs_of_ping_may_be_mixed_cut_and_joined() {
     assert_eq!(read_text(&mixed.concat()), "ping\n10.0.0.1 2/1 1 3\n10.0.0.2 3/1 1 2 4");
     let headers = "PING a (10.0.0.1) 56(84) bytes of data.\nPING b (10.0.0.2) 56(84) bytes of data.\n";
     assert_eq!(read_text(&format!("{headers}{}", mixed.concat())), "ping\na 2/1 1 3\nb 3/1 1 2 4");
-    // The numbers begin again: after 65,535 they go on, else it is another run.
+    // Sequence numbers wrap around after 65,535. Any other restart is a new run.
     let long = [65534, 65535, 0, 2].map(|sequence| answer("10.0.0.1", sequence, 1.0)).concat();
     assert_eq!(read_text(&long), "ping\n10.0.0.1 4/1 1 1 1 1");
     let again = [1, 2, 1, 3].map(|sequence| answer("10.0.0.1", sequence, 1.0)).concat();
@@ -146,11 +135,17 @@ fn a_table_may_have_any_columns() {
         assert_eq!(read_text(text), "table\ndb2 1/0 1.84", "{text}");
     }
     let notes = |text: &str| read_round_trips(text.as_bytes(), "").unwrap().notes;
-    assert_eq!(notes("host,rtt_us\na,1\n"), ["`rtt_us` is read as microseconds, there and back"]);
-    assert_eq!(notes("host,owd_ms\na,1\n"), ["`owd_ms` is read as milliseconds, one way, so they are doubled"]);
+    assert_eq!(
+        notes("host,rtt_us\na,1\n"),
+        ["`host` is read as the follower, and `rtt_us` as the round trip in microseconds"]
+    );
+    assert_eq!(
+        notes("host,owd_ms\na,1\n"),
+        ["`host` is read as the follower, and `owd_ms` as half the round trip in milliseconds"]
+    );
 }
 
 #[test]
-fn lags_without_flush_have_no_disk_in_them() {
+fn write_lag_excludes_the_disk_flush() {
     assert_eq!(read_text("application_name,write_lag\ns1,00:00:00.5\n"), "pg_stat_replication\ns1 1/0 500");
 }

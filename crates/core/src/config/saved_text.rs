@@ -1,17 +1,17 @@
-//! The text of a file, as editors, spreadsheets and tools for large files save it: its encoding, and characters that are invisible or
-//! look like others. Word processors, chats and web pages put those into text.
+//! Handles the ways in which editors and other tools alter text files: encodings, Git LFS pointers, and the invisible
+//! or look-alike characters that come from word processors and web pages.
 
-/// What is wrong with a file that is only a pointer to its content. `None` if it is none.
+/// Returns an error message if the content is a Git LFS pointer rather than the file itself.
 pub fn refuse_pointer(content: &[u8]) -> Option<&'static str> {
-    // The first line of every pointer, by Git LFS's specification.
+    // The Git LFS specification requires this first line.
     let is_pointer = content.starts_with(b"version https://git-lfs.github.com/spec/");
     is_pointer.then_some("a Git LFS pointer stands in the place of this file; `git lfs pull` fetches the file itself")
 }
 
-/// The text of a file in UTF-8 or UTF-16, with `\n` at the end of each line and without a byte-order mark.
+/// Decodes UTF-8 or UTF-16, removes any byte-order mark and converts line endings to `\n`.
 ///
 /// # Errors
-/// If it is neither; the line from which on it is not, and what to do.
+/// Returns the number of the first line that cannot be decoded, and a message.
 pub fn decode(content: &[u8]) -> Result<String, (usize, &'static str)> {
     let text = match utf_16(content) {
         Some(units) => String::from_utf16(&units).map_err(|_| (1, "not the text that it seems to be, UTF-16"))?,
@@ -26,8 +26,8 @@ pub fn decode(content: &[u8]) -> Result<String, (usize, &'static str)> {
     Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-/// The units of UTF-16, behind the mark if there is one. `None` if it is another encoding: a text of numbers has no
-/// zero byte, unless each character has two bytes.
+/// Returns the code units after any byte-order mark, or `None` if the content is not UTF-16. Without a mark, UTF-16 is
+/// recognized by the zero byte in its first character.
 pub(super) fn utf_16(content: &[u8]) -> Option<Vec<u16>> {
     let (unit, content): (fn([u8; 2]) -> u16, _) = match content {
         [0xff, 0xfe, rest @ ..] => (u16::from_le_bytes, rest),
@@ -39,34 +39,15 @@ pub(super) fn utf_16(content: &[u8]) -> Option<Vec<u16>> {
     Some(content.chunks(2).map(|pair| unit([pair[0], pair.get(1).copied().unwrap_or_default()])).collect())
 }
 
-/// The cells of a line, without their quotes.
-pub fn cells<'a>(line: &'a str, separators: &[char]) -> Vec<&'a str> {
-    let mut is_quoted = false;
-    let separates = |c: char| {
-        is_quoted ^= c == '"';
-        !is_quoted && separators.contains(&c)
-    };
-    line.split(separates).map(|cell| cell.trim().trim_matches('"').trim()).collect()
-}
-
-/// The same without the empty ones at the end of the line.
-pub fn filled_cells<'a>(line: &'a str, separators: &[char]) -> Vec<&'a str> {
-    let mut cells = cells(line, separators);
-    while cells.last().is_some_and(|cell| cell.is_empty()) {
-        cells.pop();
-    }
-    cells
-}
-
-/// Whether a character has no picture of its own.
-pub(super) fn is_invisible(c: char) -> bool {
+/// Whether a character has no visible glyph.
+pub fn is_invisible(c: char) -> bool {
     matches!(
         c,
         '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}'
     )
 }
 
-/// What is to be in the place of a character that TOML takes only within quotes. `None` if it looks like no other.
+/// How to fix a character that is invisible or resembles TOML syntax. `None` for any other character.
 fn remedy(c: char) -> Option<&'static str> {
     Some(match c {
         c if is_invisible(c) => "nobody sees it; delete it",
@@ -80,8 +61,8 @@ fn remedy(c: char) -> Option<&'static str> {
     })
 }
 
-/// The first character of a line that stands outside quotes and comments and looks like another: its place in bytes, and
-/// what to do about it.
+/// Finds the first invisible or look-alike character outside strings and comments. Returns its byte offset and a
+/// message.
 pub(super) fn lookalike_in(line: &str) -> Option<(usize, String)> {
     let (mut quote, mut is_escaped) = (None, false);
     for (at, c) in line.char_indices() {
@@ -101,7 +82,7 @@ pub(super) fn lookalike_in(line: &str) -> Option<(usize, String)> {
     None
 }
 
-/// Says of a value which invisible character it has. Empty if it has none.
+/// A remark that names the first invisible character in a value, or an empty string if there is none.
 pub(super) fn invisible_in(value: &str) -> String {
     let found = value.chars().find(|c| is_invisible(*c));
     found.map_or_else(String::new, |c| format!(" (U+{:04X} stands in it, which nobody sees)", u32::from(c)))
@@ -112,8 +93,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_looks_like_another_character_is_found_outside_quotes_and_comments() {
-        for (line, at, what) in [
+    fn lookalikes_are_found_outside_strings_and_comments() {
+        for (line, at, expected) in [
             ("seed = 3\u{200b}", 8, "U+200B stands here: nobody sees it; delete it"),
             ("seed\u{a0}= 3", 4, "U+00A0 stands here: it looks like a blank"),
             ("a = \"\\\"\u{201c}\" \u{2014}", 12, "U+2014 stands here: write - for it"),
@@ -121,7 +102,10 @@ mod tests {
             ("a = \u{2018}b\u{2019}", 4, "write ' for it"),
         ] {
             let found = lookalike_in(line);
-            assert!(found.as_ref().is_some_and(|(place, told)| *place == at && told.contains(what)), "{found:?}");
+            assert!(
+                found.as_ref().is_some_and(|(place, message)| *place == at && message.contains(expected)),
+                "{found:?}"
+            );
         }
         for line in ["a = '\u{200b}'", "a = 1 # \u{201c}b\u{201d}", "gr\u{f6}\u{df}e = 1", ""] {
             assert_eq!(lookalike_in(line), None, "{line}");

@@ -50,6 +50,12 @@ impl Encoding {
     }
 }
 
+/// Decodes UTF-8, UTF-16 or Windows-1252 in the same way as a [`Table`](super::Table).
+pub fn decode_text(content: &[u8]) -> String {
+    // Reading from memory without a size limit cannot fail.
+    io::read_to_string(Decoder::new(content, u64::MAX)).unwrap_or_default()
+}
+
 /// A reader that yields UTF-8 without a byte-order mark. Every line, including the last, ends with `\n`.
 pub(super) struct Decoder<'a> {
     source: Box<dyn Read + 'a>,

@@ -1,7 +1,7 @@
 //! Readers for the files that users supply.
 //!
 //! Such files come from editors, spreadsheets and terminals, so their encoding, line endings and separators vary. [`Table`]
-//! streams the rows of a delimited file, [`read_file`] loads any other file within a size limit, and [`excerpt`] makes a
+//! streams the rows of a delimited file, [`read_file`] loads any other file within a size limit, and [`excerpt()`] makes a
 //! piece of the input safe to quote in an error message.
 
 mod decoder;
@@ -12,6 +12,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+pub use decoder::decode_text;
 pub use excerpt::{excerpt, without_passwords};
 pub use file::{MIB, read_file, read_limited};
 pub use number::{NumberError, NumberFormat};

@@ -3,7 +3,7 @@
 use super::*;
 
 /// The delays in a file's text, and the unit of its header.
-fn told(text: &str) -> (Vec<f64>, Option<Unit>) {
+fn parsed(text: &str) -> (Vec<f64>, Option<Unit>) {
     let measured = read(text.as_bytes()).unwrap();
     (measured.delays.iter().map(|delay| delay.get()).collect(), measured.unit)
 }
@@ -34,7 +34,7 @@ fn the_header_names_the_unit() {
         ("micro benchmark", None),
         ("5g_latency", None),
     ] {
-        assert_eq!(told(&format!("{header}\n300\n700\n")).1, unit, "{header}");
+        assert_eq!(parsed(&format!("{header}\n300\n700\n")).1, unit, "{header}");
     }
     let (line, message) = refused("latency_us (ms)\n1\n2\n");
     assert_eq!((line, message.contains("names microseconds and milliseconds")), (1, true), "{message}");
@@ -42,10 +42,10 @@ fn the_header_names_the_unit() {
 
 #[test]
 fn delays_become_milliseconds() {
-    assert_eq!(told("latency_us\n300\n12\n").0, [0.3, 0.012]);
-    assert_eq!(told("rtt (s)\n0.0123\n2\n").0, [12.3, 2000.0]);
-    assert_eq!(told("[ns]\n2500000\n1\n").0, [2.5, 0.000_001]);
-    assert_eq!(told("12.5\n14\n").0, [12.5, 14.0]);
+    assert_eq!(parsed("latency_us\n300\n12\n").0, [0.3, 0.012]);
+    assert_eq!(parsed("rtt (s)\n0.0123\n2\n").0, [12.3, 2000.0]);
+    assert_eq!(parsed("[ns]\n2500000\n1\n").0, [2.5, 0.000_001]);
+    assert_eq!(parsed("12.5\n14\n").0, [12.5, 14.0]);
 }
 
 #[test]
@@ -57,11 +57,12 @@ fn a_file_is_read_however_it_was_saved() {
         "rtt_ms;\r\n12.5;\r\n14;\r\n",
         "rtt_ms\r12.5\r14\r",
         "\u{feff}rtt_ms\n\n12.5\n14",
+        "Delays to db2\n\nrtt_ms\n12.5\n14\n",
         // pandas and R, with their index.
         ",rtt_ms\n0,12.5\n1,14\n",
         "\"\",\"rtt_ms\"\n\"1\",12.5\n\"2\",14\n",
     ] {
-        assert_eq!(told(text), expected, "{text:?}");
+        assert_eq!(parsed(text), expected, "{text:?}");
         let marked = format!("\u{feff}{}", text.trim_start_matches('\u{feff}'));
         for text in [marked.as_str(), &marked['\u{feff}'.len_utf8()..]] {
             let units = || text.encode_utf16();
@@ -72,15 +73,15 @@ fn a_file_is_read_however_it_was_saved() {
             }
         }
     }
-    assert_eq!(told(",0\n0,12.5\n1,14\n"), (vec![12.5, 14.0], None));
+    assert_eq!(parsed(",0\n0,12.5\n1,14\n"), (vec![12.5, 14.0], None));
 }
 
 #[test]
-fn where_there_is_doubt_the_line_and_the_cause_are_told() {
+fn errors_name_the_line_and_the_cause() {
     for (text, line, cause) in [
         ("1,5\n2,5\n", 1, "a number must have a decimal point, not a comma as in `1,5`"),
         ("rtt\n3\n1,5\n", 3, "a number must have a decimal point"),
-        ("a,b\n1,5\n", 2, "the file must have one column, that of the delays, and this line has 2: `1,5`"),
+        ("a,b\n1,5\n", 2, "the file must have one column, but this line has 2: `1,5`"),
         ("1;2;3\n", 1, "this line has 3"),
         ("12.5 ms\n3\n", 1, "each line must be one number of milliseconds, not `12.5 ms`"),
         ("01. May\n3\n", 1, "not `01. May`"),
@@ -91,5 +92,5 @@ fn where_there_is_doubt_the_line_and_the_cause_are_told() {
         let (number, message) = refused(text);
         assert!(number == line && message.contains(cause), "{text:?}: {number}: {message}");
     }
-    assert_eq!(read(b"rtt\n1\n\xe9\n").unwrap_err(), (3, "not UTF-8; save the file as UTF-8".to_owned()));
+    assert_eq!(read(b"rtt\n1\n\xe9\n").unwrap_err().0, 3);
 }

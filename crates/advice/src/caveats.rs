@@ -1,0 +1,113 @@
+//! The conditions and assumptions that accompany a recommendation.
+
+use labctl_core::config::{Successor, Survive};
+use labctl_core::model::store::Rules;
+use labctl_metrics::in_three_digits;
+use labctl_report::number::{count, listed};
+
+use crate::evaluate::QuorumRow;
+use crate::latency::Pairing;
+use crate::question::{Basis, Question};
+use crate::replica::Replica;
+
+/// The smallest sample whose maximum exceeds the true median with 95% confidence: 0.5^5 < 0.05.
+const MIN_SAMPLES_FOR_MEDIAN: u64 = 5;
+
+/// The conditions under which the recommended row meets the limits.
+pub(crate) fn conditions(question: &Question, row: &QuorumRow, nearest: Option<&Replica>) -> Vec<String> {
+    let voters = question.voters();
+    let selection = (voters.len() < question.replicas.len()).then(|| {
+        format!(
+            "Count only the followers outside the leader's zone: {}. Choose them again after a failover.",
+            listed(voters.iter().map(|voter| &voter.label))
+        )
+    });
+    let degraded = nearest.and_then(|nearest| degraded_latency(question, row, &nearest.label));
+    [selection, failover(question, row), remote_zone_outage(question, row), degraded, small_sample(question)]
+        .into_iter()
+        .flatten()
+        .collect()
+}
+
+fn failover(question: &Question, row: &QuorumRow) -> Option<String> {
+    let compared = row.followers - row.quorum + 1;
+    let applies = question.limits.survive.is_some()
+        && question.limits.successor == Successor::Best
+        && !question.rules().leader_moves();
+    (applies && compared > 1).then(|| {
+        format!(
+            "Failover must compare {compared} of the {} followers and promote the most up-to-date one.",
+            row.followers
+        )
+    })
+}
+
+/// With a fixed leader, `survive = "zone"` covers the leader's zone. Losing another zone loses no data but may stop writes.
+fn remote_zone_outage(question: &Question, row: &QuorumRow) -> Option<String> {
+    let zones = question.zones(&question.voters());
+    let mut critical = zones.names();
+    critical.retain(|zone| {
+        question.leader_zone.as_deref() != Some(zone)
+            && zones.nodes(zone).is_some_and(|nodes| nodes.len() as u32 > row.follower_failures_tolerated)
+    });
+    (!critical.is_empty()).then(|| format!("Writes stop while zone {} is down.", critical.join(" or ")))
+}
+
+fn degraded_latency(question: &Question, row: &QuorumRow, nearest: &str) -> Option<String> {
+    let Some(latency) = &row.nearest_down else {
+        return Some("Writes stop while any follower that counts towards W is down.".to_owned());
+    };
+    let limits =
+        [("p99", &latency.p99, question.limits.p99_ms), ("median", &latency.median, question.limits.median_ms)];
+    let (name, estimate, _) =
+        limits.into_iter().find(|(_, estimate, limit)| limit.is_some_and(|limit| estimate.lower_ms > limit.get()))?;
+    let value = estimate.finite_ms().map(|ms| format!(" ({})", in_three_digits(ms))).unwrap_or_default();
+    Some(format!("While {nearest} is down, the {name}{value} exceeds your limit."))
+}
+
+fn small_sample(question: &Question) -> Option<String> {
+    let samples = question.replicas.iter().filter_map(|replica| replica.delay.samples()).min()?;
+    (question.limits.median_ms.is_some() && samples < MIN_SAMPLES_FOR_MEDIAN).then(|| {
+        format!("The median is based on only {}. Measure for longer before relying on it.", count(samples, "sample"))
+    })
+}
+
+/// How the table was computed.
+pub(crate) fn assumptions(question: &Question, pairing: Pairing) -> Vec<String> {
+    let mut lines = vec![method(question, pairing)];
+    if question.reorders {
+        lines.push("Writes can reach a follower out of order, so no W guarantees durability.".to_owned());
+    }
+    if question.leader_zone.is_some() && question.limits.survive != Some(Survive::Zone) {
+        lines.push("Zones affect the choice of W only with --survive zone.".to_owned());
+    }
+    let Some(store) = question.store else { return lines };
+    let role = if store.rules == Rules::Leaderless { "coordinator" } else { "leader" };
+    lines.push(format!("In {}, {}.", store.title, store.remark));
+    lines.push(format!("If the {role} fails, {}.", store.successor));
+    if store.rules.leader_moves() {
+        lines.push(format!("The {role} can move to any node, but the latencies apply to its current location."));
+        if question.limits.survive == Some(Survive::Zone) {
+            lines.push("The loss of every zone was checked; the largest zone is the worst case.".to_owned());
+        }
+        if question.limits.successor == Successor::Any {
+            lines.push(format!("--successor any has no effect, because {} handles failover itself.", store.title));
+        }
+    }
+    lines
+}
+
+fn method(question: &Question, pairing: Pairing) -> String {
+    match (&question.basis, pairing) {
+        (Basis::Runs(runs), _) => format!("Latencies were measured in {}; only the measured W are listed.", count(runs.len() as u64, "saved run")),
+        (Basis::Model(experiment), _) => format!(
+            "Latencies are predicted for {} links at a concurrency of {}{}.",
+            experiment.link_order().name(),
+            experiment.workload.concurrency,
+            if question.reorders { "" } else { "; a slow write delays those behind it" }
+        ),
+        (_, Pairing::All) => "Latencies are estimated round by round, so they include delays that the followers share.".to_owned(),
+        (_, Pairing::Some) => "Some rounds are incomplete. Each latency is the slower of two estimates: round by round, and assuming independent delays.".to_owned(),
+        (_, Pairing::None) => "Estimates assume that the followers' delays are independent. Shared stalls would raise the p99.".to_owned(),
+    }
+}

@@ -1,0 +1,133 @@
+//! Computes the latency, fault tolerance and verdicts of one W.
+
+use labctl_core::config::{Successor, Survive};
+use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, decisive, judge_for};
+
+use crate::latency::{Estimate, Pairing, Sampled, WriteLatency, predict, quantile};
+use crate::question::{Basis, Question};
+use crate::replica::Replica;
+use crate::runs;
+
+/// The consequences of one write quorum.
+#[derive(Debug, Clone, PartialEq)]
+pub struct QuorumRow {
+    pub quorum: u32,
+    /// The number of followers that count towards the quorum.
+    pub followers: u32,
+    pub latency: WriteLatency,
+    /// The latency without the follower that has the lowest median. `None` if writes then stop.
+    pub nearest_down: Option<WriteLatency>,
+    /// The number of nodes, including the leader, that can fail without data loss. `None` if there is no guarantee.
+    pub failures_without_loss: Option<u32>,
+    /// The number of followers that can be down while writes still succeed.
+    pub follower_failures_tolerated: u32,
+    /// Acknowledged writes that saved runs lost at this W.
+    pub measured_loss: Option<u64>,
+    pub limits: Vec<JudgedLimit>,
+}
+
+impl QuorumRow {
+    /// Whether there are limits and all of them pass.
+    pub fn meets_limits(&self) -> bool {
+        !self.limits.is_empty() && decisive(&self.limits).is_none()
+    }
+}
+
+/// Evaluates a given setting, in which a write waits for `quorum` of the `voters`. Any quorum is allowed, including 0.
+pub fn evaluate(question: &Question, voters: &[&Replica], quorum: u32) -> QuorumRow {
+    Evaluator::new(question, voters).row(quorum)
+}
+
+/// The median round trip to one follower, counting lost probes as slowest.
+pub(crate) fn median(replica: &Replica) -> Estimate {
+    Sampled::new(&[replica]).latency(1).median
+}
+
+/// Shares the preparation of the samples between all W.
+pub(crate) struct Evaluator<'a> {
+    question: &'a Question,
+    all: Group<'a>,
+    without_nearest: Group<'a>,
+    pub(crate) nearest: Option<&'a Replica>,
+}
+
+struct Group<'a> {
+    replicas: Vec<&'a Replica>,
+    samples: Sampled<'a>,
+}
+
+impl<'a> Evaluator<'a> {
+    pub(crate) fn new(question: &'a Question, voters: &[&'a Replica]) -> Self {
+        let group = |replicas: Vec<&'a Replica>| Group { samples: Sampled::new(&replicas), replicas };
+        let medians = voters.iter().map(|voter| median(voter).lower_ms).enumerate();
+        let mut others = voters.to_vec();
+        let nearest = medians.min_by(|a, b| a.1.total_cmp(&b.1)).map(|(index, _)| others.remove(index));
+        Self { question, all: group(voters.to_vec()), without_nearest: group(others), nearest }
+    }
+
+    pub(crate) fn pairing(&self) -> Pairing {
+        self.all.samples.pairing()
+    }
+
+    pub(crate) fn row(&self, quorum: u32) -> QuorumRow {
+        let (limits, rules) = (&self.question.limits, self.question.rules());
+        let latency = self.latency(&self.all, quorum);
+        let rounds = self.question.rounds(quorum);
+        let zones = self.question.zones(&self.all.replicas);
+
+        let mut facts = runs::limit_facts(&rounds).unwrap_or_else(|| LimitFacts {
+            median: latency.median.deciding_bound(0.5, limits.median_ms),
+            p99: latency.p99.deciding_bound(0.99, limits.p99_ms),
+            ..LimitFacts::unknown(quorum, self.all.replicas.len() as u32)
+        });
+        facts.none_lost_from = self.min_durable_quorum();
+        facts.beside_leader = zones.followers_beside_leader();
+
+        let measured_loss = rounds.iter().filter_map(|run| run.lost).reduce(u64::saturating_add);
+        let guarantee =
+            facts.none_lost_from.is_some_and(|min| quorum == 0 || quorum >= min) && measured_loss.unwrap_or(0) == 0;
+        let tolerated = rules.follower_failures_tolerated(quorum, facts.followers);
+        QuorumRow {
+            quorum,
+            followers: facts.followers,
+            latency,
+            nearest_down: (tolerated > 0 || quorum == 0).then(|| self.latency(&self.without_nearest, quorum)),
+            failures_without_loss: guarantee
+                .then(|| rules.failures_without_loss(quorum, facts.followers, limits.successor == Successor::Any)),
+            follower_failures_tolerated: tolerated,
+            measured_loss,
+            limits: judge_for(limits, &facts, &FailureContext { rules, zones: &zones, measured_loss }),
+        }
+    }
+
+    /// No quorum is large enough if failover may promote a follower that writes never wait for.
+    fn min_durable_quorum(&self) -> Option<u32> {
+        let Question { limits, replicas, leader_zone, reorders, .. } = self.question;
+        let survives = |replica: &&Replica| limits.survive != Some(Survive::Zone) || replica.zone != *leader_zone;
+        let surviving_voters = self.all.replicas.iter().copied().filter(survives).count();
+        let may_promote_other =
+            limits.successor == Successor::Any && replicas.iter().filter(survives).count() > surviving_voters;
+        (!reorders).then_some(if may_promote_other { u32::MAX } else { 1 })
+    }
+
+    fn latency(&self, group: &Group<'_>, quorum: u32) -> WriteLatency {
+        let (store, available, total) = (self.question.store, group.replicas.len(), self.all.replicas.len());
+        let awaited = if store.is_some_and(|store| store.waits_for_all) { available } else { quorum as usize };
+        let round_trips = store.map_or(1, |store| (store.max_round_trips)(quorum, total as u32));
+        match &self.question.basis {
+            _ if quorum == 0 => WriteLatency::from_quantiles(|_| Estimate::exact(0.0)),
+            _ if quorum as usize > available => WriteLatency::from_quantiles(|_| Estimate::exact(f64::INFINITY)),
+            Basis::RoundTrips => group.samples.latency(awaited).with_round_trips(round_trips),
+            Basis::Model(experiment) => predict(experiment, &group.replicas, awaited).with_round_trips(round_trips),
+            Basis::Runs(_) if available < total => {
+                WriteLatency::from_quantiles(|_| Estimate::unknown("not measured".to_owned()))
+            }
+            Basis::Runs(_) => WriteLatency::from_quantiles(|p| {
+                let pooled =
+                    self.question.rounds(quorum).into_iter().flat_map(|run| &run.latencies_ms).copied().collect();
+                quantile(pooled, p)
+                    .map_or_else(|| Estimate::unknown("no write was acknowledged".to_owned()), Estimate::exact)
+            }),
+        }
+    }
+}

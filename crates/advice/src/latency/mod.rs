@@ -1,0 +1,11 @@
+//! Estimates write latency: the time until the W-th fastest follower responds.
+
+mod curve;
+mod estimate;
+mod model;
+mod sampled;
+
+pub(crate) use curve::Curve;
+pub use estimate::{Estimate, WriteLatency};
+pub(crate) use model::predict;
+pub(crate) use sampled::{Pairing, Sampled, quantile};

@@ -1,0 +1,111 @@
+//! The advice as terminal text.
+
+use labctl_metrics::{LimitVerdict, QuorumChoice};
+use labctl_report::number::listed;
+
+use crate::evaluate::QuorumRow;
+use crate::recommend::Advice;
+
+impl Advice {
+    /// The complete advice: the recommendation, both tables, the steps and the notes.
+    pub fn to_text(&self) -> String {
+        let sections = [
+            self.recommendation(),
+            self.quorum_table(),
+            self.explanations().join("\n"),
+            self.follower_table(),
+            self.steps(),
+            self.notes.join("\n"),
+        ];
+        sections.into_iter().filter(|section| !section.is_empty()).collect::<Vec<_>>().join("\n\n")
+    }
+
+    /// The result in one line.
+    pub fn sentence(&self) -> String {
+        let Some(quorum) = self.quorum else {
+            let sentence = match self.choice() {
+                None => "Give a limit, such as --p99 60ms or --survive 1, to get a recommendation.",
+                Some(QuorumChoice::AllFail) => "No W meets your limits.",
+                Some(_) => "No W is known to meet your limits.",
+            };
+            return sentence.to_owned();
+        };
+        let passing: Vec<String> =
+            self.rows.iter().filter(|row| row.meets_limits()).map(|row| format!("W={}", row.quorum)).collect();
+        let alternatives = if passing.len() == 1 { "It meets".to_owned() } else { format!("{} meet", listed(passing)) };
+        let caveat = self.store.filter(|store| store.best_effort).map(|store| {
+            format!(
+                " {} replication is best effort: a failover or restart can still lose acknowledged writes.",
+                store.title
+            )
+        });
+        format!("Recommended: W={quorum}. {alternatives} your limits.{}", caveat.unwrap_or_default())
+    }
+
+    /// The sentence, the setting and its conditions.
+    pub fn recommendation(&self) -> String {
+        let mut lines = vec![self.sentence()];
+        if let Some(store) = self.store.filter(|_| self.quorum.is_some()) {
+            lines.push(format!("{}: {}", store.title, self.setting().unwrap_or("no safe setting can be given yet.")));
+            if !store.tested {
+                lines.push(format!(
+                    "- This follows the {} documentation and was not tested on a real server.",
+                    store.title
+                ));
+            }
+        }
+        lines.extend(self.conditions.iter().map(|condition| format!("- {condition}")));
+        lines.join("\n")
+    }
+
+    /// Why each W fails or is uncertain. Quorums with the same reason share a sentence.
+    pub fn explanations(&self) -> Vec<String> {
+        let mut groups: Vec<((String, &str), Vec<u32>)> = Vec::new();
+        for row in &self.rows {
+            for finding in findings(row) {
+                match groups.iter_mut().find(|(other, _)| *other == finding) {
+                    Some((_, quorums)) => quorums.push(row.quorum),
+                    None => groups.push((finding, vec![row.quorum])),
+                }
+            }
+        }
+        groups
+            .into_iter()
+            .map(|((subject, reason), quorums)| format!("{subject} at W={}: {reason}.", listed(quorums)))
+            .collect()
+    }
+
+    /// The steps to prepare, apply, verify and undo the setting. Empty if there are none.
+    pub fn steps(&self) -> String {
+        let Some(steps) = &self.instructions else { return String::new() };
+        let phases =
+            [("Prepare", &steps.prepare), ("Apply", &steps.apply), ("Verify", &steps.verify), ("Undo", &steps.undo)];
+        let mut lines = Vec::new();
+        for (heading, steps) in phases.into_iter().filter(|(_, steps)| !steps.is_empty()) {
+            lines.push(heading.to_owned());
+            for step in steps {
+                lines.push(format!("  {}", step.text));
+                lines.extend(step.commands.iter().map(|command| format!("    {command}")));
+            }
+        }
+        lines.join("\n")
+    }
+}
+
+/// Pairs of a finding and its reason.
+fn findings(row: &QuorumRow) -> Vec<(String, &str)> {
+    let mut findings = Vec::new();
+    for limit in &row.limits {
+        match &limit.verdict {
+            LimitVerdict::Fails(reason) => findings.push((format!("{} fails", limit.limit), reason.as_str())),
+            LimitVerdict::NotJudged(reason) => findings.push((format!("{} is inconclusive", limit.limit), reason)),
+            LimitVerdict::Passes => {}
+        }
+    }
+    for reason in row.latency.median.uncertainty.iter().chain(&row.latency.p99.uncertainty) {
+        if findings.iter().all(|(_, other)| other != reason) {
+            findings.push(("Latency is uncertain".to_owned(), reason));
+        }
+    }
+    findings
+}

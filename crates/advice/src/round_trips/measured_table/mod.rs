@@ -1,0 +1,144 @@
+//! A general table with one row per probe, such as `host,rtt_ms`. The name of the delay column gives its unit.
+
+mod columns;
+
+use std::collections::HashMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+use labctl_core::input::{NumberError, NumberFormat, Row, excerpt};
+
+use self::columns::Columns;
+use super::host::{RoundTripsProblem, plausible, refuse};
+use super::hosts::{MeasuredHosts, Reading, canonical};
+use super::text::TextTable;
+
+/// The labels of rows in which a spreadsheet aggregates other rows.
+const TOTALS: &str =
+    "total totals subtotal sum average avg mean median min max minimum maximum count overall summe gesamt";
+
+/// Reads the table. Returns `None` if no header names a delay column.
+pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
+    let find = || TextTable::find(text, |header| Columns::recognize(header)?.ok());
+    let Some(table) = find() else {
+        // A title or command can resemble a header, so a faulty header is reported only if no line is better.
+        let faulty = TextTable::find(text, |header| Columns::recognize(header)?.err());
+        return faulty.map_or(Ok(None), |table| refuse(table.header_line, table.columns));
+    };
+    let (line, columns) = (table.header_line, table.columns.clone());
+    let mut reader = Reader {
+        columns,
+        numbers: NumberFormat::default(),
+        hosts: MeasuredHosts::default(),
+        identities: HashMap::new(),
+    };
+
+    // The first pass finds the decimal separator.
+    for row in table.rows() {
+        reader.numbers.observe(row?.cell(reader.columns.delay));
+    }
+    for row in find().into_iter().flat_map(TextTable::rows) {
+        reader.add(&row?)?;
+    }
+    let reading = reader.hosts.finish("table", vec![reader.columns.description()]);
+    reading
+        .map(Some)
+        .ok_or_else(|| RoundTripsProblem::new(line, "rows with a host and a round trip must follow the header"))
+}
+
+struct Reader {
+    columns: Columns,
+    numbers: NumberFormat,
+    hosts: MeasuredHosts,
+    /// The first value of each identifying column, per host.
+    identities: HashMap<(String, usize), String>,
+}
+
+impl Reader {
+    fn add(&mut self, row: &Row) -> Result<(), RoundTripsProblem> {
+        let name = row.cell(self.columns.host);
+        if let Some(label) = [name, row.cell(0)].into_iter().find(|label| is_total(label)) {
+            self.hosts.note(format!("the summary row `{}` is not counted as a follower", excerpt(label)));
+            return Ok(());
+        }
+        if name.is_empty() {
+            return refuse(row.line, "the row must name a host");
+        }
+        if self.columns.source.is_some_and(|source| canonical(row.cell(source)) == canonical(name)) {
+            self.hosts.note(format!("probes from {} to itself are ignored", excerpt(name)));
+            return Ok(());
+        }
+        let ms = if self.succeeded(row)? { self.round_trip(row)? } else { None };
+        if ms.is_some() {
+            self.check_identity(name, row)?;
+        }
+        if ms == Some(0.0) && self.columns.statuses.is_empty() {
+            self.hosts
+                .warn("Some round trips are exactly 0. If they are failed probes, leave their cells empty.".to_owned());
+        }
+        let tag =
+            self.columns.round.map(|column| BuildHasherDefault::<DefaultHasher>::new().hash_one(row.cell(column)));
+        self.hosts.add_probe(name, ms, tag, row.line)
+    }
+
+    fn succeeded(&mut self, row: &Row) -> Result<bool, RoundTripsProblem> {
+        for (column, status) in &self.columns.statuses {
+            let name = &self.columns.names[*column];
+            let Some(is_success) = status.is_success(row.cell(*column)) else {
+                return refuse(
+                    row.line,
+                    format!(
+                        "0 or 1 in `{name}` could mean success or failure; rename the column to `success` or `error`"
+                    ),
+                );
+            };
+            if !is_success {
+                self.hosts.note(format!("probes count as lost if `{name}` does not report success"));
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn round_trip(&self, row: &Row) -> Result<Option<f64>, RoundTripsProblem> {
+        let Columns { delay, unit, is_one_way, .. } = self.columns;
+        let cell = row.cell(delay);
+        if ["", "-", "*", "timeout", "timed out", "lost"].iter().any(|lost| cell.eq_ignore_ascii_case(lost)) {
+            return Ok(None);
+        }
+        match self.numbers.parse(cell) {
+            Ok(value) => plausible(unit.to_ms(if is_one_way { 2.0 * value } else { value }), row.line).map(Some),
+            Err(error @ NumberError::Ambiguous) => refuse(row.line, format!("`{}` {error}", excerpt(cell))),
+            Err(NumberError::Invalid) => refuse(
+                row.line,
+                format!(
+                    "the round trip must be a number of {unit} such as 1.84, or empty for a lost probe, not `{}`",
+                    excerpt(cell)
+                ),
+            ),
+        }
+    }
+
+    /// Rejects a table in which the rows of one host describe several network paths.
+    fn check_identity(&mut self, name: &str, row: &Row) -> Result<(), RoundTripsProblem> {
+        for column in self.columns.identities.iter().copied().filter(|column| !row.cell(*column).is_empty()) {
+            let value = canonical(row.cell(column));
+            let first = self.identities.entry((canonical(name), column)).or_insert_with(|| value.clone());
+            if *first != value {
+                let [name, column, first, value] = [name, &self.columns.names[column], first, &value].map(excerpt);
+                return refuse(
+                    row.line,
+                    format!(
+                        "the rows for `{name}` differ in `{column}` (`{first}` and `{value}`); keep only the probes from the \
+                     leader, and only the column that names the follower"
+                    ),
+                );
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Matches `Total`, `Grand total:` and `db2 Average`, but not a host such as `max-1`.
+fn is_total(label: &str) -> bool {
+    label.split([' ', ':']).any(|word| TOTALS.split(' ').any(|total| word.eq_ignore_ascii_case(total)))
+}

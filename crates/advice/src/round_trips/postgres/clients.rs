@@ -1,0 +1,127 @@
+//! Groups the rows of `pg_stat_replication` by replication client.
+
+use std::collections::{BTreeMap, HashMap};
+
+use labctl_core::config::saved_text::is_invisible;
+
+use super::view::Record;
+use crate::round_trips::host::{RoundTripsProblem, refuse};
+use crate::round_trips::hosts::{canonical, check_size};
+
+/// Prefixes of the default names of clients that receive WAL but cannot be promoted.
+const TOOLS: [&str; 7] =
+    ["pg_basebackup", "pg_receivewal", "pg_receivexlog", "pg_recvlogical", "barman_", "pghoard", "debezium"];
+
+/// One replication connection. A field is empty if its column is NULL or was not selected.
+#[derive(Default)]
+pub(super) struct Client {
+    pub(super) name: String,
+    pub(super) host: String,
+    pub(super) pid: String,
+    pub(super) line: usize,
+    pub(super) samples: Vec<Sample>,
+    pub(super) reconnected: bool,
+    is_tool: bool,
+    may_replay: bool,
+    last_line: usize,
+    flush_lsn: String,
+}
+
+pub(super) struct Sample {
+    pub(super) lag_ms: Option<f64>,
+    /// The execution of the query that returned this row.
+    pub(super) snapshot: u64,
+    /// Whether the lag or the flush position differs from the client's previous row.
+    pub(super) changed: bool,
+    /// The number of changed rows of all clients, up to and including this row.
+    pub(super) total_changes: usize,
+}
+
+impl Client {
+    /// Why this client is not a standby, if it is not.
+    pub(super) fn exclusion(&self) -> Option<&'static str> {
+        if self.is_tool {
+            return Some("it is a backup, a WAL archiver or a logical subscriber");
+        }
+        // Without pg_read_all_stats, every position and lag is NULL, even for a standby.
+        let has_lag = self.samples.iter().any(|sample| sample.lag_ms.is_some());
+        (has_lag && !self.may_replay).then_some("it does not replay WAL, so it cannot be promoted")
+    }
+
+    /// Whether the name is PostgreSQL's default, or a default of Debian's packages such as `15/main`.
+    pub(super) fn has_default_name(&self) -> bool {
+        matches!(self.name.as_str(), "" | "walreceiver") || self.name.ends_with("/main")
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Clients {
+    clients: Vec<Client>,
+    indexes: HashMap<[String; 3], usize>,
+    snapshot: u64,
+    total_changes: usize,
+    pub(super) has_flush_lag: bool,
+    pub(super) has_slot_type: bool,
+}
+
+impl Clients {
+    pub(super) fn add(&mut self, record: &Record<'_>) -> Result<(), RoundTripsProblem> {
+        let line = record.line;
+        let [name, hostname, address, pid] =
+            ["application_name", "client_hostname", "client_addr", "pid"].map(|column| record.get(column));
+        if name.or(hostname).or(address).or(pid).is_none() {
+            return refuse(line, "one column must name the standby; select `application_name`, too");
+        }
+        let [name, host, pid] =
+            [name, hostname.filter(|name| !name.is_empty()).or(address), pid].map(Option::unwrap_or_default);
+        check_size(self.clients.len(), 0, line)?;
+
+        let index = *self.indexes.entry([name, host, pid].map(canonical)).or_insert(self.clients.len());
+        if index == self.clients.len() {
+            let [name, host, pid] = [name, host, pid].map(|text| text.replace(is_invisible, ""));
+            let is_tool = TOOLS.iter().any(|tool| name.to_lowercase().starts_with(tool));
+            self.clients.push(Client { name, host, pid, line, is_tool, ..Client::default() });
+        }
+        self.has_flush_lag = record.get("flush_lag").is_some();
+        self.has_slot_type = record.get("slot_type").is_some();
+        self.add_sample(index, record)
+    }
+
+    fn add_sample(&mut self, index: usize, record: &Record<'_>) -> Result<(), RoundTripsProblem> {
+        let client = &mut self.clients[index];
+        client.is_tool |= record.get("state") == Some("backup") || record.get("slot_type") == Some("logical");
+        client.may_replay |= record.get("replay_lsn") != Some("");
+        client.last_line = record.line;
+
+        let (lag_ms, flush_lsn) = (record.lag_ms()?, record.get("flush_lsn").unwrap_or_default());
+        let previous = client.samples.last();
+        let changed = previous.is_none_or(|previous| previous.lag_ms != lag_ms) || client.flush_lsn != flush_lsn;
+        self.snapshot += u64::from(previous.is_some_and(|previous| previous.snapshot == self.snapshot));
+        self.total_changes += usize::from(changed);
+        flush_lsn.clone_into(&mut client.flush_lsn);
+        client.samples.push(Sample { lag_ms, snapshot: self.snapshot, changed, total_changes: self.total_changes });
+        Ok(())
+    }
+
+    /// Returns the clients. A standby that reconnects gets a new process ID, so consecutive connections are joined.
+    pub(super) fn finish(self) -> Vec<Client> {
+        let mut clients: Vec<Client> = Vec::new();
+        let mut indexes: BTreeMap<[String; 2], Vec<usize>> = BTreeMap::new();
+        for client in self.clients {
+            let same_origin = indexes.entry([canonical(&client.name), client.host.clone()]).or_default();
+            // In a single snapshot, consecutive rows are different clients.
+            match same_origin.iter().find(|index| self.snapshot > 0 && clients[**index].last_line < client.line) {
+                Some(index) => {
+                    let earlier = &mut clients[*index];
+                    (earlier.reconnected, earlier.last_line) = (true, client.last_line);
+                    earlier.samples.extend(client.samples);
+                }
+                None => {
+                    same_origin.push(clients.len());
+                    clients.push(client);
+                }
+            }
+        }
+        clients
+    }
+}

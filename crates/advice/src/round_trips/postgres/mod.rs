@@ -1,0 +1,119 @@
+//! Round trips from PostgreSQL's `pg_stat_replication` view.
+//!
+//! A lag runs from the primary's flush to the standby's report, so it is a full round trip. The view also lists clients
+//! that are not standbys, and several standbys may have the same name.
+
+mod clients;
+mod view;
+
+use labctl_core::input::excerpt;
+use labctl_core::model::store::check_standby_name;
+
+use self::clients::{Client, Clients};
+use super::host::{RoundTripsProblem, refuse};
+use super::hosts::{MeasuredHosts, Reading};
+
+/// Lags have microsecond resolution, so this many identical values in a row are not a coincidence.
+const MIN_FROZEN_SAMPLES: usize = 10;
+
+/// Reads one or more snapshots of the view. Returns `None` for any other text.
+pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
+    let mut clients = Clients::default();
+    let Some(layout) = view::read(text, &mut |record| clients.add(record))? else { return Ok(None) };
+    let has_disk = clients.has_flush_lag;
+    let scope = if has_disk {
+        "`flush_lag` includes the standby's disk flush"
+    } else {
+        "`write_lag` excludes the standby's disk flush"
+    };
+    let mut notes = vec![scope.to_owned()];
+    if !clients.has_slot_type {
+        notes.push(
+            "without a `slot_type` column, logical subscribers look like standbys; --exclude any that are listed"
+                .to_owned(),
+        );
+    }
+
+    let clients = clients.finish();
+    check_distinct(&clients, layout.results)?;
+    let mut hosts = MeasuredHosts::default();
+    for client in &clients {
+        let is_unique = |field: fn(&Client) -> &String| {
+            !field(client).is_empty()
+                && clients.iter().filter(|other| field(other).eq_ignore_ascii_case(field(client))).nth(1).is_none()
+        };
+        let has_own_name = is_unique(|client| &client.name) && client.name != "walreceiver";
+        let label = label(client, has_own_name, is_unique(|client| &client.host));
+        if let Some(reason) = client.exclusion() {
+            hosts.note(format!("{} is not counted as a follower: {reason}", excerpt(&label)));
+            continue;
+        }
+        let host = hosts.host(&label, client.line)?;
+        (host.is_standby, host.measured.has_disk) = (true, has_disk);
+        host.standby_name = (has_own_name && check_standby_name(&client.name).is_ok()).then(|| client.name.clone());
+        add_samples(&mut hosts, &label, client)?;
+    }
+    let cause =
+        if clients.is_empty() { "the view is empty" } else { "the view lists only backups, archivers or subscribers" };
+    let reading = hosts.finish("pg_stat_replication", notes);
+    reading.map(Some).ok_or_else(|| {
+        RoundTripsProblem::new(layout.first_line, format!("{cause}: no standby is connected to this server"))
+    })
+}
+
+fn label(client: &Client, has_own_name: bool, has_own_host: bool) -> String {
+    match client {
+        Client { name, .. } if has_own_name => name.clone(),
+        Client { host, .. } if has_own_host => host.clone(),
+        Client { pid, .. } if !pid.is_empty() => pid.clone(),
+        Client { name, host, .. } if !host.is_empty() => format!("{name}@{host}"),
+        Client { name, .. } if name.is_empty() => "unnamed".to_owned(),
+        Client { name, .. } => name.clone(),
+    }
+}
+
+/// Without `pid`, two standbys with the same name and address look like one standby with two rows per snapshot.
+fn check_distinct(clients: &[Client], results: Option<usize>) -> Result<(), RoundTripsProblem> {
+    let standbys: Vec<&Client> = clients.iter().filter(|client| client.exclusion().is_none()).collect();
+    let snapshots = match standbys[..] {
+        [only] => results.or((only.has_default_name() && only.host.is_empty()).then_some(1)),
+        _ => standbys.iter().map(|standby| standby.samples.len()).min().max(results),
+    };
+    let is_ambiguous =
+        |standby: &&Client| standby.pid.is_empty() && snapshots.is_some_and(|count| standby.samples.len() >= 2 * count);
+    standbys.into_iter().find(is_ambiguous).map_or(Ok(()), |standby| {
+        let name = excerpt(&standby.name);
+        refuse(
+            standby.line,
+            format!("the rows with the application_name `{name}` may belong to several standbys; select `pid`, too"),
+        )
+    })
+}
+
+/// The view keeps showing the last lag of a standby that has stopped responding. Such repeats count as lost probes.
+fn add_samples(hosts: &mut MeasuredHosts, label: &str, client: &Client) -> Result<(), RoundTripsProblem> {
+    if client.reconnected {
+        hosts.warn(format!("{label} has several consecutive process IDs and is read as one standby that reconnected."));
+    }
+    for repeats in client.samples.chunk_by(|_, next| !next.changed).filter(|repeats| repeats[0].lag_ms.is_some()) {
+        let changes_elsewhere = repeats[repeats.len() - 1].total_changes - repeats[0].total_changes;
+        let is_frozen = repeats.len() >= MIN_FROZEN_SAMPLES;
+        let is_stalled = is_frozen && changes_elsewhere >= MIN_FROZEN_SAMPLES;
+        if is_stalled {
+            hosts.warn(format!("{label} appears stalled: its lag stopped changing while other clients progressed. Those samples count as lost."));
+        } else if is_frozen {
+            hosts.warn(format!(
+                "The lag of {label} stopped changing: it was stalled, or the server was idle. Measure again under load."
+            ));
+        }
+        for sample in repeats {
+            hosts.add_probe(
+                label,
+                sample.lag_ms.filter(|_| sample.changed || !is_stalled),
+                Some(sample.snapshot),
+                client.line,
+            )?;
+        }
+    }
+    Ok(())
+}

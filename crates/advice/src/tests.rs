@@ -1,0 +1,136 @@
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
+
+use labctl_core::config::{Successor, Survive};
+use labctl_core::model::store::StoreModel;
+use labctl_metrics::QuorumChoice;
+
+use super::*;
+
+/// Followers db2, db3 and so on, whose server names are known.
+fn cluster(store: &str, delays: impl IntoIterator<Item = Delay>) -> Question {
+    let replica = |(number, delay)| Replica {
+        server_name: Some(format!("db{number}")),
+        ..Replica::new(format!("db{number}"), delay)
+    };
+    Question {
+        replicas: (2..).zip(delays).map(replica).collect(),
+        store: StoreModel::named(store),
+        ..Question::default()
+    }
+}
+
+fn steady(ms: f64) -> Delay {
+    Delay::from_rounds([Some(ms); 300])
+}
+
+fn with_p99(mut question: Question, limit_ms: f64) -> Advice {
+    question.limits.p99_ms = Some(limit_ms.try_into().unwrap());
+    advise(&question).unwrap()
+}
+
+fn passing(question: &Question) -> Vec<u32> {
+    advise(question).unwrap().rows.iter().filter(|row| row.meets_limits()).map(|row| row.quorum).collect()
+}
+
+#[test]
+fn each_store_survives_a_failure_by_its_own_rules() {
+    for (store, best, any) in [
+        ("postgres", &[1, 2, 3][..], &[][..]),
+        ("mongodb", &[2, 3], &[2, 3]),
+        ("kafka", &[1, 2, 3], &[1, 2, 3]),
+        ("cassandra", &[2], &[2]),
+        ("etcd", &[2], &[2]),
+    ] {
+        let mut question = cluster(store, [1.0, 2.0, 3.0, 4.0].map(steady));
+        question.limits.survive = Some(Survive::Nodes(1));
+        assert_eq!(passing(&question), best, "{store}");
+        question.limits.successor = Successor::Any;
+        assert_eq!(passing(&question), any, "{store}");
+    }
+}
+
+#[test]
+fn mongodb_prefers_a_majority_and_allows_two_round_trips_for_a_number() {
+    let advice = |limit_ms| with_p99(cluster("mongodb", [10.0, 50.0, 60.0, 70.0].map(steady)), limit_ms);
+    assert!(advice(55.0).setting().unwrap().contains("\"majority\""));
+    assert!(advice(25.0).recommendation().contains("roll back"));
+    assert_eq!(advice(15.0).choice(), Some(QuorumChoice::NotJudged));
+}
+
+#[test]
+fn redis_is_best_effort_and_its_timeout_fits_the_network() {
+    let advice = with_p99(cluster("redis", [steady(1500.0)]), 2000.0);
+    assert_eq!(advice.setting(), Some("WAIT 1 6000"));
+    assert!(advice.sentence().contains("best effort"));
+}
+
+#[test]
+fn kafka_waits_for_the_slowest_follower_and_is_marked_as_untested() {
+    let advice = with_p99(cluster("kafka", [1.0, 9.0].map(steady)), 10.0);
+    assert_eq!(advice.rows[0].latency.median.ms, Some(9.0));
+    assert!(advice.recommendation().contains("follows the Kafka documentation"));
+}
+
+#[test]
+fn only_remote_standbys_are_named_to_survive_a_zone() {
+    let mut question = cluster("postgres", [1.0, 1.0, 70.0].map(steady));
+    (question.limits.survive, question.limits.writes_may_pause) = (Some(Survive::Zone), true);
+    question.assign_zones(&["leader=a", "db2=a", "db4=b"].map(str::to_owned)).unwrap();
+    assert!(advise(&question).unwrap_err().to_string().starts_with("no zone is given for db3"));
+    question.assign_zones(&["db3=a".to_owned()]).unwrap();
+    let advice = advise(&question).unwrap();
+    assert_eq!(advice.setting(), Some("synchronous_standby_names = 'ANY 1 (db4)'"));
+    assert_eq!(advice.rows[0].latency.median.ms, Some(70.0));
+}
+
+#[test]
+fn a_store_whose_leader_moves_must_survive_every_zone() {
+    for store in ["etcd", "mongodb", "kafka", "cassandra"] {
+        let mut question = cluster(store, [1.0, 1.0].map(steady));
+        question.limits.survive = Some(Survive::Zone);
+        question.assign_zones(&["leader=a", "db2=b", "db3=b"].map(str::to_owned)).unwrap();
+        assert!(passing(&question).is_empty(), "{store}");
+        question.assign_zones(&["db3=c".to_owned()]).unwrap();
+        assert_eq!(passing(&question), [1], "{store}");
+    }
+}
+
+#[test]
+fn stalls_and_losses_reach_the_p99_only_if_they_coincide() {
+    for (stall, expected_ms) in [(Some(200.0), 200.0), (None, f64::INFINITY)] {
+        let delay = |rounds, phase| {
+            Delay::from_rounds((0..rounds).map(|round| if round % 20 == phase { stall } else { Some(2.0) }))
+        };
+        let p99 = |other| advise(&cluster("", [delay(300, 0), other])).unwrap().rows[0].latency.p99.ms;
+        assert_eq!(p99(delay(300, 0)), Some(expected_ms));
+        assert_eq!(p99(delay(310, 0)), Some(expected_ms));
+        assert_eq!(p99(delay(300, 7)), Some(2.0));
+    }
+}
+
+#[test]
+fn the_cost_of_losing_the_nearest_follower_is_reported() {
+    let advice = with_p99(cluster("", [100.0, 1.0].map(steady)), 20.0);
+    assert_eq!(advice.conditions, ["While db3 is down, the p99 (100 ms) exceeds your limit."]);
+    assert_eq!(advice.rows[1].nearest_down, None);
+}
+
+#[test]
+fn a_minimum_or_maximum_decides_a_limit() {
+    let choice = |samples, lost, limit_ms| {
+        let summary = Summary { quantiles: vec![(0.0, 100.0), (1.0, 130.0)], samples: Some(samples), lost };
+        with_p99(cluster("", [Delay::Summary(summary)]), limit_ms).choice().unwrap()
+    };
+    assert_eq!(choice(300, 0, 130.0), QuorumChoice::Passing { least: 1, most: 1 });
+    assert_eq!([choice(300, 0, 50.0), choice(10, 0, 50.0), choice(300, 30, 500.0)], [QuorumChoice::AllFail; 3]);
+    assert_eq!([choice(300, 0, 120.0), choice(10, 0, 500.0)], [QuorumChoice::NotJudged; 2]);
+}
+
+#[test]
+fn summaries_combine_as_independent_order_statistics() {
+    let quantiles = [0.0, 0.5, 0.99, 1.0].map(|p| (p, 100.0 * p)).to_vec();
+    let uniform = Delay::Summary(Summary { quantiles, samples: None, lost: 0 });
+    let rows = advise(&cluster("", [uniform.clone(), uniform])).unwrap().rows;
+    assert_eq!(rows[0].latency.p99.ms, Some(90.0));
+    assert!((rows[1].latency.median.ms.unwrap() - 100.0 * 0.5_f64.sqrt()).abs() < 1e-5);
+}

@@ -1,0 +1,81 @@
+//! Turns the arguments of `labctl advise` into a question.
+
+use std::path::Path;
+
+use anyhow::{Context, bail};
+use labctl_advice::sources::{self, ProbeFile};
+use labctl_advice::{Basis, MeasuredRun, Question};
+use labctl_core::input::without_passwords;
+
+use crate::commands::cli::{Advise, Paths};
+use crate::commands::{experiments, saved};
+use crate::config::{Expect, ExperimentName};
+use crate::model::Store;
+
+pub(super) fn question(paths: &Paths, args: &Advise) -> anyhow::Result<Question> {
+    let mut question = network(paths, args)?;
+    override_limits(&mut question.limits, args);
+    if let Some(Store(store)) = args.store {
+        let is_same = question.store.replace(store).is_some_and(|measured| measured.system == store.system);
+        if matches!(question.basis, Basis::Runs(_)) && !is_same {
+            question.warnings.push(format!(
+                "Check that the saved runs measured {}; other systems have other latencies.",
+                store.title
+            ));
+        }
+    }
+    if let Some(work) = args.work {
+        question.add_work(work)?;
+    }
+    question.assign_zones(&args.zone)?;
+    question.assign_names(&args.standby_name)?;
+    Ok(question)
+}
+
+fn network(paths: &Paths, args: &Advise) -> anyhow::Result<Question> {
+    if args.experiment.iter().chain(&args.ping).any(|path| is_connection_string(&path.to_string_lossy())) {
+        bail!("`labctl advise` does not connect to a database; pass a file of round trips with --ping");
+    }
+    Ok(match &args.experiment {
+        Some(directory) if directory.is_dir() => saved_runs(paths, directory)?,
+        Some(name) => {
+            let name: ExperimentName = name.to_string_lossy().parse().map_err(anyhow::Error::msg)?;
+            sources::from_experiment(&experiments::find(&experiments::read(paths)?, Some(&name))?.1)
+        }
+        None if !args.ping.is_empty() => {
+            let files = args.ping.iter().map(|path| ProbeFile::read(path).with_context(|| path.display().to_string()));
+            let leader_zone = args.zone.iter().find_map(|zone| zone.strip_prefix("leader="));
+            sources::from_probe_files(&files.collect::<Result<Vec<_>, _>>()?, &args.exclude, leader_zone)?
+        }
+        None if !args.regions.is_empty() => sources::from_regions(&args.regions)?,
+        None => sources::from_delays(&args.delay, args.followers)?,
+    })
+}
+
+/// A connection string may contain a password, so it must not reach an error message that quotes a path.
+fn is_connection_string(argument: &str) -> bool {
+    argument.contains("://") || without_passwords(argument) != argument
+}
+
+/// Saved runs do not record limits or zones, so those come from the current configuration.
+fn saved_runs(paths: &Paths, directory: &Path) -> anyhow::Result<Question> {
+    let saved =
+        saved::load(directory, None, |run| MeasuredRun::new(&run))?.pop().context("no saved runs were found")?;
+    saved.check_sound()?;
+    // A majority-based system runs a larger cluster for each W, so the last run has the most followers.
+    let mut experiment = saved.checked.last().context("no saved runs were found")?.manifest.config.clone();
+    if let Some(current) = experiments::today(paths, &saved.name) {
+        (experiment.expect, experiment.network.zones) = (current.expect, current.network.zones);
+    }
+    let later_rounds = saved::rounds(&saved, MeasuredRun::new)?;
+    Ok(sources::from_runs(&experiment, saved.runs.into_iter().chain(later_rounds).collect()))
+}
+
+fn override_limits(limits: &mut Expect, args: &Advise) {
+    limits.median_ms = args.median.or(limits.median_ms);
+    limits.p99_ms = args.p99.or(limits.p99_ms);
+    if args.survive.is_some() {
+        (limits.survive, limits.successor, limits.writes_may_pause) =
+            (args.survive, args.successor, args.writes_may_pause);
+    }
+}
