@@ -1,7 +1,10 @@
 //! `labctl advise` and the limits of an experiment.
 
-use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+use std::{env, fs};
 
+use labctl_test_support::{program, require};
 use serde_json::Value;
 
 use crate::lab::{Lab, SMALL};
@@ -41,6 +44,27 @@ fn the_first_line_is_the_recommendation_and_the_second_the_setting() {
     let json = lab.ok(&["advise", "--ping", "pings.txt", "--p99", "20ms", "--format", "json"]);
     let json: Value = serde_json::from_str(&json).unwrap();
     assert_eq!((&json["quorum"], &json["quorums"][2]["limits"][0]["verdict"]), (&1.into(), &"fails".into()));
+}
+
+/// Follows the printed steps on real servers, whose programs are on the `PATH` or in `directory`.
+fn apply_advice(store: &str, directory: Option<PathBuf>) {
+    let path = env::join_paths(directory.into_iter().chain(env::split_paths(&env::var_os("PATH").unwrap()))).unwrap();
+    let mut script = Command::new(program::script("acceptance/advised-settings"));
+    let output = script.args([program::labctl(), store]).env("PATH", path).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+#[test]
+#[ignore = "needs postgres"]
+fn the_printed_steps_work_on_postgres() {
+    apply_advice("postgres", Some(require::postgres()));
+}
+
+#[test]
+#[ignore = "needs redis"]
+fn the_printed_steps_work_on_redis() {
+    require::redis();
+    apply_advice("redis", None);
 }
 
 #[test]
