@@ -38,7 +38,7 @@ pub struct MeasuredHost {
 /// The round-trip times of the successful probes, in milliseconds.
 #[derive(Debug, Clone, PartialEq)]
 pub enum RoundTimes {
-    /// One time per probe.
+    /// One time per probe, in the order of the file.
     Each(Vec<f64>),
     /// Ascending pairs of a fraction of the probes and the time within which they returned.
     Quantiles(Vec<(f64, f64)>),

@@ -60,8 +60,11 @@ fn is_loopback(host: &Host) -> bool {
     !host.is_standby && (is_localhost || address(host).is_some_and(|address| address.is_loopback()))
 }
 
+/// Other loopback addresses are not defaults, so they are assumed to be tunnels or test servers.
 fn is_leader(host: &Host) -> bool {
-    is_loopback(host) || (!host.is_standby && canonical(&host.measured.name) == "leader")
+    let is_default = |address: IpAddr| matches!(address.to_string().as_str(), "127.0.0.1" | "127.0.1.1" | "::1");
+    (is_loopback(host) && address(host).is_none_or(is_default))
+        || (!host.is_standby && canonical(&host.measured.name) == "leader")
 }
 
 fn check_responds(host: &Host) -> Result<(), AdviceError> {

@@ -37,7 +37,7 @@ fn hosts_that_are_not_distinct_followers_are_dropped_with_a_note() {
         ("host,rtt_ms\ndb2,2\nDB2,2", "db2 2/0 2", "DB2"),
         ("host,rtt_ms\na,2\nGrand Total,2", "a 1/0 2", "Grand Total"),
         ("source_host,target_host,rtt_ms\ndb1,db1,1\ndb1,a,2\ndb1,b,80", "a 1/0 2, b 1/0 80", "db1"),
-        ("a : 2\nlocalhost : 0.1", "a 1/0 2", "localhost"),
+        ("a : 2\n127.0.0.3 : 9\nlocalhost : 0.1", "a 1/0 2, 127.0.0.3 1/0 9", "localhost"),
         (&(ping("a", "192.0.2.2") + &ping("alias", "192.0.2.2")), "a 1/0 2", "alias"),
     ] {
         let advice = read(text).unwrap();
