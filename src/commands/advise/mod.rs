@@ -75,7 +75,9 @@ fn add_hints(advice: &mut Advice, question: &Question, args: &Advise) {
             .push("To measure these estimates on a local cluster, add --write-experiment advised.toml.".to_owned());
     }
     if let Some(store) = advice.store.filter(|store| store.system.is_none() && args.write_experiment.is_some()) {
-        advice.notes.push(format!("labctl cannot run {}, so the experiment uses labnode.", store.title));
+        advice
+            .notes
+            .push(format!("labctl cannot run {} with these delays, so the experiment uses labnode.", store.title));
     }
 }
 

@@ -29,7 +29,7 @@ pub struct StoreModel {
     pub best_effort: bool,
     /// Whether labctl's tests apply the instructions to a real server.
     pub tested: bool,
-    /// The kind of system with which labctl runs the store, if it can.
+    /// The kind of system that runs the store with a separate delay per follower, if there is one.
     pub system: Option<&'static str>,
     /// The line in that system's configuration table that selects majority writes, if it needs one.
     pub majority_option: Option<&'static str>,

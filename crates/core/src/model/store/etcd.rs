@@ -9,6 +9,8 @@ pub(super) const ETCD: StoreModel = StoreModel {
     remark: "a write always waits for a majority, so the number of members determines W",
     successor: "a majority elects a new leader, which has every committed write",
     supports: |quorum, followers| quorum == Rules::majority_quorum(followers),
+    // labctl runs etcd only with one constant delay for all links.
+    system: None,
     ..StoreModel::new("etcd", "etcd", Rules::Election, instructions)
 };
 

@@ -21,7 +21,8 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
     Instructions {
         conditions: vec![
             format!("A timeout is not an error. Treat a write as unconfirmed if WAIT returns less than {quorum}."),
-            "If the primary restarts without its latest writes, the replicas discard them too. Use appendonly yes with appendfsync always, or disable automatic restarts.".to_owned(),
+            "If the primary restarts without its latest writes, the replicas discard them too.".to_owned(),
+            "To prevent that, set appendonly yes and appendfsync always, or disable automatic restarts.".to_owned(),
         ],
         prepare: vec![
             Leader.step(format!("On the primary, check that connected_slaves is {followers}:"), &["INFO replication"]),
