@@ -1,7 +1,7 @@
 //! Computes the latency, fault tolerance and verdicts of one W.
 
 use labctl_core::config::{Successor, Survive};
-use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, decisive, judge_for};
+use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, LimitVerdict, decisive, judge_for};
 
 use crate::latency::{Estimate, Pairing, Sampled, WriteLatency, predict, quantile};
 use crate::question::{Basis, Question};
@@ -48,6 +48,8 @@ pub(crate) struct Evaluator<'a> {
     question: &'a Question,
     all: Group<'a>,
     without_nearest: Group<'a>,
+    /// The labels of the followers that lost most of their probes.
+    unresponsive: Vec<&'a str>,
     pub(crate) nearest: Option<&'a Replica>,
 }
 
@@ -59,10 +61,18 @@ struct Group<'a> {
 impl<'a> Evaluator<'a> {
     pub(crate) fn new(question: &'a Question, voters: &[&'a Replica]) -> Self {
         let group = |replicas: Vec<&'a Replica>| Group { samples: Sampled::new(&replicas), replicas };
-        let medians = voters.iter().map(|voter| median(voter).lower_ms).enumerate();
+        let medians: Vec<f64> = voters.iter().map(|voter| median(voter).lower_ms).collect();
+        let unresponsive = voters
+            .iter()
+            .copied()
+            .zip(&medians)
+            .filter(|(_, ms)| ms.is_infinite())
+            .map(|(voter, _)| voter.label.as_str())
+            .collect();
         let mut others = voters.to_vec();
-        let nearest = medians.min_by(|a, b| a.1.total_cmp(&b.1)).map(|(index, _)| others.remove(index));
-        Self { question, all: group(voters.to_vec()), without_nearest: group(others), nearest }
+        let nearest =
+            medians.into_iter().enumerate().min_by(|a, b| a.1.total_cmp(&b.1)).map(|(index, _)| others.remove(index));
+        Self { question, all: group(voters.to_vec()), without_nearest: group(others), unresponsive, nearest }
     }
 
     pub(crate) fn pairing(&self) -> Pairing {
@@ -96,8 +106,29 @@ impl<'a> Evaluator<'a> {
                 .then(|| rules.failures_without_loss(quorum, facts.followers, limits.successor == Successor::Any)),
             follower_failures_tolerated: tolerated,
             measured_loss,
-            limits: judge_for(limits, &facts, &FailureContext { rules, zones: &zones, measured_loss }),
+            limits: self.check_limits(&facts, &FailureContext { rules, zones: &zones, measured_loss }),
         }
+    }
+
+    /// The store's rules assume healthy followers. An unresponsive follower has already used up one tolerated failure.
+    fn check_limits(&self, facts: &LimitFacts, context: &FailureContext<'_>) -> Vec<JudgedLimit> {
+        let limits = &self.question.limits;
+        let mut judged = judge_for(limits, facts, context);
+        let failed = limits
+            .survive
+            .filter(|_| !limits.writes_may_pause)
+            .and_then(|survive| context.failed_nodes(survive, facts));
+        let tolerated = context.rules.follower_failures_tolerated(facts.quorum, facts.followers);
+        if self.unresponsive.len() as u32 > tolerated.saturating_sub(failed.unwrap_or(0))
+            && let Some(survive) = judged.iter_mut().find(|judged| judged.limit.starts_with("survive"))
+            && survive.verdict == LimitVerdict::Passes
+        {
+            survive.verdict = LimitVerdict::Fails(format!(
+                "writes would stop, because most probes to {} were lost",
+                self.unresponsive.join(" and ")
+            ));
+        }
+        judged
     }
 
     /// No quorum is large enough if failover may promote a follower that writes never wait for.

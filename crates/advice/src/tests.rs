@@ -134,3 +134,12 @@ fn summaries_combine_as_independent_order_statistics() {
     assert_eq!(rows[0].latency.p99.ms, Some(90.0));
     assert!((rows[1].latency.median.ms.unwrap() - 100.0 * 0.5_f64.sqrt()).abs() < 1e-5);
 }
+
+#[test]
+fn an_unresponsive_follower_does_not_help_to_survive_a_failure() {
+    let mut question = cluster("postgres", [steady(1.0), Delay::from_rounds([None; 300])]);
+    question.limits.survive = Some(Survive::Nodes(1));
+    assert!(passing(&question).is_empty());
+    question.limits.writes_may_pause = true;
+    assert_eq!(passing(&question), [1]);
+}

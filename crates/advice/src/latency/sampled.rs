@@ -111,7 +111,7 @@ impl<'a> Sampled<'a> {
             let middle = f64::midpoint(low, high);
             if is_reached(middle) { high = middle } else { low = middle }
         }
-        (high * 1e6).round() / 1e6
+        round_to_nanoseconds(high)
     }
 }
 
@@ -120,7 +120,12 @@ pub(crate) fn quantile(mut values: Vec<f64>, p: f64) -> Option<f64> {
     values.sort_by(f64::total_cmp);
     let position = values.len().checked_sub(1)? as f64 * p;
     let (low, high) = (values[position.floor() as usize], values[position.ceil() as usize]);
-    Some(if high.is_infinite() { high } else { low + (high - low) * position.fract() })
+    Some(if high.is_infinite() { high } else { round_to_nanoseconds(low + (high - low) * position.fract()) })
+}
+
+/// Removes floating-point noise, which could push a value over a limit that it equals.
+fn round_to_nanoseconds(ms: f64) -> f64 {
+    (ms * 1e6).round() / 1e6
 }
 
 /// The probability that at least `count` independent events occur.

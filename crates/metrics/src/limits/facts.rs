@@ -1,5 +1,6 @@
 //! The evidence against which limits are checked.
 
+use labctl_core::config::Survive;
 use labctl_core::model::Zones;
 use labctl_core::model::store::Rules;
 
@@ -68,4 +69,18 @@ pub struct FailureContext<'a> {
     pub zones: &'a Zones,
     /// The number of acknowledged writes that were actually lost, if a run measured it.
     pub measured_loss: Option<u64>,
+}
+
+impl FailureContext<'_> {
+    /// The number of nodes that fail together. If the leader can move, the worst case is a leader in the largest zone.
+    pub fn failed_nodes(&self, survive: Survive, facts: &LimitFacts) -> Option<u32> {
+        let zones = self.zones;
+        match survive {
+            Survive::Nodes(nodes) => Some(nodes),
+            Survive::Zone if self.rules.leader_moves() => {
+                zones.names().into_iter().filter_map(|zone| zones.nodes(zone)).map(|nodes| nodes.len() as u32).max()
+            }
+            Survive::Zone => facts.beside_leader.map(|followers| followers + 1),
+        }
+    }
 }

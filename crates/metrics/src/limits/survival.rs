@@ -21,7 +21,7 @@ pub(super) fn check(
     if let Some(verdict) = observed_violation(expect, facts, context) {
         return verdict;
     }
-    let Some(failed) = failed_nodes(survive, facts, context) else {
+    let Some(failed) = context.failed_nodes(survive, facts) else {
         return LimitVerdict::NotJudged("network.zones does not say which nodes fail together".to_owned());
     };
     let Some(min_quorum) = facts.none_lost_from else {
@@ -51,18 +51,6 @@ fn observed_violation(expect: &Expect, facts: &LimitFacts, context: &FailureCont
         }
         _ => return None,
     })
-}
-
-/// The number of nodes that fail together. If the leader can move, the worst case is a leader in the largest zone.
-fn failed_nodes(survive: Survive, facts: &LimitFacts, context: &FailureContext<'_>) -> Option<u32> {
-    let zones = context.zones;
-    match survive {
-        Survive::Nodes(nodes) => Some(nodes),
-        Survive::Zone if context.rules.leader_moves() => {
-            zones.names().into_iter().filter_map(|zone| zones.nodes(zone)).map(|nodes| nodes.len() as u32).max()
-        }
-        Survive::Zone => facts.beside_leader.map(|followers| followers + 1),
-    }
 }
 
 fn possible_loss(
