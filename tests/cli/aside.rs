@@ -124,7 +124,7 @@ fn misplaced_runs_are_reported_and_ignored() {
     fs::rename(lab.path("data/w1"), lab.path("data/W01")).unwrap();
     lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     let ended = lab.run(&["report"]);
-    assert!(ended.stderr.contains("data/W01 does not count: the run at W = 1 is in a folder W1"), "{ended:?}");
+    assert!(ended.stderr.contains("data/W01 is ignored: the run at W = 1 is in the folder W1"), "{ended:?}");
     assert_eq!(lab.read("report/summary.csv").lines().count(), 3);
 }
 

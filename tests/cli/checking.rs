@@ -262,7 +262,7 @@ fn user_files_at_the_run_path_are_preserved() {
     let expected =
         "data/W1 contains note.txt, which labctl did not write; it will be archived when the new run finishes";
     assert!(ended.stderr.contains(expected), "{}", ended.stderr);
-    assert!(ended.stderr.contains("the earlier data/W1 is now data/aside.1/W1"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("moved the previous data/W1 to data/aside.1/W1"), "{}", ended.stderr);
     assert_eq!(lab.read("data/aside.1/W1/note.txt"), "mine");
     assert!(!lab.path("data/W1/note.txt").exists());
 }

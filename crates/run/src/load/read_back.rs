@@ -88,7 +88,7 @@ fn describe(explained: Explained) -> String {
     if parts.is_empty() {
         parts.push(outcome);
     }
-    format!("{}; the answer was: {}", parts.join("; "), explained.answer)
+    format!("{}; the response was: {}", parts.join("; "), explained.answer)
 }
 
 /// Describes the result of a read for a system that cannot explain its requests.
