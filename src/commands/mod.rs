@@ -19,6 +19,7 @@ mod run;
 mod saved;
 mod signals;
 mod staleness;
+mod suggestion;
 mod up;
 mod wrap;
 
@@ -82,7 +83,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Man { folder } => manual(&folder),
         Command::Node | Command::Proxy | Command::Filter | Command::Supervise { .. } => Ok(Exit::Success),
     };
-    let exit = exit.map_err(|error| saved::complete_command(error, &cli.paths))?;
+    let exit = exit.map_err(|error| suggestion::complete_command(error, &cli.paths))?;
     Ok(if output::has_failed() { Exit::Machine.into() } else { exit.into() })
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use jiff::Timestamp;
 
 use super::output::note;
-use crate::commands::cli::{ExperimentSelection, Paths};
+use crate::commands::cli::ExperimentSelection;
 use crate::config::ExperimentName;
 use crate::data::{Conditions, Contradiction, DataError, DataFolder, Manifest, RunData};
 use crate::model::Quorum;
@@ -72,17 +72,6 @@ impl<R> SavedRuns<R> {
             Err(DataError::Contradicted { path, first: Box::new(first.clone()), more: run.contradictions.len() - 1 })
         })
     }
-}
-
-/// Appends the user's `--config` and `--data` options to the command that an error suggests.
-pub(super) fn complete_command(mut error: anyhow::Error, paths: &Paths) -> anyhow::Error {
-    if let Some(DataError::NoRuns { command, .. }) = error.downcast_mut() {
-        let defaults = [("config", &paths.config, "experiments.toml"), ("data", &paths.data, "data")];
-        for (flag, path, _) in defaults.into_iter().filter(|(_, path, default)| *path != Path::new(default)) {
-            *command += &format!(" --{flag} {}", path.display());
-        }
-    }
-    error
 }
 
 /// Reads the runs that `-e` selects, or by default the runs stored directly in `root`. See [`read`].

@@ -101,3 +101,14 @@ fn results_with_other_settings_are_archived() {
     lab.ok(&simulate("--writes 10 --followers 3"));
     assert_eq!(lab.read("data/aside.1/W5/writes.csv"), earlier);
 }
+
+#[test]
+fn the_command_suggested_for_missing_quorums_completes_the_data() {
+    let lab = Lab::new(LAB);
+    lab.ok(&["run", "1", "--backend=sim", "--no-report", "--followers=2", "--writes=10", "--max-delay-ms=50"]);
+    let error = lab.run(&["check-consistency"]).stderr;
+    let suggested = error.split('`').nth(1).unwrap().split(' ').skip(1);
+    lab.ok(&suggested.chain(["--no-report"]).collect::<Vec<_>>());
+    lab.ok(&["check-consistency"]);
+    assert!(!lab.path("data/aside.1").exists(), "{error}");
+}

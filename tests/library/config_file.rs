@@ -102,7 +102,7 @@ fn syntax_errors_duplicates_and_other_shapes_are_located() {
     );
     assert!(problems("")[0].2.contains("no experiment"));
     assert!(problems("default = \"a\"\n[experiment.a]\nquorums = []\n")[0].2.contains("must have at least one value"));
-    assert!(problems("default = \"all\"\n[experiment.all]\n")[0].2.contains("other than all, not \"all\""));
+    assert!(problems("default = \"all\"\n[experiment.all]\n")[0].2.contains("(`all` is reserved), not \"all\""));
     let expect =
         problems("default = \"a\"\n[experiment.a]\nquorums = [1]\n[experiment.a.expect]\nconsistent_at = [5]\n");
     assert!(expect[0].2.contains("each value must be among quorums (1), not 5"));
