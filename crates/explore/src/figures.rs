@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
 use super::grid::Point;
-use super::replay::{ReplayFigures, TracedRun, to_u32};
+use super::replay::{ReplayMetrics, TracedRun, to_u32};
 use labctl_core::data::{RunData, WriteOutcome};
 use labctl_core::model::Micros;
 use labctl_metrics::{RunConsistency, Sample, is_enough};
@@ -69,7 +69,7 @@ impl RunOutcome {
         })
     }
 
-    fn new(run: &RunData, replay: ReplayFigures, followers: usize) -> Self {
+    fn new(run: &RunData, replay: ReplayMetrics, followers: usize) -> Self {
         let count = |outcome| run.writes.iter().filter(|row| row.outcome == outcome).count() as u64;
         let ok = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok);
         let latencies_us: Vec<u32> = ok.map(|row| to_u32(row.latency_us.get())).collect();
@@ -102,7 +102,7 @@ impl RunOutcome {
 /// The metric columns of `points.csv`. Latencies are pooled over the acknowledged writes of all runs, and probabilities
 /// range from 0 to 1.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-pub struct PointFigures {
+pub struct PointMetrics {
     /// Acknowledged writes.
     pub ok: u64,
     /// Writes that missed their quorum.
@@ -167,7 +167,7 @@ pub struct Predicted {
     pub t99_ms: Option<f64>,
 }
 
-impl PointFigures {
+impl PointMetrics {
     /// Aggregates runs, which must be ordered by run number, and attaches the predictions.
     pub fn from_runs(runs: &[RunOutcome], predicted: Predicted) -> Self {
         let gaps = pooled(runs, |run| &run.gaps_us);

@@ -17,13 +17,16 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, mpsc};
 use std::thread;
 
-pub use figures::{PointFigures, Predicted, RunOutcome};
+pub use figures::{PointMetrics, Predicted, RunOutcome};
 pub use grid::{Grid, Point};
-pub use parts::{MergeError, PartFacts, merged, part_file};
+pub use parts::{MergeError, ShardMetadata, merged, part_file};
 pub use report::write_exploration;
 pub use results::{NAME, PointConditions, PointRow, ResultsFile};
+
 use tokio_util::sync::CancellationToken;
 use tracing::subscriber::{NoSubscriber, with_default};
+#[doc(hidden)]
+pub use {PointMetrics as PointFigures, ShardMetadata as PartFacts};
 
 use labctl_core::model::ignore_poison;
 use labctl_run::sim::SimError;

@@ -23,7 +23,7 @@ fn part_of_file(name: &str) -> Option<Shard> {
 
 /// Identifies the exploration to which a shard belongs. Shards can be merged only if this metadata is equal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PartFacts {
+pub struct ShardMetadata {
     pub labctl_version: String,
     experiment: String,
     /// The number of points in the whole grid.
@@ -47,7 +47,7 @@ pub enum MergeError {
     Data(#[from] DataError),
 }
 
-impl PartFacts {
+impl ShardMetadata {
     /// The metadata for a grid with these points.
     ///
     /// # Errors
@@ -86,7 +86,7 @@ fn io(path: &Path, action: &'static str) -> impl FnOnce(std::io::Error) -> Merge
     move |source| DataError::Io { path, action, source }.into()
 }
 
-fn read(path: &Path) -> Result<PartFacts, MergeError> {
+fn read(path: &Path) -> Result<ShardMetadata, MergeError> {
     let bytes = fs::read(path).map_err(io(path, "read"))?;
     let invalid = |error: serde_json::Error| {
         let (line, message) = (error.line() as u64, format!("invalid shard metadata: {error}"));

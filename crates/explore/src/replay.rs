@@ -16,7 +16,7 @@ const ARRIVALS_AT_A_TIME: usize = 4_096;
 
 /// Metrics computed from the followers' traces.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct ReplayFigures {
+pub(super) struct ReplayMetrics {
     /// For each write that reached all followers, the time from its acknowledgement to its last arrival.
     pub(super) lags_us: Vec<u32>,
     /// For each arrival after a write's acknowledgement, the time since that acknowledgement.
@@ -79,11 +79,11 @@ struct Replayer {
     lost: u64,
     /// The current number of (acknowledged write, follower that lacks it) pairs.
     lacking: u64,
-    replay: ReplayFigures,
+    replay: ReplayMetrics,
 }
 
 impl TracedRun<'_> {
-    pub(super) fn replay(self) -> ReplayFigures {
+    pub(super) fn replay(self) -> ReplayMetrics {
         let mut replayer = Replayer::new(self);
         let (mut now_us, last_ack_us) = (Micros::ZERO, Micros::from(self.load_us));
         for (at_us, event) in self.events() {
@@ -159,7 +159,7 @@ impl Replayer {
             by_key,
             lost: 0,
             lacking: 0,
-            replay: ReplayFigures::default(),
+            replay: ReplayMetrics::default(),
         }
     }
 
@@ -208,13 +208,13 @@ impl Replayer {
         }
     }
 
-    fn finish(self) -> ReplayFigures {
+    fn finish(self) -> ReplayMetrics {
         let lag = |write: &Tracked| {
             let everywhere = write.arrivals >= self.followers;
             let lag_us = write.last_arrival_us.since(write.acknowledged_us.filter(|_| everywhere)?);
             Some(to_u32(lag_us.get()))
         };
-        ReplayFigures { lags_us: self.writes.iter().filter_map(lag).collect(), ..self.replay }
+        ReplayMetrics { lags_us: self.writes.iter().filter_map(lag).collect(), ..self.replay }
     }
 }
 

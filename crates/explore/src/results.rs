@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::figures::{PointFigures, Predicted, RunOutcome};
+use super::figures::{PointMetrics, Predicted, RunOutcome};
 use super::grid::Point;
 use labctl_core::config::{KeyOrder, Pacing, Rate};
 use labctl_core::data::DataError;
@@ -20,7 +20,7 @@ pub const NAME: &str = "points.csv";
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PointRow {
     pub conditions: PointConditions,
-    pub figures: PointFigures,
+    pub figures: PointMetrics,
 }
 
 /// The columns that identify a point.
@@ -124,7 +124,7 @@ impl PointRow {
             stale_at_ack: PredictedLag::new(experiment, point.quorum).behind,
             t99_ms: predicted_visible_ms(experiment, point.quorum, 0.99),
         };
-        let figures = PointFigures::from_runs(runs, predicted);
+        let figures = PointMetrics::from_runs(runs, predicted);
         Ok(Self { conditions: PointConditions::of(point)?, figures })
     }
 }
@@ -238,7 +238,7 @@ fn parse(path: &Path, text: &str) -> Result<(Vec<PointRow>, bool), DataError> {
     }
     let row = |record: &csv::StringRecord| {
         let conditions: PointConditions = record.deserialize(Some(&headers))?;
-        let figures: PointFigures = record.deserialize(Some(&headers))?;
+        let figures: PointMetrics = record.deserialize(Some(&headers))?;
         Ok(PointRow { conditions, figures })
     };
     let read = csv.records().map(|record| {

@@ -87,7 +87,7 @@ fn replay_agrees_with_the_full_analysis() {
                 "W = {w}"
             );
             let read = &Staleness::of(&run).reads[0];
-            let figures = PointFigures::from_runs(std::slice::from_ref(&outcome), Predicted::default());
+            let figures = PointMetrics::from_runs(std::slice::from_ref(&outcome), Predicted::default());
             let traced = read.from_trace.as_ref();
             assert_eq!(figures.t99_ms, traced.and_then(|stats| stats.p99).and_then(|after| after.ms), "W = {w}");
             assert_eq!(figures.t999_ms, traced.and_then(|stats| stats.p999).and_then(|after| after.ms), "W = {w}");
@@ -140,7 +140,7 @@ fn divergence_matches_theory() {
         let mut grid = lab();
         (grid.pacings, grid.seeds) = (vec![pacing], 40);
         for (row, expected) in rows(&grid.points(), 2).iter().zip(expected) {
-            let PointFigures { diverged, diverged_se, mean_ms, mean_se_ms, predicted_mean_ms, .. } = row.figures;
+            let PointMetrics { diverged, diverged_se, mean_ms, mean_se_ms, predicted_mean_ms, .. } = row.figures;
             // Allow four standard errors, plus the rounding of the expected values.
             assert!((diverged - expected).abs() <= 4.0 * diverged_se.unwrap() + 0.05, "{row:?}");
             // More than four standard errors at every W.

@@ -20,8 +20,8 @@ use crate::commands::cli::{Exit, Explore, Format, Paths};
 use crate::config::{Experiment, ExperimentName, Network, Pacing, SystemConfig, refuse_values};
 use crate::data::{Earlier, Lock};
 use crate::explore::{
-    Grid, MergeError, NAME, PartFacts, Point, PointConditions, PointRow, ResultsFile, Work, explore, merged, part_file,
-    write_exploration,
+    Grid, MergeError, NAME, Point, PointConditions, PointRow, ResultsFile, ShardMetadata, Work, explore, merged,
+    part_file, write_exploration,
 };
 use crate::model::{Distribution, LinkOrder, QuorumControl, Shard, SystemName, as_uniform_ms, uniform_ms};
 use crate::sim::{SimError, can_simulate};
@@ -86,7 +86,7 @@ async fn explore_part(args: &Explore, shard: Shard, points: Vec<Point>) -> anyho
     let _lock = Lock::take(&args.out, &format!(".{}", part_file(shard, ".lock")))?;
     let conditions = points.iter().map(PointConditions::of).collect::<Result<Vec<_>, _>>()?;
     // Shards can be merged only if the same commit produced them, and only this crate knows the commit.
-    let mut facts = PartFacts::of(&conditions)?;
+    let mut facts = ShardMetadata::of(&conditions)?;
     env!("LABCTL_VERSION").clone_into(&mut facts.labctl_version);
     facts.write(&args.out, shard)?;
     let own: Vec<Point> =
