@@ -1,7 +1,6 @@
 //! Cassandra. Every node is a replica, the node named `leader` coordinates, and writes wait for W + 1 replicas.
 
-mod connection;
-mod connections;
+mod client;
 mod frame;
 mod level;
 mod node;

@@ -1,7 +1,7 @@
 //! Cassandra's node configuration and capabilities.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use rustix::process::geteuid;
@@ -17,7 +17,7 @@ use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, Unsuppor
 use labctl_core::model::{
     Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, ImageSource, ImageSpec,
     Lifecycle, NodeId, NodeProgram, NodeSpec, Place, Quorum, QuorumControl, Readiness, RestartState, Settling,
-    StopRequest, Storage, SystemName, Text,
+    StopRequest, Storage, SystemName, Text, ignore_poison,
 };
 
 const NAME: &str = "cassandra";
@@ -35,8 +35,10 @@ const PORT: u16 = 9042;
 const STORAGE: &str = "/var/lib/cassandra";
 /// The JVM heap size.
 const HEAP: &str = "384M";
-/// The memory use of one node with that heap.
-const MEMORY_MIB: u64 = 700;
+/// The memory use of one node with that heap and the G1 collector of Cassandra's launcher.
+const MEMORY_MIB: u64 = 900;
+/// The default `native_transport_timeout`, which caps every other request timeout.
+const TRANSPORT_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// The `cassandra` system kind.
 #[derive(Debug, Clone, Copy)]
@@ -55,7 +57,7 @@ impl SystemKind for CassandraKind {
         let settings = unsupported.settings_of(&experiment.system)?;
         check_quorums(experiment, unsupported);
         check_links(experiment, unsupported);
-        Some(Arc::new(Cassandra { name: experiment.system.name.clone(), settings }))
+        Some(Arc::new(Cassandra { name: experiment.system.name.clone(), settings, keyspace: Mutex::default() }))
     }
 
     fn presence(&self, settings: &SystemSettings) -> Presence {
@@ -126,17 +128,23 @@ fn check_links(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
 struct Cassandra {
     name: SystemName,
     settings: CassandraSettings,
+    /// The keyspace of the latest session, for the commands that `labctl up` prints.
+    keyspace: Mutex<String>,
 }
 
 impl Cassandra {
     fn node(&self, node: NodeId, experiment: &Experiment) -> NodeSpec {
         let folder = |name: &str| Text::new().place(Place::Folder).text(name);
         let property = |name: &str, value: Text| Text::joined([Text::from(format!("-D{name}")), value], "=");
+        let timeout_ms = experiment.network.global_request_timeout_s.duration().max(TRANSPORT_TIMEOUT).as_millis();
         let mut arguments = vec![
             Text::from("-f"),
             property("cassandra.config", Text::from("file://").place(Place::Folder).text("/cassandra.yaml")),
             property("cassandra.storagedir", Text::new().place(Place::Storage)),
             property("cassandra.logdir", folder("/logs")),
+            // Older versions lack this setting. They ignore it as a property, but would reject it in cassandra.yaml.
+            property("cassandra.config.allow_system_properties", Text::from("true")),
+            property("cassandra.settings.native_transport_timeout", Text::from(format!("{timeout_ms}ms"))),
         ];
         // Cassandra refuses to run as root without this flag.
         arguments.extend(geteuid().is_root().then(|| Text::from("-R")));
@@ -275,7 +283,9 @@ impl System for Cassandra {
     ) -> Result<Arc<dyn Session>, SessionError> {
         // If W exceeds the number of followers, ALL is the closest level.
         let level = Level::for_quorum(quorum, experiment.followers).unwrap_or(Level::All);
-        Ok(Arc::new(CassandraSession::new(endpoints, experiment, level, self.settings.hinted_handoff)))
+        let session = CassandraSession::new(endpoints, experiment, level, self.settings.hinted_handoff);
+        *ignore_poison(self.keyspace.lock()) = session.keyspace().to_owned();
+        Ok(Arc::new(session))
     }
 
     fn shares_nodes(&self) -> bool {
@@ -288,8 +298,10 @@ impl System for Cassandra {
             let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
             format!("cqlsh {host} {port} -e \"{statement}\"")
         };
-        let read = endpoints.followers.first().map(|address| cqlsh(address, "SELECT * FROM labctl_1.store"));
-        let write = cqlsh(&endpoints.leader, "INSERT INTO labctl_1.store (key, value) VALUES ('a', 'b')");
+        let keyspace = ignore_poison(self.keyspace.lock());
+        let read =
+            endpoints.followers.first().map(|address| cqlsh(address, &format!("SELECT * FROM {keyspace}.store")));
+        let write = cqlsh(&endpoints.leader, &format!("INSERT INTO {keyspace}.store (key, value) VALUES ('a', 'b')"));
         std::iter::once(write).chain(read).collect()
     }
 

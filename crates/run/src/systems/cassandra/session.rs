@@ -1,23 +1,22 @@
 //! The Cassandra session.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use futures_util::future::{BoxFuture, try_join_all};
 use futures_util::{FutureExt, TryFutureExt};
 
-use super::connection::CqlError;
-use super::connections::Connections;
+use super::client::{CqlClient, CqlError};
 use super::frame::{CqlRefusal, Row, Statement};
 use super::level::Level;
 use crate::systems::delays::Quiet;
+use crate::systems::retry::retry;
 use crate::systems::session::{
-    Found, PendingCopies, PlannedWrite, Session, SessionError, SettleLimits, Trace, WriteAnswer,
+    Found, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer, store_dump,
 };
 use labctl_core::config::Experiment;
-use labctl_core::model::{Endpoints, Followers, Micros, NodeId, Role, StoreDump, Version, ignore_poison};
+use labctl_core::model::{Endpoints, Followers, NodeId, StoreDump, Version, ignore_poison};
 
 /// How long the client keeps waiting after the coordinator's write timeout has expired.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(2);
@@ -61,7 +60,7 @@ impl Statements {
 /// A session with a coordinator and the other replicas.
 #[derive(Debug)]
 pub(super) struct CassandraSession {
-    connections: Connections,
+    client: CqlClient,
     followers: Followers,
     statements: Statements,
     level: Level,
@@ -69,7 +68,7 @@ pub(super) struct CassandraSession {
     wait: Duration,
     quiet: Quiet,
     /// The last write timestamp issued.
-    newest_us: AtomicI64,
+    newest_us: Mutex<i64>,
     /// The node that receives writes. It changes on failover.
     coordinator: Mutex<NodeId>,
 }
@@ -81,24 +80,28 @@ impl CassandraSession {
             quiet.differing = quiet.differing.max(HINTS_TIMEOUT);
         }
         Self {
-            connections: Connections::new(endpoints),
+            client: CqlClient::new(endpoints),
             followers: experiment.followers,
             statements: Statements::new(),
             level,
             wait: experiment.network.global_request_timeout_s.duration(),
             quiet,
-            newest_us: AtomicI64::new(0),
+            newest_us: Mutex::new(0),
             coordinator: Mutex::new(NodeId::Leader),
         }
+    }
+
+    pub(super) fn keyspace(&self) -> &str {
+        &self.statements.keyspace
     }
 
     /// Returns a strictly increasing write timestamp.
     fn next_time_us(&self) -> i64 {
         let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let now = i64::try_from(since_1970.as_micros()).unwrap_or(i64::MAX);
-        let next = |newest: i64| now.max(newest.saturating_add(1));
-        let newest = self.newest_us.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |newest| Some(next(newest)));
-        next(newest.unwrap_or_default())
+        let mut newest = ignore_poison(self.newest_us.lock());
+        *newest = now.max(newest.saturating_add(1));
+        *newest
     }
 
     async fn insert(&self, write: &PlannedWrite) -> WriteAnswer {
@@ -109,7 +112,7 @@ impl CassandraSession {
         let deadline = Instant::now() + self.wait;
         let answer = loop {
             let coordinator = *ignore_poison(self.coordinator.lock());
-            match self.connections.execute(coordinator, &statement, self.wait + RESPONSE_MARGIN).await {
+            match self.client.execute(coordinator, &statement, self.wait + RESPONSE_MARGIN).await {
                 // The write was not sent, so it is safe to retry, possibly on a new coordinator.
                 Err(CqlError::Unreachable(_)) if Instant::now() < deadline => tokio::time::sleep(RETRY_DELAY).await,
                 answer => break answer,
@@ -135,21 +138,12 @@ impl CassandraSession {
         level: Level,
     ) -> Result<Vec<Row>, SessionError> {
         let statement = Statement { text, values, level, written_us: None };
-        self.connections
-            .execute(node, &statement, QUERY_TIMEOUT)
-            .await
-            .map_err(|error| session_error(node, text, &error))
+        self.client.execute(node, &statement, QUERY_TIMEOUT).await.map_err(|error| session_error(node, text, &error))
     }
 
     /// Retries a statement until it succeeds or the readiness timeout expires.
     async fn retry(&self, node: NodeId, text: &str, level: Level) -> Result<(), SessionError> {
-        let deadline = Instant::now() + READY_TIMEOUT;
-        loop {
-            match self.query_at(node, text, &[], level).await {
-                Err(error) if !error.is_lasting && Instant::now() < deadline => tokio::time::sleep(RETRY_DELAY).await,
-                answer => return answer.map(drop),
-            }
-        }
+        retry(READY_TIMEOUT, || self.query_at(node, text, &[], level)).await.map(drop)
     }
 
     /// Creates the tables and waits until every node can write to all replicas.
@@ -204,7 +198,6 @@ impl CassandraSession {
     }
 
     async fn store(&self, node: NodeId) -> Result<StoreDump, SessionError> {
-        let role = if node.is_leader() { Role::Leader } else { Role::Follower };
         let (mut store, mut versions) = (BTreeMap::new(), BTreeMap::new());
         for row in self.query(node, &self.statements.dump, &[]).await? {
             if let Ok([Some(key), Some(value), time]) = <[_; 3]>::try_from(row) {
@@ -213,7 +206,7 @@ impl CassandraSession {
                 store.insert(key, text(value));
             }
         }
-        Ok(StoreDump { node: node.to_string(), role, store, versions })
+        Ok(store_dump(node, store, versions))
     }
 }
 
@@ -235,7 +228,12 @@ fn refused(refusal: &CqlRefusal) -> WriteAnswer {
     let why = if refusal.is_unavailable() { "too few replicas are alive: " } else { "" };
     // The coordinator counts itself.
     let acks = refusal.acknowledged.map(|replicas| replicas.saturating_sub(1));
-    WriteAnswer { acks, ..WriteAnswer::failed(format!("{why}{refusal}")) }
+    let message = format!("{why}{refusal}");
+    if refusal.missed_level() {
+        WriteAnswer { acks, ..WriteAnswer::failed(message) }
+    } else {
+        WriteAnswer::none(message)
+    }
 }
 
 fn session_error(node: NodeId, request: &str, error: &CqlError) -> SessionError {
@@ -248,24 +246,24 @@ impl Session for CassandraSession {
         self.insert(write).boxed()
     }
 
-    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> BoxFuture<'a, Result<Option<Found>, SessionError>> {
+    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
         self.found(node, key).boxed()
     }
 
-    fn dump(&self, node: NodeId) -> BoxFuture<'_, Result<StoreDump, SessionError>> {
+    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
         self.store(node).boxed()
     }
 
-    fn ready(&self, node: NodeId) -> BoxFuture<'_, Result<(), SessionError>> {
+    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
         self.query(node, VERSION, &[]).map_ok(drop).boxed()
     }
 
-    fn prepare(&self) -> BoxFuture<'_, Result<(), SessionError>> {
+    fn prepare(&self) -> SessionFuture<'_, ()> {
         self.make_tables().boxed()
     }
 
-    fn warm_up(&self, connections: usize) -> BoxFuture<'_, Result<(), SessionError>> {
-        let open = |_| self.connections.open(NodeId::Leader);
+    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
+        let open = |_| self.client.open(NodeId::Leader);
         let session_error = |error| session_error(NodeId::Leader, "connect", &error);
         try_join_all((0..connections).map(open)).map_ok(drop).map_err(session_error).boxed()
     }
@@ -278,29 +276,25 @@ impl Session for CassandraSession {
         Some(self.quiet)
     }
 
-    fn in_flight(&self) -> BoxFuture<'_, Result<PendingCopies, SessionError>> {
+    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
         // Cassandra does not report replication progress; see `quiet`.
-        std::future::ready(Ok(PendingCopies { copies: 0, unreachable: BTreeSet::new() })).boxed()
+        std::future::ready(Ok(PendingCopies::default())).boxed()
     }
 
     fn settle_limits(&self) -> SettleLimits {
         SettleLimits { step: self.quiet.differing, notice: None }
     }
 
-    fn trace(&self, _: NodeId, _: Micros) -> BoxFuture<'_, Result<Option<Trace>, SessionError>> {
-        std::future::ready(Ok(None)).boxed()
-    }
-
-    fn promote(&self, node: NodeId) -> BoxFuture<'_, Result<(), SessionError>> {
+    fn promote(&self, node: NodeId) -> SessionFuture<'_, ()> {
         *ignore_poison(self.coordinator.lock()) = node;
         std::future::ready(Ok(())).boxed()
     }
 
-    fn write_to<'a>(&'a self, node: NodeId, key: &'a str, value: &'a str) -> BoxFuture<'a, Result<(), SessionError>> {
+    fn write_to<'a>(&'a self, node: NodeId, key: &'a str, value: &'a str) -> SessionFuture<'a, ()> {
         let write = async move {
             let text = self.statements.write.as_str();
             let statement = Statement { text, values: &[key, value], level: self.level, written_us: None };
-            match self.connections.execute(node, &statement, QUERY_TIMEOUT).await {
+            match self.client.execute(node, &statement, QUERY_TIMEOUT).await {
                 Ok(_) => Ok(()),
                 // The failed coordinator is one of the required replicas and will not return.
                 Err(CqlError::Refused(refusal)) if refusal.is_unavailable() => {
@@ -313,10 +307,10 @@ impl Session for CassandraSession {
     }
 
     fn redirect(&self, endpoints: &Endpoints) {
-        self.connections.redirect(endpoints);
+        self.client.redirect(endpoints);
     }
 
-    fn version(&self) -> BoxFuture<'_, Result<String, SessionError>> {
+    fn version(&self) -> SessionFuture<'_, String> {
         let version = async move {
             let rows = self.query(NodeId::Leader, VERSION, &[]).await?;
             let version = rows.into_iter().flatten().flatten().next().map(text);
