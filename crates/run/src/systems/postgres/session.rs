@@ -43,6 +43,9 @@ const NOTES: [&str; 3] = [
      WHERE backend_type = 'client backend' GROUP BY 1, 2, 3, 4",
 ];
 
+/// Dumps are paged so that the query timeout does not limit their size.
+const PAGE_ROWS: usize = 2000;
+
 /// A query parameter and its type.
 type Value<'a> = (&'a (dyn ToSql + Sync), Type);
 
@@ -128,8 +131,16 @@ impl PostgresSession {
     }
 
     async fn dump_node(&self, node: NodeId) -> Result<StoreDump, SessionError> {
-        let rows = self.query(node, "SELECT key, value FROM store", &[]).await?;
-        Ok(store_dump(node, rows.iter().map(|row| (row.get(0), row.get(1))).collect(), BTreeMap::new()))
+        let sql = format!("SELECT key, value FROM store WHERE key > $1 ORDER BY key LIMIT {PAGE_ROWS}");
+        let (mut store, mut after) = (BTreeMap::new(), String::new());
+        loop {
+            let rows = self.query(node, &sql, &[(&after, Type::TEXT)]).await?;
+            store.extend(rows.iter().map(|row| (row.get(0), row.get(1))));
+            match rows.get(PAGE_ROWS - 1) {
+                Some(last) => after = last.get(0),
+                None => return Ok(store_dump(node, store, BTreeMap::new())),
+            }
+        }
     }
 
     /// Reads several keys from one node, preserving their order.

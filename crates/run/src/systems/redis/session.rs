@@ -30,19 +30,9 @@ const REPLICATION_ID_TIMEOUT: Duration = Duration::from_millis(200);
 /// The timeout of the `WAIT` that prompts replicas to acknowledge.
 const ACKNOWLEDGEMENT_PROBE_MS: u64 = 20;
 
-/// Every key and value in one step, so that the dump is the state of one moment. `MGET` takes its keys in
-/// pieces, because `unpack` has a limit.
-const DUMP: &str = "local keys = redis.call('KEYS', '*')
-local all = {}
-for first = 1, #keys, 1000 do
-  local last = math.min(first + 999, #keys)
-  local values = redis.call('MGET', unpack(keys, first, last))
-  for i = first, last do
-    all[#all + 1] = keys[i]
-    all[#all + 1] = values[i - first + 1]
-  end
-end
-return all";
+/// Returns the next cursor and one page of keys and values. As a script, each page is an atomic snapshot.
+const DUMP_PAGE: &str = "local cursor, keys = unpack(redis.call('SCAN', ARGV[1], 'COUNT', 2000))
+return {cursor, keys, #keys > 0 and redis.call('MGET', unpack(keys)) or {}}";
 
 /// A session with a leader and its replicas.
 #[derive(Debug)]
@@ -136,9 +126,16 @@ impl RedisSession {
     }
 
     async fn dump_node(&self, node: NodeId) -> Result<StoreDump, SessionError> {
-        let flat: Vec<String> = self.query(node, cmd("EVAL").arg(DUMP).arg(0)).await?;
-        let pairs = flat.as_chunks().0.iter().map(|[key, value]| (key.clone(), value.clone()));
-        Ok(store_dump(node, pairs.collect(), BTreeMap::new()))
+        let (mut store, mut cursor) = (BTreeMap::new(), 0);
+        loop {
+            let (next, keys, values): (u64, Vec<String>, Vec<String>) =
+                self.query(node, cmd("EVAL").arg(DUMP_PAGE).arg(0).arg(cursor)).await?;
+            store.extend(keys.into_iter().zip(values));
+            if next == 0 {
+                return Ok(store_dump(node, store, BTreeMap::new()));
+            }
+            cursor = next;
+        }
     }
 
     /// Checks that a node responds, and disables its shutdown delay.
