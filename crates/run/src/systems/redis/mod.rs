@@ -173,6 +173,14 @@ impl System for Redis {
         Ok(Arc::new(RedisSession::new(endpoints, experiment, quorum)))
     }
 
+    fn examples(&self, endpoints: &Endpoints) -> Vec<String> {
+        let follower = endpoints.followers.first().unwrap_or(&endpoints.leader);
+        vec![
+            format!("redis-cli -u redis://{} SET a hello", endpoints.leader),
+            format!("redis-cli -u redis://{follower} GET a"),
+        ]
+    }
+
     fn connections_to_a_follower(&self, _: u64) -> u64 {
         // The replication stream, plus one connection during synchronization.
         2
