@@ -41,6 +41,8 @@ pub(super) fn spec(node: NodeId, settings: &MongoSettings) -> NodeSpec {
     let fixed = [
         "--nounixsocket",
         "--quiet",
+        // By default every write that waits more than 100 ms for its quorum is logged.
+        "--slowms=60000",
         "--networkMessageCompressors=disabled",
         "--oplogSize=1024",
         "--wiredTigerCacheSizeGB=0.25",

@@ -9,7 +9,7 @@ use super::collection::{self, WriteConcern};
 use super::error::ALREADY_INITIALIZED;
 use super::server::{ADVERTISED_ADDRESS, SET_NAME};
 use super::settings::MongoSettings;
-use super::status::MemberStatus;
+use super::status::{MemberStatus, is_writable};
 use crate::systems::delays::longest_delay;
 use crate::systems::retry::retry;
 use crate::systems::session::SessionError;
@@ -102,8 +102,7 @@ impl ReplicaSet {
 
 /// Calls an election instead of waiting for the election timeout. Succeeds once the leader accepts writes.
 async fn step_up(client: &Client) -> Result<(), SessionError> {
-    let hello: Value = client.query(NodeId::Leader, &Command::admin("hello")).await?;
-    if hello["isWritablePrimary"] == true {
+    if is_writable(client, NodeId::Leader).await? {
         return Ok(());
     }
     client.execute(NodeId::Leader, &Command::admin("replSetStepUp")).await?;

@@ -35,6 +35,9 @@ pub(super) struct MemberStatus {
     optimes: OpTimes,
     /// This member's view of all members, in configuration order.
     members: Vec<Peer>,
+    /// A newly elected primary rejects writes until it has caught up with the other members.
+    #[serde(skip)]
+    is_writable: bool,
 }
 
 #[derive(Debug, Deserialize)]
@@ -50,11 +53,13 @@ struct Peer {
 
 impl MemberStatus {
     pub(super) async fn fetch(client: &Client, node: NodeId) -> Result<Self, SessionError> {
-        client.query(node, &Command::admin("replSetGetStatus").within(TIMEOUT)).await
+        let status: Self = client.query(node, &Command::admin("replSetGetStatus").within(TIMEOUT)).await?;
+        let is_writable = status.my_state == PRIMARY && is_writable(client, node).await?;
+        Ok(Self { is_writable, ..status })
     }
 
     pub(super) const fn is_primary(&self) -> bool {
-        self.my_state == PRIMARY
+        self.is_writable
     }
 
     /// Whether the member is a secondary that replicates directly from the node named `leader`.
@@ -69,6 +74,12 @@ impl MemberStatus {
     fn reaches_majority(&self) -> bool {
         2 * self.members.iter().filter(|peer| peer.health > 0.0).count() > self.members.len()
     }
+}
+
+/// Whether the member is a primary that accepts writes.
+pub(super) async fn is_writable(client: &Client, node: NodeId) -> Result<bool, SessionError> {
+    let hello: serde_json::Value = client.query(node, &Command::admin("hello").within(TIMEOUT)).await?;
+    Ok(hello["isWritablePrimary"] == true)
 }
 
 /// The status of each member, or `None` if it did not respond.
@@ -120,7 +131,7 @@ mod tests {
     fn member(my_state: i64, term: i64, position: u64, health: [u8; 3]) -> Option<MemberStatus> {
         let optimes = OpTimes { applied: OpTime { term, ts: Timestamp { value: position } } };
         let members = health.map(|health| Peer { health: health.into() }).into();
-        Some(MemberStatus { my_state, term, sync_source_id: 0, optimes, members })
+        Some(MemberStatus { my_state, term, sync_source_id: 0, optimes, members, is_writable: my_state == PRIMARY })
     }
 
     fn set(members: [Option<MemberStatus>; 3]) -> SetStatus {
