@@ -4,6 +4,7 @@ mod client;
 mod frame;
 mod level;
 mod node;
+mod reads;
 mod session;
 mod settings;
 

@@ -10,6 +10,7 @@ use super::level::Level;
 use super::session::CassandraSession;
 use super::settings::{CassandraSettings, CommitlogSync};
 use crate::systems::Clock;
+use crate::systems::reads::ReadLevels;
 use crate::systems::server_program::{line_with, version_output};
 use crate::systems::session::{Session, SessionError};
 use crate::systems::traits::{Presence, System, SystemKind};
@@ -254,6 +255,10 @@ impl System for Cassandra {
         }
     }
 
+    fn read_levels(&self) -> Option<&dyn ReadLevels> {
+        Some(&self.settings)
+    }
+
     fn dialer(&self) -> Dialer {
         Dialer::All
     }
@@ -283,7 +288,7 @@ impl System for Cassandra {
     ) -> Result<Arc<dyn Session>, SessionError> {
         // If W exceeds the number of followers, ALL is the closest level.
         let level = Level::for_quorum(quorum, experiment.followers).unwrap_or(Level::All);
-        let session = CassandraSession::new(endpoints, experiment, level, self.settings.hinted_handoff);
+        let session = CassandraSession::new(endpoints, experiment, level, &self.settings);
         *ignore_poison(self.keyspace.lock()) = session.keyspace().to_owned();
         Ok(Arc::new(session))
     }

@@ -10,10 +10,13 @@ use futures_util::{FutureExt, TryFutureExt};
 use super::client::{CqlClient, CqlError};
 use super::frame::{CqlRefusal, Row, Statement};
 use super::level::Level;
+use super::reads::read_level;
+use super::settings::{CassandraSettings, ReadRepairMode};
 use crate::systems::delays::Quiet;
 use crate::systems::retry::retry;
 use crate::systems::session::{
-    Found, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer, store_dump,
+    ClientSession, Found, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
+    store_dump,
 };
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Followers, NodeId, StoreDump, Version, ignore_poison};
@@ -28,9 +31,6 @@ const HINTS_TIMEOUT: Duration = Duration::from_secs(20);
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 const VERSION: &str = "SELECT release_version FROM system.local";
-
-/// Disables speculative retries and read repair, so that a read neither consults nor changes another replica.
-const READS: &str = "speculative_retry = 'NEVER' AND read_repair = 'NONE'";
 
 /// The statements of one run, which has its own keyspace.
 #[derive(Debug)]
@@ -64,6 +64,8 @@ pub(super) struct CassandraSession {
     followers: Followers,
     statements: Statements,
     level: Level,
+    read_level: Level,
+    read_repair: ReadRepairMode,
     /// How long the coordinator waits for its replicas.
     wait: Duration,
     quiet: Quiet,
@@ -74,9 +76,14 @@ pub(super) struct CassandraSession {
 }
 
 impl CassandraSession {
-    pub(super) fn new(endpoints: &Endpoints, experiment: &Experiment, level: Level, keeps_hints: bool) -> Self {
+    pub(super) fn new(
+        endpoints: &Endpoints,
+        experiment: &Experiment,
+        level: Level,
+        settings: &CassandraSettings,
+    ) -> Self {
         let mut quiet = Quiet::new(None, experiment);
-        if keeps_hints && !experiment.faults.is_empty() {
+        if settings.hinted_handoff && !experiment.faults.is_empty() {
             quiet.differing = quiet.differing.max(HINTS_TIMEOUT);
         }
         Self {
@@ -84,6 +91,8 @@ impl CassandraSession {
             followers: experiment.followers,
             statements: Statements::new(),
             level,
+            read_level: read_level(experiment),
+            read_repair: settings.read_repair,
             wait: experiment.network.global_request_timeout_s.duration(),
             quiet,
             newest_us: Mutex::new(0),
@@ -150,7 +159,10 @@ impl CassandraSession {
     async fn make_tables(&self) -> Result<(), SessionError> {
         let (replicas, Statements { keyspace, ping, .. }) = (self.followers.get() + 1, &self.statements);
         let replication = format!("{{'class': 'SimpleStrategy', 'replication_factor': {replicas}}}");
-        let table = |columns: &str| format!("CREATE TABLE IF NOT EXISTS {keyspace}.{columns} WITH {READS}");
+        // Without speculative retries, a read at ONE never consults another replica.
+        let options =
+            format!("speculative_retry = 'NEVER' AND read_repair = '{}'", self.read_repair.to_string().to_uppercase());
+        let table = |columns: &str| format!("CREATE TABLE IF NOT EXISTS {keyspace}.{columns} WITH {options}");
         let steps = [
             format!("CREATE KEYSPACE IF NOT EXISTS {keyspace} WITH replication = {replication}"),
             table("store (key text PRIMARY KEY, value text)"),
@@ -188,8 +200,8 @@ impl CassandraSession {
         Ok(())
     }
 
-    async fn found(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
-        let rows = self.query(node, &self.statements.read, &[key]).await?;
+    async fn select(&self, node: NodeId, key: &str, level: Level) -> Result<Option<Found>, SessionError> {
+        let rows = self.query_at(node, &self.statements.read, &[key], level).await?;
         let found = |row: Row| match <[_; 2]>::try_from(row).ok()? {
             [Some(value), time] => Some(Found { value: text(value), version: time.and_then(time_of) }),
             [None, _] => None,
@@ -241,13 +253,30 @@ fn session_error(node: NodeId, request: &str, error: &CqlError) -> SessionError 
     if matches!(error, CqlError::WantsPassword | CqlError::Unreadable) { refusal.lasting() } else { refusal }
 }
 
+/// A workload client, which reads at the configured level. Dumps and polling always use `ONE`.
+struct WorkloadClient<'a>(&'a CassandraSession);
+
+impl ClientSession for WorkloadClient<'_> {
+    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
+        self.0.write(write)
+    }
+
+    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
+        self.0.select(node, key, self.0.read_level).boxed()
+    }
+}
+
 impl Session for CassandraSession {
     fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
         self.insert(write).boxed()
     }
 
     fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        self.found(node, key).boxed()
+        self.select(node, key, Level::One).boxed()
+    }
+
+    fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
+        Some(Box::new(WorkloadClient(self)))
     }
 
     fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {

@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use crate::systems::settings::Named;
-use labctl_core::config::{choice, settings};
+use labctl_core::config::{choice, is_default, settings};
 
 settings! {
     /// The server program and its durability settings.
@@ -18,6 +18,9 @@ settings! {
         hinted_handoff: bool = true;
         /// Whether the commit log is flushed before each acknowledgement (`batch`) or in the background (`periodic`).
         commitlog_sync: CommitlogSync = CommitlogSync::Periodic;
+        /// Whether a `QUORUM` read updates the stale replicas that it consulted before it returns.
+        #[serde(default, skip_serializing_if = "is_default")]
+        read_repair: ReadRepairMode = ReadRepairMode::None;
     }
 }
 
@@ -31,3 +34,13 @@ pub(super) enum CommitlogSync {
     Periodic,
 }
 choice!(CommitlogSync);
+
+/// The table's `read_repair` option. Cassandra's own default is `blocking`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum ReadRepairMode {
+    #[default]
+    None,
+    Blocking,
+}
+choice!(ReadRepairMode);

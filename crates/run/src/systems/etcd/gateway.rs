@@ -1,4 +1,4 @@
-//! A client for etcd's JSON gateway. Reads here are serializable, so they return one member's local state.
+//! A client for etcd's JSON gateway.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -97,12 +97,12 @@ impl Gateway {
     }
 
     /// Reads a key from one member.
-    pub(super) async fn value(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
-        let reply: RangeReply = self.query(node, RANGE, &RangeRequest::local(key), READ_TIMEOUT).await?;
+    pub(super) async fn value(&self, node: NodeId, request: RangeRequest) -> Result<Option<Found>, SessionError> {
+        let reply: RangeReply = self.query(node, RANGE, &request, READ_TIMEOUT).await?;
         Ok(found(reply))
     }
 
-    /// Reads several keys from one member, preserving their order.
+    /// Reads several keys from one member's local state, preserving their order.
     pub(super) async fn values(&self, node: NodeId, keys: &[&str]) -> Result<Vec<Option<Found>>, SessionError> {
         let mut all = Vec::with_capacity(keys.len());
         for batch in keys.chunks(MAX_OPERATIONS) {

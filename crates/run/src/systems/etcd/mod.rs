@@ -14,12 +14,13 @@ use serde::{Deserialize, Serialize};
 
 use self::gateway::MAX_OPERATIONS;
 use self::raft::Timing;
-use self::session::EtcdSession;
+use self::session::{EtcdSession, LINEARIZABLE};
 use crate::systems::Clock;
+use crate::systems::reads::{ReadLevels, ReadPath};
 use crate::systems::server_program::{line_with, server_image, server_node, version_output};
 use crate::systems::settings::{Named, StorageMedium};
 use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
-use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings, settings};
+use labctl_core::config::{Experiment, Fields, Guarantee, Problems, SystemSettings, UnsupportedSettings, settings};
 use labctl_core::model::{
     Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, ImageSource, Lifecycle,
     NodeId, NodeSpec, Place, Quorum, QuorumControl, RestartState, Settling, SystemName, Text,
@@ -198,6 +199,16 @@ impl Etcd {
     }
 }
 
+impl ReadLevels for Etcd {
+    fn names(&self) -> &'static [&'static str] {
+        &["serializable", LINEARIZABLE]
+    }
+
+    fn guarantees(&self, path: &ReadPath<'_>) -> Vec<Guarantee> {
+        if path.level() == Some(LINEARIZABLE) { Guarantee::ALL.into() } else { path.local_guarantees(false) }
+    }
+}
+
 impl System for Etcd {
     fn name(&self) -> &str {
         self.name.as_str()
@@ -218,6 +229,10 @@ impl System for Etcd {
             acks_unseen: true,
             ignores_quorum: false,
         }
+    }
+
+    fn read_levels(&self) -> Option<&dyn ReadLevels> {
+        Some(self)
     }
 
     fn dialer(&self) -> Dialer {

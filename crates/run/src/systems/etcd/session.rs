@@ -14,11 +14,14 @@ use super::wire::{Bytes, PutReply, PutRequest, RangeReply, RangeRequest, StatusR
 use crate::systems::Clock;
 use crate::systems::leadership::Leadership;
 use crate::systems::session::{
-    Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture, SettleLimits,
-    WriteAnswer,
+    ClientSession, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture,
+    SettleLimits, WriteAnswer,
 };
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Followers, Micros, NodeId, StoreDump, TimeSpan, Version, WriteOutcome};
+
+/// The `clients.read_level` that selects linearizable reads.
+pub(super) const LINEARIZABLE: &str = "linearizable";
 
 const PUT: &str = "/v3/kv/put";
 const STATUS: &str = "/v3/maintenance/status";
@@ -50,6 +53,7 @@ pub(super) struct EtcdSession {
     search: tokio::sync::Mutex<()>,
     /// When the last write was sent, on the session's clock.
     sent_us: AtomicU64,
+    reads_linearizably: bool,
 }
 
 impl EtcdSession {
@@ -68,6 +72,7 @@ impl EtcdSession {
             leadership: Leadership::default(),
             search: tokio::sync::Mutex::default(),
             sent_us: AtomicU64::new(0),
+            reads_linearizably: experiment.clients.read_level.as_deref() == Some(LINEARIZABLE),
         })
     }
 
@@ -245,13 +250,26 @@ fn refused(status: u16, text: String) -> WriteAnswer {
     WriteAnswer { outcome, http_status: Some(status), ..WriteAnswer::none(text) }
 }
 
+/// A client whose reads confirm the commit index with the leader first.
+struct LinearizableClient<'a>(&'a EtcdSession);
+
+impl ClientSession for LinearizableClient<'_> {
+    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
+        self.0.write(write)
+    }
+
+    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
+        self.0.gateway.value(node, RangeRequest { serializable: false, ..RangeRequest::local(key) }).boxed()
+    }
+}
+
 impl Session for EtcdSession {
     fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
         self.put(write).boxed()
     }
 
     fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        self.gateway.value(node, key).boxed()
+        self.gateway.value(node, RangeRequest::local(key)).boxed()
     }
 
     fn reads_many(&self) -> bool {
@@ -260,6 +278,10 @@ impl Session for EtcdSession {
 
     fn read_many<'a>(&'a self, node: NodeId, keys: &'a [&'a str]) -> SessionFuture<'a, Vec<Option<Found>>> {
         self.gateway.values(node, keys).boxed()
+    }
+
+    fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
+        if self.reads_linearizably { Some(Box::new(LinearizableClient(self))) } else { None }
     }
 
     fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {

@@ -54,7 +54,7 @@ impl Command {
         Self { timeout, ..self }
     }
 
-    fn encode(&self) -> Vec<u8> {
+    pub(super) fn encode(&self) -> Vec<u8> {
         let mut message = vec![0; PREFIX_BYTES];
         bson::encode(self.fields.iter().map(|(name, value)| (name, value)), &mut message);
         let length = bson::length_prefix(message.len());

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::client::{Client, Command};
+use super::error::MongoError;
 use crate::systems::session::SessionError;
 use labctl_core::model::NodeId;
 
@@ -57,18 +58,25 @@ struct CursorReply {
 }
 
 #[derive(Deserialize)]
-pub(super) struct Cursor {
+struct Cursor {
     /// Zero after the last batch.
     id: i64,
     #[serde(alias = "firstBatch", alias = "nextBatch")]
-    pub(super) batch: Vec<Entry>,
+    batch: Vec<Entry>,
 }
 
 #[derive(Deserialize)]
-pub(super) struct Entry {
+struct Entry {
     #[serde(rename = "_id")]
     key: String,
-    pub(super) value: String,
+    value: String,
+}
+
+/// The value of the first document in the reply to a [`find`].
+pub(super) fn first_value(reply: Value) -> Result<Option<String>, MongoError> {
+    let CursorReply { cursor } =
+        serde_json::from_value(reply).map_err(|error| MongoError::Malformed(error.to_string()))?;
+    Ok(cursor.batch.into_iter().next().map(|entry| entry.value))
 }
 
 /// Reads all matching entries from one member. The server returns 101 documents first, then up to 16 MiB per batch.

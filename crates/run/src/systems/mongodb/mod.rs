@@ -7,6 +7,7 @@ mod bson;
 mod client;
 mod collection;
 mod error;
+mod reads;
 mod server;
 mod session;
 mod settings;
@@ -16,12 +17,14 @@ mod status;
 use std::sync::Arc;
 
 use self::collection::{COLLECTION, DATABASE, WriteConcern};
+use self::reads::ReadLevel;
 use self::session::MongoSession;
 use self::settings::{MongoSettings, WriteMode};
 use crate::systems::Clock;
+use crate::systems::reads::ReadLevels;
 use crate::systems::server_program::{line_with, server_image};
 use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
-use labctl_core::config::{Experiment, FaultKind, Fields, Problems, SystemSettings, UnsupportedSettings};
+use labctl_core::config::{Experiment, FaultKind, Fields, Problems, ReadTarget, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{
     Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Followers, Hosting, NodeId, NodeSpec,
     Quorum, QuorumControl, RestartState, Settling, SystemName,
@@ -52,6 +55,12 @@ impl SystemKind for MongoKind {
         settings.storage.check(experiment, unsupported);
         check_members(experiment, unsupported);
         check_partitions(experiment, unsupported);
+        if ReadLevel::configured(experiment) == ReadLevel::Linearizable
+            && experiment.clients.read_from != ReadTarget::Leader
+        {
+            unsupported
+                .add("clients.read_level", "only the primary serves linearizable reads; set read_from = \"leader\"");
+        }
         Some(Arc::new(Mongo {
             name: experiment.system.name.clone(),
             followers: experiment.followers,
@@ -132,6 +141,10 @@ impl System for Mongo {
             acks_unseen: is_majority,
             ignores_quorum: false,
         }
+    }
+
+    fn read_levels(&self) -> Option<&dyn ReadLevels> {
+        Some(&self.settings)
     }
 
     fn dialer(&self) -> Dialer {

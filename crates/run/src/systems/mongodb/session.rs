@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::client::{Client, Command};
 use super::collection::{self, WriteConcern};
 use super::error::MongoError;
+use super::reads::{ReadLevel, Reader};
 use super::server::check_version;
 use super::settings::{MongoSettings, expects_election};
 use super::setup::ReplicaSet;
@@ -20,8 +21,8 @@ use crate::systems::Clock;
 use crate::systems::leadership::Leadership;
 use crate::systems::retry::retry;
 use crate::systems::session::{
-    Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture, SettleLimits,
-    WriteAnswer, store_dump,
+    ClientSession, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture,
+    SettleLimits, WriteAnswer, store_dump,
 };
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, NodeId, Quorum, StoreDump};
@@ -36,6 +37,7 @@ pub(super) struct MongoSession {
     client: Client,
     set: ReplicaSet,
     concern: WriteConcern,
+    read_level: ReadLevel,
     clock: Clock,
     leadership: Leadership,
     /// Held during primary discovery, so that only one task polls the members.
@@ -56,6 +58,7 @@ impl MongoSession {
             client: Client::new(endpoints),
             set: ReplicaSet::new(settings, experiment),
             concern: settings.write_concern(experiment, quorum),
+            read_level: ReadLevel::configured(experiment),
             clock,
             leadership: Leadership::default(),
             discovery: tokio::sync::Mutex::default(),
@@ -139,6 +142,31 @@ fn write_error(error: &MongoError) -> WriteAnswer {
     WriteAnswer { outcome: error.outcome(), ..WriteAnswer::none(error.to_string()) }
 }
 
+/// A workload client, which reads at the configured level. Dumps and polling always use `local`.
+struct WorkloadClient<'a> {
+    session: &'a MongoSession,
+    reader: Reader,
+}
+
+impl ClientSession for WorkloadClient<'_> {
+    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
+        Box::pin(async {
+            let reply = self.session.send_to_primary(&self.session.upsert(write)).await;
+            reply.inspect(|reply| self.reader.observe(reply)).err().unwrap_or_else(WriteAnswer::ok)
+        })
+    }
+
+    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
+        Box::pin(async move {
+            let command = self.reader.find(key).within(self.session.concern.timeout);
+            let reply = self.session.client.query(node, &command).await?;
+            self.reader.observe(&reply);
+            let value = collection::first_value(reply).map_err(|error| error.for_request(node, "find"))?;
+            Ok(value.map(|value| Found { value, version: None }))
+        })
+    }
+}
+
 impl Session for MongoSession {
     fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
         async { self.send_to_primary(&self.upsert(write)).await.err().unwrap_or_else(WriteAnswer::ok) }.boxed()
@@ -170,6 +198,10 @@ impl Session for MongoSession {
             let entries = collection::scan(&self.client, node, json!({ "_id": { "$in": keys } })).await?;
             Ok(keys.iter().map(|key| Some(Found { value: entries.get(*key)?.clone(), version: None })).collect())
         })
+    }
+
+    fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
+        Some(Box::new(WorkloadClient { session: self, reader: Reader::new(self.read_level) }))
     }
 
     fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
@@ -236,5 +268,33 @@ impl Session for MongoSession {
             let text = reply.map_or_else(|error| error.to_string(), |status| format!("{status:#}\n"));
             BTreeMap::from([("members".to_owned(), text)])
         })
+    }
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use tokio::io::AsyncWriteExt as _;
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use labctl_core::model::{Micros, WriteId, WriteOutcome};
+
+    #[tokio::test]
+    async fn an_unplanned_step_down_ends_the_session() {
+        let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let endpoints = Endpoints { leader: server.local_addr().unwrap().to_string(), followers: Vec::new() };
+        let (experiment, settings) = (Experiment::default(), MongoSettings::default());
+        let session = MongoSession::new(&endpoints, &experiment, &settings, Quorum::ZERO, Clock::monotonic());
+        session.leadership.observe_leader(NodeId::Leader, 1, Micros::ZERO);
+        let reject = async move {
+            let (mut stream, _) = server.accept().await.unwrap();
+            let reply = Command::new("", "ok", 0).with("code", 10107).with("errmsg", "not primary");
+            stream.write_all(&reply.encode()).await.unwrap();
+            stream
+        };
+        let write = PlannedWrite { id: WriteId::new(0), key: "k0".into(), value: "v0".into() };
+        assert_eq!(tokio::join!(session.write(&write), reject).0.outcome, WriteOutcome::Failed);
+        assert_eq!(session.in_flight().await.unwrap_err().question, "unplanned election");
     }
 }

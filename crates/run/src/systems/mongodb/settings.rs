@@ -62,7 +62,7 @@ impl MongoSettings {
             WriteMode::Number => {
                 "Writes use `w: W + 1`, because MongoDB counts the primary. A numeric write concern takes between one \
                  and two round trips: a secondary sends its next position report only after the primary has responded \
-                 to the previous one."
+                 to the previous one. The predicted latency counts one round trip, so expect up to twice that value."
             }
             WriteMode::Majority => {
                 "Writes use `w: \"majority\"`. Since MongoDB 8.0, secondaries acknowledge such a write before applying \

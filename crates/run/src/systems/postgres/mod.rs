@@ -13,10 +13,11 @@ use self::server::{DATABASE, DATABASE_USER};
 use self::session::PostgresSession;
 use self::settings::{PostgresSettings, SynchronousCommit};
 use crate::systems::Clock;
+use crate::systems::reads::{ReadLevels, ReadPath};
 use crate::systems::server_program::{line_with, server_image};
 use crate::systems::settings::StorageMedium;
 use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
-use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings};
+use labctl_core::config::{Experiment, Fields, Guarantee, Problems, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{
     Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, NodeId, NodeSpec, Quorum,
     QuorumControl, RestartState, Settling, SystemName,
@@ -61,6 +62,16 @@ struct Postgres {
     settings: PostgresSettings,
 }
 
+impl ReadLevels for Postgres {
+    fn names(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    fn guarantees(&self, path: &ReadPath<'_>) -> Vec<Guarantee> {
+        path.local_guarantees(self.settings.synchronous_commit == SynchronousCommit::RemoteApply)
+    }
+}
+
 impl System for Postgres {
     fn name(&self) -> &str {
         self.name.as_str()
@@ -81,6 +92,10 @@ impl System for Postgres {
             acks_unseen: self.settings.synchronous_commit != SynchronousCommit::RemoteApply,
             ignores_quorum: !self.settings.synchronous_commit.waits_for_standbys(),
         }
+    }
+
+    fn read_levels(&self) -> Option<&dyn ReadLevels> {
+        Some(self)
     }
 
     fn dialer(&self) -> Dialer {

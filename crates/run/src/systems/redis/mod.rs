@@ -12,9 +12,10 @@ use self::session::RedisSession;
 use self::settings::{AppendFsync, RedisSettings};
 use crate::systems::Clock;
 use crate::systems::delays::link_timeout_s;
+use crate::systems::reads::{ReadLevels, ReadPath};
 use crate::systems::server_program::{line_with, server_image, server_node, version_and_status};
 use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
-use labctl_core::config::{Experiment, Fault, Fields, Problems, SystemSettings, UnsupportedSettings};
+use labctl_core::config::{Experiment, Fault, Fields, Guarantee, Problems, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{
     Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, Lifecycle, NodeId, NodeSpec,
     Place, Quorum, QuorumControl, RestartState, Settling, Storage, SystemName, Text,
@@ -133,6 +134,16 @@ impl Redis {
     }
 }
 
+impl ReadLevels for Redis {
+    fn names(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    fn guarantees(&self, path: &ReadPath<'_>) -> Vec<Guarantee> {
+        path.local_guarantees(true)
+    }
+}
+
 impl System for Redis {
     fn name(&self) -> &str {
         self.name.as_str()
@@ -153,6 +164,10 @@ impl System for Redis {
             acks_unseen: false,
             ignores_quorum: false,
         }
+    }
+
+    fn read_levels(&self) -> Option<&dyn ReadLevels> {
+        Some(self)
     }
 
     fn dialer(&self) -> Dialer {
