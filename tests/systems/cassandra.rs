@@ -5,7 +5,7 @@ use std::process::Command;
 use labctl_test_support::docker::build_image;
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
-use labctl_test_support::results::{column, json};
+use labctl_test_support::results::{column, final_values, json};
 
 use crate::redis::assert_all_delayed;
 
@@ -66,11 +66,13 @@ fn writes_are_delayed_in_containers() {
         CONFIG.replace("\"process\"", "\"compose\"").replace("[1, 3]", "[1]").replace("followers = 3", "followers = 1");
     let config = config.lines().filter(|line| !line.starts_with("f2") && !line.starts_with("f3")).collect::<Vec<_>>();
     let lab = Lab::new(&format!("{}\n[system.cassandra]\nimage = \"{name}\"\n", config.join("\n")));
+    lab.edit("experiments.toml", |text| text.replace("writes = 30", "writes = 120").replace("keys = 4", "keys = 120"));
     let ended = lab.run(&["run", "all", "--no-report"]);
     let _ = Command::new("docker").args(["image", "rm", &name]).output();
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     let writes = lab.read("data/W1/writes.csv");
     assert!(column(&writes, "latency_us").iter().all(|us| us.parse::<u64>().unwrap() >= 20_000), "{writes}");
+    assert_eq!(final_values(&lab, 1, "f1").len(), 120, "the dump has two pages");
 }
 
 #[test]
