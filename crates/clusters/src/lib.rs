@@ -18,7 +18,8 @@ use std::io::{PipeReader, PipeWriter};
 
 pub use backend::{Backend, BackendKind, BackendRequest, Cleared, DoctorLine, PlayCluster, REPLACE_ADVICE, Refusal};
 pub use compose::{
-    BuiltImage, ComposeCluster, Deployment, Inside, OwnImage, ProjectLeft, built_images, projects_left, remove_images,
+    BuiltImage, ComposeCluster, Deployment, Inside, OwnImage, ProjectLeft, built_images, images_built_from,
+    projects_left, remove_images,
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};
 pub use error::ClusterError;

@@ -211,6 +211,13 @@ pub fn built_images() -> BTreeSet<String> {
     names.unwrap_or_default().lines().map(str::to_owned).collect()
 }
 
+/// The images that labctl has built from one Compose file.
+#[must_use]
+pub fn images_built_from(compose_file: &Path) -> BTreeSet<String> {
+    let prefix = image_name(compose_file, "");
+    built_images().into_iter().filter(|name| name.starts_with(&prefix)).collect()
+}
+
 /// Removes images. One that a container uses stays.
 pub fn remove_images<'a>(names: impl Iterator<Item = &'a String>) {
     for name in names {

@@ -21,7 +21,7 @@ use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 pub(super) use backend::ComposeKind;
-pub use deployment::{Deployment, built_images, remove_images};
+pub use deployment::{Deployment, built_images, images_built_from, remove_images};
 pub use inside::Inside;
 pub use own_image::{BuiltImage, OwnImage};
 pub(super) use project::control_port;
