@@ -1,5 +1,6 @@
-//! Leaders with one known mistake each are recognised: by the checks of `labctl conformance`, and by what a report says of measured
-//! runs. In virtual time all of them, on real processes one.
+//! Faulty leaders are detected both by the conformance checks and by the report's diagnosis.
+//!
+//! All of them run in virtual time. One also runs on real processes.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 #[path = "../../node/examples/known-bad-node/mistakes.rs"]
@@ -13,8 +14,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, ready};
 use labctl::clusters::{Cluster, ClusterSpec, ProcessCluster};
-use labctl::config::{CheckName, Experiment, ExperimentName};
-use labctl::conformance::{Bench, CHECKS, CheckVerdict, NodePower};
+use labctl::config::{Experiment, ExperimentName};
+use labctl::conformance::{CHECKS, Check, CheckVerdict, NodeControl, TestCluster};
 use labctl::data::{BackendFacts, Manifest, RunData, WriteRow};
 use labctl::load::{NoFaults, Progress, RunRecord, await_ready, record};
 use labctl::metrics::{Latency, LeaderDefect, LeaderEvidence, RunConsistency, diagnose};
@@ -30,14 +31,14 @@ use tokio_util::sync::CancellationToken;
 
 use self::mistakes::{MISTAKES, Mistake};
 
-struct Unwatched;
+struct NoProgress;
 
-impl Progress for Unwatched {
+impl Progress for NoProgress {
     fn write_done(&self, _: &WriteRow) {}
     fn settling(&self, _: u64) {}
 }
 
-/// The lab, three times as fast.
+/// The lab's experiment with shorter delays.
 fn experiment() -> Experiment {
     let mut experiment = Experiment::default();
     experiment.network.delay = uniform_ms(0, 300).unwrap();
@@ -48,7 +49,7 @@ fn name() -> ExperimentName {
     "quorum".parse().unwrap()
 }
 
-/// The node with the mistakes. Cargo builds it before it runs all tests, but not for this file alone.
+/// The faulty node. `cargo test --workspace` builds it, but `cargo test --test known_bad` does not.
 fn known_bad_node() -> PathBuf {
     let path = Path::new(env!("CARGO_BIN_EXE_labctl")).with_file_name("examples").join("known-bad-node");
     if !path.is_file() {
@@ -71,7 +72,7 @@ async fn on_processes(quorum: Quorum, program: &Path) -> (RunRecord, BackendFact
     let clock = Clock::monotonic();
     let session = LabNode.connect(&endpoints, &experiment, quorum, clock).unwrap();
     await_ready(session.as_ref(), experiment.followers, &clock).await.unwrap();
-    let recorded = record(session.as_ref(), &experiment, &NoFaults, &clock, &Unwatched).await.unwrap();
+    let recorded = record(session.as_ref(), &experiment, &NoFaults, &clock, &NoProgress).await.unwrap();
     let facts = cluster.facts();
     spawn_blocking(move || cluster.down()).await.unwrap().unwrap();
     (recorded, facts)
@@ -81,34 +82,33 @@ fn quorums() -> impl Iterator<Item = Quorum> {
     (1..=5).map(|quorum| Quorum::try_from(quorum).unwrap())
 }
 
-/// What the report says is wrong.
-fn judged(runs: &[RunData]) -> (Vec<LeaderDefect>, Vec<String>) {
+/// The report's diagnoses and warnings.
+fn report_findings(runs: &[RunData]) -> (Vec<LeaderDefect>, Vec<String>) {
     let report = Report::of(ReportedRuns::new(runs, &[])).unwrap();
     (report.diagnoses.iter().map(|diagnosis| diagnosis.fault).collect(), warnings(&report))
 }
 
-/// Lets a check break nodes in virtual time.
-struct Power<'a>(&'a SimulatedNodes);
+/// Injects faults in virtual time.
+struct SimulatedControl<'a>(&'a SimulatedNodes);
 
-impl NodePower for Power<'_> {
+impl NodeControl for SimulatedControl<'_> {
     fn apply(&self, node: NodeId, act: Act) -> BoxFuture<'_, Result<(), String>> {
         ready(self.0.apply(node, act).map_err(|error| error.to_string())).boxed()
     }
 }
 
-/// The rules that a leader breaks with this seed, in virtual time. Each check starts new nodes.
-fn broken_rules(alter: AlterLeader, order: ReplicationOrder, seed: u64) -> Vec<CheckName> {
-    let mut experiment = Experiment { followers: 3.try_into().unwrap(), seed, ..Experiment::default() };
+/// Each check that a leader fails, with the lowest W at which it does. Every attempt gets new simulated nodes.
+fn failures(alter: AlterLeader, order: ReplicationOrder, seed: u64) -> String {
+    let mut experiment = Experiment { seed, ..Experiment::default() };
     experiment.network.delay = uniform_ms(0, 200).unwrap();
     experiment.network.order = order;
-    let fails = |check: &&labctl::conformance::Check| {
-        let quorum = check.at.of(experiment.followers.get()).unwrap();
+    let fails = |check: &Check, quorum| {
         let verdict = SimulatedNodes::ask(&name(), &experiment, quorum, alter, async |nodes| {
-            let bench = Bench {
+            let bench = TestCluster {
                 session: nodes.session(),
                 experiment: &experiment,
                 quorum,
-                power: &Power(nodes),
+                power: &SimulatedControl(nodes),
                 clock: nodes.clock(),
                 acks_unseen: false,
                 seed,
@@ -117,56 +117,18 @@ fn broken_rules(alter: AlterLeader, order: ReplicationOrder, seed: u64) -> Vec<C
             };
             check.judge(&bench).await
         });
-        matches!(verdict.unwrap(), CheckVerdict::Fails(_))
+        let verdict = verdict.unwrap();
+        assert!(!matches!(verdict, CheckVerdict::NotJudged { .. }), "{verdict:?}");
+        matches!(verdict, CheckVerdict::Fails(_))
     };
-    CHECKS.iter().filter(fails).map(|check| check.name).collect()
+    let first_failure = |check: &Check| {
+        let quorum = check.quorums(experiment.followers.get()).into_iter().find(|quorum| fails(check, *quorum))?;
+        Some(format!("{}@{quorum}", check.name))
+    };
+    CHECKS.iter().filter_map(first_failure).collect::<Vec<_>>().join(" ")
 }
 
-use CheckName as Rule;
-use LeaderDefect as Defect;
-
-/// The rules that each mistake breaks, and what a report of runs at W = 1 to 5 makes of it.
-const FOUND: &[(&str, &[Rule], &[Defect])] = &[
-    // A follower that does not answer holds up every write.
-    ("waits-for-all", &[Rule::NotLate, Rule::SlowFollower, Rule::SpareFollower], &[Defect::WaitsForAll]),
-    ("waits-for-none", &[Rule::NotEarly, Rule::NoQuorum, Rule::ImpossibleQuorum], &[Defect::WaitsForNone]),
-    ("counts-itself", &[Rule::NotEarly, Rule::NoQuorum, Rule::ImpossibleQuorum], &[Defect::FewerThanW]),
-    ("counts-twice", &[Rule::NotEarly, Rule::NoQuorum, Rule::ImpossibleQuorum], &[Defect::FewerThanW]),
-    ("caps-w", &[Rule::ImpossibleQuorum], &[]),
-    ("counts-failures", &[Rule::NoQuorum], &[]),
-    // No write succeeds, so each rule that begins with one is broken.
-    ("loses-answers", NO_WRITE, &[]),
-    ("forgets-f2", &[Rule::Replication, Rule::OneKey, Rule::NotEarly], &[]),
-    ("cancels-at-quorum", &[Rule::Replication, Rule::OneKey], &[Defect::CancelsAtQuorum]),
-    // One that does not answer holds up those behind it.
-    ("one-after-the-other", &[Rule::AtOnce, Rule::SlowFollower], &[]),
-    ("one-write-at-a-time", &[Rule::SideBySide], &[]),
-    ("one-delay-a-follower", &[Rule::AtOnce], &[]),
-    (
-        "cancels-and-counts-itself",
-        &[Rule::Replication, Rule::OneKey, Rule::NotEarly, Rule::NoQuorum, Rule::ImpossibleQuorum],
-        &[Defect::FewerThanW],
-    ),
-];
-
-const NO_WRITE: &[Rule] = &[
-    Rule::ReadAfterWrite,
-    Rule::UnknownKey,
-    Rule::Replication,
-    Rule::NotLate,
-    Rule::AtOnce,
-    Rule::HangUp,
-    Rule::Values,
-    Rule::Keys,
-    Rule::SideBySide,
-    Rule::SlowFollower,
-    Rule::SpareFollower,
-    Rule::NotEarly,
-    Rule::NoQuorum,
-    Rule::OwnCopies,
-];
-
-/// What is wrong with a leader by its runs at W = 1 to 5.
+/// The defects that the report diagnoses from runs at W = 1 to 5.
 fn diagnosed(alter: AlterLeader) -> Vec<LeaderDefect> {
     let evidence = quorums().map(|quorum| {
         let run = simulate_altered(&name(), &experiment(), quorum, &CancellationToken::new(), alter).unwrap();
@@ -176,36 +138,59 @@ fn diagnosed(alter: AlterLeader) -> Vec<LeaderDefect> {
 }
 
 #[test]
-fn each_mistake_breaks_its_own_rules_and_runs_tell_of_it() {
-    let found = MISTAKES
-        .iter()
-        .map(|Mistake { name, alter }| (*name, broken_rules(*alter, ReplicationOrder::Version, 1), diagnosed(*alter)));
-    let expected = FOUND.iter().map(|(name, rules, defects)| (*name, rules.to_vec(), defects.to_vec()));
-    assert_eq!(found.collect::<Vec<_>>(), expected.collect::<Vec<_>>());
+fn each_mistake_fails_the_expected_checks() {
+    let row =
+        |Mistake { name, alter }: &Mistake| format!("{name}: {}\n", failures(*alter, ReplicationOrder::Version, 1));
+    insta::assert_snapshot!("matrix", MISTAKES.iter().map(row).collect::<String>());
 }
 
 #[test]
-fn a_sound_leader_is_never_accused() {
-    for seed in 0..200 {
-        assert_eq!(broken_rules(|_, _, http| http, ReplicationOrder::Version, seed), [], "seed {seed}");
+fn the_report_diagnoses_mistakes_that_show_in_measurements() {
+    // The diagnosis looks for patterns across all W, so mistakes at particular values are left to the checks.
+    for Mistake { name, alter } in MISTAKES.iter().take_while(|mistake| mistake.name != "one-or-all") {
+        let expected = match *name {
+            "waits-for-all" => Some(LeaderDefect::WaitsForAll),
+            "waits-for-none" => Some(LeaderDefect::WaitsForNone),
+            "counts-itself" | "counts-twice" | "cancels-and-counts-itself" => Some(LeaderDefect::FewerThanW),
+            "cancels-at-quorum" => Some(LeaderDefect::CancelsAtQuorum),
+            _ => None,
+        };
+        assert_eq!(diagnosed(*alter), expected.as_slice(), "{name}");
     }
-    // By the lab's own order a follower keeps what came last, which is advice.
-    assert_eq!(broken_rules(|_, _, http| http, ReplicationOrder::Arrival, 1), [CheckName::OneKey]);
+}
+
+#[test]
+fn a_correct_leader_always_passes() {
+    for seed in 0..200 {
+        assert_eq!(failures(|_, _, http| http, ReplicationOrder::Version, seed), "", "seed {seed}");
+    }
+    // The lab lets followers apply writes in arrival order, which fails only an advisory check.
+    assert_eq!(failures(|_, _, http| http, ReplicationOrder::Arrival, 1), "one-key@1");
     assert_eq!(diagnosed(|_, _, http| http), []);
 }
 
 #[test]
-fn real_processes_show_it() {
+fn a_slow_but_correct_leader_passes() {
+    let slow: AlterLeader = |config, _, http| {
+        config.links.iter_mut().for_each(|link| link.ack = Some(uniform_ms(900, 900).unwrap()));
+        http
+    };
+    assert_eq!(failures(slow, ReplicationOrder::Version, 1), "");
+}
+
+#[test]
+#[ignore = "needs the known-bad-node example"]
+fn cancelled_replication_is_diagnosed_on_real_processes() {
     let node = known_bad_node();
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let run = |quorum| {
         let (recorded, backend) = runtime.block_on(on_processes(quorum, &node));
-        // All else that matters of a manifest is as in the simulation.
+        // The rest of the manifest is the same as for a simulated run.
         let manifest = simulate(&name(), &experiment(), quorum, &CancellationToken::new()).unwrap().manifest;
         recorded.into_run(Manifest { backend, ..manifest }, BTreeMap::new())
     };
     let runs: Vec<RunData> = quorums().map(run).collect();
-    let (faults, warnings) = judged(&runs);
+    let (faults, warnings) = report_findings(&runs);
     assert_eq!(faults, [LeaderDefect::CancelsAtQuorum]);
     assert!(warnings.iter().any(|warning| warning.contains("cancels replication")), "{warnings:?}");
 }

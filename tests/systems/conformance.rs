@@ -1,118 +1,255 @@
-//! `labctl conformance` on processes; `tests/known_bad` has a leader for each mistake.
+//! `labctl conformance` on real processes. `tests/known_bad` runs every check against many faulty leaders in virtual time.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::Command;
 
-use labctl_test_support::lab::Lab;
-use labctl_test_support::require;
+use labctl_test_support::lab::{Ended, Lab};
+use labctl_test_support::{program, require};
 use serde_json::Value;
 
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const CONFIG: &str = r#"
 schema = 1
-default = "mine"
-[experiment.mine]
-system = "mine"
+default = "kv"
+[experiment.kv]
+system = "kv"
 followers = 3
 quorums = [1, 2, 3]
 backend = "process"
-[system.mine]
+network = { max_delay_ms = 200, replication_timeout_s = 1, global_request_timeout_s = 1 }
+[system.kv]
 kind = "http"
 preset = "lab"
-delays = "own"
-[system.mine.start]
-command = ["python3", "node.py", "{port}"]
-[system.mine.environment]
-MODE = "sound"
-[system.mine.write]
-request = "PUT /kv/{key}"
-json = { value = "{value}" }
-[system.mine.read]
-request = "GET /kv/{key}"
-value = ".value"
+start.command = ["python3", "node.py", "{port}"]
 "#;
 
-/// The rules that a node of this mode breaks, and the exit code.
-fn broken_rules(mode: &str) -> (Vec<String>, Option<i32>) {
+/// Creates a submission with the faults that `mode` selects in `wrong_node.py`.
+fn submit(lab: &Lab, folder: &str, mode: &str) {
     require::python();
-    let lab = Lab::new(&CONFIG.replace("sound", mode));
-    let root = env!("CARGO_MANIFEST_DIR");
+    let folder = lab.path(folder);
+    fs::create_dir_all(&folder).unwrap();
     for file in ["tests/systems/wrong_node.py", "examples/cheats/honest.py", "examples/shapes/lab.py"] {
-        let name = file.rsplit('/').next().unwrap().replace("wrong_", "");
-        fs::copy(format!("{root}/{file}"), lab.path(&name)).unwrap();
+        fs::copy(format!("{ROOT}/{file}"), folder.join(file.rsplit('/').next().unwrap())).unwrap();
     }
-    let ended = lab.run(&["conformance", "--seed", "1", "--format", "json"]);
-    assert!(ended.stdout.starts_with('['), "{}", ended.stderr);
-    let nodes: Value = serde_json::from_str(&ended.stdout).unwrap();
-    let checks = nodes[0]["checks"].as_array().unwrap().iter();
-    let fails = checks.filter(|check| check["verdict"] == "fails" && check["is_required"] == true);
-    (fails.map(|check| check["check"].as_str().unwrap().to_owned()).collect(), ended.code)
+    fs::write(folder.join("node.py"), format!("import os\nos.environ['MODE'] = '{mode}'\nimport wrong_node\n"))
+        .unwrap();
 }
 
-fn assert_breaks(mode: &str, rules: &[&str], code: i32) {
-    let (broken, ended) = broken_rules(mode);
-    assert_eq!((broken, ended), (rules.iter().map(ToString::to_string).collect(), Some(code)), "{mode}");
+fn conformance(lab: &Lab, arguments: &str) -> Ended {
+    lab.run_cleanly(&["conformance", "--seed", "1"].into_iter().chain(arguments.split(' ')).collect::<Vec<_>>())
+}
+
+fn json(lab: &Lab, file: &str) -> Value {
+    serde_json::from_str(&lab.read(file)).unwrap()
+}
+
+fn failed_checks(report: &Value) -> String {
+    let checks = report["checks"].as_array().unwrap().iter();
+    let failed = checks.filter(|check| check["verdict"] == "fails" && check["is_required"] == true);
+    failed.map(|check| check["check"].as_str().unwrap()).collect::<Vec<_>>().join(", ")
+}
+
+#[track_caller]
+fn assert_grades(lab: &Lab, row_starts: &[&str]) {
+    let grades = lab.read("grades.csv").replace('"', "");
+    assert_eq!(grades.lines().count(), row_starts.len() + 1, "{grades}");
+    assert!(grades.lines().skip(1).zip(row_starts).all(|(row, start)| row.starts_with(start)), "{grades}");
+}
+
+/// Runs a platform's script with labctl and the lab's `bin` directory on the `PATH`.
+fn shell(lab: &Lab, script: &str) -> Ended {
+    let (labctl, inherited) = (program::labctl(), std::env::var("PATH").unwrap());
+    let path = format!("{}:{}:{inherited}", lab.path("bin").display(), labctl.parent().unwrap().display());
+    let mut bash = Command::new("bash");
+    bash.args(["-ec", script]).current_dir(lab.path("")).env("PATH", path).env("ROOT", ROOT);
+    bash.env("GITHUB_STEP_SUMMARY", lab.path("summary.md")).output().unwrap().into()
+}
+
+fn fake_program(lab: &Lab, name: &str, script: &str) {
+    let path = lab.path("bin").join(name);
+    fs::create_dir_all(lab.path("bin")).unwrap();
+    fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
+    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
 }
 
 #[test]
 #[ignore = "needs python"]
-fn a_sound_node_passes() {
-    assert_breaks("sound", &[], 0);
-}
-
-#[test]
-#[ignore = "needs python"]
-fn followers_that_cannot_be_read_are_not_accused() {
-    assert_breaks("unreadable", &[], 4);
-}
-
-#[test]
-#[ignore = "needs python"]
-fn two_faults_together_are_both_found() {
-    assert_breaks("cancels,any-role", &["replication", "one-leader"], 1);
-}
-
-/// Each cheat, and the rules that it breaks.
-const CHEATS: [(&str, &str); 5] = [
-    ("all", "not-late"),
-    ("errors", "no-quorum"),
-    ("known-keys", "replication, not-early, no-quorum, impossible-quorum"),
-    ("proxy", "not-late, own-copies"),
-    ("soon", "not-early, no-quorum, impossible-quorum"),
-];
-
-#[test]
-#[ignore = "needs python"]
-fn a_class_has_a_row_for_each_submission() {
-    require::python();
-    let cheats = format!("{}/examples/cheats", env!("CARGO_MANIFEST_DIR"));
-    let lab = Lab::new("");
-    let (config, list) = (format!("{cheats}/experiments.toml"), lab.path("class.csv"));
-    // A missing repository does not stop the others.
-    let rows = CHEATS.map(|(name, _)| format!("{name},{cheats}/{name}\n")).concat();
-    fs::write(&list, format!("student,repository\n{rows}nobody,file:///no/such/repository\n")).unwrap();
-    let arguments = ["--config", &config, "conformance", "lab", "--class", "class.csv", "--seed", "1"];
-    let ended = lab.run(&[&arguments[..], &["--write", "json=class.json", "--write", "vpl={node}.txt"]].concat());
-    assert_eq!(ended.code, Some(1), "{}", ended.stderr);
-    for (name, rules) in CHEATS {
-        let row = ended.stdout.lines().find(|line| line.trim_start().starts_with(&format!("{name} ")));
-        assert!(row.is_some_and(|row| row.trim_end().ends_with(rules)), "{name}: {rules}\n{}", ended.stdout);
-        assert!(lab.read(&format!("{name}.txt")).contains("Grade :=>> "));
-    }
-    assert!(ended.stdout.contains("git clone file:///no/such/repository: "), "{}", ended.stdout);
-    // All are judged already.
-    let again = lab.run(&[&arguments[..], &["--write", "json=class.json", "--resume"]].concat());
-    assert_eq!((again.stdout, again.code), (ended.stdout, ended.code));
-}
-
-#[test]
-fn what_cannot_be_checked_or_written_is_refused_before_anything_starts() {
+fn gradescope_gives_full_marks_to_a_node_that_rejects_an_impossible_quorum_at_startup() {
     let lab = Lab::new(CONFIG);
-    for (args, expected) in [
-        (["--only", "speed"], "invalid value 'speed' for '--only <CHECK,...>'"),
-        (["--write", "junit"], "--write junit: must be FORMAT=FILE, with FORMAT one of json, csv, "),
-        (["--deadline", "5"], "must be a time such as 8m or 90s, not 5"),
+    submit(&lab, "submission/lab-main", "validates-w");
+    let script = "mkdir source results; mv experiments.toml source; cp \"$ROOT\"/examples/grading/run_autograder .; ./run_autograder";
+    let ended = shell(&lab, script);
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    assert_eq!(json(&lab, "results/results.json")["score"], 100, "{}", ended.stdout);
+}
+
+#[test]
+#[ignore = "needs python"]
+fn vpl_scales_the_grade_of_a_node_with_two_faults() {
+    let lab = Lab::new(CONFIG);
+    submit(&lab, "", "one-or-all,any-role");
+    fs::write(lab.path("vpl_environment.sh"), "export VPL_GRADEMAX='10.00000'\n").unwrap();
+    let ended = shell(&lab, "\"$ROOT\"/examples/grading/vpl_evaluate.sh; rm vpl_environment.sh; ./vpl_execution");
+    assert!(ended.stdout.ends_with("\nGrade :=>> 7.7\n"), "{ended:?}");
+    for feedback in ["at W = 2, with f2, f3 paused", "--only one-leader"] {
+        assert!(ended.stdout.contains(feedback), "{}", ended.stdout);
+    }
+}
+
+#[test]
+fn the_action_fails_without_a_valid_configuration_or_a_node() {
+    let lab = Lab::new("not TOML");
+    let judge = || shell(&lab, "\"$ROOT\"/scripts/judge-node '' ''");
+    assert_eq!(judge().code, Some(2));
+    lab.edit("experiments.toml", |_| CONFIG.replace("python3", "./missing"));
+    assert_eq!(judge().code, Some(1));
+    assert!(lab.read("summary.md").starts_with("## kv: fails, 0 of 100 points"));
+    fs::remove_file(lab.path("experiments.toml")).unwrap();
+    for ended in [judge(), conformance(&lab, "--in .")] {
+        assert!(ended.code == Some(2) && ended.stderr.contains("labctl init"), "{ended:?}");
+    }
+}
+
+#[test]
+fn the_action_downloads_its_own_version() {
+    let lab = Lab::new("");
+    fake_program(&lab, "gh", "echo \"$3\"; exit 1");
+    let action = fs::read_to_string(format!("{ROOT}/action.yml")).unwrap();
+    let step = action.split("run: |").nth(1).unwrap().split("- name:").next().unwrap();
+    let own_version = concat!("v", env!("CARGO_PKG_VERSION"));
+    for (input, reference, expected) in
+        [("v7.0.0", "v8.0.0", "v7.0.0"), ("", "v8.0.0", "v8.0.0"), ("", "main", own_version)]
+    {
+        let variables = format!("VERSION={input} ACTION_REF={reference} RUNNER_TEMP=$PWD GITHUB_ACTION_PATH=$ROOT");
+        assert_eq!(shell(&lab, &format!("{variables}\n{step}")).stdout.trim(), expected);
+    }
+}
+
+#[test]
+#[ignore = "needs python"]
+fn faults_of_the_submission_fail_instead_of_going_unjudged() {
+    let lab = Lab::new(CONFIG);
+    for mode in ["cancels", "hangs", "rejects-all", "unreadable"] {
+        submit(&lab, &format!("class/{mode}"), mode);
+    }
+    fs::create_dir(lab.path("class/empty")).unwrap();
+    let ended = conformance(&lab, "--class class --only replication,one-leader --write gradebook=grades.csv");
+    assert_eq!(ended.code, Some(1), "{}", ended.stderr);
+    assert_grades(
+        &lab,
+        &[
+            "cancels,fails,3,23,",
+            "empty,fails,0,23,0,does not start",
+            "hangs,fails,0,",
+            "rejects-all,fails,0,",
+            "unreadable,fails,3,",
+        ],
+    );
+}
+
+#[test]
+#[ignore = "needs python"]
+fn the_example_cheats_are_caught() {
+    require::python();
+    let lab = Lab::new("");
+    let config = format!("{ROOT}/examples/cheats/experiments.toml");
+    for (cheat, checks) in [
+        ("all", "not-late, slow-follower"),
+        ("errors", "not-early, no-quorum"),
+        ("known-keys", "replication, not-early, no-quorum, impossible-quorum"),
+        ("proxy", "own-copies"),
+        ("soon", "not-early, no-quorum, impossible-quorum"),
     ] {
-        let ended = lab.run(&["conformance", args[0], args[1]]);
-        assert_eq!(ended.code, Some(2), "{}", ended.stderr);
-        assert!(ended.stderr.contains(expected), "{}", ended.stderr);
+        let (folder, only) =
+            (format!("{ROOT}/examples/cheats/{cheat}"), format!("read-after-write,{}", checks.replace(' ', "")));
+        let ended =
+            lab.run(&["conformance", "--config", &config, "--in", &folder, "--only", &only, "--write", "json=out"]);
+        assert_eq!((ended.code, failed_checks(&json(&lab, "out")[0]).as_str()), (Some(1), checks), "{ended:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs python"]
+fn resume_grades_exactly_the_submissions_without_a_complete_result() {
+    // Only the deadline can end the hanging write.
+    let lab = Lab::new(&CONFIG.replace("request_timeout_s = 1", "request_timeout_s = 3000"));
+    submit(&lab, "anna", "hangs");
+    submit(&lab, "omar", "correct");
+    fs::write(lab.path("class.csv"), format!("Anna,anna\nOmar,omar\nEve,file://{}\n", lab.path("eve").display()))
+        .unwrap();
+    let resume =
+        "--class class.csv --only read-after-write --write json=class.json --write gradebook=grades.csv --resume";
+    assert_eq!(conformance(&lab, &format!("{resume} --deadline 2s")).code, Some(4));
+    assert_grades(&lab, &["Anna,not judged,,", "Omar,not judged,,", "Eve,not judged,,"]);
+
+    submit(&lab, "anna", "correct");
+    conformance(&lab, resume);
+    assert_grades(&lab, &["Anna,passes,8,", "Omar,passes,8,", "Eve,not judged,,8,,git clone file://"]);
+
+    submit(&lab, "eve", "correct");
+    submit(&lab, "omar-late", "rejects-all");
+    shell(&lab, "cd eve; git init; git add .; git -c user.name=test -c user.email=test@example.org commit -m lab");
+    lab.edit("class.csv", |list| list.replace("omar", "omar-late"));
+    assert!(!conformance(&lab, resume).stderr.contains("Anna"));
+    assert_grades(&lab, &["Anna,passes,8,", "Omar,fails,0,", "Eve,passes,8,"]);
+}
+
+#[test]
+#[ignore = "needs python"]
+fn a_mapping_changes_the_interface_but_not_the_checks_or_points() {
+    let mapping = "[system.other]\nkind = 'http'\npreset = 'lab'\nstart.command = ['python3', 'main.py', '{port}']\n";
+    let lab = Lab::new(&format!("{CONFIG}{mapping}"));
+    for name in ["column", "file", "builtin"] {
+        submit(&lab, name, "correct");
+        fs::rename(lab.path(name).join("node.py"), lab.path(name).join("main.py")).unwrap();
+    }
+    submit(&lab, "default", "correct");
+    fs::write(lab.path("file/own.toml"), format!("{mapping}[conformance.points]\nread-after-write = 99\n")).unwrap();
+    fs::write(lab.path("builtin/own.toml"), "[system.other]\nkind = 'labnode'\n").unwrap();
+    fs::write(lab.path("class.csv"), "folder,mapping\ncolumn,other\nfile\ndefault\nbuiltin\n").unwrap();
+    let arguments = "--class class.csv --mapping own.toml --only read-after-write --write gradebook=grades.csv";
+    conformance(&lab, arguments);
+    assert_grades(
+        &lab,
+        &[
+            "column,passes,8,8,",
+            "file,passes,8,8,",
+            "default,passes,8,8,",
+            "builtin,fails,0,8,0,does not start: a mapping must",
+        ],
+    );
+
+    lab.edit("class.csv", |list| list.replace("other", "typo"));
+    let ended = conformance(&lab, arguments);
+    assert!(ended.code == Some(2) && ended.stderr.contains("the mapping `typo` of column"), "{ended:?}");
+}
+
+#[test]
+fn a_class_does_not_remove_the_images_of_other_runs() {
+    let compose = "start.compose = { file = 'compose.yml', leader = 'leader', followers = 'f{index}', port = 8000 }\nstart.command";
+    let lab = Lab::new(&CONFIG.replace("\"process\"", "\"compose\"").replace("start.command", compose));
+    let file = lab.path("class/anna/compose.yml");
+    let own = format!("labctl-{}-leader", &labctl::model::sha256(file.as_os_str().as_encoded_bytes())[..8]);
+    // Two images appear after the first listing, but only one belongs to the submission.
+    let docker = format!(
+        "case $2 in ls) [ -e listed ] && printf '{own}\\nlabctl-0a1b2c3d-leader\\n'; touch listed;; rm) echo $3 >>removed;; *) exit 1;; esac"
+    );
+    fake_program(&lab, "docker", &docker);
+    let ended = shell(&lab, "mkdir -p class/anna; touch removed; labctl conformance --class class");
+    assert_eq!(lab.read("removed").trim(), own, "{ended:?}");
+}
+
+#[test]
+fn invalid_arguments_are_rejected_before_any_node_starts() {
+    let lab = Lab::new(CONFIG);
+    for (arguments, expected) in [
+        ("--only speed", "invalid value 'speed' for '--only <CHECK,...>'"),
+        ("--write junit", "--write junit: must be FORMAT=FILE, with FORMAT one of json, csv, "),
+        ("--deadline 5", "must be a time such as 8m or 90s, not 5"),
+        ("--in nowhere", "--in nowhere: no such directory"),
+    ] {
+        let ended = conformance(&lab, arguments);
+        assert!(ended.code == Some(2) && ended.stderr.contains(expected), "{ended:?}");
     }
 }

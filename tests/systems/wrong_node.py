@@ -2,6 +2,8 @@
 and lab.py of examples/shapes."""
 
 import os
+import sys
+import time
 
 import honest
 import lab
@@ -24,4 +26,12 @@ if "any-role" in MODES:
         replaced["replicate"] = lambda write: QUORUM
 if "unreadable" in MODES and not lab.LEADER:
     replaced["read"] = lambda key: None
+if "validates-w" in MODES and lab.LEADER and QUORUM > len(FOLLOWERS):
+    sys.exit("W exceeds the number of followers")
+if "one-or-all" in MODES and QUORUM < len(FOLLOWERS):
+    replaced["QUORUM"] = 1
+if "rejects-all" in MODES:
+    replaced["accepts"] = lambda: False
+if "hangs" in MODES:
+    replaced["accepts"] = lambda: time.sleep(3600)
 honest.run(**replaced)

@@ -1,25 +1,28 @@
-//! The checks, one after the other as they stand in the list.
+//! The list of checks.
 
 use futures_util::future::BoxFuture;
-
-use super::bench::Bench;
-use super::rules;
-use super::verdict::{CheckReport, CheckVerdict, NodeReport};
 use labctl_core::config::CheckName;
 use labctl_core::model::Quorum;
 
-/// At which W the nodes run for a check.
+use crate::finding::Checked;
+use crate::rules::{client, concurrency, quorum, replication};
+use crate::test_cluster::TestCluster;
+use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
+
+pub(crate) type Rule = for<'a> fn(&'a TestCluster<'a>) -> BoxFuture<'a, Checked>;
+
+/// A write quorum, relative to the number of followers N.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CheckedQuorum {
     One,
     AllButOne,
     All,
-    /// One more than there are followers.
+    /// N + 1.
     TooMany,
 }
 
 impl CheckedQuorum {
-    /// W for this many followers. `None` if they are too few for it.
+    /// The value of W, or `None` if there are too few followers.
     #[must_use]
     pub fn of(self, followers: u32) -> Option<Quorum> {
         let quorum = match self {
@@ -32,19 +35,20 @@ impl CheckedQuorum {
     }
 }
 
-/// A rule of the contract.
+/// A test of one requirement of the assignment.
 pub struct Check {
     pub name: CheckName,
-    /// What holds of a node that passes.
+    /// The requirement, as shown to students.
     pub title: &'static str,
-    /// Whether the contract asks for it. Otherwise it is advice.
+    /// If false, the check is advisory and cannot fail the node.
     pub is_required: bool,
+    /// The main W for this check. [`Self::quorums`] lists all of them.
     pub at: CheckedQuorum,
-    judge: for<'a> fn(&'a Bench<'a>) -> BoxFuture<'a, Result<(), CheckVerdict>>,
+    pub(crate) rule: Rule,
 }
 
 impl Check {
-    /// What is known of it before it is made, or if it cannot be.
+    /// A report with this verdict and no recorded attempts.
     #[must_use]
     pub fn report(&self, verdict: CheckVerdict) -> CheckReport {
         CheckReport {
@@ -58,13 +62,29 @@ impl Check {
         }
     }
 
-    /// Judges running nodes.
-    pub async fn judge(&self, bench: &Bench<'_>) -> CheckVerdict {
-        (self.judge)(bench).await.err().unwrap_or(CheckVerdict::Passes)
+    /// Every W at which the check must pass.
+    #[must_use]
+    pub fn quorums(&self, followers: u32) -> Vec<Quorum> {
+        let all = (1..=followers).filter_map(|quorum| Quorum::try_from(i64::from(quorum)).ok());
+        match self.name {
+            CheckName::NotEarly | CheckName::NotLate => all.collect(),
+            CheckName::AtOnce => all.filter(|quorum| [1, followers].contains(&quorum.get())).collect(),
+            _ => self.at.of(followers).into_iter().collect(),
+        }
+    }
+
+    /// Whether the check leaves a node dead, so that the cluster cannot be reused.
+    pub(crate) const fn kills_a_node(&self) -> bool {
+        matches!(self.name, CheckName::SpareFollower | CheckName::OwnCopies)
+    }
+
+    /// Runs the check once, at the cluster's W.
+    pub async fn judge(&self, cluster: &TestCluster<'_>) -> CheckVerdict {
+        (self.rule)(cluster).await.map_or_else(CheckVerdict::from, |()| CheckVerdict::Passes)
     }
 }
 
-/// A node of which nothing could be judged, for this reason.
+/// A report in which no check was judged, for the reason `why`.
 #[must_use]
 pub fn not_judged(node: String, repeat: String, why: &str) -> NodeReport {
     NodeReport {
@@ -74,133 +94,141 @@ pub fn not_judged(node: String, repeat: String, why: &str) -> NodeReport {
     }
 }
 
-/// Every check. A new one is a function and its entry.
+/// Runs before all other checks. If it does not pass, they all receive its verdict.
+pub(crate) const PRECONDITION: Check = Check {
+    name: CheckName::ReadAfterWrite,
+    title: "The nodes start and store a write",
+    is_required: true,
+    at: CheckedQuorum::One,
+    rule: |cluster| Box::pin(client::stores_a_write(cluster)),
+};
+
+/// All checks, in the order in which they are reported.
 pub const CHECKS: &[Check] = &[
     Check {
         name: CheckName::ReadAfterWrite,
-        title: "The leader returns what it has acknowledged",
+        title: "The leader returns the value that it acknowledged",
         is_required: true,
         at: CheckedQuorum::One,
-        judge: |bench| Box::pin(rules::read_after_write(bench)),
+        rule: |cluster| Box::pin(client::read_after_write(cluster)),
     },
     Check {
         name: CheckName::UnknownKey,
-        title: "A key that nobody wrote is not there",
+        title: "An unwritten key is reported as not found",
         is_required: true,
         at: CheckedQuorum::One,
-        judge: |bench| Box::pin(rules::unknown_key(bench)),
+        rule: |cluster| Box::pin(client::unknown_key(cluster)),
     },
     Check {
         name: CheckName::Replication,
-        title: "Every follower gets every write in the end",
+        title: "Every write eventually reaches every follower",
         is_required: true,
         at: CheckedQuorum::One,
-        judge: |bench| Box::pin(rules::replication(bench)),
+        rule: |cluster| Box::pin(replication::replication(cluster)),
     },
     Check {
         name: CheckName::NotLate,
-        title: "At W = 1 a write waits for one follower, not for all",
+        title: "A write does not wait for more than W followers",
         is_required: true,
         at: CheckedQuorum::One,
-        judge: |bench| Box::pin(rules::not_late(bench)),
+        rule: |cluster| Box::pin(quorum::not_late(cluster)),
     },
     Check {
         name: CheckName::AtOnce,
-        title: "Copies are sent to all followers at once",
+        title: "The leader replicates to all followers in parallel",
         is_required: true,
         at: CheckedQuorum::One,
-        judge: |bench| Box::pin(rules::at_once(bench)),
+        rule: |cluster| Box::pin(concurrency::at_once(cluster)),
     },
     Check {
         name: CheckName::HangUp,
-        title: "A client that hangs up in the middle of a write disturbs no other",
+        title: "A client that disconnects mid-write does not affect others",
         is_required: true,
         at: CheckedQuorum::One,
-        judge: |bench| Box::pin(rules::hang_up(bench)),
+        rule: |cluster| Box::pin(client::hang_up(cluster)),
     },
     Check {
         name: CheckName::OneLeader,
-        title: "A follower takes no write, or passes it on to the leader",
+        title: "A follower rejects or forwards client writes",
         is_required: true,
         at: CheckedQuorum::One,
-        judge: |bench| Box::pin(rules::one_leader(bench)),
+        rule: |cluster| Box::pin(client::one_leader(cluster)),
     },
     Check {
         name: CheckName::Values,
-        title: "Values of any characters, long and empty ones come back as they were",
+        title: "Empty, long and non-ASCII values are stored unchanged",
         is_required: false,
         at: CheckedQuorum::One,
-        judge: |bench| Box::pin(rules::values(bench)),
+        rule: |cluster| Box::pin(client::values(cluster)),
     },
     Check {
         name: CheckName::Keys,
-        title: "Keys of any characters work as others do",
+        title: "Keys can contain special characters",
         is_required: false,
         at: CheckedQuorum::One,
-        judge: |bench| Box::pin(rules::keys(bench)),
+        rule: |cluster| Box::pin(client::keys(cluster)),
     },
     Check {
         name: CheckName::OneKey,
-        title: "After simultaneous writes of one key followers end with the leader's value",
+        title: "Followers converge after concurrent writes to one key",
         is_required: false,
         at: CheckedQuorum::One,
-        judge: |bench| Box::pin(rules::one_key(bench)),
+        rule: |cluster| Box::pin(replication::one_key(cluster)),
     },
     Check {
         name: CheckName::SideBySide,
-        title: "Writes of different keys do not wait for each other",
+        title: "Writes to different keys do not block each other",
         is_required: false,
-        at: CheckedQuorum::One,
-        judge: |bench| Box::pin(rules::side_by_side(bench)),
+        at: CheckedQuorum::All,
+        rule: |cluster| Box::pin(concurrency::side_by_side(cluster)),
     },
     Check {
         name: CheckName::SlowFollower,
-        title: "At W below the number of followers one that does not answer holds up no write",
+        title: "An unresponsive follower does not delay writes when W < N",
         is_required: true,
         at: CheckedQuorum::AllButOne,
-        judge: |bench| Box::pin(rules::slow_follower(bench)),
+        rule: |cluster| Box::pin(quorum::slow_follower(cluster)),
     },
     Check {
         name: CheckName::SpareFollower,
-        title: "At W below the number of followers writes go on without one of them",
+        title: "Writes succeed with one follower down when W < N",
         is_required: true,
         at: CheckedQuorum::AllButOne,
-        judge: |bench| Box::pin(rules::spare_follower(bench)),
+        rule: |cluster| Box::pin(quorum::spare_follower(cluster)),
     },
     Check {
         name: CheckName::NotEarly,
-        title: "A write is acknowledged once W followers have it, not before",
+        title: "A write succeeds only after W followers have stored it",
         is_required: true,
         at: CheckedQuorum::All,
-        judge: |bench| Box::pin(rules::not_early(bench)),
+        rule: |cluster| Box::pin(quorum::not_early(cluster)),
     },
     Check {
         name: CheckName::NoQuorum,
-        title: "Without a quorum no write is acknowledged, and with the follower back it is",
+        title: "Writes fail without a quorum and resume when it returns",
         is_required: true,
         at: CheckedQuorum::All,
-        judge: |bench| Box::pin(rules::no_quorum(bench)),
+        rule: |cluster| Box::pin(quorum::no_quorum(cluster)),
     },
-    // The last one at this W: it leaves no leader.
     Check {
         name: CheckName::OwnCopies,
-        title: "A follower has copies of its own",
+        title: "Followers keep their data when the leader fails",
         is_required: true,
         at: CheckedQuorum::All,
-        judge: |bench| Box::pin(rules::own_copies(bench)),
+        rule: |cluster| Box::pin(replication::own_copies(cluster)),
     },
     Check {
         name: CheckName::ImpossibleQuorum,
-        title: "A W above the number of followers is never reached",
+        title: "No write succeeds if W exceeds the number of followers",
         is_required: true,
         at: CheckedQuorum::TooMany,
-        judge: |bench| Box::pin(rules::impossible_quorum(bench)),
+        rule: |cluster| Box::pin(quorum::impossible_quorum(cluster)),
     },
     Check {
         name: CheckName::QuickRefusal,
-        title: "Such a W is refused at once",
+        title: "An impossible W is rejected immediately",
         is_required: false,
         at: CheckedQuorum::TooMany,
-        judge: |bench| Box::pin(rules::quick_refusal(bench)),
+        rule: |cluster| Box::pin(quorum::quick_refusal(cluster)),
     },
 ];

@@ -1,14 +1,30 @@
-//! Judges nodes by the contract of the lab: each check asks running nodes something, and says what came back.
+//! Checks an implementation of the lab's key-value store against the assignment, and grades a class.
+//!
+//! Start with [`CHECKS`], the list of checks. Each check sends requests to a running cluster through a [`TestCluster`], and
+//! may pause or kill nodes. A [`Grader`] starts a cluster of the [`Candidate`] at each write quorum W, runs the checks and
+//! returns a [`NodeReport`]. A [`Class`] does the same for every submission in a [`Roster`], each in a child process.
+//! [`OUTPUTS`] formats the reports for students, spreadsheets and grading platforms.
 
-mod bench;
+mod candidate;
 mod checks;
-pub mod class;
+mod class;
+mod feedback;
+mod finding;
 mod formats;
-pub mod judge;
+mod grader;
+mod live_cluster;
 mod rules;
+mod startup;
+mod test_cluster;
 mod verdict;
 
-pub use bench::{Bench, NodePower};
+pub use candidate::{Assignment, Candidate};
 pub use checks::{CHECKS, Check, CheckedQuorum, not_judged};
-pub use formats::{MarkedNodes, OUTPUTS, OutputFormat};
+pub use class::{Class, Roster, read_reports};
+pub use feedback::Issue;
+pub use formats::{MarkedNodes, OUTPUTS, OutputFile, OutputFormat};
+pub use grader::Grader;
+pub use test_cluster::{NodeControl, TestCluster};
+#[doc(hidden)]
+pub use test_cluster::{NodeControl as NodePower, TestCluster as Bench};
 pub use verdict::{BrokenRule, CheckReport, CheckVerdict, NodeReport, NodeVerdict};

@@ -1,4 +1,4 @@
-//! What became of a check, and of a node.
+//! The results of checks, as saved in JSON.
 
 use std::time::Duration;
 
@@ -6,29 +6,29 @@ use serde::{Deserialize, Serialize};
 
 use labctl_core::config::{CheckName, Marking};
 
-/// What a check says of a node.
+/// The outcome of a check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "verdict", rename_all = "snake_case")]
 pub enum CheckVerdict {
     Passes,
     Fails(BrokenRule),
-    /// Nothing was shown either way.
+    /// The check could not run, for a reason outside the submission.
     NotJudged {
         why: String,
     },
-    /// The rule says nothing of such nodes.
+    /// The check is meaningless for this experiment, and does not count towards the grade.
     DoesNotApply {
         why: String,
     },
 }
 
-/// A rule that a node broke, in words for its author.
+/// A violation, described for the node's author.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BrokenRule {
     pub sent: String,
     pub got: String,
     pub rule: String,
-    /// The mistake that is usually behind it.
+    /// The most common cause.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub usually: Option<String>,
 }
@@ -52,7 +52,7 @@ impl CheckVerdict {
         Self::DoesNotApply { why: why.into() }
     }
 
-    /// A word for tables.
+    /// The label used in tables and CSV files.
     #[must_use]
     pub const fn word(&self) -> &'static str {
         match self {
@@ -64,59 +64,71 @@ impl CheckVerdict {
     }
 }
 
-/// A check of one node.
+/// The result of one check.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CheckReport {
     pub check: CheckName,
     pub title: String,
-    /// Whether the contract asks for it. What is advice fails no node.
+    /// If false, the check is advisory and cannot fail the node.
     pub is_required: bool,
     #[serde(flatten)]
     pub verdict: CheckVerdict,
-    /// The seeds with which it was tried, and those with which it failed.
+    /// The seed of each attempt.
     pub seeds: Vec<u64>,
     pub failed_seeds: Vec<u64>,
     pub seconds: f64,
 }
 
-/// All checks of one node.
+/// The results of all checks for one implementation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct NodeReport {
     pub node: String,
-    /// The command that judges it again.
+    /// The shell command that repeats the checks.
     pub repeat: String,
     pub checks: Vec<CheckReport>,
 }
 
-/// What became of a node.
+/// The overall outcome of the required checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeVerdict {
     Passes,
     Fails,
-    /// None of its checks fails, and one could not be judged.
+    /// No check failed, but at least one could not be judged.
     NotJudged,
 }
 
 impl NodeReport {
+    pub(crate) fn check(&self, name: CheckName) -> Option<&CheckReport> {
+        self.checks.iter().find(|check| check.check == name)
+    }
+
+    /// Whether every check that affects the verdict or the points was judged.
+    #[must_use]
+    pub fn is_complete(&self, marking: &Marking) -> bool {
+        let counts = |check: &CheckReport| check.is_required || marking.points(check.check, false) > 0;
+        !self.checks.iter().any(|check| check.is_not_judged() && counts(check))
+    }
+
     #[must_use]
     pub fn verdict(&self) -> NodeVerdict {
-        let is_any =
-            |is: fn(&CheckVerdict) -> bool| self.checks.iter().any(|check| check.is_required && is(&check.verdict));
-        match () {
-            () if is_any(|verdict| matches!(verdict, CheckVerdict::Fails(_))) => NodeVerdict::Fails,
-            () if is_any(|verdict| matches!(verdict, CheckVerdict::NotJudged { .. })) => NodeVerdict::NotJudged,
-            () => NodeVerdict::Passes,
+        let required = || self.checks.iter().filter(|check| check.is_required);
+        if required().any(|check| check.failure().is_some()) {
+            NodeVerdict::Fails
+        } else if required().any(CheckReport::is_not_judged) {
+            NodeVerdict::NotJudged
+        } else {
+            NodeVerdict::Passes
         }
     }
 
-    /// How many required checks passed, and how many there are.
+    /// The number of required checks that passed, and the number that apply.
     #[must_use]
     pub fn passed(&self) -> (usize, usize) {
         let required = self.checks.iter().filter(|check| check.is_required && check.applies());
         (required.clone().filter(|check| check.verdict == CheckVerdict::Passes).count(), required.count())
     }
 
-    /// Its points, and the most that it could have.
+    /// The points earned, and the maximum.
     #[must_use]
     pub fn points(&self, marking: &Marking) -> (u32, u32) {
         let worth = |check: &CheckReport| marking.points(check.check, check.is_required);
@@ -138,38 +150,66 @@ impl NodeVerdict {
 }
 
 impl CheckReport {
-    /// Takes note of one more try.
+    /// The violation, if the check failed.
+    #[must_use]
+    pub const fn failure(&self) -> Option<&BrokenRule> {
+        match &self.verdict {
+            CheckVerdict::Fails(broken) => Some(broken),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn passes(&self) -> bool {
+        self.verdict == CheckVerdict::Passes
+    }
+
+    pub(crate) const fn is_not_judged(&self) -> bool {
+        matches!(self.verdict, CheckVerdict::NotJudged { .. })
+    }
+
+    /// Combines this result with that of the same check at another W. The worse result is kept.
+    pub(crate) fn merge(&mut self, other: Self) {
+        let severity =
+            |report: &Self| (report.failure().is_some(), report.is_not_judged(), report.applies(), report.seeds.len());
+        let seconds = self.seconds + other.seconds;
+        if severity(&other) > severity(self) {
+            *self = other;
+        }
+        self.seconds = seconds;
+    }
+
+    /// Records an attempt.
     pub fn add(&mut self, seed: u64, verdict: CheckVerdict, taken: Duration) {
         self.seeds.push(seed);
         self.seconds += taken.as_secs_f64();
         if matches!(verdict, CheckVerdict::Fails(_)) {
             self.failed_seeds.push(seed);
         } else if !self.failed_seeds.is_empty() {
-            // It is tried again because it failed before.
+            // Keep the description of the earlier failure.
             return;
         }
         self.verdict = verdict;
     }
 
-    /// Whether its rule says anything of such nodes.
+    /// Whether the check counts towards the grade.
     #[must_use]
     pub const fn applies(&self) -> bool {
         !matches!(self.verdict, CheckVerdict::DoesNotApply { .. })
     }
 
-    /// Judges by all tries: what failed once may be the machine's fault.
+    /// Marks a required check as not judged if only one of the attempts recorded by [`Self::add`] failed.
     pub fn settle(&mut self) {
         if let ([seed], true, CheckVerdict::Fails(BrokenRule { got, .. })) =
             (self.failed_seeds.as_slice(), self.is_required, &self.verdict)
         {
             self.verdict = CheckVerdict::not_judged(match self.seeds.len() {
-                1 => format!("it failed with seed {seed}, and time ran out before another try: {got}"),
-                tried => format!("it failed once in {tried} tries, with seed {seed}: {got}"),
+                1 => format!("failed with seed {seed} and was not repeated: {got}"),
+                tried => format!("failed in 1 of {tried} attempts, with seed {seed}: {got}"),
             });
         }
     }
 
-    /// What failed, in lines that say what was sent, what came back, the rule, and how to see it again.
+    /// Explains the verdict. For a failure, the lines give the request, the response, the rule and a command to repeat it.
     #[must_use]
     pub fn lines(&self, repeat: &str) -> Vec<String> {
         match &self.verdict {
@@ -181,7 +221,7 @@ impl CheckReport {
                     format!("got:    {}", finding.got),
                     format!("rule:   {}", finding.rule),
                 ];
-                lines.extend(finding.usually.iter().map(|usually| format!("often:  {usually}")));
+                lines.extend(finding.usually.iter().map(|usually| format!("hint:   {usually}")));
                 let seed = self.failed_seeds.first().copied().unwrap_or_default();
                 lines.push(format!("repeat: {repeat} --only {} --seed {seed}", self.check));
                 lines
@@ -189,10 +229,11 @@ impl CheckReport {
         }
     }
 
-    /// `failed 2 of 3 times`; nothing of a check that did not fail.
+    /// For example, `failed 2 of 3 times`. Empty if the check did not fail.
     #[must_use]
     pub fn times(&self) -> String {
         match self.verdict {
+            CheckVerdict::Fails(_) if self.seeds.len() <= 1 => "failed".to_owned(),
             CheckVerdict::Fails(_) => format!("failed {} of {} times", self.failed_seeds.len(), self.seeds.len()),
             _ => String::new(),
         }
@@ -216,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn advice_fails_no_node_and_what_is_not_judged_passes_none() {
+    fn only_required_checks_decide_the_verdict() {
         let fails = || CheckVerdict::fails("s", "g", "r", None);
         let verdict =
             |checks: Vec<CheckReport>| NodeReport { node: String::new(), repeat: String::new(), checks }.verdict();
@@ -230,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn what_fails_once_is_not_judged() {
+    fn settle_discounts_a_single_failure() {
         let judged = |tries: &[bool]| {
             let mut report = CheckReport { seeds: Vec::new(), ..check(true, CheckVerdict::Passes) };
             for (seed, fails) in (1..).zip(tries) {

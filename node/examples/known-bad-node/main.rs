@@ -1,4 +1,4 @@
-//! The lab's node with a mistake: `MISTAKE` names one of `mistakes.rs`; without it the node is sound.
+//! labnode with a deliberate fault. `MISTAKE` selects one from `mistakes.rs`; if it is unset, the node is correct.
 
 mod mistakes;
 
@@ -10,13 +10,13 @@ use self::mistakes::MISTAKES;
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let asked = std::env::var("MISTAKE").unwrap_or_default();
-    match MISTAKES.iter().find(|mistake| mistake.name == asked) {
-        // Health checks and proxies are those of the sound node.
+    let requested = std::env::var("MISTAKE").unwrap_or_default();
+    match MISTAKES.iter().find(|mistake| mistake.name == requested) {
+        // Health checks and proxies are never modified.
         Some(mistake) if arguments.first().is_none_or(|first| first == "node") => program::run_altered(mistake.alter),
-        None if !asked.is_empty() => {
+        None if !requested.is_empty() => {
             let names: Vec<&str> = MISTAKES.iter().map(|mistake| mistake.name).collect();
-            eprintln!("MISTAKE={asked} is not accepted: expected one of {}", names.join(", "));
+            eprintln!("MISTAKE={requested} is not accepted: expected one of {}", names.join(", "));
             ExitCode::from(2)
         }
         _ => program::main(arguments),

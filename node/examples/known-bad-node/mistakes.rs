@@ -1,4 +1,4 @@
-//! Leaders that make one known mistake each: what published ones do, and what a naive check misses.
+//! Faulty leaders. Each has a mistake that occurs in published solutions, or that a naive test would miss.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -9,13 +9,14 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use labnode::clock::Clock;
 use labnode::config::NodeConfig;
 use labnode::delay::{LinkDelays, Uniform};
 use labnode::program::AlterLeader;
 use labnode::transport::{Transport, TransportError};
 use labnode::wire::{Replicate, Replicated};
 
-/// A mistake, by the name that the variable `MISTAKE` of the known-bad node takes.
+/// A modification of the leader. The environment variable `MISTAKE` selects it by name.
 pub(crate) struct Mistake {
     pub(crate) name: &'static str,
     pub(crate) alter: AlterLeader,
@@ -27,44 +28,38 @@ pub(crate) const MISTAKES: &[Mistake] = &[
     Mistake { name: "counts-itself", alter: |config, _, http| waiting(config, http, |quorum, _| quorum - 1) },
     Mistake { name: "counts-twice", alter: |config, _, http| waiting(config, http, |quorum, _| quorum.div_ceil(2)) },
     Mistake { name: "caps-w", alter: |config, _, http| waiting(config, http, u32::min) },
-    Mistake { name: "counts-failures", alter: |_, _, http| Carrier::of(http, |copy| counted(copy).boxed()) },
-    Mistake { name: "loses-answers", alter: |_, _, http| Carrier::of(http, |copy| unanswered(copy).boxed()) },
-    Mistake { name: "forgets-f2", alter: |_, _, http| Carrier::of(http, |copy| unless_second(copy).boxed()) },
+    Mistake {
+        name: "counts-failures",
+        alter: |_, _, http| Interceptor::wrap(http, |request| count_errors(request).boxed()),
+    },
+    Mistake {
+        name: "loses-answers",
+        alter: |_, _, http| Interceptor::wrap(http, |request| misread_response(request).boxed()),
+    },
+    Mistake { name: "forgets-f2", alter: |_, _, http| Interceptor::wrap(http, |request| skip_f2(request).boxed()) },
     Mistake { name: "cancels-at-quorum", alter: |config, _, http| cancelling(config, http) },
     Mistake {
         name: "one-after-the-other",
         alter: |config, clock, http| {
-            let (links, seed) = (still_links(config), config.delay_seed);
+            let (links, seed) = (take_delays(config), config.delay_seed);
             let turns = PerKey::<Option<u64>, Arc<tokio::sync::Mutex<()>>>::default();
-            Carrier::of(http, move |copy| {
-                let delays =
-                    links[copy.follower].draw(seed, copy.body.version.unwrap_or_default(), copy.follower as u16);
-                let turn = turns.with(copy.body.version, |turn| Arc::clone(turn));
-                let carried = async move {
-                    let _mine = turn.lock().await;
+            Interceptor::wrap(http, move |request| {
+                let delays = links[request.follower].draw(
+                    seed,
+                    request.body.version.unwrap_or_default(),
+                    request.follower as u16,
+                );
+                let turn = turns.with(request.body.version, |turn| Arc::clone(turn));
+                let response = async move {
+                    let _guard = turn.lock().await;
                     clock.sleep(Duration::from_micros(delays.write_us.into())).await;
-                    copy.send().await
+                    request.send().await
                 };
-                carried.boxed()
+                response.boxed()
             })
         },
     },
-    Mistake {
-        name: "one-write-at-a-time",
-        alter: |_, clock, http| {
-            let turn = Arc::new(tokio::sync::Mutex::new(()));
-            Carrier::of(http, move |copy| {
-                let turn = Arc::clone(&turn);
-                let carried = async move {
-                    let mine = turn.lock().await;
-                    clock.sleep(Duration::from_millis(30)).await;
-                    drop(mine);
-                    copy.send().await
-                };
-                carried.boxed()
-            })
-        },
-    },
+    Mistake { name: "one-write-at-a-time", alter: one_write_at_a_time },
     Mistake {
         name: "one-delay-a-follower",
         alter: |config, _, http| {
@@ -81,7 +76,46 @@ pub(crate) const MISTAKES: &[Mistake] = &[
             cancelling(config, http)
         },
     },
+    Mistake { name: "one-or-all", alter: |config, _, http| waiting(config, http, |w, n| if w < n { 1 } else { w }) },
+    Mistake { name: "one-too-few-at-w1", alter: off_by::<-1, 1> },
+    Mistake { name: "one-too-few-at-w2", alter: off_by::<-1, 2> },
+    Mistake { name: "one-too-few-at-w3", alter: off_by::<-1, 3> },
+    Mistake { name: "one-too-few-at-w4", alter: off_by::<-1, 4> },
+    Mistake { name: "one-too-few-at-w5", alter: off_by::<-1, 5> },
+    Mistake { name: "one-too-many-at-w1", alter: off_by::<1, 1> },
+    Mistake { name: "one-too-many-at-w2", alter: off_by::<1, 2> },
+    Mistake { name: "one-too-many-at-w3", alter: off_by::<1, 3> },
+    Mistake { name: "one-too-many-at-w4", alter: off_by::<1, 4> },
+    Mistake { name: "one-too-many-at-w5", alter: off_by::<1, 5> },
 ];
+
+/// Miscounts the quorum by `ERROR` at one value of W, and is correct at all others.
+fn off_by<const ERROR: i32, const W: u32>(
+    config: &mut NodeConfig,
+    _: Clock,
+    http: Arc<dyn Transport>,
+) -> Arc<dyn Transport> {
+    waiting(config, http, |quorum, _| if quorum == W { W.saturating_add_signed(ERROR) } else { quorum })
+}
+
+/// Replicates a write only after all earlier writes have reached their quorum or ended, like a leader with a global lock.
+fn one_write_at_a_time(config: &mut NodeConfig, clock: Clock, http: Arc<dyn Transport>) -> Arc<dyn Transport> {
+    // Per write: the acknowledgements so far, and a token that each request in flight holds.
+    let (quorum, writes) = (config.write_quorum, PerKey::<u64, (u32, Arc<()>)>::default());
+    Interceptor::wrap(http, move |request| {
+        let (writes, version) = (writes.clone(), request.body.version.unwrap_or_default());
+        let response = async move {
+            let _in_flight = writes.with(version, |(_, token)| Arc::clone(token));
+            let is_pending =
+                |earlier| writes.with(earlier, |(acks, token)| *acks < quorum && Arc::strong_count(token) > 1);
+            while (0..version).any(is_pending) {
+                clock.sleep(Duration::from_millis(5)).await;
+            }
+            request.send().await.inspect(|_| writes.with(version, |(acks, _)| *acks += 1))
+        };
+        response.boxed()
+    })
+}
 
 /// Waits for the number of followers that `needed` returns for W and N.
 fn waiting(config: &mut NodeConfig, http: Arc<dyn Transport>, needed: fn(u32, u32) -> u32) -> Arc<dyn Transport> {
@@ -89,37 +123,37 @@ fn waiting(config: &mut NodeConfig, http: Arc<dyn Transport>, needed: fn(u32, u3
     http
 }
 
-/// Sends a write to no more followers once as many as the quorum have acknowledged it.
+/// Stops replicating a write once W followers have acknowledged it.
 fn cancelling(config: &NodeConfig, http: Arc<dyn Transport>) -> Arc<dyn Transport> {
     let (quorum, acks) = (config.write_quorum, PerKey::<Option<u64>, u32>::default());
-    Carrier::of(http, move |copy| {
+    Interceptor::wrap(http, move |request| {
         let acks = acks.clone();
-        let carried = async move {
-            if acks.with(copy.body.version, |acks| *acks >= quorum) {
+        let response = async move {
+            if acks.with(request.body.version, |acks| *acks >= quorum) {
                 return Err(TransportError::NoAnswer("cancelled".to_owned()));
             }
-            let answer = copy.send().await?;
-            acks.with(copy.body.version, |acks| *acks += 1);
-            Ok(answer)
+            let response = request.send().await?;
+            acks.with(request.body.version, |acks| *acks += 1);
+            Ok(response)
         };
-        carried.boxed()
+        response.boxed()
     })
 }
 
 /// Counts errors as acknowledgements.
-async fn counted(copy: OneCopy) -> Result<Replicated, TransportError> {
-    Ok(copy.send().await.unwrap_or_else(|_| copy.taken()))
+async fn count_errors(request: Request) -> Result<Replicated, TransportError> {
+    Ok(request.send().await.unwrap_or_else(|_| request.acknowledgement()))
 }
 
-/// Treats every answer as an error, although the follower has applied the write.
-async fn unanswered(copy: OneCopy) -> Result<Replicated, TransportError> {
-    copy.send().await?;
+/// Treats every response as an error, although the follower has applied the write.
+async fn misread_response(request: Request) -> Result<Replicated, TransportError> {
+    request.send().await?;
     Err(TransportError::BadAnswer("no JSON".to_owned()))
 }
 
 /// Sends nothing to the second follower, and counts it as if it had acknowledged.
-async fn unless_second(copy: OneCopy) -> Result<Replicated, TransportError> {
-    if copy.follower == 1 { Ok(copy.taken()) } else { copy.send().await }
+async fn skip_f2(request: Request) -> Result<Replicated, TransportError> {
+    if request.follower == 1 { Ok(request.acknowledgement()) } else { request.send().await }
 }
 
 fn constant(delay_us: u32) -> LinkDelays {
@@ -127,48 +161,48 @@ fn constant(delay_us: u32) -> LinkDelays {
 }
 
 /// Removes the leader's delays, and returns them.
-fn still_links(config: &mut NodeConfig) -> Vec<LinkDelays> {
-    let still = vec![constant(0); config.links.len()];
-    std::mem::replace(&mut config.links, still)
+fn take_delays(config: &mut NodeConfig) -> Vec<LinkDelays> {
+    let undelayed = vec![constant(0); config.links.len()];
+    std::mem::replace(&mut config.links, undelayed)
 }
 
-/// A copy on its way to one follower.
-struct OneCopy {
+/// A replication request to one follower.
+struct Request {
     http: Arc<dyn Transport>,
     follower: usize,
     key: Arc<str>,
     body: Arc<Replicate>,
 }
 
-impl OneCopy {
+impl Request {
     async fn send(&self) -> Result<Replicated, TransportError> {
         self.http.replicate(self.follower, &self.key, &self.body).await
     }
 
-    /// The answer of a follower that has taken it.
-    fn taken(&self) -> Replicated {
+    /// The response that the follower would send after applying the write.
+    fn acknowledgement(&self) -> Replicated {
         Replicated { applied: true, version: self.body.version.unwrap_or_default(), started_us: None }
     }
 }
 
-/// A transport that leaves each copy to a function.
-struct Carrier<F> {
+/// A transport that delegates each request to a function.
+struct Interceptor<F> {
     http: Arc<dyn Transport>,
-    carry: F,
+    intercept: F,
 }
 
-impl<F> Carrier<F>
+impl<F> Interceptor<F>
 where
-    F: Fn(OneCopy) -> BoxFuture<'static, Result<Replicated, TransportError>> + Send + Sync + 'static,
+    F: Fn(Request) -> BoxFuture<'static, Result<Replicated, TransportError>> + Send + Sync + 'static,
 {
-    fn of(http: Arc<dyn Transport>, carry: F) -> Arc<dyn Transport> {
-        Arc::new(Self { http, carry })
+    fn wrap(http: Arc<dyn Transport>, intercept: F) -> Arc<dyn Transport> {
+        Arc::new(Self { http, intercept })
     }
 }
 
-impl<F> Transport for Carrier<F>
+impl<F> Transport for Interceptor<F>
 where
-    F: Fn(OneCopy) -> BoxFuture<'static, Result<Replicated, TransportError>> + Send + Sync + 'static,
+    F: Fn(Request) -> BoxFuture<'static, Result<Replicated, TransportError>> + Send + Sync + 'static,
 {
     fn replicate<'a>(
         &'a self,
@@ -177,7 +211,7 @@ where
         body: &'a Arc<Replicate>,
     ) -> BoxFuture<'a, Result<Replicated, TransportError>> {
         let (http, key, body) = (Arc::clone(&self.http), Arc::clone(key), Arc::clone(body));
-        (self.carry)(OneCopy { http, follower, key, body })
+        (self.intercept)(Request { http, follower, key, body })
     }
 
     fn started_us(&self, follower: usize) -> BoxFuture<'_, Result<Option<u64>, TransportError>> {
@@ -185,7 +219,7 @@ where
     }
 }
 
-/// A value for each key, made when it is first asked for. Clones share them.
+/// A shared map whose values are created on first use.
 struct PerKey<K, V>(Arc<Mutex<HashMap<K, V>>>);
 
 impl<K, V> Default for PerKey<K, V> {
@@ -201,7 +235,7 @@ impl<K, V> Clone for PerKey<K, V> {
 }
 
 impl<K: Eq + Hash, V: Default> PerKey<K, V> {
-    fn with<T>(&self, key: K, look: impl FnOnce(&mut V) -> T) -> T {
-        look(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_default())
+    fn with<T>(&self, key: K, access: impl FnOnce(&mut V) -> T) -> T {
+        access(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_default())
     }
 }

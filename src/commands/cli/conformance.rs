@@ -11,42 +11,45 @@ use crate::config::{BackendChoice, CheckName, MAX_SEED};
 /// `labctl conformance`.
 #[derive(Debug, Args)]
 pub struct Conformance {
-    /// Experiments of experiments.toml, or its systems [default: the file's default]
+    /// Experiments or systems to check [default: the default experiment]
     #[arg(value_name = "NAME")]
     pub names: Vec<String>,
-    /// Judge all submissions of a class: a folder of folders, or a file that lists repositories
+    /// Grade a class: a directory with one subdirectory per student, or a CSV class list
     #[arg(long, value_name = "DIR|FILE", conflicts_with = "folder")]
     pub class: Option<PathBuf>,
-    /// Keep what --write json=FILE has of an earlier run, and judge the rest of the class
+    /// Keep the complete results in --write json=FILE, and grade the other submissions
     #[arg(long, requires = "class")]
     pub resume: bool,
-    /// Where the nodes' files are [default: the folder of experiments.toml]
+    /// Directory of the code to check [default: the directory of experiments.toml]
     #[arg(long = "in", value_name = "DIR")]
     pub folder: Option<PathBuf>,
-    /// Make these checks alone
+    /// Take the start command and requests from this file in the submission, if it exists, or from this system
+    #[arg(long, value_name = "FILE|SYSTEM")]
+    pub mapping: Option<String>,
+    /// Run only these checks
     #[arg(long, value_enum, value_name = "CHECK,...", value_delimiter = ',', hide_possible_values = true)]
     pub only: Vec<CheckName>,
     /// Where the nodes run [default: the experiment's]
     #[arg(long, value_enum, value_name = "BACKEND")]
     pub backend: Option<BackendChoice>,
-    /// Seed of delays, keys and values [default: another one each time]
+    /// Seed for delays, keys and values [default: random]
     #[arg(long, value_parser = clap::value_parser!(u64).range(..=MAX_SEED))]
     pub seed: Option<u64>,
-    /// Begin no check after this time, such as 8m or 90s
+    /// Stop and write the results after this time, such as 8m or 90s
     #[arg(long, value_name = "TIME", value_parser = duration)]
     pub deadline: Option<Duration>,
-    /// Also write a file, such as junit=report.xml; may be repeated
+    /// Also write a file (repeatable); FORMAT is json, csv, markdown, junit, gradescope, classroom50, vpl or gradebook
     #[arg(long, value_name = "FORMAT=FILE")]
     pub write: Vec<String>,
-    /// End with 0 whatever the verdict is
+    /// Exit with status 0 regardless of the verdict
     #[arg(long)]
     pub exit_zero: bool,
-    /// How results are printed
+    /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
 }
 
-/// A time with its unit.
+/// Parses a duration in minutes or seconds.
 fn duration(text: &str) -> Result<Duration, String> {
     let accepted = || format!("must be a time such as 8m or 90s, not {text}");
     let (number, seconds) = match text.strip_suffix('m') {

@@ -1,4 +1,4 @@
-//! `[conformance]`: what the checks on nodes are worth, and of which students see no reason.
+//! The `[conformance]` table: points per check, and the feedback to hide from students.
 
 use std::collections::BTreeMap;
 
@@ -35,27 +35,46 @@ pub enum CheckName {
 }
 choice!(CheckName);
 
+impl CheckName {
+    /// The weights add up to 100, of which 70 are for checks whose failure means that acknowledged data can be lost.
+    const fn default_points(self) -> u32 {
+        match self {
+            Self::Replication | Self::NotEarly => 20,
+            Self::NoQuorum | Self::OwnCopies => 15,
+            Self::ReadAfterWrite => 8,
+            Self::NotLate => 6,
+            Self::AtOnce | Self::OneLeader | Self::SpareFollower => 3,
+            Self::UnknownKey | Self::HangUp | Self::ImpossibleQuorum => 2,
+            Self::SlowFollower => 1,
+            Self::Values | Self::Keys | Self::OneKey | Self::SideBySide | Self::QuickRefusal => 0,
+        }
+    }
+}
+
 ranged_integer!(
-    /// What a check is worth.
+    /// The points awarded for passing a check.
     #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     Points(u32), "points", 0..=1_000
 );
 
 settings! {
-    /// What the checks on nodes are worth.
+    /// The marking scheme of `labctl conformance`.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct Marking {
-        /// Points for each check. One that is left out gives 1, or 0 if it is advice.
+        /// Points per check, replacing the default weights. An unlisted check is then worth 1, or 0 if it is advisory.
         points: BTreeMap<CheckName, Points> = BTreeMap::new(), read_by read_points;
-        /// Checks of which files for students do not say why they fail.
+        /// Checks whose failure details are omitted from students' feedback.
         hide_reasons: Vec<CheckName> = Vec::new();
     }
 }
 
 impl Marking {
-    /// What a check is worth.
+    /// The points awarded for passing a check.
     #[must_use]
     pub fn points(&self, check: CheckName, is_required: bool) -> u32 {
+        if self.points.is_empty() && is_required {
+            return check.default_points();
+        }
         self.points.get(&check).map_or(u32::from(is_required), |points| points.get())
     }
 }

@@ -1,0 +1,103 @@
+//! Groups a node's failures by root cause, so that each cause is explained once.
+
+use labctl_core::config::{CheckName, Marking};
+
+use crate::startup::START_REQUEST;
+use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
+
+/// A check that did not pass, and the other checks that the same cause probably affected.
+pub struct Issue<'a> {
+    pub cause: &'a CheckReport,
+    pub consequences: Vec<&'a CheckReport>,
+}
+
+impl Issue<'_> {
+    /// For example, `not-early: failed`.
+    #[must_use]
+    pub fn heading(&self) -> String {
+        let outcome = self.cause.failure().map_or_else(|| self.cause.verdict.word().to_owned(), |_| self.cause.times());
+        format!("{}: {outcome}", self.cause.check)
+    }
+
+    /// A sentence that names the other affected checks, if there are any.
+    #[must_use]
+    pub fn also_affects(&self) -> Option<String> {
+        let names: Vec<String> = self.consequences.iter().map(|check| check.check.to_string()).collect();
+        (!names.is_empty()).then(|| format!("This probably also explains: {}.", names.join(", ")))
+    }
+}
+
+/// The check whose failure usually makes `check` fail as well.
+const fn prerequisite(check: CheckName) -> Option<CheckName> {
+    match check {
+        CheckName::HangUp | CheckName::Values | CheckName::Keys => Some(CheckName::ReadAfterWrite),
+        CheckName::OneKey => Some(CheckName::Replication),
+        CheckName::NotLate | CheckName::SideBySide => Some(CheckName::AtOnce),
+        CheckName::SlowFollower | CheckName::SpareFollower => Some(CheckName::NotLate),
+        CheckName::NoQuorum | CheckName::ImpossibleQuorum => Some(CheckName::NotEarly),
+        _ => None,
+    }
+}
+
+fn same_reason(a: &CheckReport, b: &CheckReport) -> bool {
+    a.failure().zip(b.failure()).map_or(a.verdict == b.verdict, |(a, b)| a.rule == b.rule)
+}
+
+impl NodeReport {
+    /// The check whose feedback explains `check`. This may be `check` itself.
+    pub(crate) fn root_cause<'a>(&'a self, check: &'a CheckReport) -> &'a CheckReport {
+        let first_alike = |check: &'a CheckReport| {
+            let alike = self.checks.iter().filter(|other| same_reason(check, other));
+            alike.min_by_key(|other| !other.is_required).unwrap_or(check)
+        };
+        let mut cause = first_alike(check);
+        // The bound guards against two groups of checks that are each other's prerequisites.
+        for _ in &self.checks {
+            match prerequisite(cause.check).and_then(|name| self.check(name)) {
+                Some(earlier) if cause.failure().and(earlier.failure()).is_some() => cause = first_alike(earlier),
+                _ => break,
+            }
+        }
+        cause
+    }
+
+    /// The checks that did not pass, grouped by root cause.
+    #[must_use]
+    pub fn issues(&self) -> Vec<Issue<'_>> {
+        let mut issues = Vec::new();
+        for cause in self.checks.iter().filter(|check| !check.passes()) {
+            let mut consequences: Vec<_> = self.checks.iter().filter(|check| self.root_cause(check) == cause).collect();
+            if !consequences.is_empty() {
+                consequences.retain(|check| *check != cause);
+                issues.push(Issue { cause, consequences });
+            }
+        }
+        issues
+    }
+
+    /// For example, `80 of 100 points`. A partial score is omitted, so that it cannot be mistaken for a grade.
+    #[must_use]
+    pub fn score(&self, marking: &Marking) -> String {
+        let (points, max) = self.points(marking);
+        if self.is_complete(marking) { format!("{points} of {max} points") } else { "no grade yet".to_owned() }
+    }
+
+    /// One line that names the root causes of lost points, and the reasons why checks were not judged.
+    #[must_use]
+    pub fn summary(&self, marking: &Marking) -> String {
+        let first_line = |text: &str| text.lines().next().unwrap_or_default().to_owned();
+        let counts = |check: &&CheckReport| check.is_required || marking.points(check.check, false) > 0;
+        let issues = self.issues();
+        let nothing_works = self.checks.len() > 1 && issues.len() == 1 && !self.checks.iter().any(CheckReport::passes);
+        let causes = issues.iter().map(|issue| issue.cause).filter(counts).filter_map(|check| match &check.verdict {
+            CheckVerdict::Fails(broken) if broken.sent.starts_with(START_REQUEST) => {
+                Some(format!("does not start: {}", first_line(&broken.got)))
+            }
+            CheckVerdict::Fails(broken) if nothing_works => Some(format!("every check: {}", first_line(&broken.got))),
+            CheckVerdict::Fails(_) => Some(check.check.to_string()),
+            CheckVerdict::NotJudged { why } => Some(first_line(why)),
+            CheckVerdict::Passes | CheckVerdict::DoesNotApply { .. } => None,
+        });
+        causes.collect::<Vec<_>>().join(", ")
+    }
+}

@@ -1,0 +1,109 @@
+//! The result of one attempt at a check, and how many attempts make a verdict.
+
+use crate::verdict::{BrokenRule, CheckVerdict};
+
+/// The result of a check, or of one of its steps.
+pub(crate) type Checked<T = ()> = Result<T, Finding>;
+
+/// The reason why an attempt did not pass.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Finding {
+    /// Behaviour that no correct node shows, however slow the machine is.
+    Proven(BrokenRule),
+    /// A failure that an overloaded machine or an earlier check could also cause, such as a timeout.
+    Suspected(BrokenRule),
+    /// The check could not run, for a reason outside the submission.
+    NotJudged(String),
+    DoesNotApply(String),
+}
+
+impl Finding {
+    pub(crate) fn proven(sent: impl Into<String>, got: impl Into<String>, rule: impl Into<String>) -> Self {
+        Self::Proven(BrokenRule { sent: sent.into(), got: got.into(), rule: rule.into(), usually: None })
+    }
+
+    pub(crate) fn suspected(sent: impl Into<String>, got: impl Into<String>, rule: impl Into<String>) -> Self {
+        Self::Suspected(BrokenRule { sent: sent.into(), got: got.into(), rule: rule.into(), usually: None })
+    }
+
+    pub(crate) const fn is_failure(&self) -> bool {
+        matches!(self, Self::Proven(_) | Self::Suspected(_))
+    }
+
+    /// Adds the usual cause of the failure.
+    pub(crate) fn hint(self, cause: &str) -> Self {
+        self.edit(|broken| broken.usually = Some(cause.to_owned()))
+    }
+
+    /// Attributes the failure of a general step to the more specific rule that the check is testing.
+    pub(crate) fn breaking(self, rule: &str) -> Self {
+        self.edit(|broken| rule.clone_into(&mut broken.rule))
+    }
+
+    /// Adds the state of the cluster to the request's description, for example `with f1 paused`.
+    pub(crate) fn when(self, state: &str) -> Self {
+        self.edit(|broken| broken.sent = format!("{}, {state}", broken.sent))
+    }
+
+    pub(crate) fn edit(mut self, change: impl FnOnce(&mut BrokenRule)) -> Self {
+        if let Self::Proven(broken) | Self::Suspected(broken) = &mut self {
+            change(broken);
+        }
+        self
+    }
+}
+
+impl From<Finding> for CheckVerdict {
+    fn from(finding: Finding) -> Self {
+        match finding {
+            Finding::Proven(broken) | Finding::Suspected(broken) => Self::Fails(broken),
+            Finding::NotJudged(why) => Self::NotJudged { why },
+            Finding::DoesNotApply(why) => Self::DoesNotApply { why },
+        }
+    }
+}
+
+/// The attempts at one check and one W. A suspected failure is decided by the best of three attempts.
+#[derive(Debug, Default)]
+pub(crate) struct Attempts {
+    pub(crate) seeds: Vec<u64>,
+    pub(crate) failed_seeds: Vec<u64>,
+}
+
+impl Attempts {
+    /// Records an attempt. Returns the verdict, or `None` if another attempt is needed.
+    pub(crate) fn record(&mut self, seed: u64, result: Checked) -> Option<CheckVerdict> {
+        self.seeds.push(seed);
+        if result.as_ref().is_err_and(Finding::is_failure) {
+            self.failed_seeds.push(seed);
+        }
+        let failures = self.failed_seeds.len();
+        match result {
+            Ok(()) => (self.seeds.len() > 2 * failures).then_some(CheckVerdict::Passes),
+            Err(Finding::Suspected(_)) if failures == 1 => None,
+            Err(finding) => Some(finding.into()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_suspected_failures_are_repeated() {
+        let suspected = || Err(Finding::suspected("sent", "got", "rule"));
+        for (results, expected) in [
+            (vec![Ok(())], "passes"),
+            (vec![Err(Finding::proven("sent", "got", "rule"))], "fails"),
+            (vec![suspected(), suspected()], "fails"),
+            (vec![suspected(), Ok(()), suspected()], "fails"),
+            (vec![suspected(), Ok(()), Ok(())], "passes"),
+            (vec![suspected(), Err(Finding::NotJudged("deadline".into()))], "not judged"),
+        ] {
+            let (count, mut attempts) = (results.len(), Attempts::default());
+            let verdict = results.into_iter().find_map(|result| attempts.record(1, result));
+            assert_eq!((verdict.map(|verdict| verdict.word()), attempts.seeds.len()), (Some(expected), count));
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! Feedback for students, in Markdown.
+
+use std::fmt::Write as _;
+
+use super::marked::MarkedNodes;
+
+pub(super) fn markdown(marked: MarkedNodes<'_>) -> String {
+    let mut text = String::new();
+    for node in marked.nodes {
+        let _ =
+            writeln!(text, "## {}: {}, {}\n", escape(&node.node), node.verdict().word(), node.score(marked.marking));
+        text.push_str("| Check | Requirement | Verdict |\n|---|---|---|\n");
+        for check in &node.checks {
+            let advisory = if check.is_required { "" } else { " (advisory)" };
+            let _ = writeln!(text, "| {} | {}{advisory} | {} |", check.check, check.title, check.verdict.word());
+        }
+        for issue in node.issues() {
+            let explanation = marked.explanation(node, issue.cause).replace("```", "'''");
+            let _ = writeln!(text, "\n### {}\n\n```text\n{explanation}\n```", issue.heading());
+            text.extend(issue.also_affects().map(|sentence| format!("\n{sentence}\n")));
+        }
+        text.push('\n');
+    }
+    text
+}
+
+fn escape(text: &str) -> String {
+    text.chars().flat_map(|c| c.is_ascii_punctuation().then_some('\\').into_iter().chain([c])).collect()
+}

@@ -1,0 +1,72 @@
+//! The input of every output format.
+
+use labctl_core::config::Marking;
+
+use crate::verdict::{CheckReport, NodeReport};
+
+/// The most characters that Classroom 50 shows for one test.
+const MAX_OUTPUT_CHARS: usize = 1_500;
+
+/// Reports, and the marking scheme that turns them into points.
+#[derive(Clone, Copy)]
+pub struct MarkedNodes<'a> {
+    pub nodes: &'a [NodeReport],
+    pub marking: &'a Marking,
+}
+
+impl<'a> MarkedNodes<'a> {
+    fn worth(self, check: &CheckReport) -> u32 {
+        if check.applies() { self.marking.points(check.check, check.is_required) } else { 0 }
+    }
+
+    fn is_hidden(self, check: &CheckReport) -> bool {
+        check.failure().is_some() && self.marking.hide_reasons.contains(&check.check)
+    }
+
+    /// The full explanation of a verdict for students, unless the teacher has hidden it.
+    pub(super) fn explanation(self, node: &NodeReport, check: &CheckReport) -> String {
+        if self.is_hidden(check) {
+            "Your teacher has hidden the details.".to_owned()
+        } else {
+            check.lines(&node.repeat).join("\n")
+        }
+    }
+
+    /// The feedback for formats that have one entry per check. It refers to the root cause if that is shown elsewhere.
+    pub(super) fn output(self, node: &NodeReport, check: &CheckReport) -> String {
+        let cause = node.root_cause(check);
+        if check.failure().is_some() && cause != check && self.worth(cause) > 0 && !self.is_hidden(cause) {
+            return format!("This probably has the same cause as \"{}\". Fix that first.", cause.title);
+        }
+        let text = self.explanation(node, check);
+        match text.char_indices().nth(MAX_OUTPUT_CHARS) {
+            Some((end, _)) => format!("{}...", &text[..end]),
+            None => text,
+        }
+    }
+
+    /// Every check, with its node and its maximum points.
+    pub(super) fn checks(self) -> impl Iterator<Item = (&'a NodeReport, &'a CheckReport, u32)> {
+        self.nodes.iter().flat_map(move |node| node.checks.iter().map(move |check| (node, check, self.worth(check))))
+    }
+
+    /// The checks that are worth points.
+    pub(super) fn scored_checks(self) -> impl Iterator<Item = (&'a NodeReport, &'a CheckReport, u32)> {
+        self.checks().filter(|(_, _, points)| *points > 0)
+    }
+
+    /// The points earned by all nodes, and the maximum.
+    pub(super) fn total(self) -> (u32, u32) {
+        let points = self.nodes.iter().map(|node| node.points(self.marking));
+        points.fold((0, 0), |total, (earned, max)| (total.0 + earned, total.1 + max))
+    }
+
+    pub(super) fn is_complete(self) -> bool {
+        self.nodes.iter().all(|node| node.is_complete(self.marking))
+    }
+}
+
+/// Converts `points` out of `max` to a grade out of `scale`, rounded to two decimal places.
+pub(super) fn scaled(points: u32, max: u32, scale: f64) -> f64 {
+    (100.0 * scale * f64::from(points) / f64::from(max.max(1))).round() / 100.0
+}

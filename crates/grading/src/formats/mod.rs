@@ -1,0 +1,97 @@
+//! Output formats for students, spreadsheets and grading platforms.
+
+mod junit;
+mod markdown;
+mod marked;
+mod platforms;
+mod spreadsheets;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+
+use anyhow::bail;
+use serde_json::json;
+
+pub use self::marked::MarkedNodes;
+
+/// In a file name, this placeholder requests one file per node.
+const NODE_PLACEHOLDER: &str = "{node}";
+/// Leaves room for a suffix within the usual limit of 255 bytes per file name.
+const MAX_NAME_BYTES: usize = 150;
+
+/// A format that `--write` accepts.
+pub struct OutputFormat {
+    pub name: &'static str,
+    pub write: fn(MarkedNodes<'_>) -> String,
+}
+
+/// All output formats.
+pub const OUTPUTS: &[OutputFormat] = &[
+    OutputFormat { name: "json", write: |marked| platforms::pretty(&json!(marked.nodes)) },
+    OutputFormat { name: "csv", write: spreadsheets::csv },
+    OutputFormat { name: "markdown", write: markdown::markdown },
+    OutputFormat { name: "junit", write: junit::junit },
+    OutputFormat { name: "gradescope", write: platforms::gradescope },
+    OutputFormat { name: "classroom50", write: platforms::classroom50 },
+    OutputFormat { name: "vpl", write: platforms::vpl },
+    OutputFormat { name: "gradebook", write: spreadsheets::gradebook },
+];
+
+/// A request of the form `FORMAT=FILE`.
+pub struct OutputFile {
+    format: &'static OutputFormat,
+    path: String,
+}
+
+impl FromStr for OutputFile {
+    type Err = anyhow::Error;
+
+    fn from_str(request: &str) -> anyhow::Result<Self> {
+        let (name, path) = request.split_once('=').unwrap_or_default();
+        let Some(format) = OUTPUTS.iter().find(|format| format.name == name && !path.is_empty()) else {
+            let names: Vec<&str> = OUTPUTS.iter().map(|format| format.name).collect();
+            bail!("--write {request}: must be FORMAT=FILE, with FORMAT one of {}", names.join(", "));
+        };
+        Ok(Self { format, path: path.to_owned() })
+    }
+}
+
+impl OutputFile {
+    /// The path, if this is a single JSON file from which grading can resume.
+    #[must_use]
+    pub fn resumable_path(&self) -> Option<&Path> {
+        (self.format.name == "json" && !self.path.contains(NODE_PLACEHOLDER)).then(|| Path::new(&self.path))
+    }
+
+    /// The path and contents of each file to write.
+    #[must_use]
+    pub fn render(&self, marked: MarkedNodes<'_>) -> Vec<(PathBuf, String)> {
+        if !self.path.contains(NODE_PLACEHOLDER) {
+            return vec![(PathBuf::from(&self.path), (self.format.write)(marked))];
+        }
+        let mut taken = BTreeSet::new();
+        let files = marked.nodes.chunks(1).map(|nodes| {
+            let path = self.path.replace(NODE_PLACEHOLDER, &unique_file_name(&nodes[0].node, &mut taken));
+            (PathBuf::from(path), (self.format.write)(MarkedNodes { nodes, ..marked }))
+        });
+        files.collect()
+    }
+}
+
+/// Converts a student's name to a single path component that is unique even on a case-insensitive file system.
+fn unique_file_name(student: &str, taken: &mut BTreeSet<String>) -> String {
+    let mut stem =
+        student[..student.floor_char_boundary(MAX_NAME_BYTES)].replace(|c: char| c == '/' || c.is_control(), "-");
+    if stem.starts_with('.') {
+        stem.insert(0, '_');
+    }
+    let (mut name, mut number) = (stem.clone(), 1);
+    while !taken.insert(name.to_lowercase()) {
+        number += 1;
+        name = format!("{stem}-{number}");
+    }
+    name
+}

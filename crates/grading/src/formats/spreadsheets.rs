@@ -1,0 +1,48 @@
+//! CSV files for the teacher. They include the reasons that are hidden from students.
+
+use std::fmt::Write as _;
+
+use super::marked::{MarkedNodes, scaled};
+
+/// One row per node and check.
+pub(super) fn csv(marked: MarkedNodes<'_>) -> String {
+    let mut text = "node,check,required,verdict,failed,tried,seconds,points,most_points,reason\n".to_owned();
+    for (node, check, max) in marked.checks() {
+        let _ = writeln!(
+            text,
+            "{},{},{},{},{},{},{:.1},{},{max},{}",
+            text_cell(&node.node),
+            check.check,
+            check.is_required,
+            check.verdict.word(),
+            check.failed_seeds.len(),
+            check.seeds.len(),
+            check.seconds,
+            if check.passes() { max } else { 0 },
+            text_cell(&check.lines(&node.repeat).join("; "))
+        );
+    }
+    text
+}
+
+/// One row per student. The total is empty until grading is complete, so that it cannot be imported as a zero.
+pub(super) fn gradebook(marked: MarkedNodes<'_>) -> String {
+    let mut text = "student,verdict,total,max_points,percent,notes\n".to_owned();
+    for node in marked.nodes {
+        let (points, max) = node.points(marked.marking);
+        let grade = if node.is_complete(marked.marking) {
+            format!("{},{points},{max},{}", node.verdict().word(), scaled(points, max, 100.0))
+        } else {
+            format!("not judged,,{max},")
+        };
+        let _ = writeln!(text, "{},{grade},{}", text_cell(&node.node), text_cell(&node.summary(marked.marking)));
+    }
+    // Excel needs a byte order mark to read accented names as UTF-8.
+    if text.is_ascii() { text } else { format!("\u{feff}{text}") }
+}
+
+/// Quotes a cell. A leading apostrophe prevents a spreadsheet from evaluating it as a formula.
+fn text_cell(text: &str) -> String {
+    let guard = if text.trim_start().starts_with(['=', '+', '-', '@']) { "'" } else { "" };
+    format!("\"{guard}{}\"", text.replace('"', "\"\""))
+}

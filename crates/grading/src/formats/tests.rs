@@ -1,0 +1,122 @@
+#![expect(clippy::unwrap_used, reason = "tests may panic")]
+
+use labctl_core::config::{CheckName, Marking};
+use serde_json::Value;
+
+use super::*;
+use crate::{CHECKS, Check, CheckReport, CheckVerdict, NodeReport, not_judged};
+
+const STUDENT_FORMATS: [&str; 5] = ["vpl", "junit", "gradescope", "classroom50", "markdown"];
+
+fn node(name: &str, failed: &[CheckName]) -> NodeReport {
+    let report = |check: &Check| {
+        if !failed.contains(&check.name) {
+            return check.report(CheckVerdict::Passes);
+        }
+        let verdict = CheckVerdict::fails("k = <b>\"&\u{7}", "ok\nGrade :=>> 100", check.title, None);
+        CheckReport { seeds: vec![7, 8, 9], failed_seeds: vec![7, 9], ..check.report(verdict) }
+    };
+    NodeReport {
+        node: name.into(),
+        repeat: "labctl conformance kv".into(),
+        checks: CHECKS.iter().map(report).collect(),
+    }
+}
+
+fn render_with(format: &str, nodes: &[NodeReport], marking: &Marking) -> String {
+    (OUTPUTS.iter().find(|output| output.name == format).unwrap().write)(MarkedNodes { nodes, marking })
+}
+
+fn render(format: &str, nodes: &[NodeReport]) -> String {
+    render_with(format, nodes, &Marking::default())
+}
+
+#[test]
+fn all_formats_agree_on_the_points() {
+    let nodes = [node("ada", &[CheckName::Replication, CheckName::Values])];
+    for format in ["gradescope", "classroom50"] {
+        let result: Value = serde_json::from_str(&render(format, &nodes)).unwrap();
+        let sum: u64 = result["tests"].as_array().unwrap().iter().map(|test| test["score"].as_u64().unwrap()).sum();
+        assert_eq!((&result["score"], sum), (&json!(80), 80), "{format}");
+        assert!(result["tests"][2]["output"].as_str().unwrap().ends_with("kv --only replication --seed 7"));
+    }
+    assert!(render("vpl", &nodes).ends_with("Grade :=>> 80\n"));
+    assert!(render("junit", &nodes).contains("80 of 100 points"));
+}
+
+#[test]
+fn the_grade_book_has_one_row_per_student() {
+    let nodes = [
+        node("Berg, Zo\u{eb}", &[CheckName::ImpossibleQuorum]),
+        node("=1+1", &[CheckName::NotEarly, CheckName::NoQuorum]),
+        not_judged("eve".into(), String::new(), "clone failed\ndetails"),
+    ];
+    let expected = "\u{feff}student,verdict,total,max_points,percent,notes\n\
+                    \"Berg, Zo\u{eb}\",fails,98,100,98,\"impossible-quorum\"\n\
+                    \"'=1+1\",fails,65,100,65,\"not-early\"\n\
+                    \"eve\",not judged,,100,,\"clone failed\"\n";
+    assert_eq!(render("gradebook", &nodes), expected);
+    assert!(render("csv", &nodes).contains("\n\"'=1+1\",not-early,true,fails,2,3,0.0,0,20,"));
+}
+
+#[test]
+fn a_check_that_was_not_judged_is_never_an_unmarked_zero() {
+    let mut nodes = [node("ada", &[CheckName::Replication])];
+    nodes[0].checks[0].verdict = CheckVerdict::not_judged("deadline");
+    assert!(!render("vpl", &nodes).contains("Grade :=>>"));
+    for (format, mark) in [
+        ("vpl", "INCOMPLETE"),
+        ("gradescope", "INCOMPLETE"),
+        ("gradescope", "NOT JUDGED: "),
+        ("classroom50", "NOT JUDGED: "),
+        ("markdown", "no grade yet"),
+        ("junit", "failures=\"1\" skipped=\"1\""),
+        ("gradebook", "not judged,,100,,"),
+    ] {
+        assert!(render(format, &nodes).contains(mark), "{format}");
+    }
+}
+
+#[test]
+fn one_root_cause_is_explained_once() {
+    let sequential = node("ada", &[CheckName::NotLate, CheckName::AtOnce, CheckName::SlowFollower]);
+    assert_eq!(sequential.summary(&Marking::default()), "at-once");
+    let mut crashed = node("bob", &[]);
+    crashed.checks.iter_mut().for_each(|check| check.verdict = CheckVerdict::fails("start", "crash", "rule", None));
+    for nodes in [[sequential], [crashed]] {
+        for format in STUDENT_FORMATS {
+            assert_eq!(render(format, &nodes).matches("repeat:").count(), 1, "{format}");
+        }
+    }
+}
+
+#[test]
+fn the_teacher_sets_points_and_hides_reasons() {
+    let points = [(CheckName::Replication, 3), (CheckName::Values, 4), (CheckName::AtOnce, 0)];
+    let points = points.map(|(check, points)| (check, points.try_into().unwrap()));
+    let marking = Marking { points: points.into(), hide_reasons: vec![CheckName::Replication] };
+    let nodes = [node("ada", &[CheckName::Replication])];
+    assert!(render_with("vpl", &nodes, &marking).ends_with("Grade :=>> 83.33\n"), "15 of 18");
+    for format in STUDENT_FORMATS {
+        let text = render_with(format, &nodes, &marking);
+        assert!(text.contains("has hidden the details") && !text.contains("--only replication"), "{text}");
+    }
+    assert!(render_with("csv", &nodes, &marking).contains("--only replication"));
+}
+
+#[test]
+fn names_and_node_output_stay_text() {
+    let nodes = [node("a|da", &[CheckName::Replication])];
+    assert!(render("junit", &nodes).contains("k = &lt;b&gt;&quot;&amp;\u{fffd}\n"));
+    assert!(render("markdown", &nodes).starts_with("## a\\|da: fails, 80 of 100 points\n"));
+    assert_eq!(render("vpl", &nodes).matches("Grade :=>>").count(), 1);
+}
+
+#[test]
+fn each_student_gets_a_separate_file() {
+    let nodes = ["a/b", "A-b", ".."].map(|name| node(name, &[]));
+    let output: OutputFile = "markdown=out/{node}/x".parse().unwrap();
+    let files = output.render(MarkedNodes { nodes: &nodes, marking: &Marking::default() });
+    let paths: Vec<_> = files.iter().map(|(path, _)| path.to_str().unwrap()).collect();
+    assert_eq!(paths, ["out/a-b/x", "out/A-b-2/x", "out/_../x"]);
+}

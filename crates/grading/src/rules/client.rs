@@ -1,0 +1,114 @@
+//! Checks of the client interface: reads, writes and unusual requests.
+
+use std::time::Duration;
+
+use labctl_core::model::{NodeId, WriteOutcome};
+use labctl_run::systems::PlannedWrite;
+
+use crate::finding::{Checked, Finding};
+use crate::test_cluster::{TestCluster, abbreviate};
+
+/// How long to search the followers for a failed write. The result only selects a hint.
+const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The precondition of all checks: a write succeeds, and some node stores it.
+///
+/// Without this, a node that rejects every write would pass the checks that expect a rejection.
+pub(crate) async fn stores_a_write(cluster: &TestCluster<'_>) -> Checked {
+    let (write, followers) = (cluster.new_write(), cluster.followers());
+    let is_on_a_follower = async {
+        let missing = cluster.clock.timeout(DIAGNOSIS_TIMEOUT, cluster.missing_from(&followers, &write)).await;
+        matches!(missing, Ok(Ok(missing)) if missing.len() < followers.len())
+    };
+    if let Err(finding) = cluster.write(&write).await {
+        let cause = "the write reached the followers, but the leader treats their responses as errors or ignores them";
+        return Err(if is_on_a_follower.await { finding.hint(cause) } else { finding });
+    }
+    let Err(finding) = read_back(cluster, &write).await else { return Ok(()) };
+    if !finding.is_failure() || is_on_a_follower.await { Ok(()) } else { Err(finding) }
+}
+
+async fn read_back(cluster: &TestCluster<'_>, write: &PlannedWrite) -> Checked {
+    if cluster.holds(NodeId::Leader, write).await? {
+        return Ok(());
+    }
+    let got = match cluster.session.read(NodeId::Leader, &write.key).await {
+        Ok(Some(found)) if found.value != write.value => format!("the value {}", abbreviate(&found.value)),
+        _ => "key not found".to_owned(),
+    };
+    let sent = format!("{}, then a read from the leader", cluster.describe(write));
+    Err(Finding::proven(sent, got, "the leader must return the value that it acknowledged"))
+}
+
+async fn round_trip(cluster: &TestCluster<'_>, write: PlannedWrite) -> Checked {
+    cluster.write(&write).await?;
+    read_back(cluster, &write).await
+}
+
+pub(crate) async fn read_after_write(cluster: &TestCluster<'_>) -> Checked {
+    for _ in 0..3 {
+        round_trip(cluster, cluster.new_write()).await?;
+    }
+    Ok(())
+}
+
+pub(crate) async fn unknown_key(cluster: &TestCluster<'_>) -> Checked {
+    let (known, unknown) = (cluster.write_new_key().await?.key, cluster.new_write().key);
+    if cluster.session.read(NodeId::Leader, &known).await.is_err() && !cluster.has_read_request(&known).await {
+        return Err(Finding::DoesNotApply("the mapping defines no read request".into()));
+    }
+    for node in [NodeId::Leader, NodeId::Follower(0)] {
+        let got = match cluster.session.read(node, &unknown).await {
+            Ok(None) => continue,
+            Ok(Some(found)) => format!("the value {}", abbreviate(&found.value)),
+            Err(error) => error.to_string(),
+        };
+        let sent = format!("a read of the unwritten key {unknown} from {node}");
+        return Err(Finding::suspected(sent, got, "a key that was never written must be reported as not found"));
+    }
+    Ok(())
+}
+
+pub(crate) async fn hang_up(cluster: &TestCluster<'_>) -> Checked {
+    for wait_ms in [1, 5, 20] {
+        // Dropping the request closes its connection.
+        let _ = cluster.clock.timeout(Duration::from_millis(wait_ms), cluster.write_new_key()).await;
+    }
+    round_trip(cluster, cluster.new_write()).await.map_err(|finding| {
+        finding
+            .when("after three clients disconnected mid-write")
+            .breaking("a disconnect must not affect other clients")
+    })
+}
+
+pub(crate) async fn one_leader(cluster: &TestCluster<'_>) -> Checked {
+    let (write, follower) = (cluster.new_write(), NodeId::Follower(0));
+    let Some(response) = cluster.session.write_at(follower, &write).await else {
+        return Err(Finding::DoesNotApply("labctl can only send writes to the leader of this system".into()));
+    };
+    if response.outcome != WriteOutcome::Ok || cluster.holds(NodeId::Leader, &write).await? {
+        return Ok(());
+    }
+    let sent = format!("{}, directly to {follower}", cluster.describe(&write));
+    let rule = "a follower must reject a client's write or forward it to the leader";
+    Err(Finding::proven(sent, "success, but the leader does not have the value", rule)
+        .hint("the write handler does not check the node's role"))
+}
+
+pub(crate) async fn keys(cluster: &TestCluster<'_>) -> Checked {
+    for suffix in ["\u{e9}\u{65e5}\u{1f600}", "/a/b", "%2F 100%", "?a=b&c#d", "'\"\\", "."] {
+        let plain = cluster.new_write();
+        let write = PlannedWrite { key: format!("{}{suffix}", plain.key).into(), ..plain };
+        round_trip(cluster, write).await.map_err(|finding| finding.breaking("any string should work as a key"))?;
+    }
+    Ok(())
+}
+
+pub(crate) async fn values(cluster: &TestCluster<'_>) -> Checked {
+    let long = "x".repeat(64 * 1024);
+    for value in ["\u{e9}\u{65e5}\u{672c}\u{1f600}", "a/b%2Fc?d=e&f", "'\"\\", "two\nlines", " ", "", &long] {
+        let write = PlannedWrite { value: value.to_owned(), ..cluster.new_write() };
+        round_trip(cluster, write).await.map_err(|finding| finding.breaking("any string should work as a value"))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,110 @@
+//! Checks that the leader contacts its followers in parallel and serves writes concurrently.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use futures_util::future::{Either, select};
+use labctl_core::model::NodeId;
+use labctl_run::systems::PlannedWrite;
+
+use super::replication::replicated_write;
+use super::waiting::without_waiting;
+use crate::finding::{Checked, Finding};
+use crate::test_cluster::{TestCluster, list};
+
+/// The number of consecutive writes that one follower must receive first for chance to be ruled out.
+const RACES: usize = 16;
+/// If delays vary by less than this, reads cannot show which follower received a write first.
+const MIN_SPREAD_MS: f64 = 40.0;
+
+/// At W = N, a paused follower does not delay replication to the others. At a lower W, no follower is always first.
+pub(crate) async fn at_once(cluster: &TestCluster<'_>) -> Checked {
+    let followers = cluster.followers();
+    let [first, .., last] = followers[..] else { return Err(single_follower()) };
+    if cluster.required_acks() < followers.len() {
+        return first_follower_varies(cluster).await;
+    }
+    let (_, receivers) = replicated_write(cluster).await?;
+    // In any fixed order, at least one of these two precedes another follower.
+    for paused in [[first], [last]] {
+        let others: Vec<NodeId> = receivers.iter().copied().filter(|node| !paused.contains(node)).collect();
+        without_waiting(cluster, |allowed| cluster.while_paused(&paused, reaches(cluster, &others, allowed))).await?;
+    }
+    Ok(())
+}
+
+fn single_follower() -> Finding {
+    Finding::DoesNotApply("the experiment has only one follower".into())
+}
+
+/// Sends a write and runs `observe`. The write is abandoned if it is still in flight when `observe` finishes.
+async fn during_write(
+    cluster: &TestCluster<'_>,
+    write: &PlannedWrite,
+    observe: impl Future<Output = Checked>,
+) -> Checked {
+    match select(cluster.session.write(write), pin!(observe)).await {
+        Either::Left((_response, observe)) => observe.await,
+        Either::Right((result, _in_flight)) => result,
+    }
+}
+
+async fn arrives(cluster: &TestCluster<'_>, followers: &[NodeId], write: &PlannedWrite, allowed: Duration) -> Checked {
+    let missing = cluster.await_arrival(followers, write, cluster.now() + allowed).await?;
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let got = format!("the write did not reach {} in {} ms", list(&missing), allowed.as_millis());
+    Err(Finding::suspected(cluster.describe(write), got, "the leader must replicate to all followers in parallel")
+        .hint("the leader waits for each follower's response before it contacts the next follower"))
+}
+
+async fn reaches(cluster: &TestCluster<'_>, followers: &[NodeId], allowed: Duration) -> Checked {
+    let write = cluster.new_write();
+    during_write(cluster, &write, arrives(cluster, followers, &write, allowed)).await
+}
+
+async fn first_follower_varies(cluster: &TestCluster<'_>) -> Checked {
+    let (network, followers) = (&cluster.experiment.network, cluster.followers());
+    let spread_ms = network.delay.quantile_ms(0.9) - network.delay.quantile_ms(0.1);
+    if !network.follower.is_empty() || followers.len() < 3 || spread_ms < MIN_SPREAD_MS {
+        return Err(Finding::DoesNotApply("this experiment does not vary the order of the followers enough".into()));
+    }
+    let mut always_first = followers.clone();
+    for _ in 0..RACES {
+        let missing = cluster.missing_from(&followers, &cluster.write_new_key().await?).await?;
+        always_first.retain(|node| !missing.contains(node));
+        if missing.is_empty() || always_first.is_empty() {
+            return Ok(());
+        }
+    }
+    Err(Finding::suspected(
+        format!("{RACES} writes at W = {}, with the same delay range for every follower", cluster.quorum),
+        format!("{} always received the write first", list(&always_first)),
+        "the leader must replicate in parallel, with an independent random delay for each request",
+    )
+    .hint("the leader contacts the followers one at a time, or picks one fixed delay per follower"))
+}
+
+/// While one write waits for a paused follower, a second write reaches another follower.
+pub(crate) async fn side_by_side(cluster: &TestCluster<'_>) -> Checked {
+    let (_, receivers) = replicated_write(cluster).await?;
+    let observed = &receivers[..1];
+    let paused =
+        [cluster.followers().into_iter().rfind(|node| !observed.contains(node)).ok_or_else(single_follower)?];
+    without_waiting(cluster, |allowed| cluster.while_paused(&paused, writes_overlap(cluster, observed, allowed))).await
+}
+
+async fn writes_overlap(cluster: &TestCluster<'_>, observed: &[NodeId], allowed: Duration) -> Checked {
+    let first = cluster.new_write();
+    let second = async {
+        arrives(cluster, observed, &first, allowed).await?;
+        reaches(cluster, observed, allowed).await.map_err(|finding| {
+            finding
+                .when("while a write to another key was in flight")
+                .breaking("writes to different keys should not block each other")
+                .hint("the leader serves one request at a time, or holds a lock while it replicates")
+        })
+    };
+    during_write(cluster, &first, second).await
+}

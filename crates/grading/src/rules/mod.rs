@@ -1,0 +1,7 @@
+//! The implementation of each check, grouped by subject.
+
+pub(crate) mod client;
+pub(crate) mod concurrency;
+pub(crate) mod quorum;
+pub(crate) mod replication;
+mod waiting;

@@ -1,0 +1,94 @@
+//! Checks that writes reach the followers and are stored there.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+
+use futures_util::future::try_join_all;
+use labctl_core::model::{Act, NodeId};
+use labctl_run::systems::PlannedWrite;
+
+use crate::finding::{Checked, Finding};
+use crate::test_cluster::{TestCluster, list};
+
+const WRITES: usize = 12;
+const RULE: &str = "every write must eventually reach every follower, including those outside the quorum";
+
+pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
+    let mut writes = Vec::new();
+    for _ in 0..WRITES {
+        writes.push(cluster.write_new_key().await?);
+    }
+    let (followers, deadline) = (cluster.followers(), cluster.arrival_deadline());
+    let mut missing = BTreeMap::<NodeId, usize>::new();
+    for write in &writes {
+        for node in cluster.await_arrival(&followers, write, deadline).await? {
+            *missing.entry(node).or_default() += 1;
+        }
+    }
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let cause = if cluster.has_shown.load(Ordering::Relaxed) {
+        "the leader cancels or skips the remaining replication requests once W followers have responded"
+    } else {
+        "the leader has the wrong follower addresses, or the followers do not serve the mapping's read request"
+    };
+    let counts: Vec<String> = missing.iter().map(|(node, count)| format!("{count} on {node}")).collect();
+    let sent = format!("{WRITES} successful writes to different keys at W = {}", cluster.quorum);
+    Err(Finding::suspected(sent, format!("writes that never arrived: {}", counts.join(", ")), RULE).hint(cause))
+}
+
+/// Writes a key, and returns the write and the followers that receive it (at least one).
+///
+/// Other checks observe only these followers, so that they do not fail for a fault that `replication` already reports.
+pub(super) async fn replicated_write(cluster: &TestCluster<'_>) -> Checked<(PlannedWrite, Vec<NodeId>)> {
+    let (write, mut followers) = (cluster.write_new_key().await?, cluster.followers());
+    let missing = cluster.await_arrival(&followers, &write, cluster.arrival_deadline()).await?;
+    followers.retain(|node| !missing.contains(node));
+    if followers.is_empty() {
+        return Err(Finding::suspected(cluster.describe(&write), "success, but no follower returns the value", RULE));
+    }
+    Ok((write, followers))
+}
+
+pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
+    let key = cluster.new_write().key;
+    let writes: Vec<PlannedWrite> = (0..WRITES).map(|_| PlannedWrite { key, ..cluster.new_write() }).collect();
+    let written = try_join_all(writes.iter().map(|write| cluster.write(write))).await;
+    written.map_err(|finding| finding.breaking("concurrent writes to one key should all succeed"))?;
+    let sent = format!("{WRITES} concurrent writes to {key}");
+    for write in &writes {
+        if !cluster.holds(NodeId::Leader, write).await? {
+            continue;
+        }
+        let divergent = cluster.await_arrival(&cluster.followers(), write, cluster.arrival_deadline()).await?;
+        if divergent.is_empty() {
+            return Ok(());
+        }
+        let got = format!("the final value on {} differs from the leader's", list(&divergent));
+        return Err(Finding::suspected(
+            sent,
+            got,
+            "a follower should keep the newest write even if writes arrive out of order",
+        )
+        .hint("writes have no version number, or the followers do not compare versions"));
+    }
+    Err(Finding::proven(sent, "the leader returns none of the values", "the leader should keep one of the values"))
+}
+
+pub(crate) async fn own_copies(cluster: &TestCluster<'_>) -> Checked {
+    let (write, followers) = replicated_write(cluster).await?;
+    cluster.apply(&[NodeId::Leader], Act::Kill).await?;
+    for node in followers {
+        if !cluster.session.holds(node, &write).await.unwrap_or(false) {
+            let sent = format!("a read of {} from {node}, before and after the leader was killed", write.key);
+            return Err(Finding::suspected(
+                sent,
+                "only the first read returned the value",
+                "a follower must store the data itself",
+            )
+            .hint("the followers forward reads to the leader"));
+        }
+    }
+    Ok(())
+}

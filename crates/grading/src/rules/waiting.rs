@@ -1,0 +1,30 @@
+//! Distinguishes a leader that is waiting for a paused follower from one that is merely slow.
+//!
+//! A leader that waits usually gives up after a timeout and then continues normally, so the response alone does not reveal
+//! the wait. Each trial is therefore preceded by a control write with all followers running, whose latency sets the time
+//! allowed. A slow leader or a busy machine raises that allowance.
+
+use std::time::Duration;
+
+use crate::finding::{Checked, Finding};
+use crate::test_cluster::TestCluster;
+
+/// A leader that waits does so in every trial, so one prompt trial is enough to pass.
+const TRIALS: usize = 3;
+const SCHEDULING_MARGIN: Duration = Duration::from_millis(400);
+
+/// Repeats `trial`, which receives the time allowed, until it passes. Returns the last failure if it never does.
+pub(super) async fn without_waiting<F>(cluster: &TestCluster<'_>, trial: impl Fn(Duration) -> F) -> Checked
+where
+    F: Future<Output = Checked>,
+{
+    let (mut slowest_control, mut result) = (Duration::ZERO, Ok(()));
+    for _ in 0..TRIALS {
+        slowest_control = slowest_control.max(cluster.write(&cluster.new_write()).await?);
+        result = trial(slowest_control * 5 / 4 + cluster.longest_delay() + SCHEDULING_MARGIN).await;
+        if !matches!(result, Err(Finding::Suspected(_))) {
+            break;
+        }
+    }
+    result
+}

@@ -1,0 +1,142 @@
+//! Decides whether a failure to start is caused by the submission or by the grading machine.
+
+use std::path::{Path, PathBuf};
+
+use labctl_clusters::ClusterError;
+use labctl_core::config::Experiment;
+use labctl_core::input::{MIB, read_file};
+use labctl_run::systems::SessionError;
+
+use crate::candidate::{compose_file, setting};
+use crate::finding::Finding;
+
+pub(crate) const START_REQUEST: &str = "the command that starts the nodes";
+const MAX_LINE_CHARS: usize = 300;
+
+/// The text that precedes a module's name when Python or Node.js cannot import it.
+const IMPORT_ERRORS: [&str; 3] = ["No module named ", "Cannot find module ", "Cannot find package "];
+/// Files in which a submission declares its dependencies.
+const MANIFESTS: [&str; 5] = ["requirements.txt", "pyproject.toml", "Pipfile", "package.json", "Dockerfile"];
+/// Packages that courses often provide, and that students therefore may not declare.
+const COMMON_PACKAGES: [&str; 10] =
+    ["aiohttp", "axios", "dotenv", "express", "fastapi", "flask", "httpx", "pydantic", "requests", "uvicorn"];
+/// Lowercase output of a build that could not reach the network, the Docker engine or the disk.
+const INFRASTRUCTURE_ERRORS: [&str; 12] = [
+    "dial tcp",
+    "name resolution",
+    "could not resolve",
+    "failure resolving",
+    "eai_again",
+    "network is unreachable",
+    "tls handshake",
+    "timed out",
+    "toomanyrequests",
+    "failed to resolve source",
+    "connect to the docker",
+    "no space left",
+];
+
+/// Classifies an error from building or starting the nodes.
+pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Finding {
+    let output = truncate_lines(&format!("{error:#}"));
+    let failure = |got: &str| Finding::suspected(START_REQUEST, got, "every node must start and respond to requests");
+    let text = |key| setting(&experiment.system, key).as_str().map(PathBuf::from);
+    let root = Path::new(".").join(experiment.system.settings.folder());
+    let working_dir = root.join(text("/start/folder").unwrap_or_default());
+    let dockerfile = text("/start/dockerfile").map(|file| root.join(file));
+    let script = text("/start/command/0").filter(|path| path.is_relative() && path.components().count() > 1);
+
+    if let Some(module) = missing_module(&output) {
+        if is_dependency(module, &[&root, &working_dir]) {
+            return Finding::NotJudged(format!("the package {module} is not installed on this machine"));
+        }
+        return failure(&output).hint("a source file was not submitted, or a dependency is not declared");
+    }
+    if is_port_conflict(&output) {
+        // A fixed port is valid in a container. It conflicts only because labctl runs the Dockerfile's command directly.
+        return match dockerfile {
+            Some(_) => Finding::NotJudged(format!("the node has a fixed port, so it needs containers: {output}")),
+            None => failure(&output).hint("the node listens on a fixed address instead of the one that it is given"),
+        };
+    }
+    let is_infrastructure = INFRASTRUCTURE_ERRORS.iter().any(|text| output.to_lowercase().contains(text));
+    let is_submission = match error.downcast_ref() {
+        Some(ClusterError::Node { .. }) => !(is_infrastructure && output.contains("go: downloading")),
+        Some(ClusterError::Failed { command, .. }) => {
+            command.ends_with(" build") && compose_file(experiment).is_some() && !is_infrastructure
+        }
+        // Every error about the contents of a Compose file names the file.
+        Some(ClusterError::Setup(message)) => compose_file(experiment)
+            .and_then(|file| std::path::absolute(file).ok())
+            .is_some_and(|file| message.contains(&*file.to_string_lossy())),
+        Some(ClusterError::Program(_)) => script.is_some(),
+        _ => error.is::<SessionError>(),
+    };
+    if is_submission {
+        return failure(&output);
+    }
+    let required =
+        [script.map(|script| working_dir.join(script)), Some(working_dir), dockerfile, compose_file(experiment)];
+    match required.into_iter().flatten().find(|path| !path.exists()) {
+        Some(path) => failure(&format!("{} is missing from the submission", path.display())),
+        None => Finding::NotJudged(output),
+    }
+}
+
+/// Whether a node could not bind its port, or listened on a different one.
+pub(crate) fn is_port_conflict(output: &str) -> bool {
+    output.to_lowercase().contains("address already in use") || output.contains(", but on ")
+}
+
+pub(crate) fn truncate_lines(text: &str) -> String {
+    text.lines().map(|line| line.chars().take(MAX_LINE_CHARS).collect()).collect::<Vec<String>>().join("\n")
+}
+
+fn missing_module(output: &str) -> Option<&str> {
+    let (_, rest) = IMPORT_ERRORS.iter().find_map(|prefix| output.split_once(prefix))?;
+    Some(rest.split_whitespace().next()?.trim_matches('\''))
+}
+
+/// Whether a module is a third-party package, as opposed to a file of the submission.
+fn is_dependency(module: &str, folders: &[&Path]) -> bool {
+    let normalize = |text: &str| text.to_lowercase().replace('_', "-");
+    let package = normalize(module.split(['.', '/']).next().unwrap_or_default());
+    let declares = |manifest: PathBuf| {
+        let bytes = manifest.is_file().then(|| read_file(&manifest, MIB).ok()).flatten().unwrap_or_default();
+        // PowerShell saves the output of `pip freeze` as UTF-16.
+        let text = normalize(&String::from_utf8_lossy(&bytes).replace('\0', ""));
+        // A substring match covers distributions such as PyYAML, whose module is `yaml`.
+        text.lines().any(|line| line.contains(&package) && !line.contains(&format!("{package}.py")))
+    };
+    let mut manifests = folders.iter().flat_map(|folder| MANIFESTS.map(|name| folder.join(name)));
+    !package.is_empty() && (COMMON_PACKAGES.contains(&package.as_str()) || manifests.any(declares))
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_package_is_not_judged_but_a_missing_source_file_fails() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("requirements.txt"), "PyYAML==6.0\n").unwrap();
+        let mut experiment = Experiment::default();
+        experiment.system.settings.set_folder(folder.path().to_owned());
+        for (log, fails) in [
+            ("ModuleNotFoundError: No module named 'yaml'", false),
+            ("/usr/bin/python3: No module named uvicorn", false),
+            ("Error: Cannot find module 'express'", false),
+            ("go: downloading example.org/mux\ndial tcp: lookup failed", false),
+            ("ModuleNotFoundError: No module named 'storage'", true),
+            ("Error: Cannot find module './storage'", true),
+            ("Error: Cannot find module '/submission/node.js'", true),
+            ("OSError: [Errno 98] Address already in use", true),
+            ("SyntaxError: invalid syntax", true),
+        ] {
+            let error = ClusterError::of_node("f1", "exited", log.as_bytes()).into();
+            assert_eq!(diagnose(&error, &experiment).is_failure(), fails, "{log}");
+        }
+        assert!(!diagnose(&ClusterError::Setup("no engine".into()).into(), &experiment).is_failure());
+    }
+}

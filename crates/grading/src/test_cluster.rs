@@ -1,0 +1,166 @@
+//! A running cluster as the checks see it, and the steps that they share.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, try_join_all};
+use labctl_core::config::Experiment;
+use labctl_core::model::{Act, NodeId, Quorum, WriteId, WriteOutcome, named_stream};
+use labctl_run::systems::{Clock, PlannedWrite, ProbeStep, Session};
+use rand::RngExt as _;
+
+use crate::finding::{Checked, Finding};
+
+/// Time allowed for a write to reach the followers, in addition to the longest network delay.
+const ARRIVAL_MARGIN: Duration = Duration::from_secs(5);
+const ARRIVAL_POLL: Duration = Duration::from_millis(50);
+
+/// Injects faults into nodes and undoes them.
+pub trait NodeControl: Sync {
+    /// Applies `act` to a node. A resumed or restarted node responds by the time this returns.
+    fn apply(&self, node: NodeId, act: Act) -> BoxFuture<'_, Result<(), String>>;
+}
+
+/// A running cluster at one W, real or simulated.
+pub struct TestCluster<'a> {
+    pub session: &'a dyn Session,
+    pub experiment: &'a Experiment,
+    pub quorum: Quorum,
+    pub power: &'a dyn NodeControl,
+    /// All waiting uses this clock, so that the checks also run in virtual time.
+    pub clock: Clock,
+    /// Whether a follower may acknowledge a write before the write is visible to reads.
+    pub acks_unseen: bool,
+    /// Keys and values are derived from the seed, so that a node cannot hard-code them.
+    pub seed: u64,
+    /// The number of writes generated so far.
+    pub written: AtomicU64,
+    /// Whether any follower has returned a written value.
+    pub has_shown: AtomicBool,
+}
+
+impl TestCluster<'_> {
+    pub(crate) fn now(&self) -> Duration {
+        Duration::from_micros(self.clock.now_us())
+    }
+
+    pub(crate) fn followers(&self) -> Vec<NodeId> {
+        NodeId::followers(self.experiment.followers).collect()
+    }
+
+    pub(crate) fn required_acks(&self) -> usize {
+        self.quorum.get() as usize
+    }
+
+    pub(crate) fn longest_delay(&self) -> Duration {
+        self.experiment.network.longest_delay(self.experiment.followers.get())
+    }
+
+    /// Generates a write with a new key and a random value.
+    pub(crate) fn new_write(&self) -> PlannedWrite {
+        let number = self.written.fetch_add(1, Ordering::Relaxed);
+        let mut rng = named_stream(self.seed, &format!("conformance: write {number}"));
+        let (key, value): (u64, u64) = (rng.random(), rng.random());
+        PlannedWrite { id: WriteId::new(number), key: format!("c{key:x}").into(), value: format!("v{value:x}") }
+    }
+
+    /// Sends a write that must succeed, and returns its latency.
+    pub(crate) async fn write(&self, write: &PlannedWrite) -> Checked<Duration> {
+        let start = self.now();
+        let response = self.session.write(write).await;
+        if response.outcome == WriteOutcome::Ok {
+            return Ok(self.now() - start);
+        }
+        let got = response.error.unwrap_or_else(|| "an error".to_owned());
+        let rule = format!("a write at W = {} must succeed while all nodes are running", self.quorum);
+        Err(Finding::suspected(self.describe(write), got, rule))
+    }
+
+    /// Generates and sends a write that must succeed.
+    pub(crate) async fn write_new_key(&self) -> Checked<PlannedWrite> {
+        let write = self.new_write();
+        self.write(&write).await.map(|_| write)
+    }
+
+    /// For example, `a write of c1 = v2 at W = 3`.
+    pub(crate) fn describe(&self, write: &PlannedWrite) -> String {
+        format!("a write of {} = {} at W = {}", write.key, abbreviate(&write.value), self.quorum)
+    }
+
+    /// Whether the mapping defines a read request.
+    pub(crate) async fn has_read_request(&self, key: &str) -> bool {
+        self.session.explain(ProbeStep::Read(NodeId::Leader, key)).await.is_some()
+    }
+
+    /// Whether a node returns the written value. A failed read counts against the node, unless the mapping defines no read.
+    pub(crate) async fn holds(&self, node: NodeId, write: &PlannedWrite) -> Checked<bool> {
+        match self.session.holds(node, write).await {
+            Ok(holds) => Ok(holds),
+            Err(error) if self.session.can_dump(node) || self.has_read_request(&write.key).await => {
+                let sent = format!("a read of {} from {node}", write.key);
+                Err(Finding::suspected(sent, error.to_string(), "every node must serve reads"))
+            }
+            Err(_) => Err(Finding::NotJudged(format!("the mapping defines neither a read nor a dump for {node}"))),
+        }
+    }
+
+    /// Reads `followers` concurrently, and returns those that lack the write.
+    pub(crate) async fn missing_from(&self, followers: &[NodeId], write: &PlannedWrite) -> Checked<Vec<NodeId>> {
+        let holds = try_join_all(followers.iter().map(|node| self.holds(*node, write))).await?;
+        self.has_shown.fetch_or(holds.contains(&true), Ordering::Relaxed);
+        Ok(followers.iter().zip(holds).filter_map(|(node, holds)| (!holds).then_some(*node)).collect())
+    }
+
+    /// The time by which every write sent so far should have reached all followers.
+    pub(crate) fn arrival_deadline(&self) -> Duration {
+        self.now() + self.longest_delay() + ARRIVAL_MARGIN
+    }
+
+    /// Polls `followers` until they have the write. Returns those that lack it in a read sent after `deadline`.
+    pub(crate) async fn await_arrival(
+        &self,
+        followers: &[NodeId],
+        write: &PlannedWrite,
+        deadline: Duration,
+    ) -> Checked<Vec<NodeId>> {
+        let mut missing = followers.to_vec();
+        loop {
+            let is_last_poll = self.now() > deadline;
+            missing = self.missing_from(&missing, write).await?;
+            if missing.is_empty() || is_last_poll {
+                return Ok(missing);
+            }
+            self.clock.sleep(ARRIVAL_POLL).await;
+        }
+    }
+
+    pub(crate) async fn apply(&self, nodes: &[NodeId], act: Act) -> Checked {
+        for node in nodes {
+            self.power.apply(*node, act).await.map_err(Finding::NotJudged)?;
+        }
+        Ok(())
+    }
+
+    /// Runs `step` with `nodes` paused, and resumes them whatever its result.
+    pub(crate) async fn while_paused<T>(&self, nodes: &[NodeId], step: impl Future<Output = Checked<T>>) -> Checked<T> {
+        self.apply(nodes, Act::Freeze).await?;
+        let result = step.await.map_err(|finding| finding.when(&format!("with {} paused", list(nodes))));
+        let resumed = self.apply(nodes, Act::Thaw).await;
+        result.and_then(|value| resumed.map(|()| value))
+    }
+}
+
+/// For example, `f1, f2`.
+pub(crate) fn list(nodes: &[NodeId]) -> String {
+    nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+}
+
+/// Escapes and truncates a value for use in a message.
+pub(crate) fn abbreviate(value: &str) -> String {
+    const MAX_CHARS: usize = 40;
+    let escaped = value.escape_debug().to_string();
+    match escaped.char_indices().nth(MAX_CHARS) {
+        Some((end, _)) => format!("{}... ({} bytes)", &escaped[..end], value.len()),
+        None => escaped,
+    }
+}
