@@ -1,125 +1,123 @@
-//! What a backend says of itself: before it is chosen, and once it is ready to run nodes.
+//! The traits that a backend implements.
 
 use std::fmt::Debug;
 use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use super::{Cluster, ClusterError, ClusterSpec, Tell};
+use super::{Cluster, ClusterError, ClusterSpec, Notify};
 use labctl_core::config::SwarmSettings;
 use labctl_core::model::{ContainerSpec, NodeSpec};
 
-/// A kind of backends: an entry of the list.
+/// A backend that can be selected, but has not been prepared yet.
 pub trait BackendKind: Debug + Sync {
-    /// Its name in files and messages, that of its line in the list.
+    /// The name used in configuration files and messages.
     fn name(&self) -> &'static str;
 
-    /// What people call it, such as `Docker Compose`.
+    /// The display name, such as `Docker Compose`.
     fn title(&self) -> &'static str;
 
-    /// Why `auto` takes it though another backend would do, such as `a Docker engine answers`.
+    /// The reason to show when `auto` prefers this backend to the others.
     fn reason_for_auto(&self) -> &'static str;
 
-    /// What this machine has of it, for `labctl doctor`.
+    /// Checks the backend's prerequisites for `labctl doctor`.
     fn examine(&self) -> Result<Vec<DoctorLine>, ClusterError> {
         Ok(Vec::new())
     }
 
-    /// Makes it ready to run nodes. Blocks: images may have to be built or pulled. `reason` is why `auto` takes it, and
-    /// `None` if the user named it.
+    /// Prepares the backend, blocking while images are built or pulled. `reason` explains why `auto` chose it, and is
+    /// `None` if the user selected it.
     ///
     /// # Errors
-    /// [`Refusal`] if it cannot run these nodes on this machine.
+    /// If the backend cannot run these nodes on this machine.
     fn prepare(&self, request: &BackendRequest<'_>, reason: Option<String>) -> Result<Arc<dyn Backend>, Refusal>;
 
-    /// Removes the cluster of `labctl up` and what labctls that were killed have left, where this backend is in use.
-    fn remove_all(&self, _tell: Tell, _cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
-        Ok(Cleared::default())
+    /// Removes this backend's `labctl up` cluster and orphaned resources.
+    fn remove_all(&self, _tell: Notify, _cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
+        Ok(CleanupReport::default())
     }
 }
 
-/// A backend that was chosen and found to be there.
+/// A backend that is ready to create clusters.
 pub trait Backend: Debug + Send + Sync {
-    /// Its name in manifests.
+    /// The name recorded in manifests.
     fn name(&self) -> &'static str;
 
-    /// The name, with versions, or with why this one where `auto` chose it.
+    /// The name, followed by version information or the reason why `auto` chose the backend.
     fn describe(&self) -> String;
 
-    /// A cluster that is not up yet.
+    /// Creates a cluster without starting it.
     ///
     /// # Errors
-    /// In virtual time, where nothing is up outside a simulation.
+    /// If the backend has no real nodes, or cannot place them.
     fn cluster(&self, spec: ClusterSpec) -> Result<Box<dyn Cluster>, ClusterError>;
 
     /// Creates the cluster for `labctl up`, without starting it.
     ///
     /// # Errors
-    /// Why there can be none.
-    fn play(&self, spec: ClusterSpec) -> Result<PlayCluster, String>;
+    /// If the backend does not support `labctl up`.
+    fn play(&self, spec: ClusterSpec) -> Result<UpCluster, String>;
 
-    /// Makes room for the cluster of `labctl up` where one is there already, if `replace` says so.
-    fn make_room(&self, _replace: bool, _tell: Tell, _cancel: &CancellationToken) -> Result<(), ClusterError> {
+    /// Removes an existing `labctl up` cluster if `replace` is set, and otherwise fails if there is one.
+    fn make_room(&self, _replace: bool, _tell: Notify, _cancel: &CancellationToken) -> Result<(), ClusterError> {
         Ok(())
     }
 
-    /// Removes what labctls that were killed have left, except the cluster of `labctl up`.
-    fn remove_orphans(&self, _cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
-        Ok(Cleared::default())
+    /// Removes the resources of killed labctl processes, but not the `labctl up` cluster.
+    fn remove_orphans(&self, _cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
+        Ok(CleanupReport::default())
     }
 
-    /// SHA-256 of the executable that the nodes run. `None` if it was compiled in a container, is part of somebody
-    /// else's image, or is not run by labctl.
+    /// The SHA-256 of the nodes' executable. `None` if it was compiled in a container, comes from a third-party image,
+    /// or was not started by labctl.
     fn node_sha256(&self) -> Option<String> {
         None
     }
 
-    /// Whether the nodes are labctl's own processes, which have its limit of open files.
+    /// Whether the nodes inherit labctl's limit on open files.
     fn shares_limits(&self) -> bool {
         false
     }
 
-    /// Why the nodes of two runs cannot be up at the same time. `None` if they can.
+    /// The reason why clusters cannot run concurrently, or `None` if they can.
     fn only_one_at_a_time(&self) -> Option<&'static str> {
         None
     }
 
-    /// Whether the nodes run in virtual time, by a simulation instead of a cluster.
+    /// Whether the nodes are simulated in virtual time.
     fn is_virtual_time(&self) -> bool {
         false
     }
 }
 
-/// The nodes that a backend is to run.
+/// The information needed to prepare a backend.
 pub struct BackendRequest<'a> {
     /// The system's name, for messages.
     pub system: &'a str,
-    /// The nodes of some run.
+    /// The nodes for any one value of W.
     pub nodes: &'a [NodeSpec],
-    /// How they run in containers. `None` if they cannot.
+    /// `None` if the system cannot run in containers.
     pub containers: Option<&'a ContainerSpec>,
-    /// `None` for commands that talk to the nodes from this machine, which those of a swarm do not allow.
+    /// `None` for commands that contact the nodes from this machine, which a swarm does not support.
     pub swarm: Option<&'a SwarmSettings>,
-    /// Finds out whether this machine has what local processes of the system need; an error says what is missing and
-    /// how to get it.
+    /// Checks that the system is installed locally. The error names the missing program and how to install it.
     pub presence: &'a dyn Fn() -> Result<(), String>,
-    /// Gets what the user should know meanwhile.
-    pub tell: Tell<'a>,
-    /// Ends what takes its time.
+    /// Receives progress messages.
+    pub tell: Notify<'a>,
     pub cancel: &'a CancellationToken,
 }
 
 /// Why a backend cannot run nodes.
 #[derive(Debug)]
 pub enum Refusal {
-    /// It is not there. `auto` goes on with the next one.
+    /// The backend is unavailable, so `auto` tries the next one.
     NotHere {
-        /// What was found instead.
+        /// The reason, without advice.
         found: String,
-        /// The error if there is no other backend to take.
+        /// The error to report if no other backend is available.
         error: ClusterError,
     },
-    /// Another backend would do no better, or was not asked for.
+    /// An error that does not cause a fallback to another backend.
     Failed(ClusterError),
 }
 
@@ -141,34 +139,33 @@ impl From<Refusal> for ClusterError {
 }
 
 /// The cluster of `labctl up`.
-pub struct PlayCluster {
+pub struct UpCluster {
     pub cluster: Box<dyn Cluster>,
-    /// Whether it can run on by itself once labctl has ended.
+    /// Whether the cluster keeps running after labctl exits.
     pub outlives_labctl: bool,
 }
 
-/// What became of what earlier labctls had started.
+/// The result of a cleanup.
 #[derive(Debug, Default)]
-pub struct Cleared {
-    /// Names of what was removed.
+pub struct CleanupReport {
+    /// The names of the removed clusters.
     pub removed: Vec<String>,
-    /// What is left alone, each with the reason.
+    /// The clusters that were skipped, each with the reason.
     pub left_alone: Vec<String>,
-    /// Why nothing was looked for. `None` if it was.
+    /// The reason why the cleanup could not run, if any.
     pub not_looked: Option<String>,
 }
 
 /// A line of `labctl doctor`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DoctorLine {
-    /// What it is about, in a word.
     pub what: &'static str,
-    /// What was found, or is missing.
+    /// The result of the check.
     pub detail: String,
-    /// How to get what is missing. `None` if nothing is.
+    /// How to fix the problem, if there is one.
     pub advice: Option<&'static str>,
 }
 
-/// What to do where a cluster of `labctl up` is there already.
+/// The advice shown if a `labctl up` cluster already exists.
 pub const REPLACE_ADVICE: &str = "`labctl up --replace` puts a new one in its place, without what was written to it; \
                                   `labctl down` removes it";

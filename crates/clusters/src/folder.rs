@@ -1,4 +1,4 @@
-//! Temporary folders that are removed also if their labctl is killed: by the next one.
+//! Temporary directories that the next labctl process removes if their owner is killed.
 
 use std::env;
 use std::fs::{self, DirBuilder};
@@ -11,22 +11,20 @@ use std::time::Duration;
 use rustix::process::geteuid;
 use tempfile::TempPath;
 
-use super::{Fate, Owner};
+use super::{Owner, OwnerStatus};
 use labctl_core::platform;
 
-/// What the names of all temporary folders begin with.
 const PREFIX: &str = "labctl-";
-/// What follows the name of a folder in the name of its mark.
+/// The file extension of an ownership marker.
 const MARK: &str = "owner";
-/// How often removing a folder is tried, and the pause in between: a process that was just killed
-/// may still have been writing.
+/// Removal is retried, because a process that was just killed may still be writing.
 const TRIES: u32 = 20;
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// A temporary folder of this labctl, removed when it is dropped.
+/// A temporary directory that is removed on drop.
 ///
-/// Beside it lies its mark, a symbolic link whose target is the owner's text: unlike a file, a
-/// link is there with its content or not at all. It is there before the folder and after it.
+/// Next to it is a marker: a symbolic link whose target identifies the owner. Unlike a file, a link is created
+/// atomically with its content. The marker is created before the directory and removed after it.
 #[derive(Debug)]
 pub(super) struct OwnedFolder {
     path: PathBuf,
@@ -35,7 +33,7 @@ pub(super) struct OwnedFolder {
 }
 
 impl OwnedFolder {
-    /// Makes an empty folder that only this user can enter, in the folder for temporary files.
+    /// Creates a directory with mode 0700 in the system's temporary directory.
     pub(super) fn new() -> io::Result<Self> {
         Self::new_in(&env::temp_dir())
     }
@@ -51,7 +49,6 @@ impl OwnedFolder {
         Ok(Self { path, _mark: mark })
     }
 
-    /// Where it is.
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
@@ -65,23 +62,23 @@ impl Drop for OwnedFolder {
     }
 }
 
-/// A folder whose labctl is gone.
+/// A directory whose owner has exited.
 #[derive(Debug)]
 pub(super) struct OrphanedFolder {
-    /// Where it is, if it still is.
+    /// The directory may already have been removed.
     pub(super) path: PathBuf,
     mark: PathBuf,
 }
 
 impl OrphanedFolder {
-    /// Removes it and its mark.
+    /// Removes the directory and its marker.
     pub(super) fn remove(&self) -> io::Result<()> {
         remove(&self.path)?;
         fs::remove_file(&self.mark)
     }
 }
 
-/// Every folder of this user whose labctl is known not to run any more.
+/// The current user's directories whose owner is known to have exited.
 pub(super) fn orphaned() -> Vec<OrphanedFolder> {
     let places = Vec::from_iter(std::iter::once(env::temp_dir()).chain(platform::memory_dir().map(PathBuf::from)));
     let entries = places.iter().flat_map(fs::read_dir).flatten().flatten();
@@ -92,12 +89,12 @@ pub(super) fn orphaned() -> Vec<OrphanedFolder> {
     let orphaned = marks.filter(|mark| {
         let is_own = fs::symlink_metadata(mark).is_ok_and(|meta| meta.uid() == geteuid().as_raw());
         let owner = fs::read_link(mark).ok().filter(|_| is_own);
-        owner.is_some_and(|owner| Owner::from(&*owner.to_string_lossy()).fate() == Fate::Gone)
+        owner.is_some_and(|owner| Owner::from(&*owner.to_string_lossy()).fate() == OwnerStatus::Gone)
     });
     orphaned.map(|mark| OrphanedFolder { path: mark.with_extension(""), mark }).collect()
 }
 
-/// Removes a folder with all that is in it, unless it is gone already.
+/// Removes a directory recursively. A missing directory is not an error.
 fn remove(folder: &Path) -> io::Result<()> {
     let mut tries = 0;
     loop {
@@ -111,7 +108,7 @@ fn remove(folder: &Path) -> io::Result<()> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 
@@ -120,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_goes_with_its_value_and_its_mark() {
+    fn drop_removes_the_directory_and_its_marker() {
         let folder = OwnedFolder::new().unwrap();
         let (path, mark) = (folder.path().to_owned(), folder.path().with_extension(MARK));
         fs::create_dir(path.join("a")).unwrap();
@@ -134,11 +131,11 @@ mod tests {
 
     #[test]
     #[cfg(target_os = "linux")]
-    fn the_folder_of_a_labctl_that_is_gone_is_removed_and_no_other() {
+    fn only_orphaned_directories_are_removed() {
         let this = Owner::this().to_string();
         let (_, place) = this.split_once('/').unwrap();
         let base = tempfile::Builder::new().prefix(PREFIX).tempdir().unwrap();
-        // Marks lie in the folder for temporary files itself.
+        // Markers must be directly in the temporary directory.
         let marked = |name: &str, owner: &str| {
             let path = PathBuf::from(format!("{}-{name}", base.path().display()));
             symlink(owner, path.with_extension(MARK)).unwrap();

@@ -1,4 +1,12 @@
-//! Where the nodes run: containers, child processes, or virtual time.
+//! Starts and stops the nodes of a system under test, and injects faults into them.
+//!
+//! Start with [`Cluster`], which represents one leader and its followers. [`choose`] selects and prepares a
+//! [`Backend`], which creates a cluster from a [`ClusterSpec`]. The backends are local processes ([`ProcessCluster`]),
+//! Docker Compose ([`ComposeCluster`]) and Docker Swarm. The simulation backend is only a placeholder here, because it
+//! starts no nodes. [`network`] controls the proxies that delay or cut links.
+//!
+//! Every process, container and temporary directory is marked with its [`Owner`], so that a later labctl process can
+//! clean up after one that was killed.
 
 mod backend;
 mod compose;
@@ -16,15 +24,17 @@ mod swarm;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{PipeReader, PipeWriter};
 
-pub use backend::{Backend, BackendKind, BackendRequest, Cleared, DoctorLine, PlayCluster, REPLACE_ADVICE, Refusal};
+pub use backend::{
+    Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, REPLACE_ADVICE, Refusal, UpCluster,
+};
 pub use compose::{
-    BuiltImage, ComposeCluster, Deployment, Inside, OwnImage, ProjectLeft, built_images, images_built_from,
+    BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, built_images, images_built_from,
     projects_left, remove_images,
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};
 pub use error::ClusterError;
 pub use list::{BACKENDS, choose, predict_backend};
-pub use owner::{Fate, Owner};
+pub use owner::{Owner, OwnerStatus};
 pub use process::{Orphans, ProcessCluster, Supervision, end_orphans, supervise, supervise_session};
 use tokio_util::sync::CancellationToken;
 
@@ -32,7 +42,13 @@ use self::network::{ProxiedLink, link_between, proxied_links};
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{Act, BackendFacts, Dialer, Endpoints, NodeId, NodeSpec, Quorum, Zones};
 
-/// The leader's port in the cluster of `labctl up`; the followers' follow it.
+#[doc(hidden)]
+pub use self::{
+    CleanupReport as Cleared, ExistingProject as ProjectLeft, Notify as Tell, OwnContainer as Inside,
+    OwnerStatus as Fate, UpCluster as PlayCluster,
+};
+
+/// The leader's default port for `labctl up`. The followers use the next ports.
 pub const FIRST_PLAY_PORT: u16 = 8080;
 
 /// The leader's port for `labctl up`: the value of `LABCTL_UP_PORT`, or [`FIRST_PLAY_PORT`] if that is not set.
@@ -43,34 +59,34 @@ fn up_port() -> Result<u16, String> {
     port.ok_or_else(|| format!("LABCTL_UP_PORT must be a port number from 1 to 65000, not {value:?}"))
 }
 
-/// The port of a node where the leader has `first`, and the followers those after it.
+/// A node's port if ports are assigned consecutively, starting with the leader at `first`.
 fn port_after(first: u16, node: NodeId) -> u16 {
     let place = node.follower_index().map_or(0, |index| index + 1);
     first.saturating_add(u16::try_from(place).unwrap_or(u16::MAX))
 }
 
-/// Gets what a user should know while something takes its time.
-pub type Tell<'a> = &'a dyn Fn(&str);
+/// A callback for progress messages.
+pub type Notify<'a> = &'a dyn Fn(&str);
 
 /// A cluster to start.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClusterSpec {
-    /// The experiment's name, for projects and messages.
+    /// Used in project names and messages.
     pub experiment: ExperimentName,
-    /// W, for projects and messages.
+    /// Used in project names and messages.
     pub quorum: Quorum,
     /// The nodes in the order in which they start.
     pub nodes: Vec<NodeSpec>,
-    /// Links that lead through a proxy.
+    /// The links that pass through a proxy.
     pub links: Vec<ProxiedLink>,
     pub zones: Zones,
-    /// The nodes that faults end with SIGKILL.
+    /// The nodes that a fault will kill with SIGKILL.
     pub killed: BTreeSet<NodeId>,
 }
 
 impl ClusterSpec {
-    /// The cluster of one run of an experiment, made of these nodes. `dialer` opens the connections
-    /// over which they replicate; `own_delays` says whether they inject the delays themselves.
+    /// Describes the cluster for one run. `dialer` is the side that opens replication connections, and `own_delays` is
+    /// true if the nodes inject network delays themselves.
     pub fn new(
         name: &ExperimentName,
         experiment: &Experiment,
@@ -96,82 +112,80 @@ impl ClusterSpec {
         nodes.filter(|node| !node.is_leader()).collect::<BTreeSet<_>>().into_iter()
     }
 
-    /// Whether a node listens for other nodes on another port than for clients.
+    /// Whether a node has a separate port for replication traffic.
     pub fn has_peer_port(&self, node: NodeId) -> bool {
         self.nodes.iter().any(|spec| spec.node == node && spec.has_peer_port())
     }
 
-    /// To what clients connect to reach a node: its name, or that of the proxy in front of it.
+    /// The name that clients connect to: that of the node or of its proxy.
     pub fn name_for_clients(&self, node: NodeId) -> String {
         link_between(&self.links, None, node).map_or_else(|| node.to_string(), ProxiedLink::name)
     }
 
-    /// The link through whose proxy a node reaches another one. `None` if it reaches it directly.
+    /// The proxied link between two nodes, or `None` if they connect directly.
     pub fn proxied_link(&self, from: NodeId, to: NodeId) -> Option<&ProxiedLink> {
         link_between(&self.links, Some(from), to)
     }
 }
 
-/// A `labctl drive` that runs on the network of the nodes.
+/// A `labctl drive` process that generates load from inside the nodes' network.
 #[derive(Debug)]
 pub struct RemoteDriver {
     pub input: PipeWriter,
     pub output: PipeReader,
-    /// Where it reaches each proxy for orders, `HOST:PORT`, by the node of the link.
+    /// The control address, `HOST:PORT`, of the proxy on each node's link.
     pub controls: BTreeMap<NodeId, String>,
 }
 
 /// One leader and its followers, started fresh for one run.
 ///
-/// Every method blocks (call it through `spawn_blocking`) and has a deadline of its own.
-/// Dropping a cluster takes it down, so an error or a panic leaves nothing behind.
+/// Every method blocks and has its own timeout, so call it through `spawn_blocking`. Dropping a cluster stops it, so an
+/// error or panic leaves nothing behind.
 pub trait Cluster: Send {
-    /// Starts every node and says where they listen. They may not answer yet.
+    /// Starts all nodes and returns their addresses. The nodes may not be ready for requests yet.
     ///
     /// # Errors
-    /// [`ClusterError`]; `Interrupted` once `cancel` is cancelled. What had been started
-    /// is removed by [`Self::down`].
+    /// If a node fails to start, or `cancel` is cancelled. [`Self::down`] removes the nodes that did start.
     fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError>;
 
-    /// Does these to a node, in this order, and says where the nodes listen then: one that was started again may have
-    /// moved. A node that was started again may not answer yet.
+    /// Applies actions to a node in order, and returns the current addresses. A restarted node may have a new address,
+    /// and may not be ready for requests yet.
     ///
     /// # Errors
-    /// [`ClusterError`] where it could not be done; `Interrupted` once `cancel` is cancelled.
+    /// If an action fails, or `cancel` is cancelled.
     fn inject(&mut self, node: NodeId, acts: &[Act], cancel: &CancellationToken) -> Result<Endpoints, ClusterError>;
 
-    /// Starts a driver of the load beside the nodes. `None` if this labctl reaches them itself.
+    /// Starts a load generator in the nodes' network. Returns `None` if this process can reach the nodes directly.
     fn remote_driver(&mut self) -> Result<Option<RemoteDriver>, ClusterError> {
         Ok(None)
     }
 
-    /// Has the delays of the proxies begin now: the draws of their first slots hold from now on.
+    /// Restarts every proxy's delay sequence at its first time slot.
     fn start_epoch(&mut self) -> Result<(), ClusterError>;
 
-    /// Whether every node still runs that was not stopped on purpose.
+    /// Checks that no node has exited unexpectedly.
     ///
     /// # Errors
-    /// [`ClusterError::Node`] for one that does not, with what became of it and the last lines
-    /// of its log.
+    /// [`ClusterError::Node`], with the node's exit status and the end of its log.
     fn check(&mut self, cancel: &CancellationToken) -> Result<(), ClusterError>;
 
-    /// Why clients do not reach a node that runs. `None` if they do, or if that cannot be told.
+    /// Explains why a running node is unreachable. Returns `None` if it is reachable or the cause is unknown.
     fn unreachable(&mut self, _node: NodeId) -> Option<String> {
         None
     }
 
-    /// What every node has printed so far, by node name. A node without a log is absent.
+    /// The output so far of each node that has a log, by node name.
     fn logs(&mut self) -> BTreeMap<String, Vec<u8>>;
 
-    /// Stops and removes all that `up` started. Calling it again does nothing.
+    /// Stops and removes everything that `up` created. This is idempotent.
     ///
     /// # Errors
-    /// [`ClusterError`] naming what is left.
+    /// If some resources cannot be removed.
     fn down(&mut self) -> Result<(), ClusterError>;
 
-    /// Lets the nodes run on when this value is dropped, where they can: see [`PlayCluster::outlives_labctl`].
+    /// Keeps the nodes running after drop, if the backend supports it. See [`UpCluster::outlives_labctl`].
     fn detach(&mut self) {}
 
-    /// Where the nodes run, with versions, for the manifest.
+    /// The backend's name and versions, for the manifest.
     fn facts(&self) -> BackendFacts;
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio_util::sync::CancellationToken;
 
-use super::backend::{Backend, BackendKind, BackendRequest, PlayCluster, Refusal};
+use super::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
 use super::docker::set_variables;
 use super::{Cluster, ClusterError, ClusterSpec};
 use labctl_core::config::{BackendChoice, backends};
@@ -14,18 +14,18 @@ use labctl_core::platform;
 
 macro_rules! kinds {
     ($($(#[$help:meta])+ $name:ident runs $runs_as:ident by $module:ident::$kind:ident;)+) => {
-        /// Every backend by its choice, in the order in which `auto` tries those that start nodes.
+        /// All backends, in the order in which `auto` tries those that are eligible.
         pub static BACKENDS: &[(BackendChoice, &dyn BackendKind)] =
             &[$((BackendChoice::$name, &super::$module::$kind)),+];
     };
 }
 backends!(kinds);
 
-/// Makes ready what was asked for; `auto` takes the first backend of real nodes that is there. `hosting` is where the
-/// nodes can run. Blocks: an image may have to be built or pulled.
+/// Prepares the selected backend. `auto` uses the first available backend that `hosting` allows. Blocks while images
+/// are built or pulled.
 ///
 /// # Errors
-/// When a backend that was named is not to be had, a program is missing, or an image is not to be had.
+/// If the backend, a program or an image is unavailable.
 pub fn choose(
     choice: BackendChoice,
     hosting: &Hosting,
@@ -47,13 +47,12 @@ pub fn choose(
     match BACKENDS.iter().find(|(named, _)| *named == choice) {
         Some(named) if !is_possible(named, hosting) => Err(ClusterError::Setup(impossible(named))),
         Some((_, kind)) => Ok(kind.prepare(request, None)?),
-        None => first_there(BACKENDS, hosting, request),
+        None => first_available(BACKENDS, hosting, request),
     }
 }
 
-/// What people call the backend that [`choose`] takes on a machine that has those in `there`. `None` if it has none that
-/// will do.
-pub fn predict_backend(choice: BackendChoice, hosting: &Hosting, there: &[BackendChoice]) -> Option<&'static str> {
+/// The display name of the backend that [`choose`] would select from `available`, or `None` if none is suitable.
+pub fn predict_backend(choice: BackendChoice, hosting: &Hosting, available: &[BackendChoice]) -> Option<&'static str> {
     if matches!(hosting, Hosting::Running(_)) && choice.runs_as() != Some(RunsAs::VirtualTime) {
         return Some("the nodes that run already");
     }
@@ -62,22 +61,21 @@ pub fn predict_backend(choice: BackendChoice, hosting: &Hosting, there: &[Backen
     let is_asked_for = |entry: &&Entry| if named { is_named(entry) } else { entry.0.is_automatic() };
     let wanted = BACKENDS.iter().filter(is_asked_for);
     let (_, kind) = wanted
-        .filter(|entry| is_possible(entry, hosting) && there.contains(&entry.0))
+        .filter(|entry| is_possible(entry, hosting) && available.contains(&entry.0))
         .min_by_key(|entry| needs_source_build(entry))?;
     Some(kind.title())
 }
 
-/// An entry of the list.
 type Entry = (BackendChoice, &'static dyn BackendKind);
 
-/// The first of the backends that start nodes that is there; the last error if none is.
-fn first_there(
+/// Prepares the first available backend that `auto` may use. Returns the last error if there is none.
+fn first_available(
     backends: &[Entry],
     hosting: &Hosting,
     request: &BackendRequest<'_>,
 ) -> Result<Arc<dyn Backend>, ClusterError> {
     let mut untried = backends.iter().filter(|(choice, _)| choice.is_automatic());
-    // Why the one before was not taken.
+    // The reason why the previous backend was skipped.
     let mut passed_over = None;
     while let Some(entry) = untried.next() {
         if !is_possible(entry, hosting) {
@@ -109,7 +107,7 @@ fn needs_source_build((choice, _): &Entry) -> bool {
     !platform::RUNS_IN_CONTAINERS && choice.runs_as() == Some(RunsAs::Containers)
 }
 
-/// Whether the system says how its nodes run there.
+/// Whether the system can run on this backend.
 fn is_possible((choice, _): &Entry, hosting: &Hosting) -> bool {
     match (hosting, choice.runs_as()) {
         (Hosting::Started { containers, .. }, Some(RunsAs::Containers)) => containers.is_some(),
@@ -118,20 +116,19 @@ fn is_possible((choice, _): &Entry, hosting: &Hosting) -> bool {
     }
 }
 
-/// Why nodes cannot run there.
+/// The message for a system that cannot run on this backend.
 fn impossible((choice, _): &Entry) -> String {
     let place = choice.runs_as().map(|runs_as| runs_as.to_string()).unwrap_or_default();
     format!("nothing says how the nodes run {place}")
 }
 
-/// The name in manifests of nodes that run already. The list does not have it: it follows from the system.
+/// The backend name recorded for external nodes. It cannot be selected; the system's configuration implies it.
 const RUNNING: &str = "running";
 
-/// Nodes that somebody else has started: labctl reaches them, and neither starts nor stops anything.
+/// Nodes that are managed externally. labctl connects to them, but never starts or stops them.
 #[derive(Debug, Clone)]
 struct RunningNodes {
     endpoints: Endpoints,
-    /// The system's name.
     system: String,
 }
 
@@ -152,7 +149,7 @@ impl Backend for RunningNodes {
         Some("all runs have the same nodes, which run already")
     }
 
-    fn play(&self, _: ClusterSpec) -> Result<PlayCluster, String> {
+    fn play(&self, _: ClusterSpec) -> Result<UpCluster, String> {
         Err(format!("the nodes of {} run already: there is nothing to start", self.system))
     }
 }
@@ -162,7 +159,7 @@ impl Cluster for RunningNodes {
         Ok(self.endpoints.clone())
     }
 
-    /// Always refused: labctl did not start these nodes, so it does not break them.
+    /// Always fails: labctl only injects faults into nodes that it started.
     fn inject(&mut self, node: NodeId, _: &[Act], _: &CancellationToken) -> Result<Endpoints, ClusterError> {
         Err(ClusterError::Setup(format!("labctl has not started {node}, so it cannot break it")))
     }
@@ -193,16 +190,16 @@ mod tests {
     use super::*;
     use labctl_core::model::{ContainerSpec, ProjectSpec};
 
-    /// A kind that is there, or is not.
+    /// A backend with configurable availability.
     #[derive(Debug)]
     struct Candidate {
         name: &'static str,
-        is_there: bool,
+        is_available: bool,
     }
 
-    /// What it makes ready: a backend that says why it was taken.
+    /// A prepared backend that records why it was chosen.
     #[derive(Debug)]
-    struct Taken(String);
+    struct Chosen(String);
 
     impl BackendKind for Candidate {
         fn name(&self) -> &'static str {
@@ -219,14 +216,14 @@ mod tests {
 
         fn prepare(&self, _: &BackendRequest<'_>, reason: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
             let found = format!("no {}", self.name);
-            match self.is_there {
-                true => Ok(Arc::new(Taken(format!("{}: {}", self.name, reason.unwrap_or_default())))),
+            match self.is_available {
+                true => Ok(Arc::new(Chosen(format!("{}: {}", self.name, reason.unwrap_or_default())))),
                 false => Err(Refusal::NotHere { error: ClusterError::Setup(format!("{found}; get one")), found }),
             }
         }
     }
 
-    impl Backend for Taken {
+    impl Backend for Chosen {
         fn name(&self) -> &'static str {
             "taken"
         }
@@ -239,17 +236,17 @@ mod tests {
             Err(ClusterError::Interrupted)
         }
 
-        fn play(&self, _: ClusterSpec) -> Result<PlayCluster, String> {
+        fn play(&self, _: ClusterSpec) -> Result<UpCluster, String> {
             Err(String::new())
         }
     }
 
-    static THERE: [Candidate; 2] =
-        [Candidate { name: "containers", is_there: true }, Candidate { name: "processes", is_there: true }];
-    static NOT_THERE: [Candidate; 2] =
-        [Candidate { name: "containers", is_there: false }, Candidate { name: "processes", is_there: false }];
+    static AVAILABLE: [Candidate; 2] =
+        [Candidate { name: "containers", is_available: true }, Candidate { name: "processes", is_available: true }];
+    static UNAVAILABLE: [Candidate; 2] =
+        [Candidate { name: "containers", is_available: false }, Candidate { name: "processes", is_available: false }];
 
-    fn taken(containers: &'static Candidate, processes: &'static Candidate, hosting: &Hosting) -> String {
+    fn chosen(containers: &'static Candidate, processes: &'static Candidate, hosting: &Hosting) -> String {
         let never = CancellationToken::new();
         let request = BackendRequest {
             swarm: None,
@@ -265,7 +262,7 @@ mod tests {
             (BackendChoice::Process, processes),
             (BackendChoice::Sim, &super::super::sim::SimKind),
         ];
-        match first_there(&list, hosting, &request) {
+        match first_available(&list, hosting, &request) {
             Ok(backend) => backend.describe(),
             Err(error) => format!("error: {error}"),
         }
@@ -285,25 +282,25 @@ mod tests {
 
     #[test]
     #[cfg_attr(not(target_os = "linux"), ignore = "auto prefers processes on macOS")]
-    fn auto_takes_the_first_that_is_there_and_says_why() {
+    fn auto_chooses_the_first_available_backend_and_gives_the_reason() {
         let [both, only_containers, only_processes, neither] =
             [(true, true), (false, true), (true, false), (false, false)].map(|(one, other)| hosting(one, other));
-        let [containers, processes] = &THERE;
-        let [no_containers, no_processes] = &NOT_THERE;
-        assert_eq!(taken(containers, processes, &both), "containers: it is there");
+        let [containers, processes] = &AVAILABLE;
+        let [no_containers, no_processes] = &UNAVAILABLE;
+        assert_eq!(chosen(containers, processes, &both), "containers: it is there");
         let reason = "containers: nothing says how the nodes run as local processes";
-        assert_eq!(taken(containers, processes, &only_containers), reason);
+        assert_eq!(chosen(containers, processes, &only_containers), reason);
         let reason = "processes: nothing says how the nodes run in containers";
-        assert_eq!(taken(containers, processes, &only_processes), reason);
-        assert_eq!(taken(no_containers, processes, &both), "processes: no containers");
-        assert_eq!(taken(no_containers, processes, &only_containers), "error: no containers; get one");
-        assert_eq!(taken(no_containers, no_processes, &both), "error: no processes; get one");
+        assert_eq!(chosen(containers, processes, &only_processes), reason);
+        assert_eq!(chosen(no_containers, processes, &both), "processes: no containers");
+        assert_eq!(chosen(no_containers, processes, &only_containers), "error: no containers; get one");
+        assert_eq!(chosen(no_containers, no_processes, &both), "error: no processes; get one");
         let reason = "error: nothing says how the nodes run as local processes";
-        assert_eq!(taken(containers, processes, &neither), reason);
+        assert_eq!(chosen(containers, processes, &neither), reason);
     }
 
     #[test]
-    fn each_backend_has_the_name_of_its_line_in_the_list() {
+    fn backend_names_match_the_configuration_values() {
         let names: Vec<&str> = BACKENDS.iter().map(|(_, kind)| kind.name()).collect();
         let choices: Vec<String> = BACKENDS.iter().map(|(choice, _)| choice.to_string()).collect();
         assert_eq!(names, choices);
@@ -313,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backend_is_foreseen_as_it_is_chosen() {
+    fn the_prediction_matches_the_choice() {
         let (everywhere, here) = (hosting(true, true), hosting(true, false));
         let all = &[BackendChoice::Compose, BackendChoice::Process, BackendChoice::Sim];
         let preferred = if platform::RUNS_IN_CONTAINERS { "Docker Compose" } else { "local processes" };

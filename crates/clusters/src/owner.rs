@@ -1,5 +1,4 @@
-//! The process that started something, told apart from every other: from a later one with the
-//! same id, and from those of other containers and machines that use the same engine.
+//! Identifies the process that created a resource, despite PID reuse and engines shared between containers or machines.
 
 use std::fmt;
 use std::fs;
@@ -8,40 +7,37 @@ use labctl_core::platform;
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
 
-/// The process id namespace of a machine outside of any container (`PROC_PID_INIT_INO` in the
-/// kernel's include/linux/proc_ns.h).
-const OUTERMOST: &str = "4026531836";
+/// The initial PID namespace (`PROC_PID_INIT_INO` in the kernel's include/linux/proc_ns.h).
+const INITIAL_NAMESPACE: &str = "4026531836";
 
-/// A process of some machine; its text is what containers are labelled with.
+/// A globally unique process identity. Its string form is used in labels and markers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Owner {
-    /// `None` where the text named none.
+    /// `None` if the parsed string had no valid PID.
     pid: Option<u32>,
-    /// When it was started, in clock ticks since the machine was; `None` where the system does
-    /// not tell. Ids are used again: in a container that labctl is started in, at once.
+    /// The start time in clock ticks since boot, if available. It guards against PID reuse, which is immediate in
+    /// containers.
     started: Option<u64>,
-    place: Place,
+    scope: PidScope,
 }
 
-/// Where a process id means something.
+/// The scope within which a PID is unique.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Place {
-    /// The id namespace; empty where the system has none.
+struct PidScope {
+    /// The PID namespace, or empty if the system has none.
     namespace: String,
-    /// This start of the machine, `/proc/sys/kernel/random/boot_id`; empty where there is none.
+    /// `/proc/sys/kernel/random/boot_id`, or empty if unavailable.
     boot: String,
-    /// The machine, from one start to the next: `/etc/machine-id`, or else its name.
+    /// `/etc/machine-id`, or else the host name. It is stable across reboots.
     machine: String,
 }
 
-/// What became of an owner.
+/// Whether an owner is still running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fate {
-    /// It runs.
+pub enum OwnerStatus {
     Running,
-    /// It does not run any more.
     Gone,
-    /// Nobody here can tell: it is, or was, in another container or on another machine.
+    /// The owner cannot be checked, because it ran in another container or on another machine.
     Unknown,
 }
 
@@ -49,31 +45,31 @@ impl Owner {
     /// This process.
     pub fn this() -> Self {
         let pid = std::process::id();
-        Self { pid: Some(pid), started: started(pid), place: Place::here() }
+        Self { pid: Some(pid), started: started(pid), scope: PidScope::here() }
     }
 
-    /// What became of this very process.
-    pub fn fate(&self) -> Fate {
-        self.fate_seen_from(&Place::here())
+    /// Checks whether the process is still running.
+    pub fn fate(&self) -> OwnerStatus {
+        self.fate_seen_from(&PidScope::here())
     }
 
-    fn fate_seen_from(&self, here: &Place) -> Fate {
-        let Some(pid) = self.pid else { return Fate::Unknown };
-        let there = &self.place;
+    fn fate_seen_from(&self, here: &PidScope) -> OwnerStatus {
+        let Some(pid) = self.pid else { return OwnerStatus::Unknown };
+        let there = &self.scope;
         if (&there.boot, &there.namespace) == (&here.boot, &here.namespace)
             && (!here.boot.is_empty() || there.machine == here.machine)
         {
-            return if is_running(pid, self.started) { Fate::Running } else { Fate::Gone };
+            return if is_running(pid, self.started) { OwnerStatus::Running } else { OwnerStatus::Gone };
         }
-        // The machine has been started again since. In a container its id says little: every
-        // container of the same image has the same one.
+        // No process survives a reboot. This test is only valid outside containers, because all containers of an image
+        // share one machine ID.
         let same_machine = !there.machine.is_empty() && there.machine == here.machine;
-        let outermost = there.namespace == OUTERMOST && here.namespace == OUTERMOST;
-        if same_machine && outermost && there.boot != here.boot { Fate::Gone } else { Fate::Unknown }
+        let outermost = there.namespace == INITIAL_NAMESPACE && here.namespace == INITIAL_NAMESPACE;
+        if same_machine && outermost && there.boot != here.boot { OwnerStatus::Gone } else { OwnerStatus::Unknown }
     }
 }
 
-impl Place {
+impl PidScope {
     fn here() -> Self {
         let read = |path| fs::read_to_string(path).map(|text| text.trim().to_owned()).unwrap_or_default();
         let namespace = platform::proc_dir()
@@ -91,18 +87,17 @@ impl Place {
     }
 }
 
-/// Whether the process of this id that was started then is there.
+/// Whether a process with this PID and start time exists.
 fn is_running(pid: u32, when: Option<u64>) -> bool {
     let Some(raw) = i32::try_from(pid).ok().and_then(Pid::from_raw) else {
         return false;
     };
-    // Another user's process may not be signalled, but it is there.
+    // EPERM means that the process exists but belongs to another user.
     let is_there = matches!(test_kill_process(raw), Ok(()) | Err(Errno::PERM));
     is_there && (when.is_none() || started(pid).is_none_or(|now| Some(now) == when))
 }
 
-/// The 22nd field of `/proc/PID/stat` (proc_pid_stat(5)). The second, the program's name, may
-/// hold spaces and parentheses.
+/// The start time, field 22 of `/proc/PID/stat` (proc_pid_stat(5)). Field 2 may contain spaces and parentheses.
 fn started(pid: u32) -> Option<u64> {
     let stat = platform::read_proc(&format!("{pid}/stat")).ok()?;
     let (_, after_name) = stat.rsplit_once(')')?;
@@ -112,7 +107,7 @@ fn started(pid: u32) -> Option<u64> {
 /// `PID@STARTED/NAMESPACE/BOOT/MACHINE`.
 impl fmt::Display for Owner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Place { namespace, boot, machine } = &self.place;
+        let PidScope { namespace, boot, machine } = &self.scope;
         let number = |number: Option<u64>| number.map(|number| number.to_string()).unwrap_or_default();
         write!(f, "{}@{}/{namespace}/{boot}/{machine}", number(self.pid.map(u64::from)), number(self.started))
     }
@@ -125,7 +120,7 @@ impl From<&str> for Owner {
         let process = part();
         let (pid, started) = process.split_once('@').unwrap_or((&process, ""));
         let (pid, started) = (pid.parse().ok(), started.parse().ok());
-        Self { pid, started, place: Place { namespace: part(), boot: part(), machine: part() } }
+        Self { pid, started, scope: PidScope { namespace: part(), boot: part(), machine: part() } }
     }
 }
 
@@ -140,56 +135,59 @@ mod tests {
     }
 
     #[test]
-    fn this_process_runs_and_its_text_names_it() {
+    fn the_current_owner_is_running_and_round_trips() {
         let this = Owner::this();
-        assert_eq!(this.fate(), Fate::Running);
+        assert_eq!(this.fate(), OwnerStatus::Running);
         assert_eq!(Owner::from(this.to_string().as_str()), this);
     }
 
     #[test]
     #[cfg(target_os = "linux")]
-    fn a_later_process_of_the_same_id_is_another() {
+    fn a_reused_pid_is_a_different_owner() {
         let later = owner(|owner| owner.started = owner.started.map(|ticks| ticks + 1));
-        assert_eq!(later.fate(), Fate::Gone);
+        assert_eq!(later.fate(), OwnerStatus::Gone);
     }
 
     #[test]
     #[cfg(target_os = "linux")]
-    fn an_owner_in_another_container_or_on_another_machine_cannot_be_judged() {
-        // No process here has this id: judged as an owner on this machine it would count as gone.
+    fn a_remote_owner_has_unknown_status() {
+        // No local process has this PID, so a local owner with it counts as gone.
         let nobody = |owner: &mut Owner| owner.pid = Some(4_194_304);
-        assert_eq!(owner(nobody).fate(), Fate::Gone);
-        let elsewhere: [fn(&mut Place); 3] = [
-            |place| place.namespace = "4026532999".into(),
-            |place| place.boot = "another".into(),
-            |place| *place = Place { namespace: String::new(), boot: String::new(), machine: String::new() },
+        assert_eq!(owner(nobody).fate(), OwnerStatus::Gone);
+        let elsewhere: [fn(&mut PidScope); 3] = [
+            |scope| scope.namespace = "4026532999".into(),
+            |scope| scope.boot = "another".into(),
+            |scope| *scope = PidScope { namespace: String::new(), boot: String::new(), machine: String::new() },
         ];
         for change in elsewhere {
             let there = owner(|owner| {
                 nobody(owner);
-                change(&mut owner.place);
-                owner.place.machine.push('x');
+                change(&mut owner.scope);
+                owner.scope.machine.push('x');
             });
-            assert_eq!(there.fate(), Fate::Unknown, "{there}");
+            assert_eq!(there.fate(), OwnerStatus::Unknown, "{there}");
         }
     }
 
     #[test]
-    fn a_machine_that_was_started_again_has_none_of_its_processes_left() {
-        let place =
-            |namespace: &str, boot: &str| Place { namespace: namespace.into(), boot: boot.into(), machine: "m".into() };
-        let before = Owner { pid: Some(1), started: Some(1), place: place(OUTERMOST, "first") };
-        assert_eq!(before.fate_seen_from(&place(OUTERMOST, "second")), Fate::Gone);
-        // In containers the machine's id may be the image's.
-        assert_eq!(before.fate_seen_from(&place("4026532999", "second")), Fate::Unknown);
+    fn owners_are_gone_after_a_reboot() {
+        let scope = |namespace: &str, boot: &str| PidScope {
+            namespace: namespace.into(),
+            boot: boot.into(),
+            machine: "m".into(),
+        };
+        let before = Owner { pid: Some(1), started: Some(1), scope: scope(INITIAL_NAMESPACE, "first") };
+        assert_eq!(before.fate_seen_from(&scope(INITIAL_NAMESPACE, "second")), OwnerStatus::Gone);
+        // In a container, the machine ID may come from the image.
+        assert_eq!(before.fate_seen_from(&scope("4026532999", "second")), OwnerStatus::Unknown);
     }
 
     #[test]
-    fn text_that_names_no_place_cannot_be_judged() {
+    fn a_malformed_owner_has_unknown_status() {
         let nowhere =
-            owner(|owner| owner.place = Place { namespace: "1".into(), boot: "2".into(), machine: "3".into() });
+            owner(|owner| owner.scope = PidScope { namespace: "1".into(), boot: "2".into(), machine: "3".into() });
         for text in ["", "0", "-1", "x@y", "12@34", "99999999999999", &nowhere.to_string()] {
-            assert_eq!(Owner::from(text).fate(), Fate::Unknown, "{text}");
+            assert_eq!(Owner::from(text).fate(), OwnerStatus::Unknown, "{text}");
         }
     }
 }

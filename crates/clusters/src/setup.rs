@@ -1,29 +1,29 @@
-//! The preparation of a node before its first start, as a command of the shell that local processes and containers share.
+//! Turns a node's one-time setup steps into a shell command, for both local processes and containers.
 
 use std::path::Path;
 
 use labctl_core::model::{SetupStep, Text};
 use labctl_core::programs::shell_word;
 
-/// The file in the durable folder that tells that the node has been prepared.
+/// A file in the data directory that marks the setup as complete.
 const MARK: &str = "labctl-prepared";
 /// The pause before a step is tried again, in seconds.
 const PAUSE_S: &str = "0.1";
 
-/// How a backend writes down what a step needs.
+/// The backend-specific parts of a setup command.
 pub(super) struct StepWriter<'a> {
-    /// The path or name by which it starts a program.
+    /// Returns the path or name with which to invoke a program.
     pub(super) program: &'a dyn Fn(&Path) -> String,
-    /// A text with every place filled in.
+    /// Expands placeholders.
     pub(super) fill: &'a dyn Fn(&Text) -> String,
-    /// The node's own folder.
+    /// The node's private directory.
     pub(super) folder: &'a str,
-    /// Its durable folder.
+    /// The node's data directory.
     pub(super) storage: &'a str,
 }
 
-/// The arguments with which a shell runs these steps, unless they have been run before, and then becomes `program`, its
-/// path and its arguments. What steps print is dropped but for their errors.
+/// Shell arguments that run `steps` unless they have already completed, and then exec `program`. The steps' stdout is
+/// discarded.
 pub(super) fn shell_arguments(steps: &[SetupStep], writer: &StepWriter<'_>, program: Vec<String>) -> Vec<String> {
     let mark = shell_word(&format!("{}/{MARK}", writer.storage));
     let lines: Vec<String> = steps.iter().map(|step| line(step, writer)).collect();
@@ -31,7 +31,7 @@ pub(super) fn shell_arguments(steps: &[SetupStep], writer: &StepWriter<'_>, prog
     ["-c".to_owned(), script, "labctl".to_owned()].into_iter().chain(program).collect()
 }
 
-/// The line of the shell that runs a step.
+/// The shell command for one step.
 fn line(step: &SetupStep, writer: &StepWriter<'_>) -> String {
     let arguments = step.arguments.iter().map(|argument| (writer.fill)(argument));
     let words: Vec<String> = std::iter::once((writer.program)(&step.program)).chain(arguments).collect();
@@ -42,7 +42,7 @@ fn line(step: &SetupStep, writer: &StepWriter<'_>) -> String {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use std::fs;
     use std::process::Command;
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
     use labctl_core::model::Place;
 
-    /// Runs a node that prints its argument, after these steps in a folder.
+    /// Runs the steps in `folder`, followed by a node that prints its argument.
     fn run(folder: &str, steps: &[SetupStep]) -> (bool, String) {
         let writer = StepWriter {
             program: &|path| path.display().to_string(),
@@ -74,7 +74,7 @@ mod tests {
         fs::write(folder.path().join("input"), "12").unwrap();
         let tee = Text::new().place(Place::Storage).text("/out");
         let read = SetupStep { input: Some("input".to_owned()), ..step("tee", vec![Text::from("-a"), tee]) };
-        // Fails until its folder is there, which the second try makes.
+        // This step fails on the first attempt and succeeds on the second.
         let made = Text::new().place(Place::Storage).text("/made");
         let script = Text::from("mkdir \"$0\" 2>/dev/null && exit 1; exit 0");
         let tried = SetupStep { is_retried: true, ..step("sh", vec![Text::from("-c"), script, made]) };
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_whose_preparation_fails_is_not_started_and_prepared_again() {
+    fn failed_setup_prevents_the_start_and_is_retried() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().to_str().unwrap();
         assert_eq!(run(path, &[step("false", Vec::new())]), (false, String::new()));

@@ -1,12 +1,12 @@
-//! Virtual time as a backend: a simulation runs the nodes inside labctl, and no cluster is started.
+//! The simulation backend. It starts no cluster, because the nodes run inside labctl in virtual time.
 
 use std::sync::Arc;
 
-use super::backend::{Backend, BackendKind, BackendRequest, PlayCluster, Refusal};
+use super::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
 use super::{Cluster, ClusterError, ClusterSpec};
 use labctl_core::model::VIRTUAL_TIME;
 
-/// Virtual time, in the list of backends and once it was chosen.
+/// Implements both backend traits, because the simulation needs no preparation.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct SimKind;
 
@@ -41,7 +41,7 @@ impl Backend for SimKind {
         Err(ClusterError::Setup("nodes in virtual time cannot be reached from outside".into()))
     }
 
-    fn play(&self, _: ClusterSpec) -> Result<PlayCluster, String> {
+    fn play(&self, _: ClusterSpec) -> Result<UpCluster, String> {
         Err(format!("the {VIRTUAL_TIME} backend has no cluster to play with: its nodes live in virtual time"))
     }
 

@@ -1,4 +1,4 @@
-//! The nodes of a command: where they run, the cluster that the load and the faults both use, and why a node has ended.
+//! Asynchronous access to a cluster: choosing its backend, injecting faults and diagnosing node failures.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -15,20 +15,16 @@ use labctl_core::config::{Experiment, FaultAction, SwarmSettings};
 use labctl_core::data::LEADER;
 use labctl_core::model::{Act, Endpoints, Hosting, NodeId, NodeSpec, RestartState, StopSignal, ignore_poison};
 
-/// How long the end of a node may stay unseen after its first unanswered request: the kernel closes
-/// the sockets of a dying process before its parent can wait for it, and Docker takes longer still.
+/// How long to wait for an exit status after a failed request. The kernel closes a dying process's sockets before the
+/// parent can reap it, and Docker takes longer still.
 const DEATH_NOTICE: Duration = Duration::from_secs(1);
-/// How often the nodes are looked at meanwhile.
 const DEATH_POLL: Duration = Duration::from_millis(20);
-/// How often the nodes are looked at while they start.
 const START_POLL: Duration = Duration::from_millis(500);
-/// How long a node that was started again may take until it answers.
-const BACK_LIMIT: Duration = Duration::from_secs(30);
-/// How often it is asked.
-const BACK_POLL: Duration = Duration::from_millis(5);
+/// The time allowed for a restarted or resumed node to respond.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
+const RECOVERY_POLL: Duration = Duration::from_millis(5);
 
-/// Ends what labctls that were killed have left running, and chooses the backend of an experiment. Refuses local
-/// processes of a system that this machine does not have. `nodes` are those of some run.
+/// Cleans up orphaned processes and prepares the experiment's backend. `nodes` can be those of any W.
 pub async fn choose_backend(
     system: &dyn System,
     experiment: &Experiment,
@@ -59,7 +55,7 @@ pub async fn choose_backend(
     Ok(chosen.await.context("choosing the backend")??)
 }
 
-/// Whether this machine has what local processes of the system need; an error says what is missing and how to get it.
+/// Checks that the system is installed locally. The error names the missing program and how to install it.
 fn check_presence(experiment: &Experiment) -> Result<(), String> {
     match presence_of(experiment) {
         Presence::Found(_) => Ok(()),
@@ -67,7 +63,7 @@ fn check_presence(experiment: &Experiment) -> Result<(), String> {
     }
 }
 
-/// Ends the processes and removes the folders of labctls that were killed. Says what was done, a line each.
+/// Removes the processes and directories of killed labctl processes, and returns one message for each.
 pub fn end_processes() -> Vec<String> {
     let Orphans { processes, folders, left } = end_orphans();
     let ended = processes.iter().map(|name| format!("ended {name}, a process"));
@@ -80,7 +76,7 @@ pub fn end_processes() -> Vec<String> {
 #[derive(Clone)]
 pub struct SharedCluster {
     cluster: Arc<Mutex<Box<dyn Cluster>>>,
-    /// Where its nodes listen, once they have started.
+    /// The nodes' addresses, once they have started.
     endpoints: Arc<Mutex<Option<Endpoints>>>,
 }
 
@@ -89,7 +85,7 @@ impl SharedCluster {
         Self { cluster: Arc::new(Mutex::new(cluster)), endpoints: Arc::default() }
     }
 
-    /// Starts the nodes, unless they run already, and says where they listen.
+    /// Starts the nodes if necessary, and returns their addresses.
     pub async fn up(&self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
         if let Some(endpoints) = &*ignore_poison(self.endpoints.lock()) {
             return Ok(endpoints.clone());
@@ -100,7 +96,7 @@ impl SharedCluster {
         Ok(endpoints)
     }
 
-    /// Undoes what has broken nodes. One that is started again may not answer yet.
+    /// Applies recovery actions. A restarted node may not be ready for requests yet.
     pub async fn mend(&self, what: Vec<FaultAction>, cancel: &CancellationToken) -> Result<(), ClusterError> {
         for FaultAction { node, acts, .. } in what {
             let cancel = cancel.clone();
@@ -110,8 +106,7 @@ impl SharedCluster {
         Ok(())
     }
 
-    /// Does something blocking with the cluster. A panic in there is carried on here; the
-    /// cluster is taken down by being dropped.
+    /// Runs a blocking operation on the cluster. A panic is propagated, and dropping the cluster then stops the nodes.
     pub async fn with<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut (dyn Cluster + 'static)) -> T + Send + 'static,
@@ -128,13 +123,13 @@ impl SharedCluster {
     }
 }
 
-/// Injects faults into a cluster and tells the session where its nodes are afterwards.
+/// Injects faults into a cluster, and updates the session with the nodes' new addresses.
 pub struct FaultInjector {
     pub cluster: SharedCluster,
     pub session: Arc<dyn Session>,
     pub cancel: CancellationToken,
     pub stop_signal: StopSignal,
-    /// What a node that was killed has when it comes back.
+    /// Whether a killed node keeps its data when it restarts.
     pub restart: RestartState,
 }
 
@@ -146,11 +141,11 @@ impl Injector for FaultInjector {
         if Act::leave_reachable(&action.acts) != Some(true) {
             return Ok(());
         }
-        self.await_answer(action.node).await?;
+        self.await_response(action.node).await?;
         if action.acts.contains(&Act::Start) {
-            let told = self.session.restarted(action.node).await;
-            told.map_err(|error| {
-                back(action.node, &format!("it is back, and cannot be told what it has to know: {error}"))
+            let configured = self.session.restarted(action.node).await;
+            configured.map_err(|error| {
+                recovery_error(action.node, &format!("it is back, and cannot be told what it has to know: {error}"))
             })?;
         }
         Ok(())
@@ -170,24 +165,23 @@ impl Injector for FaultInjector {
 }
 
 impl FaultInjector {
-    async fn await_answer(&self, node: NodeId) -> Result<(), ClusterError> {
-        let deadline = Instant::now() + BACK_LIMIT;
+    async fn await_response(&self, node: NodeId) -> Result<(), ClusterError> {
+        let deadline = Instant::now() + RECOVERY_TIMEOUT;
         while let Err(error) = self.session.ready(node).await {
             if Instant::now() > deadline {
-                return Err(back(node, &format!("it was to be back, and does not answer: {error}")));
+                return Err(recovery_error(node, &format!("it was to be back, and does not answer: {error}")));
             }
-            sleep(BACK_POLL).await;
+            sleep(RECOVERY_POLL).await;
         }
         Ok(())
     }
 }
 
-/// What is wrong with a node that was to be back.
-fn back(node: NodeId, reason: &str) -> ClusterError {
+fn recovery_error(node: NodeId, reason: &str) -> ClusterError {
     ClusterError::of_node(&node.to_string(), reason, b"")
 }
 
-/// Adds to an error how its node died, or the end of its log.
+/// Adds the failed node's exit status or the end of its log to an error.
 pub async fn explain(error: anyhow::Error, cluster: &SharedCluster, cancel: &CancellationToken) -> anyhow::Error {
     let noticed = Instant::now();
     loop {
@@ -214,12 +208,12 @@ pub async fn explain(error: anyhow::Error, cluster: &SharedCluster, cancel: &Can
     let reason = reason.trim_start_matches(&format!("{node}: ")).to_owned();
     match cluster.with(|cluster| cluster.logs()).await.remove(&node) {
         Some(log) => ClusterError::by_log(&node, reason, &log).into(),
-        // labctl did not start it.
+        // External nodes have no log.
         None => ClusterError::of_node(&node, reason, b"").into(),
     }
 }
 
-/// Waits until a node has ended by itself; it would be waited for in vain.
+/// Resolves when a node exits unexpectedly, so that callers can stop waiting for it to become ready.
 pub async fn end_of_a_node(cluster: &SharedCluster, cancel: &CancellationToken) -> ClusterError {
     loop {
         sleep(START_POLL).await;
@@ -229,7 +223,7 @@ pub async fn end_of_a_node(cluster: &SharedCluster, cancel: &CancellationToken) 
     }
 }
 
-/// The node that has ended by itself, if one has.
+/// Returns the error of a node that has exited unexpectedly, if any.
 pub async fn check_nodes(cluster: &SharedCluster, cancel: &CancellationToken) -> Option<ClusterError> {
     let cancel = cancel.clone();
     match cluster.with(move |cluster| cluster.check(&cancel)).await {

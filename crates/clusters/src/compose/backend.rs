@@ -1,4 +1,4 @@
-//! Docker Compose as a backend.
+//! The Docker Compose backend.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,15 +9,13 @@ use super::deployment::{Deployment, current_folder};
 use super::orphans::{self, Keep};
 use super::own_image::OwnImage;
 use super::{ComposeCluster, NAME};
-use crate::backend::{Backend, BackendKind, BackendRequest, Cleared, DoctorLine, PlayCluster, Refusal};
+use crate::backend::{Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Refusal, UpCluster};
 use crate::docker::{Docker, Programs, Unavailable, engine_variables, probe};
-use crate::{Cluster, ClusterError, ClusterSpec, Tell};
+use crate::{Cluster, ClusterError, ClusterSpec, Notify};
 use labctl_core::model::{ContainerSpec, ImageSource};
 
-/// How long the client may take to say which engine it asks.
 const CONTEXT_LIMIT: Duration = Duration::from_secs(5);
 
-/// Docker Compose in the list of backends.
 #[derive(Debug)]
 pub(crate) struct ComposeKind;
 
@@ -43,7 +41,7 @@ impl BackendKind for ComposeKind {
                 let compose = format!("{} ({program})", facts.compose);
                 vec![found("docker", format!("engine {}", facts.engine)), found("compose", compose)]
             }
-            // That says nothing about Docker.
+            // The probe itself failed, so the state of Docker is unknown.
             Err(Unavailable::Unasked(error)) => return Err(error),
             Err(unavailable) => {
                 let advice = Some(unavailable.advice());
@@ -58,12 +56,12 @@ impl BackendKind for ComposeKind {
         let containers = request.containers.cloned();
         let containers =
             containers.ok_or_else(|| ClusterError::Setup("nothing says how the nodes run in containers".to_owned()))?;
-        tell_engine_variables(tell);
+        report_engine_variables(tell);
         let docker = Docker::new(Programs::default(), cancel).map_err(|unavailable| match unavailable {
             Unavailable::Unasked(error) => error.into(),
             unavailable => Refusal::NotHere { found: unavailable.to_string(), error: unavailable.into() },
         })?;
-        if let Some(engine) = far_engine(&docker, cancel) {
+        if let Some(engine) = remote_engine(&docker, cancel) {
             let found = format!("the Docker engine is on another machine ({engine}), where labctl reaches no node");
             let advice =
                 "run labctl there, or choose an engine of this machine (`docker context use`, DOCKER_HOST)".to_owned();
@@ -73,37 +71,37 @@ impl BackendKind for ComposeKind {
         Ok(Arc::new(Deployment { reason, ..deployment }))
     }
 
-    fn remove_all(&self, tell: Tell, cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
-        tell_engine_variables(tell);
+    fn remove_all(&self, tell: Notify, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
+        report_engine_variables(tell);
         match Docker::new(Programs::default(), cancel) {
             Ok(docker) => orphans::remove(&docker, &current_folder()?, Keep::Nothing, cancel),
-            // Any other trouble may hide containers that run.
+            // After any other error, containers may still be running.
             Err(unavailable @ (Unavailable::NoClient(_) | Unavailable::NoEngine(_))) => {
                 let not_looked = Some(format!("no containers were looked for: {unavailable}"));
-                Ok(Cleared { not_looked, ..Cleared::default() })
+                Ok(CleanupReport { not_looked, ..CleanupReport::default() })
             }
             Err(unavailable) => Err(unavailable.into()),
         }
     }
 }
 
-/// Where the engine is, if that is another machine.
-fn far_engine(docker: &Docker, cancel: &CancellationToken) -> Option<String> {
-    let question = ["context", "inspect", "--format", "{{.Endpoints.docker.Host}}"];
-    // A client that does not know contexts has none.
-    docker.client(CONTEXT_LIMIT).args(question).read(cancel).ok().filter(|engine| is_far(engine))
+/// The engine's address, if the engine is on another machine.
+fn remote_engine(docker: &Docker, cancel: &CancellationToken) -> Option<String> {
+    let query = ["context", "inspect", "--format", "{{.Endpoints.docker.Host}}"];
+    // A client without context support fails here, and is treated as local.
+    docker.client(CONTEXT_LIMIT).args(query).read(cancel).ok().filter(|engine| is_remote(engine))
 }
 
-/// Whether an address such as `ssh://me@server` or `unix:///var/run/docker.sock` leads to another machine.
-fn is_far(engine: &str) -> bool {
+/// Whether an address such as `ssh://me@server` refers to another machine.
+fn is_remote(engine: &str) -> bool {
     let Some((scheme, place)) = engine.split_once("://") else { return false };
     let host = place.rsplit('@').next().unwrap_or(place);
     let is_here = ["localhost", "127.", "[::1]"].iter().any(|name| host.starts_with(name));
     ["tcp", "ssh", "http", "https"].contains(&scheme) && !is_here
 }
 
-/// Says which variables of the user's environment lead to the engine.
-fn tell_engine_variables(tell: Tell) {
+/// Reports the environment variables that select the engine.
+fn report_engine_variables(tell: Notify) {
     engine_variables().iter().for_each(|variable| tell(&format!("used: {variable}")));
 }
 
@@ -121,26 +119,26 @@ impl Backend for Deployment {
         Ok(Box::new(ComposeCluster::new(self, spec)))
     }
 
-    fn play(&self, spec: ClusterSpec) -> Result<PlayCluster, String> {
-        let cluster = ComposeCluster::named(super::PLAY_PROJECT, self, spec, Some(crate::up_port()?));
-        Ok(PlayCluster { cluster: Box::new(cluster), outlives_labctl: true })
+    fn play(&self, spec: ClusterSpec) -> Result<UpCluster, String> {
+        let cluster = ComposeCluster::named(super::UP_PROJECT, self, spec, Some(crate::up_port()?));
+        Ok(UpCluster { cluster: Box::new(cluster), outlives_labctl: true })
     }
 
-    fn make_room(&self, replace: bool, tell: Tell, cancel: &CancellationToken) -> Result<(), ClusterError> {
+    fn make_room(&self, replace: bool, tell: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
         orphans::replace(&self.docker, &self.folder, replace, tell, cancel)
     }
 
-    fn remove_orphans(&self, cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
-        orphans::remove(&self.docker, &self.folder, Keep::ClusterToPlayWith, cancel)
+    fn remove_orphans(&self, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
+        orphans::remove(&self.docker, &self.folder, Keep::UpCluster, cancel)
     }
 
     fn only_one_at_a_time(&self) -> Option<&'static str> {
-        // A user's file may give a service a name or a port of the machine.
+        // A user's Compose file may use names or ports that are unique per machine.
         matches!(self.containers, ContainerSpec::Project(_)).then_some("the nodes are services of one Compose file")
     }
 
     fn node_sha256(&self) -> Option<String> {
-        // Somebody else's image is none of a program of this machine.
+        // Only labctl's own image contains a known executable.
         let is_lab = matches!(&self.containers, ContainerSpec::Image(image) if image.source == ImageSource::Labctl);
         self.own_image.program_sha256().filter(|_| is_lab)
     }
@@ -148,12 +146,12 @@ impl Backend for Deployment {
 
 #[cfg(test)]
 mod tests {
-    use super::is_far;
+    use super::is_remote;
 
     #[test]
-    fn an_engine_behind_a_network_is_on_another_machine() {
+    fn remote_engine_addresses_are_recognized() {
         for engine in ["ssh://me@server", "tcp://docker:2375", "tcp://192.168.49.2:2376"] {
-            assert!(is_far(engine), "{engine}");
+            assert!(is_remote(engine), "{engine}");
         }
         for engine in [
             "unix:///var/run/docker.sock",
@@ -162,7 +160,7 @@ mod tests {
             "ssh://me@localhost",
             "",
         ] {
-            assert!(!is_far(engine), "{engine}");
+            assert!(!is_remote(engine), "{engine}");
         }
     }
 }

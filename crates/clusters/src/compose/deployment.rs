@@ -1,4 +1,4 @@
-//! What all clusters of a labctl have in common: the engine and the images, which are built or pulled here.
+//! The engine and images that all clusters of one labctl process share. Images are built or pulled here.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
@@ -9,61 +9,56 @@ use std::time::Duration;
 use serde_json::{Map, Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::inside::Inside;
+use super::inside::OwnContainer;
 use super::own_image::OwnImage;
 use super::project::Project;
 use super::user_file::ResolvedFile;
 use super::user_run;
 use crate::docker::{Call, Docker, Programs};
-use crate::{ClusterError, Tell};
+use crate::{ClusterError, Notify};
 use labctl_core::model::{ContainerSpec, ImageSource, ImageSpec, NodeId, NodeSpec, ProjectSpec, sha256};
 use labctl_core::platform;
 
-/// How long it may take to pull an image.
 const PULL_LIMIT: Duration = Duration::from_mins(15);
-/// How long it may take to build all images of a file.
+/// The timeout for building all images of one Compose file.
 const BUILD_LIMIT: Duration = Duration::from_mins(30);
 
-/// The name of the Compose project in which they are built; nothing runs in it.
+/// The Compose project used for builds. No container runs in it.
 const BUILD_PROJECT: &str = "labctl-build";
 
 /// Everything that a [`super::ComposeCluster`] needs besides its spec.
 #[derive(Debug, Clone)]
 pub struct Deployment {
-    /// The engine that answers.
     pub docker: Docker,
-    /// The folder in which labctl runs, with which its containers are labelled.
+    /// labctl's working directory, which is recorded in a label on each container.
     pub folder: PathBuf,
-    /// How the system runs in containers.
     pub containers: ContainerSpec,
     /// The id of the nodes' image, or of the leader's if they differ.
     pub image: String,
     /// The ids of the images of a user's Compose file, by service.
     pub user_images: BTreeMap<String, String>,
-    /// The image of labctl itself.
     pub own_image: OwnImage,
-    /// The container in which labctl runs. `None` if it runs in none.
-    pub inside: Option<Inside>,
-    /// Why containers were chosen. `None` if the user asked for them.
+    /// The container in which labctl itself runs, if any.
+    pub inside: Option<OwnContainer>,
+    /// Why `auto` chose this backend. `None` if the user selected it.
     pub reason: Option<String>,
 }
 
 impl Deployment {
-    /// Has the engine pull or build the images of the nodes that it lacks; those of the lab run labctl itself, from
-    /// `own_image`. `nodes` are those of some run.
+    /// Pulls or builds the images that the nodes need. labnode runs from `own_image`. `nodes` can be those of any W.
     pub fn prepare(
         docker: Docker,
         containers: ContainerSpec,
         nodes: &[NodeSpec],
         own_image: OwnImage,
-        tell: Tell,
+        tell: Notify,
         cancel: &CancellationToken,
     ) -> Result<Self, ClusterError> {
         let folder = current_folder()?;
-        // Elsewhere it takes minutes, of which the user is told now.
+        // On macOS the build takes minutes, so run it now, while progress can be reported.
         let own = || own_image.get(&docker, tell, cancel);
         let built = if platform::RUNS_IN_CONTAINERS { None } else { Some(own()?) };
-        let inside = Inside::find(&docker, cancel);
+        let inside = OwnContainer::find(&docker, cancel);
         let mut user_images = BTreeMap::new();
         let image = match &containers {
             ContainerSpec::Image(image) if image.source == ImageSource::Labctl => built.map_or_else(own, Ok)?.id,
@@ -71,7 +66,7 @@ impl Deployment {
             ContainerSpec::Project(project) => {
                 let variables = user_run::variables(project, nodes, None);
                 let file = ResolvedFile::read(&docker, project, BUILD_PROJECT, &variables, cancel)?;
-                file.belongings.told(&docker, project, cancel)?.iter().for_each(|line| tell(line));
+                file.user_resources.current(&docker, project, cancel)?.iter().for_each(|line| tell(line));
                 user_images = user_file_images(&docker, project, &file, tell, cancel)?;
                 user_images.get(&project.service(NodeId::Leader)).cloned().unwrap_or_default()
             }
@@ -80,34 +75,33 @@ impl Deployment {
     }
 }
 
-/// The folder in which labctl runs.
 pub(super) fn current_folder() -> Result<PathBuf, ClusterError> {
-    let told = env::current_dir();
-    told.map_err(|error| ClusterError::Setup(format!("cannot tell in which folder labctl runs: {error}")))
+    let current = env::current_dir();
+    current.map_err(|error| ClusterError::Setup(format!("cannot tell in which folder labctl runs: {error}")))
 }
 
-/// The id of an image, `sha256:...`. What the engine does not have it pulls, after the user was told.
+/// Returns the ID of an image, `sha256:...`, and pulls the image first if necessary.
 ///
 /// # Errors
-/// [`ClusterError`]; if it cannot be pulled, with what to do instead.
-fn fetch(docker: &Docker, spec: &ImageSpec, tell: Tell, cancel: &CancellationToken) -> Result<String, ClusterError> {
-    let look = |image| docker.question().args(["image", "inspect", "--format", "{{.Id}}", image]).read(cancel);
+/// If the image cannot be pulled. The message suggests alternatives.
+fn fetch(docker: &Docker, spec: &ImageSpec, tell: Notify, cancel: &CancellationToken) -> Result<String, ClusterError> {
+    let inspect = |image| docker.query().args(["image", "inspect", "--format", "{{.Id}}", image]).read(cancel);
     let pulled_as = Some(spec.pulled_as()).filter(|name| *name != spec.image);
     for image in std::iter::once(&*spec.image).chain(pulled_as) {
-        match look(image) {
+        match inspect(image) {
             Err(ClusterError::Failed { stderr, .. }) if is_absent(&stderr) => {}
             found => return found,
         }
     }
     let image = spec.pulled_as();
     tell(&format!("the engine has no image {image}: pulling it"));
-    let still = |elapsed: Duration| tell(&format!("pulling {image} ({} s so far)", elapsed.as_secs()));
-    let pulled = docker.client(PULL_LIMIT).args(["pull", "--quiet", image]).read_telling(&still, cancel);
+    let progress = |elapsed: Duration| tell(&format!("pulling {image} ({} s so far)", elapsed.as_secs()));
+    let pulled = docker.client(PULL_LIMIT).args(["pull", "--quiet", image]).read_with_progress(&progress, cancel);
     match pulled {
-        Ok(_) => look(image),
+        Ok(_) => inspect(image),
         Err(ClusterError::Failed { stderr, status, .. }) => {
-            let said = stderr.lines().last().map_or(status, str::to_owned);
-            Err(unobtainable(spec, &said))
+            let output = stderr.lines().last().map_or(status, str::to_owned);
+            Err(unobtainable(spec, &output))
         }
         Err(ClusterError::Deadline { limit, .. }) => {
             Err(unobtainable(spec, &format!("it was not there within {} s", limit.as_secs())))
@@ -116,9 +110,9 @@ fn fetch(docker: &Docker, spec: &ImageSpec, tell: Tell, cancel: &CancellationTok
     }
 }
 
-/// Whether the engine says that it does not have an image.
-fn is_absent(said: &str) -> bool {
-    said.to_lowercase().contains("no such image")
+/// Whether the client's error message means that the image does not exist locally.
+fn is_absent(output: &str) -> bool {
+    output.to_lowercase().contains("no such image")
 }
 
 fn unobtainable(spec: &ImageSpec, why: &str) -> ClusterError {
@@ -132,33 +126,32 @@ fn unobtainable(spec: &ImageSpec, why: &str) -> ClusterError {
     }
 }
 
-/// The id of the image of each service, `sha256:...`. Those that the file says how to build are built under names of
-/// labctl's: the names that the file gives them may be those of images that the user needs as they are. What the engine
-/// lacks of the others is pulled.
+/// Builds or pulls the image of each service, and returns the image IDs. Built images get new names, so that they do
+/// not overwrite the user's images.
 ///
 /// # Errors
-/// [`ClusterError`]; with the builder's last words if an image cannot be built.
+/// If a build or pull fails. The message ends with the builder's output.
 fn user_file_images(
     docker: &Docker,
     project: &ProjectSpec,
     file: &ResolvedFile,
-    tell: Tell,
+    tell: Notify,
     cancel: &CancellationToken,
 ) -> Result<BTreeMap<String, String>, ClusterError> {
     let is_base = |image: &str| file.built().any(|(_, build, _)| is_named_in_dockerfile(build, image));
-    // By the name that the file gives an image: other services may run from it, too.
+    // Maps original image names to new ones, because other services may use the same image.
     let mut renamed = BTreeMap::new();
     let mut names = BTreeMap::new();
     let mut builds = Map::new();
     for (service, build, image) in file.built() {
         let name = match image.filter(|image| is_base(image)) {
-            // Another Dockerfile finds it by no other name.
+            // Another Dockerfile refers to this image by name, so the name must stay.
             Some(image) => image.to_owned(),
             None => image_name(&project.file, service),
         };
         renamed.extend(image.map(|image| (image, name.clone())));
         let mut build = build.clone();
-        // More names, and places where a cache is written to.
+        // Extra tags and cache exports would also modify the user's images.
         build.as_object_mut().into_iter().for_each(|build| build.retain(|key, _| key != "tags" && key != "cache_to"));
         builds.insert(service.to_owned(), json!({ "build": build, "image": name }));
         names.insert(service, name);
@@ -190,22 +183,21 @@ fn is_named_in_dockerfile(build: &Value, image: &str) -> bool {
 fn build(
     docker: &Docker,
     services: Map<String, Value>,
-    tell: Tell,
+    tell: Notify,
     cancel: &CancellationToken,
 ) -> Result<(), ClusterError> {
     let project = Project::new(docker.clone(), BUILD_PROJECT);
     fs::write(&project.file, json!({ "services": services }).to_string()).map_err(ClusterError::temporary)?;
-    let still = |elapsed: Duration| tell(&format!("building the nodes' images ({} s so far)", elapsed.as_secs()));
-    project.compose(BUILD_LIMIT).args(["build"]).merged().read_telling(&still, cancel).map(drop)
+    let progress = |elapsed: Duration| tell(&format!("building the nodes' images ({} s so far)", elapsed.as_secs()));
+    project.compose(BUILD_LIMIT).args(["build"]).merged().read_with_progress(&progress, cancel).map(drop)
 }
 
-/// How long the engine may take to list or to remove images.
 const IMAGES_LIMIT: Duration = Duration::from_secs(30);
 
-/// The images that labctl has built out of users' Compose files. None without an engine.
+/// The images that labctl has built from users' Compose files. Empty if no engine responds.
 #[must_use]
 pub fn built_images() -> BTreeSet<String> {
-    // As `image_name` calls them.
+    // The pattern matches the names from `image_name`.
     let listed = ["image", "ls", "--format", "{{.Repository}}", "--filter", "reference=labctl-????????-*"];
     let names = Call::new(Programs::default().docker, IMAGES_LIMIT).args(listed).read(&CancellationToken::new());
     names.unwrap_or_default().lines().map(str::to_owned).collect()
@@ -218,7 +210,7 @@ pub fn images_built_from(compose_file: &Path) -> BTreeSet<String> {
     built_images().into_iter().filter(|name| name.starts_with(&prefix)).collect()
 }
 
-/// Removes images. One that a container uses stays.
+/// Removes images, except those that a container is using.
 pub fn remove_images<'a>(names: impl Iterator<Item = &'a String>) {
     for name in names {
         let remove = Call::new(Programs::default().docker, IMAGES_LIMIT).args(["image", "rm", name]);
@@ -226,7 +218,7 @@ pub fn remove_images<'a>(names: impl Iterator<Item = &'a String>) {
     }
 }
 
-/// The name of an image of a service: the same each time, so that no build leaves another behind.
+/// A stable name for a service's image, so that repeated builds do not accumulate tags.
 fn image_name(file: &Path, service: &str) -> String {
     let file = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
     let digest = sha256(file.as_os_str().as_encoded_bytes());

@@ -1,4 +1,4 @@
-//! What is behind a service that does not start, or a node that runs and does not answer.
+//! Diagnoses a service that does not start, or a running node that does not respond.
 
 use std::io::{ErrorKind, Read};
 use std::net::{SocketAddr, TcpStream};
@@ -11,12 +11,12 @@ use super::ComposeCluster;
 use crate::ClusterError;
 use labctl_core::model::{ContainerSpec, NodeId};
 
-/// How soon the engine closes a connection to a port on which nothing listens.
+/// The time within which the engine closes a connection to a port that has no listener.
 const CLOSED_WITHIN: Duration = Duration::from_secs(1);
 
 impl ComposeCluster {
-    /// Why services did not come up: of a health check for which others wait, Compose tells neither the service nor what the
-    /// check said.
+    /// Adds details to a failed `up`. If a dependency is unhealthy, Compose reports neither the service nor the check's
+    /// output.
     pub(super) fn failed_start(&self, error: ClusterError) -> ClusterError {
         let may_be_health = match &error {
             ClusterError::Failed { stderr, .. } => stderr.contains("unhealthy"),
@@ -26,19 +26,19 @@ impl ComposeCluster {
         if may_be_health { self.failed_check().unwrap_or(error) } else { error }
     }
 
-    /// The service whose health check does not pass. `None` if there is none, or the engine does not tell.
+    /// Finds a service with a failing health check. Returns `None` if there is none or the engine cannot be queried.
     fn failed_check(&self) -> Option<ClusterError> {
         let never = CancellationToken::new();
         let containers = self.project.containers(&never).ok()?;
         containers.into_iter().find_map(|container| {
-            let question = "[{{json .State.Health}}, {{json .Config.Healthcheck}}]";
-            let call = self.project.docker.question();
-            let told = call.args(["inspect", "--format", question, &container.id]).read(&never).ok()?;
-            failed(&container.service, &serde_json::from_str(&told).ok()?)
+            let query = "[{{json .State.Health}}, {{json .Config.Healthcheck}}]";
+            let call = self.project.docker.query();
+            let inspected = call.args(["inspect", "--format", query, &container.id]).read(&never).ok()?;
+            failed(&container.service, &serde_json::from_str(&inspected).ok()?)
         })
     }
 
-    /// Why a node does not answer though its container runs: no program listens on its port.
+    /// Returns an explanation if nothing listens on the port of a running container.
     pub(super) fn closed_port(&self, node: NodeId) -> Option<String> {
         let address = self.addresses.get(&self.spec.name_for_clients(node))?;
         let address: SocketAddr = address.parse().ok()?;
@@ -57,9 +57,9 @@ impl ComposeCluster {
     }
 }
 
-/// What is wrong with a service, by the state of its health check and the check itself.
-fn failed(service: &str, told: &Value) -> Option<ClusterError> {
-    let (health, check) = (&told[0], &told[1]["Test"]);
+/// Builds an error from the state and definition of a health check, unless the check passes.
+fn failed(service: &str, inspected: &Value) -> Option<ClusterError> {
+    let (health, check) = (&inspected[0], &inspected[1]["Test"]);
     if !["starting", "unhealthy"].contains(&health["Status"].as_str()?) {
         return None;
     }
@@ -69,17 +69,18 @@ fn failed(service: &str, told: &Value) -> Option<ClusterError> {
     let ended = last.map_or("it has not ended yet".to_owned(), |last| format!("exit code {}", last["ExitCode"]));
     let reason =
         format!("its health check does not pass, and other services wait for that: `{}` ({ended})", words.join(" "));
-    let said = last.and_then(|last| last["Output"].as_str()).unwrap_or_default();
-    Some(ClusterError::of_node(service, reason, said.as_bytes()))
+    let output = last.and_then(|last| last["Output"].as_str()).unwrap_or_default();
+    Some(ClusterError::of_node(service, reason, output.as_bytes()))
 }
 
-/// Whether a port that the engine publishes leads nowhere: the engine takes the connection and closes it at once.
+/// Whether a published port has no listener behind it. The engine then accepts the connection and closes it
+/// immediately.
 fn is_closed(address: SocketAddr) -> bool {
-    let asked = TcpStream::connect_timeout(&address, CLOSED_WITHIN).and_then(|mut stream| {
+    let probe = TcpStream::connect_timeout(&address, CLOSED_WITHIN).and_then(|mut stream| {
         stream.set_read_timeout(Some(CLOSED_WITHIN))?;
         stream.read(&mut [0])
     });
-    match asked {
+    match probe {
         Ok(read) => read == 0,
         Err(error) => [ErrorKind::ConnectionRefused, ErrorKind::ConnectionReset].contains(&error.kind()),
     }

@@ -1,4 +1,4 @@
-//! Faults on containers, through the engine.
+//! Injects faults into containers.
 
 use std::time::Duration;
 
@@ -11,12 +11,11 @@ use crate::docker::Call;
 use crate::network::ProxyError;
 use labctl_core::model::{Act, NodeId, ProxyOrder};
 
-/// How long the engine may take to do one thing to one container.
 const ACTION_LIMIT: Duration = Duration::from_secs(30);
 
 impl ComposeCluster {
-    /// Does one thing to a node's container or to its links.
-    pub(super) fn carry_out(&mut self, node: NodeId, act: Act, cancel: &CancellationToken) -> Result<(), ClusterError> {
+    /// Applies one action to a node's container or links.
+    pub(super) fn apply(&mut self, node: NodeId, act: Act, cancel: &CancellationToken) -> Result<(), ClusterError> {
         let name = &*node.to_string();
         match act {
             Act::Kill => {
@@ -37,7 +36,7 @@ impl ComposeCluster {
             Act::Mute => self.order(node, ProxyOrder::Mute)?,
             Act::Slow { added_ms } => self.order(node, ProxyOrder::Slow { added_ms })?,
             Act::Pass => self.order(node, ProxyOrder::Pass)?,
-            // Clients reach the leader over a link, which has been cut.
+            // Clients reach the leader through a proxy, so cutting its links already hides it.
             Act::Hide | Act::Show if node.is_leader() => {}
             Act::Hide => self.network("disconnect", name, cancel)?,
             Act::Show => self.network("connect", name, cancel)?,
@@ -50,12 +49,12 @@ impl ComposeCluster {
         Ok(())
     }
 
-    /// A command on one service's container.
+    /// Runs a Docker command on a service's container.
     fn container(&self, command: &[&str], service: &str, cancel: &CancellationToken) -> Result<(), ClusterError> {
         self.engine().args(command.iter().copied()).args([self.id(service)?]).read(cancel).map(drop)
     }
 
-    /// Takes a node off its networks, or puts it back under its names.
+    /// Disconnects a node from its networks, or reconnects it with its original aliases.
     fn network(&self, verb: &str, node: &str, cancel: &CancellationToken) -> Result<(), ClusterError> {
         for network in self.networks_of(node) {
             let mut call = self.engine().args(["network", verb]);
@@ -68,7 +67,6 @@ impl ComposeCluster {
         Ok(())
     }
 
-    /// The networks of a node.
     fn networks_of(&self, node: &str) -> Vec<JoinedNetwork> {
         let own = node.parse().ok().and_then(|node: NodeId| self.networks.get(&node));
         own.cloned().unwrap_or_else(|| {
@@ -77,13 +75,13 @@ impl ComposeCluster {
         })
     }
 
-    /// Gives an order to the proxies of the links of a node.
+    /// Sends a command to the proxies on a node's links.
     fn order(&mut self, node: NodeId, order: ProxyOrder) -> Result<(), ClusterError> {
         let done = self.proxies.order(node, order);
         done.map_err(|error| self.proxy_error(error))
     }
 
-    /// Why a proxy did not do what it was told.
+    /// Adds the proxy's log to its error.
     pub(super) fn proxy_error(&self, error: ProxyError) -> ClusterError {
         let log = self.containers.get(&error.proxy).map(|id| self.project.log_tail(id)).unwrap_or_default();
         ClusterError::Node { reason: error.to_string(), node: error.proxy, log }

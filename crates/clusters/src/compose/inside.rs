@@ -1,4 +1,5 @@
-//! labctl in a container itself, on whose engine the nodes run: it joins their networks, and its files are elsewhere to the engine.
+//! Support for running labctl in a container on the same engine as the nodes. labctl must then join the nodes' networks
+//! and translate its file paths to host paths.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -15,33 +16,33 @@ use labctl_core::platform;
 
 /// The container in which labctl runs.
 #[derive(Debug, Clone)]
-pub struct Inside {
+pub struct OwnContainer {
     id: String,
     mounts: Vec<Mount>,
-    /// The networks of the nodes that it has joined.
+    /// The node networks that the container has joined.
     joined: BTreeSet<String>,
 }
 
-/// A folder of the host in that container.
+/// A host directory mounted in labctl's container.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Mount {
-    /// Its path for the engine, which may be one of another system.
+    /// The host path, which may use another operating system's syntax.
     source: String,
-    /// Its path for labctl.
+    /// The path inside the container.
     destination: String,
 }
 
-impl Inside {
-    /// `None` where labctl runs in no container, or in one of another engine.
+impl OwnContainer {
+    /// Returns `None` unless labctl runs in a container of this engine.
     pub(super) fn find(docker: &Docker, cancel: &CancellationToken) -> Option<Self> {
         let id = container_id(&platform::read_proc("self/mountinfo").ok()?)?;
-        let question = ["inspect", "--type", "container", "--format", "{{json .Mounts}}", &id];
-        let told = docker.question().args(question).read(cancel).ok()?;
-        Some(Self { mounts: serde_json::from_str(&told).ok()?, id, joined: BTreeSet::new() })
+        let query = ["inspect", "--type", "container", "--format", "{{json .Mounts}}", &id];
+        let output = docker.query().args(query).read(cancel).ok()?;
+        Some(Self { mounts: serde_json::from_str(&output).ok()?, id, joined: BTreeSet::new() })
     }
 
-    /// The path of a file of labctl's for the engine. `None` if the engine cannot see it.
+    /// The host path of a file, or `None` if the file is not on a mount.
     pub(super) fn outside(&self, path: &Path) -> Option<String> {
         self.mounts.iter().find_map(|mount| {
             let rest = path.strip_prefix(&mount.destination).ok()?.to_str()?;
@@ -49,7 +50,7 @@ impl Inside {
         })
     }
 
-    /// Names the files that services of a Compose file share with the host as the engine knows them.
+    /// Replaces the sources of bind mounts in a Compose file with host paths.
     pub(super) fn translate(&self, file: &mut Value) {
         let services = file["services"].as_object_mut().into_iter().flat_map(|services| services.values_mut());
         let volumes = services.filter_map(|service| service.get_mut("volumes")?.as_array_mut()).flatten();
@@ -60,7 +61,7 @@ impl Inside {
         }
     }
 
-    /// Joins the networks of these containers, and notes where labctl reaches them there.
+    /// Joins the containers' networks, and replaces their published addresses with their addresses on those networks.
     pub(super) fn join(
         &mut self,
         docker: &Docker,
@@ -70,29 +71,29 @@ impl Inside {
         if running.is_empty() {
             return Ok(());
         }
-        let question = "{{.Id}}{{range $name, $own := .NetworkSettings.Networks}} {{$name}}={{$own.IPAddress}}{{end}}";
+        let query = "{{.Id}}{{range $name, $own := .NetworkSettings.Networks}} {{$name}}={{$own.IPAddress}}{{end}}";
         let ids = running.values().map(|container| container.id.clone());
-        let told = docker.question().args(["inspect", "--format", question]).args(ids).read(cancel)?;
-        let places: BTreeMap<&str, (&str, IpAddr)> = told.lines().filter_map(place).collect();
-        let networks: BTreeSet<&str> = places.values().map(|(network, _)| *network).collect();
+        let output = docker.query().args(["inspect", "--format", query]).args(ids).read(cancel)?;
+        let endpoints: BTreeMap<&str, (&str, IpAddr)> = output.lines().filter_map(first_address).collect();
+        let networks: BTreeSet<&str> = endpoints.values().map(|(network, _)| *network).collect();
         for network in networks {
             if !self.joined.contains(network) {
-                docker.question().args(["network", "connect", network, &self.id]).read(cancel)?;
+                docker.query().args(["network", "connect", network, &self.id]).read(cancel)?;
                 self.joined.insert(network.to_owned());
             }
         }
         for container in running.values_mut() {
-            if let Some((_, ip)) = places.get(&*container.id) {
+            if let Some((_, ip)) = endpoints.get(&*container.id) {
                 container.addresses.iter_mut().for_each(|(port, address)| *address = (*ip, *port).into());
             }
         }
         Ok(())
     }
 
-    /// Leaves the networks that [`Self::join`] has joined: the engine removes none that is in use.
+    /// Undoes [`Self::join`], because the engine cannot remove a network that is in use.
     pub(super) fn leave(&mut self, docker: &Docker) {
         for network in std::mem::take(&mut self.joined) {
-            let call = docker.question().args(["network", "disconnect", &network, &self.id]);
+            let call = docker.query().args(["network", "disconnect", &network, &self.id]);
             if let Err(error) = call.read(&CancellationToken::new()) {
                 tracing::debug!("cannot leave the network {network}: {error}");
             }
@@ -100,7 +101,7 @@ impl Inside {
     }
 }
 
-/// The id of the container in whose mounts a file of the engine's is, which gives each container its host's name.
+/// Extracts the container ID from mountinfo. The engine mounts `containers/ID/hostname` into every container.
 fn container_id(mounts: &str) -> Option<String> {
     let folders = mounts.lines().filter_map(|line| line.split_once("/containers/")?.1.split_once("/hostname"));
     let mut ids =
@@ -108,25 +109,25 @@ fn container_id(mounts: &str) -> Option<String> {
     ids.next().map(str::to_owned)
 }
 
-/// The container of a line such as `ID lab_default=172.18.0.2`, its first network, and its address there.
-fn place(line: &str) -> Option<(&str, (&str, IpAddr))> {
+/// Parses a line such as `ID lab_default=172.18.0.2` into the container ID, its first network and its address.
+fn first_address(line: &str) -> Option<(&str, (&str, IpAddr))> {
     let (id, networks) = line.split_once(' ')?;
-    let mut places = networks.split(' ').filter_map(|network| {
+    let mut endpoints = networks.split(' ').filter_map(|network| {
         let (name, address) = network.rsplit_once('=')?;
         Some((name, address.parse().ok()?))
     });
-    Some((id, places.next()?))
+    Some((id, endpoints.next()?))
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use serde_json::json;
 
     use super::*;
 
     #[test]
-    fn the_own_container_is_told_by_its_mounts() {
+    fn the_container_id_is_read_from_mountinfo() {
         let id = "0123456789abcdef".repeat(4);
         let line = format!("9 8 254:0 /var/lib/docker/containers/{id}/hostname /etc/hostname rw - ext4 /dev/vda rw\n");
         assert_eq!(container_id(&format!("1 2 0:3 / / rw - overlay overlay rw\n{line}")), Some(id));
@@ -134,15 +135,15 @@ mod tests {
     }
 
     #[test]
-    fn a_containers_place_is_its_first_network_with_an_address() {
-        let place = place("c1 none= lab_default=172.18.0.2 z=172.19.0.2").unwrap();
-        assert_eq!(place, ("c1", ("lab_default", [172, 18, 0, 2].into())));
+    fn the_first_network_with_an_address_is_used() {
+        let first_address = first_address("c1 none= lab_default=172.18.0.2 z=172.19.0.2").unwrap();
+        assert_eq!(first_address, ("c1", ("lab_default", [172, 18, 0, 2].into())));
     }
 
     #[test]
-    fn files_below_a_mount_are_named_as_the_engine_knows_them() {
+    fn mounted_paths_are_translated_to_host_paths() {
         let mount = Mount { source: "C:\\lab".to_owned(), destination: "/lab".to_owned() };
-        let inside = Inside { id: String::new(), mounts: vec![mount], joined: BTreeSet::new() };
+        let inside = OwnContainer { id: String::new(), mounts: vec![mount], joined: BTreeSet::new() };
         let bind = |source: &str| json!({ "type": "bind", "source": source });
         let mut file =
             json!({ "services": { "f1": { "volumes": [bind("/lab/a/b"), bind("/etc/localtime"), bind("/lab")] } } });

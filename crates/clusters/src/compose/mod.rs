@@ -1,7 +1,6 @@
-//! The nodes as containers, driven through Docker Compose.
+//! Runs the nodes in containers with Docker Compose.
 
 mod backend;
-mod belongings;
 mod deployment;
 mod explain;
 mod faults;
@@ -11,6 +10,7 @@ mod own_image;
 mod project;
 mod run_file;
 mod user_file;
+mod user_resources;
 mod user_run;
 mod yaml;
 
@@ -22,13 +22,13 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 pub(super) use backend::ComposeKind;
 pub use deployment::{Deployment, built_images, images_built_from, remove_images};
-pub use inside::Inside;
+pub use inside::OwnContainer;
 pub use own_image::{BuiltImage, OwnImage};
 pub(super) use project::control_port;
-pub use project::{ProjectLeft, projects_left};
+pub use project::{ExistingProject, projects_left};
 use tokio_util::sync::CancellationToken;
 
-use self::project::{Container, FOLDER_LABEL, LOOKS_AFTER_BREAK, OWNER_LABEL, Project};
+use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project};
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
 use self::user_file::{JoinedNetwork, ResolvedFile};
 use self::user_run::{Additions, variables};
@@ -38,22 +38,22 @@ use super::network::{ProxiedLink, Proxies};
 use super::{Cluster, ClusterError, ClusterSpec, FIRST_PLAY_PORT, Owner};
 use labctl_core::model::{Act, BackendFacts, ContainerSpec, Endpoints, NodeId, ProxyOrder};
 
-/// How long the engine may take to create and start all nodes.
+/// The timeout for creating and starting all containers.
 const UP_LIMIT: Duration = Duration::from_mins(2);
 
 /// The name of this backend in files and messages.
 const NAME: &str = "compose";
 
-/// The project of the cluster to play with.
-const PLAY_PROJECT: &str = "labctl-play";
+/// The project name that `labctl up` uses.
+const UP_PROJECT: &str = "labctl-play";
 
-/// A cluster of containers, one a node, in a Compose project of its own.
+/// A Compose project with one container per node and proxy.
 #[derive(Debug)]
 pub struct ComposeCluster {
     project: Project,
     deployment: Deployment,
     spec: ClusterSpec,
-    /// The leader's port on the loopback interface, the followers' following it; free ones of the engine's choice without.
+    /// The leader's loopback port; the followers use the next ports. If `None`, the engine chooses free ports.
     first_port: Option<u16>,
     /// Holds the nodes' files.
     files: Option<OwnedFolder>,
@@ -61,35 +61,34 @@ pub struct ComposeCluster {
     networks: BTreeMap<NodeId, Vec<JoinedNetwork>>,
     /// Container ids by node, and by proxy.
     containers: BTreeMap<String, String>,
-    /// Where each node was reached last, by name of the node or of the proxy in front of it.
+    /// The last known address of each node, keyed by the name of the node or of its proxy.
     addresses: BTreeMap<String, String>,
     proxies: Proxies,
-    /// Nodes that were stopped, frozen or cut off on purpose.
+    /// Nodes that a fault has stopped, paused or disconnected.
     faulty: BTreeSet<String>,
     progress: Progress,
 }
 
-/// How far a cluster has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
     /// There is nothing to take down.
     Down,
-    /// `up` is under way, or was broken off: the engine may not be done with it.
+    /// `up` is running or was interrupted, so the engine may still be creating containers.
     Starting,
     /// All containers have been started.
     Started,
 }
 
 impl ComposeCluster {
-    /// A cluster for one run, in a project of its own and behind free ports.
+    /// Creates a cluster for one run, with a unique project name and free ports.
     pub fn new(deployment: &Deployment, spec: ClusterSpec) -> Self {
         let name = format!("labctl-{}-w{}-{:08x}", spec.experiment, spec.quorum, run_id());
         Self::named(&name, deployment, spec, None)
     }
 
-    /// The cluster to play with, on port 8080 and those after it.
+    /// Creates the cluster for `labctl up`, on consecutive ports from 8080.
     pub fn play(deployment: &Deployment, spec: ClusterSpec) -> Self {
-        Self::named(PLAY_PROJECT, deployment, spec, Some(FIRST_PLAY_PORT))
+        Self::named(UP_PROJECT, deployment, spec, Some(FIRST_PLAY_PORT))
     }
 
     fn named(name: &str, deployment: &Deployment, spec: ClusterSpec, first_port: Option<u16>) -> Self {
@@ -113,20 +112,20 @@ impl ComposeCluster {
         &self.project.name
     }
 
-    /// Every node, and the proxies between them, by name.
+    /// The names of all nodes and proxies.
     fn names(&self) -> Vec<String> {
         let nodes = std::iter::once(NodeId::Leader).chain(self.spec.followers()).map(|node| node.to_string());
         nodes.chain(self.spec.links.iter().map(ProxiedLink::name)).collect()
     }
 
-    /// Writes the Compose file of the run, and starts nothing. The files that it names last as long as this value.
+    /// Writes the Compose file without starting anything. The files that it refers to exist until `self` is dropped.
     pub(super) fn write_file(&mut self, cancel: &CancellationToken) -> Result<&Path, ClusterError> {
-        self.prepared(cancel)?;
+        self.prepare_command(cancel)?;
         Ok(&self.project.file)
     }
 
-    /// A call of Compose with all files and variables that the project needs.
-    fn prepared(&mut self, cancel: &CancellationToken) -> Result<Call, ClusterError> {
+    /// Writes the project's files and returns a Compose command that uses them.
+    fn prepare_command(&mut self, cancel: &CancellationToken) -> Result<Call, ClusterError> {
         let Deployment { docker, folder, containers, own_image, inside, .. } = &self.deployment;
         let labels = [(OWNER_LABEL, Owner::this().to_string()), (FOLDER_LABEL, escaped(&folder.to_string_lossy()))];
         let proxy_id = match self.spec.links.is_empty() {
@@ -142,7 +141,7 @@ impl ComposeCluster {
         };
         match containers {
             ContainerSpec::Image(image) => {
-                // The engine has to see them, too.
+                // The files must be in a directory that the engine can access.
                 let is_seen = inside.as_ref().is_none_or(|inside| inside.outside(&env::temp_dir()).is_some());
                 let files = if is_seen { OwnedFolder::new() } else { OwnedFolder::new_in(folder) };
                 let files = self.files.insert(files.map_err(ClusterError::temporary)?);
@@ -160,10 +159,11 @@ impl ComposeCluster {
         Ok(self.project.compose(UP_LIMIT))
     }
 
-    /// The containers of all nodes and proxies that nothing was done to, each running.
+    /// Returns the containers of all nodes and proxies without an injected fault. Fails if one is not running.
     fn running(&self, cancel: &CancellationToken) -> Result<BTreeMap<String, Container>, ClusterError> {
         let listed = self.project.containers(cancel)?;
-        let mut found: BTreeMap<_, _> = listed.into_iter().map(|one| (one.service.clone(), one)).collect();
+        let mut found: BTreeMap<_, _> =
+            listed.into_iter().map(|container| (container.service.clone(), container)).collect();
         let mut running = BTreeMap::new();
         for node in self.names().into_iter().filter(|node| !self.faulty.contains(node)) {
             let Some(container) = found.remove(&self.deployment.containers.service_of(&node)) else {
@@ -180,12 +180,13 @@ impl ComposeCluster {
         Ok(running)
     }
 
-    /// Notes where the containers are reached, and says where the nodes are.
+    /// Records the containers' addresses and returns the nodes' endpoints.
     fn locate(&mut self, running: &BTreeMap<String, Container>) -> Result<Endpoints, ClusterError> {
         for node in self.spec.nodes.iter().map(|spec| spec.node) {
             let name = self.spec.name_for_clients(node);
-            if let Some(address) =
-                running.get(&name).and_then(|one| one.addresses.get(&self.deployment.containers.port_of(node)))
+            if let Some(address) = running
+                .get(&name)
+                .and_then(|container| container.addresses.get(&self.deployment.containers.port_of(node)))
             {
                 self.addresses.insert(name, address.to_string());
             }
@@ -201,7 +202,7 @@ impl ComposeCluster {
         })
     }
 
-    /// Where labctl runs in a container itself, it reaches these over their own networks.
+    /// Joins the containers' networks if labctl itself runs in a container.
     fn join(
         &mut self,
         running: &mut BTreeMap<String, Container>,
@@ -214,10 +215,10 @@ impl ComposeCluster {
 
 impl Cluster for ComposeCluster {
     fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
-        let call = self.prepared(cancel)?.args(["up", "--detach", "--no-build"]);
+        let call = self.prepare_command(cancel)?.args(["up", "--detach", "--no-build"]);
         self.progress = Progress::Starting;
         let call = match &self.deployment.containers {
-            // What else is in the user's file runs too.
+            // The other services in the user's file must run too.
             ContainerSpec::Project(_) => call,
             ContainerSpec::Image(_) => call.args(self.names()),
         };
@@ -225,7 +226,7 @@ impl Cluster for ComposeCluster {
         self.progress = Progress::Started;
         let mut running = self.running(cancel)?;
         self.join(&mut running, cancel)?;
-        self.containers = running.iter().map(|(name, one)| (name.clone(), one.id.clone())).collect();
+        self.containers = running.iter().map(|(name, container)| (name.clone(), container.id.clone())).collect();
         for link in &self.spec.links {
             let name = link.name();
             let inside = control_port(self.deployment.containers.port_of(link.to()));
@@ -237,8 +238,8 @@ impl Cluster for ComposeCluster {
     }
 
     fn inject(&mut self, node: NodeId, acts: &[Act], cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
-        acts.iter().try_for_each(|act| self.carry_out(node, *act, cancel))?;
-        // Only a container that is back on its network may have another port.
+        acts.iter().try_for_each(|act| self.apply(node, *act, cancel))?;
+        // A port can change only when a container is restarted or reconnected.
         let back = Act::leave_reachable(acts) == Some(true);
         let mut running = if back { self.running(cancel)? } else { BTreeMap::new() };
         self.join(&mut running, cancel)?;
@@ -260,13 +261,13 @@ impl Cluster for ComposeCluster {
     fn logs(&mut self) -> BTreeMap<String, Vec<u8>> {
         let project = &self.project;
         thread::scope(|scope| {
-            let asked: Vec<_> =
+            let requests: Vec<_> =
                 self.containers.iter().map(|(node, id)| (node, scope.spawn(move || project.log(id)))).collect();
-            let answered = asked.into_iter().filter_map(|(node, log)| Some((node.clone(), log.join().ok()?)));
-            let told = answered.map(|(node, log)| {
+            let results = requests.into_iter().filter_map(|(node, log)| Some((node.clone(), log.join().ok()?)));
+            let logs = results.map(|(node, log)| {
                 (node, log.unwrap_or_else(|error| format!("labctl: the log cannot be had: {error}\n").into_bytes()))
             });
-            told.collect()
+            logs.collect()
         })
     }
 
@@ -276,7 +277,7 @@ impl Cluster for ComposeCluster {
         }
         match self.progress {
             Progress::Down => return Ok(()),
-            Progress::Starting => self.project.down(LOOKS_AFTER_BREAK)?,
+            Progress::Starting => self.project.down(CONFIRMATIONS_AFTER_INTERRUPT)?,
             Progress::Started => self.project.down(1)?,
         }
         self.progress = Progress::Down;
@@ -309,7 +310,7 @@ impl Drop for ComposeCluster {
     }
 }
 
-/// Tells the runs of this machine apart: their start in nanoseconds, mixed with the process.
+/// An ID that distinguishes runs on this machine, derived from the time and the process ID.
 fn run_id() -> u32 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     now.subsec_nanos() ^ std::process::id().rotate_left(16) ^ u32::try_from(now.as_secs() & 0xffff).unwrap_or_default()

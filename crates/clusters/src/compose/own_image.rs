@@ -1,4 +1,4 @@
-//! The image of labctl itself, and nothing else: what the lab's nodes and all proxies run.
+//! Builds the minimal image of labctl that labnode and the proxies run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env::{self, consts::OS};
@@ -13,41 +13,38 @@ use tokio_util::sync::CancellationToken;
 
 use crate::docker::{Call, Docker};
 use crate::folder::OwnedFolder;
-use crate::{ClusterError, Tell};
+use crate::{ClusterError, Notify};
 use labctl_core::model::sha256;
 use labctl_core::platform;
 
-/// The image's name.
 const NAME: &str = "labctl-node";
 
-/// How long it may take to put the program into an image.
 const BUILD_LIMIT: Duration = Duration::from_mins(2);
 
-/// How long it may take to fetch a Rust image and compile the node in it.
+/// The timeout for pulling a Rust image and compiling the node in it.
 const SOURCE_LIMIT: Duration = Duration::from_mins(30);
 
-/// The file in which the client leaves the id of the image that it has built.
+/// The file to which the client writes the ID of the built image.
 const IMAGE_ID: &str = "image-id";
 
-/// What tells a checkout: the recipe of the lab's node.
+/// A directory that contains this file is a source checkout.
 const RECIPE: &str = "node/Dockerfile";
 
-/// Libraries that glibc loads only once a program looks up a host's name. Newer versions have them built in.
-const FOR_NAMES: [&str; 3] = ["libnss_files.so.2", "libnss_dns.so.2", "libresolv.so.2"];
+/// Libraries that glibc loads on the first host name lookup. Newer versions have them built in.
+const RESOLVER_LIBRARIES: [&str; 3] = ["libnss_files.so.2", "libnss_dns.so.2", "libresolv.so.2"];
 
-/// The image that all nodes of the lab and all proxies share. It is built when it is first needed.
+/// The image for labnode and the proxies. It is built on first use.
 #[derive(Debug, Clone)]
 pub struct OwnImage {
     program: PathBuf,
     built: Arc<OnceLock<BuiltImage>>,
 }
 
-/// An image that is there.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BuiltImage {
-    /// Its content digest, `sha256:...`.
+    /// The content digest, `sha256:...`.
     pub id: String,
-    /// SHA-256 of the program in it, hexadecimal. `None` if that was compiled in a container.
+    /// The executable's SHA-256 in hexadecimal. `None` if it was compiled in a container.
     pub program_sha256: Option<String>,
 }
 
@@ -58,38 +55,38 @@ impl Default for OwnImage {
 }
 
 impl OwnImage {
-    /// An image of another labctl than the one that runs.
+    /// Uses `program` instead of the running labctl executable.
     pub fn of(program: PathBuf) -> Self {
         Self { program, built: Arc::default() }
     }
 
-    /// Has it built, if it is not there yet.
-    pub fn get(&self, docker: &Docker, tell: Tell, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
+    /// Returns the image, building it on the first call.
+    pub fn get(&self, docker: &Docker, tell: Notify, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
         if let Some(built) = self.built.get() {
             return Ok(built.clone());
         }
         let built = if platform::RUNS_IN_CONTAINERS {
-            around(&self.program, docker, cancel)?
+            from_executable(&self.program, docker, cancel)?
         } else {
             from_source(docker, tell, cancel)?
         };
         Ok(self.built.get_or_init(|| built).clone())
     }
 
-    /// SHA-256 of the program in it, if it is built and that is known.
+    /// The executable's SHA-256, if the image has been built from a local executable.
     pub(super) fn program_sha256(&self) -> Option<String> {
         self.built.get()?.program_sha256.clone()
     }
 }
 
-/// An image of a labctl, with the libraries that it needs if it is linked to some.
-fn around(program: &Path, docker: &Docker, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
-    let about = |path: &Path, error: io::Error| ClusterError::Setup(format!("{}: {error}", path.display()));
-    let content = fs::read(program).map_err(|error| about(program, error))?;
+/// Builds an image from an executable and any shared libraries that it needs.
+fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
+    let file_error = |path: &Path, error: io::Error| ClusterError::Setup(format!("{}: {error}", path.display()));
+    let content = fs::read(program).map_err(|error| file_error(program, error))?;
     let mut files = BTreeMap::from([(PathBuf::from("/labctl"), program.to_owned())]);
     let mut search_path = String::new();
     if let Some(loader) = loader(&content) {
-        let libraries = loaded_libraries().map_err(|error| about(Path::new("/proc/self/maps"), error))?;
+        let libraries = loaded_libraries().map_err(|error| file_error(Path::new("/proc/self/maps"), error))?;
         let folders: BTreeSet<_> = libraries.iter().filter_map(|file| file.parent()?.to_str()).collect();
         let folders: Vec<_> = folders.into_iter().collect();
         search_path = format!("ENV LD_LIBRARY_PATH={}\n", folders.join(":"));
@@ -102,15 +99,15 @@ fn around(program: &Path, docker: &Docker, cancel: &CancellationToken) -> Result
         fs::create_dir_all(folder)
             .and_then(|()| fs::copy(file, &copy))
             .and_then(|_| fs::set_permissions(&copy, Permissions::from_mode(0o755)))
-            .map_err(|error| about(file, error))?;
+            .map_err(|error| file_error(file, error))?;
     }
-    // Owned by the user who runs it: a host with a strict umask leaves it unreadable to others.
+    // The container's user must own the files, because a strict umask makes them unreadable to other users.
     let recipe = format!(
         "FROM scratch\nCOPY --chown=65532:65532 root /\n{search_path}USER 65532:65532\nENTRYPOINT [\"/labctl\"]\n"
     );
     fs::write(context.path().join("Dockerfile"), recipe).map_err(ClusterError::temporary)?;
     let call = build_call(docker, BUILD_LIMIT, &[], context.path());
-    // Any builder can do it. The classic one needs no plug-in, but may not be there any more.
+    // Prefer the legacy builder, which needs no plugin. Newer clients may have removed it.
     match call.clone().env("DOCKER_BUILDKIT", "0").read(cancel) {
         Err(ClusterError::Failed { stderr, .. }) if needs_buildkit(&stderr) => drop(call.read(cancel)?),
         built => drop(built?),
@@ -118,8 +115,8 @@ fn around(program: &Path, docker: &Docker, cancel: &CancellationToken) -> Result
     Ok(BuiltImage { id: built_id(docker)?, program_sha256: Some(sha256(&content)) })
 }
 
-/// An image of the node of the checkout, compiled in a container: no container runs a labctl of another system than Linux.
-fn from_source(docker: &Docker, tell: Tell, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
+/// Compiles the node from the checkout inside a container. This is needed where labctl is not a Linux executable.
+fn from_source(docker: &Docker, tell: Notify, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
     let root = checkout().ok_or_else(|| {
         ClusterError::Setup(format!(
             "a labctl for {OS} cannot run in containers itself: run it in a checkout of its repository, where a container \
@@ -129,45 +126,45 @@ fn from_source(docker: &Docker, tell: Tell, cancel: &CancellationToken) -> Resul
     tell("the node is compiled in a container, which takes some minutes the first time");
     let options = ["--target", "source", "--file", "node/Dockerfile"];
     let call = build_call(docker, SOURCE_LIMIT, &options, &root);
-    let still =
+    let progress =
         |elapsed: Duration| tell(&format!("compiling the node in a container ({} s so far)", elapsed.as_secs()));
-    call.read_telling(&still, cancel)?;
+    call.read_with_progress(&progress, cancel)?;
     Ok(BuiltImage { id: built_id(docker)?, program_sha256: None })
 }
 
-/// A call that builds the image from a folder, and leaves its id in a file.
+/// A command that builds the image from `context` and writes its ID to a file.
 fn build_call(docker: &Docker, limit: Duration, options: &[&str], context: &Path) -> Call {
     let call = docker.client(limit).args(["build", "--tag", NAME]).args(options.iter().copied());
     call.args(["--iidfile".into(), docker.file(IMAGE_ID), ".".into()]).dir(context).merged()
 }
 
-/// The id that the last build has left: the image's name may be another build's by now.
+/// The ID from the last build. The tag is unreliable, because a concurrent build may have moved it.
 fn built_id(docker: &Docker) -> Result<String, ClusterError> {
     let file = docker.file(IMAGE_ID);
     let id = fs::read_to_string(&file).map_err(|error| ClusterError::Setup(format!("{}: {error}", file.display())))?;
     Ok(id.trim().to_owned())
 }
 
-/// Whether this client can only build with its plug-in, by what it printed.
-fn needs_buildkit(said: &str) -> bool {
-    let said = said.to_lowercase();
-    said.contains("buildkit") || said.contains("legacy builder") && said.contains("removed")
+/// Whether the client's error message means that it requires BuildKit.
+fn needs_buildkit(output: &str) -> bool {
+    let output = output.to_lowercase();
+    output.contains("buildkit") || output.contains("legacy builder") && output.contains("removed")
 }
 
-/// The checkout that labctl was started in, or else the one that it was built in. `None` if it was installed.
+/// The checkout in which labctl was started or built, if it exists.
 fn checkout() -> Option<PathBuf> {
     let starts = [env::current_dir().ok(), env::current_exe().ok(), Some(env!("CARGO_MANIFEST_DIR").into())];
     starts.iter().flatten().find_map(|start| checkout_around(start))
 }
 
-/// The nearest folder from `start` upwards that is a checkout.
+/// The nearest ancestor of `start` that is a checkout, including `start` itself.
 pub(super) fn checkout_around(start: &Path) -> Option<PathBuf> {
     start.ancestors().find(|folder| folder.join(RECIPE).is_file()).map(Path::to_owned)
 }
 
-/// The loader that an ELF file of 64 bits names, by its program header `PT_INTERP`. `None` if it is linked statically.
+/// The dynamic loader (`PT_INTERP`) of a 64-bit ELF file, or `None` if the file is statically linked.
 fn loader(elf: &[u8]) -> Option<PathBuf> {
-    /// Where the file header has the offset, the size and the number of program headers.
+    /// Positions of `e_phoff`, `e_phentsize` and `e_phnum` in the ELF header.
     const OFFSET: usize = 32;
     const SIZE: usize = 54;
     const NUMBER: usize = 56;
@@ -186,12 +183,12 @@ fn loader(elf: &[u8]) -> Option<PathBuf> {
 fn loaded_libraries() -> io::Result<BTreeSet<PathBuf>> {
     let loaded = libraries(&platform::read_proc("self/maps")?);
     let folders: BTreeSet<_> = loaded.iter().filter_map(|file| file.parent()).collect();
-    let later = folders.into_iter().flat_map(|folder| FOR_NAMES.map(|name| folder.join(name)));
+    let later = folders.into_iter().flat_map(|folder| RESOLVER_LIBRARIES.map(|name| folder.join(name)));
     let later: Vec<PathBuf> = later.filter(|file| file.is_file()).collect();
     Ok(loaded.into_iter().chain(later).collect())
 }
 
-/// The libraries in a list of what is mapped into a process.
+/// Extracts the shared libraries from the contents of `/proc/self/maps`.
 fn libraries(maps: &str) -> BTreeSet<PathBuf> {
     let files = maps.lines().filter_map(|line| Some(Path::new(&line[line.find('/')?..])));
     let is_library = |file: &&Path| file.file_name().is_some_and(|name| name.to_string_lossy().contains(".so"));
@@ -202,7 +199,7 @@ fn libraries(maps: &str) -> BTreeSet<PathBuf> {
 mod tests {
     use super::*;
 
-    /// An ELF file with program headers of these types, each naming the text at the end of the file.
+    /// An ELF file with program headers of the given types, all pointing to the string at the end of the file.
     fn elf(types: &[u8], named: &[u8]) -> Vec<u8> {
         let mut file = vec![0; 64];
         (file[32], file[54], file[56]) = (64, 56, u8::try_from(types.len()).unwrap_or(0));
@@ -224,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn libraries_are_told_from_what_else_is_mapped() {
+    fn only_shared_libraries_are_extracted_from_the_memory_map() {
         let maps = "55d0 r-xp 00000000 08:01 11 /home/a b/labctl\n\
                     7f01 r--p 00000000 08:01 12                     /usr/lib/x86_64-linux-gnu/libc.so.6\n\
                     7f02 r-xp 00026000 08:01 12                     /usr/lib/x86_64-linux-gnu/libc.so.6\n\

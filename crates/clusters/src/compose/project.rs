@@ -1,4 +1,4 @@
-//! One Compose project: the containers and the network that belong to one name.
+//! Lists and removes the containers, networks and volumes of a Compose project.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -12,34 +12,32 @@ use tokio_util::sync::CancellationToken;
 use crate::docker::{Call, Docker, tail};
 use crate::{ClusterError, Owner};
 
-/// How long it may take to stop and remove a project.
 const DOWN_LIMIT: Duration = Duration::from_secs(60);
 
-/// How often one removes by hand what Compose has left, and the pause in between.
+/// The number of attempts to remove resources that Compose left behind.
 const SWEEPS: u32 = 5;
 const SWEEP_PAUSE: Duration = Duration::from_millis(200);
 
-/// How often the engine must say that nothing is left of an `up` that was broken off.
-pub(super) const LOOKS_AFTER_BREAK: u32 = 3;
+/// The number of consecutive empty listings required after an interrupted `up`.
+pub(super) const CONFIRMATIONS_AFTER_INTERRUPT: u32 = 3;
 
-/// What the engine says of a network that is still in use.
+/// Part of the engine's error message for a network that is in use.
 const IN_USE: &str = "has active endpoints";
 
-/// The port on which every proxy takes orders in its container, unless that is too near to the nodes' own.
+/// The proxies' control port inside their containers.
 const CONTROL_PORT: u16 = 9000;
-/// The port on which it does so then.
+/// The alternative if [`CONTROL_PORT`] is too close to the nodes' port.
 const OTHER_CONTROL_PORT: u16 = 9900;
 
-/// The port on which every proxy takes orders, where nodes listen on `node_port`. Not one next to it: the
-/// engine would list the two as a range.
+/// Chooses a control port that is not adjacent to `node_port`, because the engine lists adjacent ports as a range.
 pub(crate) const fn control_port(node_port: u16) -> u16 {
     if node_port.abs_diff(CONTROL_PORT) <= 1 { OTHER_CONTROL_PORT } else { CONTROL_PORT }
 }
 
-/// The label by which Compose, of any version, marks what belongs to a project.
+/// The label that all versions of Compose put on a project's resources.
 const PROJECT_LABEL: &str = "com.docker.compose.project";
 
-/// The labels that mark what labctl has started.
+/// Labels that identify the labctl process that created a resource, and its working directory.
 pub(super) const OWNER_LABEL: &str = "labctl.owner";
 pub(super) const FOLDER_LABEL: &str = "labctl.folder";
 
@@ -47,36 +45,33 @@ pub(super) const FOLDER_LABEL: &str = "labctl.folder";
 #[derive(Debug, Clone)]
 pub(super) struct Project {
     pub(super) docker: Docker,
-    /// Its Compose file.
     pub(super) file: PathBuf,
     pub(super) name: String,
 }
 
-/// What has become of a project that was to be removed.
+/// The outcome of removing a project.
 #[derive(Debug)]
 pub(super) enum Removal {
-    /// Nothing of it is left.
     Complete,
-    /// Its empty network is left. Docker 20.10 rarely says that a network is in use whose containers are all gone, until the engine
-    /// is started anew: nothing can be done about that, and no run is to be lost for it.
+    /// An empty network remains. Docker 20.10 occasionally considers an empty network to be in use until the engine is
+    /// restarted. labctl cannot fix that, so it does not fail the run.
     NetworkKept(ClusterError),
 }
 
 /// A container of a project, as the engine lists it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Container {
-    /// The service it runs, which is the node's name.
+    /// The Compose service name.
     pub(super) service: String,
-    /// The container's id.
     pub(super) id: String,
     /// `created`, `running`, `exited`, ...
     pub(super) state: String,
-    /// Where its ports are reached, by these.
+    /// The published address of each container port.
     pub(super) addresses: BTreeMap<u16, SocketAddr>,
 }
 
 impl Project {
-    /// A project whose Compose file is still to be written.
+    /// Creates the project description. The caller writes the Compose file.
     pub(super) fn new(docker: Docker, name: &str) -> Self {
         let file = docker.file(&format!("{name}.yml"));
         Self { docker, file, name: name.to_owned() }
@@ -96,11 +91,11 @@ impl Project {
         self.docker.compose(limit).args(args).dir(folder)
     }
 
-    /// The project's containers, stopped ones too, by service.
+    /// The project's containers, including stopped ones, sorted by service.
     pub(super) fn containers(&self, cancel: &CancellationToken) -> Result<Vec<Container>, ClusterError> {
         let listing = self
             .docker
-            .question()
+            .query()
             .args(["ps", "--all", "--no-trunc", "--filter", &filter(&self.name), "--format"])
             .args([r#"{{.Label "com.docker.compose.service"}}|{{.ID}}|{{.State}}|{{.Ports}}"#])
             .read(cancel)?;
@@ -109,25 +104,24 @@ impl Project {
         Ok(containers)
     }
 
-    /// What a container has printed so far, both streams in order.
+    /// A container's stdout and stderr so far, interleaved.
     pub(super) fn log(&self, id: &str) -> Result<Vec<u8>, ClusterError> {
-        let call = self.docker.question().args(["logs", id]).merged();
+        let call = self.docker.query().args(["logs", id]).merged();
         call.printed(&CancellationToken::new())
     }
 
-    /// The last lines of a container's log, or why it cannot be had.
+    /// The last lines of a container's log, or the reason why the log is unavailable.
     pub(super) fn log_tail(&self, id: &str) -> String {
         self.log(id).map_or_else(|error| format!("its log cannot be had: {error}"), |log| tail(&log))
     }
 
-    /// Stops and removes the project. Compose does it, and what it overlooks is removed here:
-    /// an engine goes on with what a client had asked of it before it was killed, so that
-    /// containers still turn up later. Therefore one looks `looks` times.
-    pub(super) fn down(&self, looks: u32) -> Result<(), ClusterError> {
+    /// Stops and removes the project, including resources that Compose misses. The engine completes the requests of a
+    /// killed client, so containers can appear late. Removal is complete after `confirmations` consecutive empty listings.
+    pub(super) fn down(&self, confirmations: u32) -> Result<(), ClusterError> {
         let never = CancellationToken::new();
         let arguments = ["down", "--volumes", "--remove-orphans", "--timeout", "2"];
         let problem = self.compose(DOWN_LIMIT).args(arguments).read(&never).err();
-        if let Removal::NetworkKept(why) = sweep_until_gone(&self.docker, &self.name, looks, problem)? {
+        if let Removal::NetworkKept(why) = sweep_until_gone(&self.docker, &self.name, confirmations, problem)? {
             let name = &self.name;
             tracing::warn!("an empty network of the project {name} is left, which the engine does not remove: {why}");
         }
@@ -135,24 +129,24 @@ impl Project {
     }
 }
 
-/// Removes what has a project's label until nothing was found `looks` times. `problem` is what went
-/// wrong before, the error if that does not work.
+/// Removes the project's resources until `confirmations` consecutive listings are empty. `problem` is an earlier error, which
+/// is returned if the resources remain without a newer error.
 fn sweep_until_gone(
     docker: &Docker,
     name: &str,
-    looks: u32,
+    confirmations: u32,
     mut problem: Option<ClusterError>,
 ) -> Result<Removal, ClusterError> {
     let mut empty = 0;
-    for _ in 0..looks + SWEEPS {
+    for _ in 0..confirmations + SWEEPS {
         match sweep(docker, name) {
             Ok(true) => empty += 1,
             Ok(false) => empty = 0,
-            // An engine that hangs would be waited for again and again.
+            // Retrying against a hung engine would only multiply the timeout.
             Err(error @ ClusterError::Deadline { .. }) => return Err(error),
             Err(error) => problem = Some(error),
         }
-        if empty >= looks {
+        if empty >= confirmations {
             return Ok(Removal::Complete);
         }
         thread::sleep(SWEEP_PAUSE);
@@ -165,18 +159,18 @@ fn sweep_until_gone(
     Err(problem)
 }
 
-/// What belongs to a project: how the client lists each kind, and how it removes it.
+/// The list and remove commands for each kind of resource.
 const PARTS: [(&[&str], &[&str]); 3] = [
     (&["ps", "--all", "--quiet"], &["rm", "--force", "--volumes"]),
     (&["network", "ls", "--quiet"], &["network", "rm"]),
     (&["volume", "ls", "--quiet"], &["volume", "rm"]),
 ];
 
-/// Looks for containers, networks and volumes of a project and removes them; true if there were none.
+/// Removes a project's containers, networks and volumes. Returns true if there were none.
 fn sweep(docker: &Docker, name: &str) -> Result<bool, ClusterError> {
     let mut found = Vec::new();
-    for (question, removal) in PARTS {
-        found.push((removal, ids(docker, name, question)?));
+    for (query, removal) in PARTS {
+        found.push((removal, ids(docker, name, query)?));
     }
     found.retain(|(_, ids)| !ids.is_empty());
     let is_clean = found.is_empty();
@@ -186,8 +180,8 @@ fn sweep(docker: &Docker, name: &str) -> Result<bool, ClusterError> {
     Ok(is_clean)
 }
 
-fn ids(docker: &Docker, name: &str, question: &[&str]) -> Result<Vec<String>, ClusterError> {
-    let call = docker.question().args(question.iter().copied());
+fn ids(docker: &Docker, name: &str, query: &[&str]) -> Result<Vec<String>, ClusterError> {
+    let call = docker.query().args(query.iter().copied());
     let listing = call.args(["--filter", &filter(name)]).read(&CancellationToken::new())?;
     Ok(listing.lines().map(str::to_owned).collect())
 }
@@ -196,7 +190,7 @@ fn filter(name: &str) -> String {
     format!("label={PROJECT_LABEL}={name}")
 }
 
-/// A line of the listing, e.g. `f1|c12|running|127.0.0.1:32768->8000/tcp`.
+/// Parses a line such as `f1|c12|running|127.0.0.1:32768->8000/tcp`.
 fn parse_container(line: &str) -> Option<Container> {
     let mut fields = line.splitn(4, '|').map(str::to_owned);
     let (service, id, state, ports) = (fields.next()?, fields.next()?, fields.next()?, fields.next()?);
@@ -207,50 +201,47 @@ fn parse_container(line: &str) -> Option<Container> {
     Some(Container { service, id, state, addresses: ports.collect() })
 }
 
-/// A project that some labctl has started and that is still there, running or not.
+/// An existing project that was started by labctl. Its containers may be stopped.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ProjectLeft {
-    /// The project's name.
+pub struct ExistingProject {
     pub name: String,
-    /// The process that started it.
+    /// The process that started the project.
     pub owner: Owner,
-    /// The folder it was started in.
+    /// That process's working directory.
     pub folder: PathBuf,
 }
 
-/// Every project on the engine that a labctl has started, by name: those that still run for
-/// it, the cluster to play with, and what a killed labctl left behind.
-pub fn projects_left(docker: &Docker, cancel: &CancellationToken) -> Result<Vec<ProjectLeft>, ClusterError> {
+/// Lists all labctl projects on the engine, sorted by name: active runs, the `labctl up` cluster, and orphans.
+pub fn projects_left(docker: &Docker, cancel: &CancellationToken) -> Result<Vec<ExistingProject>, ClusterError> {
     let label = |name| format!("{{{{.Label {name:?}}}}}");
     let format = [PROJECT_LABEL, OWNER_LABEL, FOLDER_LABEL].map(label).join("|");
     let filter = format!("label={OWNER_LABEL}");
     let mut found = BTreeMap::new();
-    for question in [&["ps", "--all"][..], &["network", "ls"], &["volume", "ls"]] {
-        let call = docker.question().args(question.iter().copied());
+    for query in [&["ps", "--all"][..], &["network", "ls"], &["volume", "ls"]] {
+        let call = docker.query().args(query.iter().copied());
         let listing = call.args(["--filter", &filter, "--format", &format]).read(cancel)?;
         found.extend(listing.lines().filter_map(parse_left).map(|left| (left.name.clone(), left)));
     }
     Ok(found.into_values().collect())
 }
 
-/// A project started by hand has the label too, but an empty one.
-fn parse_left(line: &str) -> Option<ProjectLeft> {
+/// Skips projects that were started manually, whose owner label is empty.
+fn parse_left(line: &str) -> Option<ExistingProject> {
     let mut fields = line.splitn(3, '|');
     let (name, owner, folder) = (fields.next()?, fields.next()?, fields.next()?);
-    (!name.is_empty() && !owner.is_empty()).then(|| ProjectLeft {
+    (!name.is_empty() && !owner.is_empty()).then(|| ExistingProject {
         name: name.to_owned(),
         owner: owner.into(),
         folder: folder.into(),
     })
 }
 
-/// Removes a project of any system, also one that another labctl started. A labctl may have been
-/// killed while the engine was still starting what it had asked for.
+/// Removes a project by name. Its owner may have been killed while the engine was still starting containers.
 ///
 /// # Errors
-/// [`ClusterError`] naming what is left.
+/// If some resources cannot be removed.
 pub(super) fn remove_project(docker: &Docker, name: &str) -> Result<Removal, ClusterError> {
-    sweep_until_gone(docker, name, LOOKS_AFTER_BREAK, None)
+    sweep_until_gone(docker, name, CONFIRMATIONS_AFTER_INTERRUPT, None)
 }
 
 #[cfg(test)]
@@ -276,7 +267,7 @@ mod tests {
     fn projects_without_an_owner_are_not_ours() {
         let owner = Owner::this();
         let listed = format!("labctl-quorum-w1-00|{owner}|/a b");
-        let left = ProjectLeft { name: "labctl-quorum-w1-00".into(), owner, folder: "/a b".into() };
+        let left = ExistingProject { name: "labctl-quorum-w1-00".into(), owner, folder: "/a b".into() };
         assert_eq!(parse_left(&listed), Some(left));
         assert_eq!(parse_left("lab||"), None);
         assert_eq!(parse_left(""), None);

@@ -1,4 +1,4 @@
-//! The Compose file of a run: what every one has, and the services of a system that runs from an image.
+//! Generates the Compose file for a system that runs from an image, and the parts shared with users' files.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,46 +6,45 @@ use std::path::Path;
 
 use serde_json::{Map, Value, json};
 
-use super::inside::Inside;
+use super::inside::OwnContainer;
 use super::project::control_port;
 use crate::network::{PROXY_COMMAND, ProxiedLink, mesh_environment};
 use crate::setup::{StepWriter, shell_arguments};
 use crate::{ClusterError, ClusterSpec, port_after};
 use labctl_core::model::{ImageSpec, Lifecycle, NodeId, NodeSpec, Place, Text};
 
-/// The folder of each node in its container: in memory, gone once the container stops.
-// Below /dev, which is new at each start: runc gives a tmpfs over a folder that is left from an earlier start the
-// mode of that folder, so that another user could not write to it any more.
+/// Each node's directory inside its container. It is a tmpfs, so it is lost when the container stops.
+// It is under /dev because /dev is recreated on every start. If the mount point is left over from an earlier start,
+// runc copies its mode to the tmpfs, which makes the tmpfs unwritable for other users.
 const FOLDER: &str = "/dev/labctl";
 
-/// The labels by which a labctl finds what another has left behind.
+/// The labels that let a later labctl process find orphaned resources.
 pub(super) type Labels = BTreeMap<&'static str, String>;
 
-/// What generated and users' Compose files have in common.
+/// Settings that apply both to generated Compose files and to users' files.
 pub(super) struct ComposeSettings<'a> {
-    /// The nodes and links.
     pub(super) cluster: &'a ClusterSpec,
     /// The id of the proxies' image.
     pub(super) proxy_id: String,
     pub(super) labels: Labels,
-    /// The leader's port on the loopback interface, the followers' following it. `None`: free ones.
+    /// The leader's loopback port; the followers use the next ports. If `None`, the engine chooses free ports.
     pub(super) first_port: Option<u16>,
-    /// The container in which labctl runs. `None` if it runs in none.
-    pub(super) inside: Option<&'a Inside>,
+    /// The container in which labctl itself runs, if any.
+    pub(super) inside: Option<&'a OwnContainer>,
 }
 
 impl ComposeSettings<'_> {
-    /// Publishes the port on which a node listens in its container.
+    /// The `ports` entry that publishes a node's container port on loopback.
     pub(super) fn published(&self, node: NodeId, port: u16) -> String {
         let outside = self.first_port.map_or(0, |first| port_after(first, node));
         format!("127.0.0.1:{outside}:{port}")
     }
 
-    /// The service of a proxy in front of `to`, the host at which its node listens on `port`. It listens on the same port.
+    /// The service for a proxy that listens on `port` and forwards to the same port on host `to`.
     pub(super) fn proxy(&self, link: &ProxiedLink, to: &str, port: u16) -> Value {
         let control = control_port(port);
         let mut ports = vec![format!("127.0.0.1:0:{control}")];
-        // Clients reach the leader through this one.
+        // Clients reach the leader through this proxy, so its data port is published too.
         ports.extend(link.is_for_clients().then(|| format!("127.0.0.1:0:{port}")));
         let mut service = common(&self.proxy_id, &self.labels, &ports);
         service["command"] = json!([PROXY_COMMAND]);
@@ -58,7 +57,6 @@ impl ComposeSettings<'_> {
         service
     }
 
-    /// Writes the file.
     pub(super) fn write(&self, file: &Path, mut content: Value) -> Result<(), ClusterError> {
         if let Some(inside) = self.inside {
             inside.translate(&mut content);
@@ -67,15 +65,15 @@ impl ComposeSettings<'_> {
     }
 }
 
-/// What all services of labctl have; `ports` are published.
+/// The settings common to all generated services.
 fn common(image: &str, labels: &Labels, ports: &[String]) -> Value {
     json!({
         "image": image,
-        // It is there: see `Deployment::prepare`.
+        // `Deployment::prepare` has already fetched the image.
         "pull_policy": "never",
         "restart": "no",
         "stop_grace_period": "2s",
-        // A health check is a process in the container. labctl asks the nodes itself.
+        // A health check would spawn processes during the measurement. labctl polls the nodes instead.
         "healthcheck": { "disable": true },
         "logging": logging(),
         "labels": labels,
@@ -83,12 +81,12 @@ fn common(image: &str, labels: &Labels, ports: &[String]) -> Value {
     })
 }
 
-/// Where the engine keeps what a service prints, within bounds.
+/// A logging configuration with a size limit.
 pub(super) fn logging() -> Value {
     json!({ "driver": "json-file", "options": { "max-size": "10m", "max-file": "2" } })
 }
 
-/// Text that Compose takes as it is: to it a dollar sign begins a variable, but a doubled one does not.
+/// Escapes dollar signs, so that Compose does not interpolate variables.
 pub(super) fn escaped(text: &str) -> String {
     text.replace('$', "$$")
 }
@@ -96,19 +94,17 @@ pub(super) fn escaped(text: &str) -> String {
 /// Nodes that run from an image.
 pub(super) struct ImageNodes<'a> {
     pub(super) run: ComposeSettings<'a>,
-    /// How a node runs from its image.
     pub(super) image: &'a ImageSpec,
-    /// The id of that image.
     pub(super) image_id: &'a str,
     /// Where the nodes' files are written.
     pub(super) files: &'a Path,
 }
 
 impl ImageNodes<'_> {
-    /// Writes the Compose file and the files that it names.
+    /// Writes the Compose file and the files that it mounts.
     ///
     /// # Errors
-    /// When a file cannot be written, or its path cannot be named in another.
+    /// If a file cannot be written, or its path is not UTF-8.
     pub(super) fn write(&self, file: &Path) -> Result<(), ClusterError> {
         let ClusterSpec { nodes, links, .. } = self.run.cluster;
         let mut services = Map::new();
@@ -122,12 +118,11 @@ impl ImageNodes<'_> {
             let proxy = self.run.proxy(link, &link.to().to_string(), self.port_of(link.to()));
             services.insert(link.name(), proxy);
         }
-        // No `version`: the stand-alone Compose takes the file for one of the Compose specification.
+        // Without `version`, standalone Compose follows the Compose Specification.
         let networks = json!({ "default": labelled });
         self.run.write(file, json!({ "services": services, "networks": networks, "volumes": volumes }))
     }
 
-    /// The service of a node.
     fn node(&self, spec: &NodeSpec) -> Result<Value, ClusterError> {
         let node = spec.node;
         let fill = |text: &Text| self.fill(node, text);
@@ -150,7 +145,7 @@ impl ImageNodes<'_> {
             let source = file.to_str().ok_or_else(|| {
                 ClusterError::Setup(format!("{}: a path that is not UTF-8 cannot be named to Compose", file.display()))
             })?;
-            // The long form: with the short one the engine makes a folder of a file that it does not see.
+            // Use the long syntax: with the short syntax, the engine creates a directory if the file is missing.
             let target = format!("{FOLDER}/{}", escaped(name));
             volumes.push(json!({ "type": "bind", "source": escaped(source), "target": target, "read_only": true }));
         }
@@ -171,7 +166,8 @@ impl ImageNodes<'_> {
             service["user"] = json!(user.name);
         }
         if spec.lifecycle.starts_beside_others {
-            // It gives up if a name in its settings is not known yet, as is that of a container that does not run.
+            // The node exits if a configured host name does not resolve, and a name resolves only while its container
+            // runs.
             service["depends_on"] = json!(self.run.cluster.links.iter().map(ProxiedLink::name).collect::<Vec<_>>());
         }
         if !setup.is_empty() {
@@ -189,7 +185,7 @@ impl ImageNodes<'_> {
         if self.run.cluster.has_peer_port(node) { peer_port(port) } else { port }
     }
 
-    /// A text of a node with every place filled in.
+    /// Expands the placeholders in one of a node's settings.
     fn fill(&self, node: NodeId, text: &Text) -> String {
         text.fill(|place| match place {
             Place::Host => "0.0.0.0".to_owned(),
@@ -206,12 +202,12 @@ impl ImageNodes<'_> {
     }
 }
 
-/// The port on which a node listens for other nodes in its container, if it has one for them, by its port for clients.
+/// The container port for traffic between nodes, given the client port.
 const fn peer_port(port: u16) -> u16 {
     port + 1
 }
 
-/// The volume of a node's durable folder.
+/// The name of the volume for a node's persistent data.
 fn volume(node: NodeId) -> String {
     format!("{node}-storage")
 }

@@ -1,8 +1,7 @@
-//! A Compose file of the user's, as Compose understands it, without what is the user's alone.
+//! Resolves and validates a user's Compose file.
 //!
-//! An overlay could add to the user's file, but take nothing away: neither its fixed ports, which the next run or the
-//! user's own cluster may hold, nor `container_name`. So Compose resolves the file (`config`), and labctl runs
-//! the changed result.
+//! An override file cannot remove settings, but fixed ports and `container_name` must be removed because they would
+//! conflict with other clusters. labctl therefore runs a modified copy of the output of `compose config`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -12,42 +11,41 @@ use std::time::Duration;
 use serde_json::{Map, Value};
 use tokio_util::sync::CancellationToken;
 
-use super::belongings::Belongings;
+use super::user_resources::UserResources;
 use super::yaml;
 use crate::ClusterError;
 use crate::docker::{Call, Docker};
 use labctl_core::model::ProjectSpec;
 
-/// How long Compose may take to read a file: no engine is asked, but the old one is a Python program.
+/// `compose config` does not contact the engine, but Compose 1.x is a Python program and can start slowly.
 const CONFIG_LIMIT: Duration = Duration::from_secs(30);
 
-/// The network of services that name none.
+/// The network of services that do not specify one.
 pub(super) const DEFAULT_NETWORK: &str = "default";
 
-/// A Compose file as Compose understands it: without variables, anchors and relative paths.
+/// A Compose file with its variables, anchors and relative paths resolved.
 #[derive(Debug, Clone)]
 pub(super) struct ResolvedFile {
     pub(super) file: PathBuf,
     pub(super) content: Map<String, Value>,
-    /// What of the user's it named.
-    pub(super) belongings: Belongings,
+    pub(super) user_resources: UserResources,
 }
 
-/// A network that a container is on, as the engine knows it.
+/// A container's attachment to a network.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct JoinedNetwork {
     pub(super) name: String,
-    /// By which names the container is found there.
+    /// The container's DNS names on the network.
     pub(super) aliases: Vec<String>,
-    /// The address that the file gives it.
+    /// The static address from the Compose file.
     pub(super) address: Option<String>,
 }
 
 impl ResolvedFile {
-    /// Has Compose read the file, with `variables` for its `${...}`.
+    /// Resolves the file with Compose, using `variables` for interpolation.
     ///
     /// # Errors
-    /// [`ClusterError::Setup`] if there is no such file, Compose does not understand it, or a service is missing.
+    /// [`ClusterError::Setup`] if the file is missing or invalid, or lacks a node's service.
     pub(super) fn read(
         docker: &Docker,
         project: &ProjectSpec,
@@ -66,31 +64,33 @@ impl ResolvedFile {
             variables.iter().fold(call.args(["config"]).dir(folder), |call, (name, value)| call.env(name, value));
         let read = |call: &Call| {
             let printed = call.read(cancel).map_err(|error| match error {
-                ClusterError::Failed { stderr, .. } => not_understood(&file, project, &complaint(&stderr)),
+                ClusterError::Failed { stderr, .. } => invalid_file(&file, project, &error_summary(&stderr)),
                 other => other,
             })?;
-            match yaml::parse(&printed).map_err(|error| not_understood(&file, project, &error))? {
-                Value::Object(content) => Ok(Self { file: file.clone(), content, belongings: Belongings::default() }),
-                _ => Err(not_understood(&file, project, "it is empty")),
+            match yaml::parse(&printed).map_err(|error| invalid_file(&file, project, &error))? {
+                Value::Object(content) => {
+                    Ok(Self { file: file.clone(), content, user_resources: UserResources::default() })
+                }
+                _ => Err(invalid_file(&file, project, "it is empty")),
             }
         };
         let mut resolved = read(&call)?;
         if project.services.values().any(|service| resolved.service(service).is_none()) {
-            // The plug-in prints a service that has a profile only if that is active.
+            // The plugin omits services whose profile is inactive.
             resolved = read(&call.env("COMPOSE_PROFILES", "*"))?;
         }
         resolved.check(project)?;
-        resolved.leave_out_optional(project);
-        resolved.belongings = Belongings::separate(&mut resolved.content, name, project).map_err(|what| {
+        resolved.remove_optional_services(project);
+        resolved.user_resources = UserResources::separate(&mut resolved.content, name, project).map_err(|what| {
             let (file, setting) = (file.display(), &project.setting);
             ClusterError::Setup(format!("{file}, which {setting} names: {what}"))
         })?;
         Ok(resolved)
     }
 
-    /// Leaves out services that have a profile, unless they are nodes or another service needs them. Those that stay have
-    /// none any more, so that they start.
-    fn leave_out_optional(&mut self, project: &ProjectSpec) {
+    /// Removes services that have a profile, unless they are nodes or dependencies. The remaining services lose their
+    /// profiles, so that they start.
+    fn remove_optional_services(&mut self, project: &ProjectSpec) {
         let always = self.services().filter(|(_, service)| !service.contains_key("profiles"));
         let mut found: Vec<String> = always.map(|(name, _)| name.to_owned()).collect();
         found.extend(project.services.values().cloned());
@@ -114,14 +114,14 @@ impl ResolvedFile {
         self.services().find(|(service, _)| *service == name).map(|(_, service)| service)
     }
 
-    /// Whether every node has a service whose port can be published.
+    /// Checks that every node has a service whose port can be published.
     fn check(&self, project: &ProjectSpec) -> Result<(), ClusterError> {
         let (file, setting) = (self.file.display(), &project.setting);
         for service in project.services.values() {
             let Some(found) = self.service(service) else {
-                let there: Vec<&str> = self.services().map(|(name, _)| name).collect();
+                let available: Vec<&str> = self.services().map(|(name, _)| name).collect();
                 let what = format!("{file} has no service {service}, which {setting} names");
-                return Err(ClusterError::Setup(format!("{what}; its services are {}", there.join(", "))));
+                return Err(ClusterError::Setup(format!("{what}; its services are {}", available.join(", "))));
             };
             if let Some(mode) = found.get("network_mode").and_then(Value::as_str) {
                 let what = format!("the service {service} of {file} has network_mode {mode}");
@@ -133,19 +133,19 @@ impl ResolvedFile {
         Ok(())
     }
 
-    /// The services that are built, with the image that each names, if it names one.
+    /// The name, `build` section and optional image name of each service that is built.
     pub(super) fn built(&self) -> impl Iterator<Item = (&str, &Value, Option<&str>)> {
         let built = self.services().filter_map(|(name, service)| Some((name, service.get("build")?, service)));
         built.map(|(name, build, service)| (name, build, service.get("image").and_then(Value::as_str)))
     }
 
-    /// The services that run from an image that exists, and its name.
+    /// The name and image of each service that is not built.
     pub(super) fn images(&self) -> impl Iterator<Item = (&str, &str)> {
         let others = self.services().filter(|(_, service)| !service.contains_key("build"));
         others.filter_map(|(name, service)| Some((name, service.get("image")?.as_str()?)))
     }
 
-    /// The networks that a service is on, in a project of this name.
+    /// The networks to which a service is attached when it runs in `project`.
     pub(super) fn networks(&self, service: &str, project: &str) -> Vec<JoinedNetwork> {
         let own = self.service(service);
         let joined = |key: &String| {
@@ -163,7 +163,7 @@ impl ResolvedFile {
     }
 }
 
-/// The services that a service needs, and perhaps words that are none.
+/// A service's dependencies. The result may include values that are not service names, such as `host`.
 fn needs(service: &Map<String, Value>) -> Vec<String> {
     let words = |key: &str| match service.get(key) {
         Some(Value::Object(table)) => table.keys().cloned().collect(),
@@ -177,7 +177,6 @@ fn needs(service: &Map<String, Value>) -> Vec<String> {
     names.collect()
 }
 
-/// The keys of the networks of a service.
 pub(super) fn network_keys(service: &Map<String, Value>) -> Vec<String> {
     match service.get("networks") {
         Some(Value::Object(networks)) if !networks.is_empty() => networks.keys().cloned().collect(),
@@ -188,29 +187,29 @@ pub(super) fn network_keys(service: &Map<String, Value>) -> Vec<String> {
 
 fn no_file(file: &Path, folder: &Path, project: &ProjectSpec) -> String {
     let names = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.file_name());
-    let mut there: Vec<String> = names
+    let mut available: Vec<String> = names
         .filter_map(|name| name.into_string().ok())
         .filter(|name| [".yml", ".yaml"].iter().any(|ending| name.ends_with(ending)))
         .collect();
-    there.sort();
-    let there = if there.is_empty() { "no Compose file".to_owned() } else { there.join(", ") };
+    available.sort();
+    let available = if available.is_empty() { "no Compose file".to_owned() } else { available.join(", ") };
     let (file, folder, setting) = (file.display(), folder.display(), &project.setting);
-    format!("there is no {file}, which {setting} names; in {folder} there is {there}")
+    format!("there is no {file}, which {setting} names; in {folder} there is {available}")
 }
 
-fn not_understood(file: &Path, project: &ProjectSpec, why: &str) -> ClusterError {
+fn invalid_file(file: &Path, project: &ProjectSpec, why: &str) -> ClusterError {
     let (file, setting) = (file.display(), &project.setting);
     ClusterError::Setup(format!("Compose does not understand {file}, which {setting} names: {why}"))
 }
 
-/// What Compose complains of, in one line, without its warnings.
-fn complaint(said: &str) -> String {
-    let lines = said.lines().map(str::trim).filter(|line| !line.is_empty() && !line.contains("level=warning"));
+/// Joins Compose's error output into one line, without the warnings.
+fn error_summary(output: &str) -> String {
+    let lines = output.lines().map(str::trim).filter(|line| !line.is_empty() && !line.contains("level=warning"));
     lines.collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use serde_json::json;
 
@@ -218,7 +217,7 @@ mod tests {
     use labctl_core::model::NodeId;
 
     #[test]
-    fn of_services_with_a_profile_run_the_nodes_and_what_they_need() {
+    fn services_with_a_profile_run_only_if_needed() {
         let services = json!({
             "leader": { "profiles": ["lab"], "depends_on": { "db": {} }, "links": ["cache:c"] },
             "db": { "profiles": ["lab"], "network_mode": "service:net" }, "cache": { "profiles": ["x"] },
@@ -226,7 +225,7 @@ mod tests {
             "ui": {}, "admin": { "profiles": ["lab"], "depends_on": ["db"] },
         });
         let content = json!({ "services": services }).as_object().unwrap().clone();
-        let mut file = ResolvedFile { file: "compose.yml".into(), content, belongings: Belongings::default() };
+        let mut file = ResolvedFile { file: "compose.yml".into(), content, user_resources: UserResources::default() };
         let project = ProjectSpec {
             file: file.file.clone(),
             services: [(NodeId::Leader, "leader".to_owned())].into(),
@@ -235,7 +234,7 @@ mod tests {
             keep_networks: BTreeSet::new(),
             setting: String::new(),
         };
-        file.leave_out_optional(&project);
+        file.remove_optional_services(&project);
         let running: Vec<&str> = file.services().map(|(name, _)| name).collect();
         assert_eq!(running, ["cache", "db", "disk", "leader", "net", "ui"]);
         assert!(file.services().all(|(_, service)| !service.contains_key("profiles")));

@@ -1,4 +1,4 @@
-//! The Compose file of a run, made of a user's.
+//! Adapts a user's Compose file for one run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -11,13 +11,13 @@ use crate::network::ProxiedLink;
 use crate::{ClusterError, ClusterSpec};
 use labctl_core::model::{NodeId, NodeSpec, Place, ProjectSpec, Text};
 
-/// What `{folder}` is in a container of the user's.
+/// The value of `{folder}` in a user's container.
 const FOLDER: &str = "/tmp";
 
-/// What a run adds to a file.
+/// The settings that a run adds to the user's file.
 pub(super) struct Additions<'a> {
     pub(super) run: ComposeSettings<'a>,
-    /// Which services are the nodes.
+    /// Maps nodes to services.
     pub(super) project: &'a ProjectSpec,
     /// The image of each service.
     pub(super) images: &'a BTreeMap<String, String>,
@@ -27,7 +27,7 @@ impl ResolvedFile {
     /// Writes the Compose file of a run.
     ///
     /// # Errors
-    /// When it cannot be written, or the user's file has a service with the name of a proxy.
+    /// If the file cannot be written, or one of the user's services has the name of a proxy.
     pub(super) fn write(&self, target: &Path, additions: &Additions<'_>) -> Result<(), ClusterError> {
         additions.run.write(target, Value::Object(self.changed(additions)?))
     }
@@ -36,7 +36,7 @@ impl ResolvedFile {
         let Additions { run, project, .. } = additions;
         let mut services = Map::new();
         for (name, service) in self.services() {
-            services.insert(name.to_owned(), Value::Object(additions.bystander(name, service)));
+            services.insert(name.to_owned(), Value::Object(additions.isolated_service(name, service)));
         }
         for spec in &run.cluster.nodes {
             let name = project.service(spec.node);
@@ -58,8 +58,7 @@ impl ResolvedFile {
             }
         }
         let mut content = self.content.clone();
-        // labctl says the project's name; without `version` the stand-alone Compose takes the file for one of the
-        // Compose specification.
+        // labctl sets the project name. Without `version`, standalone Compose follows the Compose Specification.
         content.retain(|key, _| key != "name" && key != "version");
         let uses_default = services.values().filter_map(Value::as_object).any(|service| {
             !service.contains_key("network_mode") && network_keys(service).iter().any(|key| key == DEFAULT_NETWORK)
@@ -83,19 +82,19 @@ impl ResolvedFile {
 }
 
 impl Additions<'_> {
-    /// A service as it runs beside the nodes: found by its label, without ports and names that another run could need.
-    fn bystander(&self, name: &str, service: &Map<String, Value>) -> Map<String, Value> {
+    /// Labels a service and removes the settings that could conflict with another cluster.
+    fn isolated_service(&self, name: &str, service: &Map<String, Value>) -> Map<String, Value> {
         let mut service = service.clone();
-        // Ports and names of the whole machine may be taken, by another run or by the user's own cluster.
+        // Another run or the user's own cluster may be using the same host ports and container names.
         service.retain(|key, _| !["ports", "container_name", "build"].contains(&key.as_str()));
         if let Some(image) = self.images.get(name) {
             service.insert("image".into(), json!(image));
         }
         service.insert("pull_policy".into(), json!("never"));
         service.entry("logging").or_insert_with(logging);
-        // The file's own labels are for other programs on this machine: a reverse proxy would send its visitors here.
+        // Drop the user's labels, or tools such as a reverse proxy would route real traffic to this container.
         service.insert("labels".into(), json!(self.run.labels));
-        // The stand-alone Compose prints a number where it wants a text.
+        // Standalone Compose prints `cpus` as a number, but only accepts a string.
         for part in ["limits", "reservations"] {
             let resources = service.get_mut("deploy").and_then(|deploy| deploy.get_mut("resources")?.get_mut(part));
             if let Some(cpus) = resources.and_then(|resources| resources.get_mut("cpus"))
@@ -107,7 +106,7 @@ impl Additions<'_> {
         service
     }
 
-    /// Makes a service one node: a single container, that is not started again unless labctl does it.
+    /// Configures a service as a node: a single container that only labctl restarts.
     fn make_node(&self, spec: &NodeSpec, service: &mut Map<String, Value>) {
         service.remove("scale");
         if let Some(deploy) = service.get_mut("deploy").and_then(Value::as_object_mut) {
@@ -126,7 +125,7 @@ impl Additions<'_> {
     }
 }
 
-/// The variables that are the same at every node, for the `${...}` of the file: as the leader sees them.
+/// The variables available for interpolation: those that all nodes share, expanded from the leader's point of view.
 pub(super) fn variables(
     project: &ProjectSpec,
     nodes: &[NodeSpec],
@@ -140,13 +139,13 @@ pub(super) fn variables(
     shared.map(|(name, text)| (name.clone(), fill(project, cluster, NodeId::Leader, text))).collect()
 }
 
-/// A text of a node with every place filled in.
+/// Expands the placeholders in one of a node's settings.
 fn fill(project: &ProjectSpec, cluster: Option<&ClusterSpec>, node: NodeId, text: &Text) -> String {
     text.fill(|place| match place {
         Place::Host => "0.0.0.0".to_owned(),
         Place::Port | Place::PeerPort => project.port(node).to_string(),
         Place::PortOf(other) | Place::DirectPortOf(other) => project.port(other).to_string(),
-        // What a service keeps its own file says.
+        // Persistent storage is defined by the user's Compose file.
         Place::Folder | Place::Storage => FOLDER.to_owned(),
         Place::DirectHostOf(other) => project.service(other),
         Place::HostOf(other) => cluster
@@ -155,7 +154,7 @@ fn fill(project: &ProjectSpec, cluster: Option<&ClusterSpec>, node: NodeId, text
     })
 }
 
-/// Changes the table under a key; without one an empty one.
+/// Edits the table at `key`, creating it if necessary.
 fn change(table: &mut Map<String, Value>, key: &str, change: impl FnOnce(&mut Map<String, Value>)) {
     let mut inner = match table.remove(key) {
         Some(Value::Object(inner)) => inner,

@@ -1,4 +1,4 @@
-//! The YAML that Compose prints, as JSON values.
+//! Converts the YAML output of Compose to JSON values.
 
 use std::collections::BTreeMap;
 
@@ -6,26 +6,26 @@ use serde_json::{Map, Number, Value};
 use yaml_rust2::parser::{Event, EventReceiver, Parser};
 use yaml_rust2::scanner::TScalarStyle;
 
-/// Reads the first document of a text.
+/// Parses the first YAML document.
 pub(super) fn parse(text: &str) -> Result<Value, String> {
     let mut document = Document::default();
     Parser::new_from_str(text).load(&mut document, false).map_err(|error| error.to_string())?;
     Ok(document.root)
 }
 
-/// A document as far as it has been read.
+/// A partially parsed document.
 #[derive(Default)]
 struct Document {
     root: Value,
     /// The lists and tables that are still open, each with its anchor.
     open: Vec<(Open, usize)>,
-    /// By anchor: the old Compose prints a value once that several services share.
+    /// Values by anchor. Compose 1.x uses anchors for values that several services share.
     anchored: BTreeMap<usize, Value>,
 }
 
 enum Open {
     List(Vec<Value>),
-    /// With the key whose value comes next.
+    /// The entries so far, and the key that is waiting for its value.
     Table(Map<String, Value>, Option<String>),
 }
 
@@ -51,7 +51,7 @@ impl EventReceiver for Document {
 }
 
 impl Document {
-    /// Puts a value where it belongs; `anchor` is 0 if it has none.
+    /// Adds a value to the innermost open collection. An `anchor` of 0 means none.
     fn add(&mut self, value: Value, anchor: usize) {
         if anchor > 0 {
             self.anchored.insert(anchor, value.clone());
@@ -62,15 +62,15 @@ impl Document {
             Some((Open::Table(entries, key), _)) => match (key.take(), value) {
                 (Some(key), value) => drop(entries.insert(key, value)),
                 (None, Value::String(name)) => *key = Some(name),
-                // Compose has no other keys.
+                // Compose only prints string keys.
                 (None, _) => *key = Some(String::new()),
             },
         }
     }
 }
 
-/// What a text without quotes stands for. docker-compose 1.x prints YAML 1.1, where `1234e56`, `0o755` and `0899` are
-/// texts; in YAML 1.2 they are numbers. So a number is only what both versions take for one.
+/// Interprets an unquoted scalar. docker-compose 1.x prints YAML 1.1, in which `1234e56`, `0o755` and `0899` are
+/// strings, whereas YAML 1.2 reads them as numbers. A scalar is therefore a number only if both versions agree.
 fn plain(text: String) -> Value {
     match text.as_str() {
         "" | "~" | "null" => return Value::Null,
@@ -91,14 +91,14 @@ fn plain(text: String) -> Value {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use serde_json::json;
 
     use super::*;
 
     #[test]
-    fn what_either_compose_prints_is_read() {
+    fn output_of_both_compose_versions_is_parsed() {
         let printed = "services:\n  a:\n    command:\n    - --q\n    - '3'\n    environment:\n      \"N\": 1\n      P: null\n      \
                        S: \"true\"\n    deploy: {cpus: 0.5}\n    networks: &id001\n      lab: null\n  b:\n    networks: *id001\n\
                        volumes: {}\nversion: '3.8'\n";
@@ -113,9 +113,9 @@ mod tests {
         assert_eq!(parse(""), Ok(Value::Null));
     }
 
-    /// As docker-compose 1.29.2 prints the texts of a file, and its numbers.
+    /// The inputs are in the form that docker-compose 1.29.2 prints.
     #[test]
-    fn a_text_that_only_yaml_1_2_takes_for_a_number_stays_a_text() {
+    fn ambiguous_numbers_remain_strings() {
         for text in ["1234e56", "12e3", "1.5e7", "0o755", "0899", "08", "-08.5", "infinity", "nan", "1.2.3", "1e+06"] {
             assert_eq!(parse(&format!("a: {text}")).unwrap(), json!({ "a": text }));
         }

@@ -1,4 +1,4 @@
-//! One call of an outside program: captured, bounded in time, and stopped on request.
+//! Runs an external command with output capture, a timeout and cancellation.
 //!
 //! This is the only place that uses duct.
 
@@ -19,45 +19,43 @@ use crate::ClusterError;
 use crate::error::status_text;
 use labctl_core::programs::shell_word;
 
-/// How often a running program is looked at.
 const POLL: Duration = Duration::from_millis(20);
 
-/// How long a program may take to end after SIGTERM, before SIGKILL.
+/// The time between SIGTERM and SIGKILL.
 const GRACE: Duration = Duration::from_secs(2);
 
-/// After how long it is told that a program still runs, and then how often.
-const FIRST_WORD: Duration = Duration::from_secs(1);
-const NEXT_WORD: Duration = Duration::from_secs(30);
+/// The delay before the first progress report, and the interval between later ones.
+const FIRST_PROGRESS: Duration = Duration::from_secs(1);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
 
-/// How many lines of what a program printed an error message repeats.
+/// The number of output lines included in an error.
 const TAIL_LINES: usize = 12;
 
-/// A program to run, with all that it depends on.
+/// A command with its environment and timeout.
 #[derive(Debug, Clone)]
 pub(crate) struct Call {
     program: OsString,
     args: Vec<OsString>,
-    /// Its whole environment.
+    /// The complete environment.
     env: BTreeMap<OsString, OsString>,
     dir: Option<PathBuf>,
     limit: Duration,
     merged: bool,
 }
 
-/// What a program printed.
 struct Printed {
     stdout: Vec<u8>,
     stderr: Vec<u8>,
 }
 
-/// Why a program was not left to end by itself.
+/// The reason for terminating a program.
 enum Stopped {
     Cancelled,
-    Late,
+    TimedOut,
 }
 
 impl Call {
-    /// A call in labctl's own environment that may take at most `limit`.
+    /// Creates a command that inherits labctl's environment and times out after `limit`.
     pub(crate) fn new(program: impl Into<OsString>, limit: Duration) -> Self {
         Self {
             program: program.into(),
@@ -69,7 +67,6 @@ impl Call {
         }
     }
 
-    /// Adds arguments.
     pub(crate) fn args<A: Into<OsString>>(mut self, args: impl IntoIterator<Item = A>) -> Self {
         self.args.extend(args.into_iter().map(Into::into));
         self
@@ -81,7 +78,7 @@ impl Call {
         self
     }
 
-    /// Keeps every other variable of labctl's own environment from the program.
+    /// Removes the environment variables that `passes` rejects.
     pub(crate) fn keep_env(mut self, passes: impl Fn(&OsString) -> bool) -> Self {
         self.env.retain(|name, _| passes(name));
         self
@@ -93,38 +90,36 @@ impl Call {
         self
     }
 
-    /// Takes what goes to standard output as standard error, in the order in which it was
-    /// printed: for programs whose complaints are found on either.
+    /// Redirects stdout to stderr, for programs that report errors on either stream.
     pub(crate) fn merged(mut self) -> Self {
         self.merged = true;
         self
     }
 
-    /// Runs the program and returns its standard output; anything but success is an error.
+    /// Runs the program and returns its stdout.
     ///
     /// # Errors
-    /// `Spawn`, `Temporary`, `Failed`, `Deadline` and `Interrupted` of [`ClusterError`].
+    /// If the program cannot be started, fails, times out or is cancelled.
     pub(crate) fn read(&self, cancel: &CancellationToken) -> Result<String, ClusterError> {
-        self.read_telling(&|_| {}, cancel)
+        self.read_with_progress(&|_| {}, cancel)
     }
 
-    /// As [`Self::read`], for what may take long: tells how long the program has been running,
-    /// first after [`FIRST_WORD`] and then every [`NEXT_WORD`].
-    pub(crate) fn read_telling(
+    /// Like [`Self::read`], but reports the elapsed time after [`FIRST_PROGRESS`] and then every [`PROGRESS_INTERVAL`].
+    pub(crate) fn read_with_progress(
         &self,
-        tell: &dyn Fn(Duration),
+        progress: &dyn Fn(Duration),
         cancel: &CancellationToken,
     ) -> Result<String, ClusterError> {
-        Ok(String::from_utf8_lossy(&self.run(tell, cancel)?.stdout).trim_end().to_owned())
+        Ok(String::from_utf8_lossy(&self.run(progress, cancel)?.stdout).trim_end().to_owned())
     }
 
-    /// Runs the program and returns its standard error; anything but success is an error.
+    /// Like [`Self::read`], but returns stderr.
     pub(crate) fn printed(&self, cancel: &CancellationToken) -> Result<Vec<u8>, ClusterError> {
         self.run(&|_| {}, cancel).map(|printed| printed.stderr)
     }
 
-    /// Starts the program with pipes to its input and from its output. It has no deadline, and prints errors where labctl does.
-    pub(crate) fn converse(&self) -> Result<(PipeWriter, PipeReader), ClusterError> {
+    /// Starts the program with piped stdin and stdout, inherited stderr and no timeout.
+    pub(crate) fn spawn_piped(&self) -> Result<(PipeWriter, PipeReader), ClusterError> {
         let start = || {
             let ((stdin, input), (output, stdout)) = (io::pipe()?, io::pipe()?);
             // duct reaps a program whose handle was dropped.
@@ -134,8 +129,8 @@ impl Call {
         start().map_err(|source| ClusterError::Spawn { command: self.line(), source })
     }
 
-    /// Runs the program to its end; anything but success is an error.
-    fn run(&self, tell: &dyn Fn(Duration), cancel: &CancellationToken) -> Result<Printed, ClusterError> {
+    /// Runs the program to completion. A non-zero exit status is an error.
+    fn run(&self, progress: &dyn Fn(Duration), cancel: &CancellationToken) -> Result<Printed, ClusterError> {
         if cancel.is_cancelled() {
             return Err(ClusterError::Interrupted);
         }
@@ -145,7 +140,7 @@ impl Call {
         let mut stdout = tempfile::tempfile().map_err(ClusterError::temporary)?;
         let mut stderr = tempfile::tempfile().map_err(ClusterError::temporary)?;
         let handle = self.expression(&stdout, &stderr).map_err(spawn_error)?.start().map_err(spawn_error)?;
-        let ended = self.watch(&handle, tell, cancel).map_err(spawn_error)?;
+        let ended = self.watch(&handle, progress, cancel).map_err(spawn_error)?;
         let stderr = contents(&mut stderr).map_err(spawn_error)?;
         match ended {
             Ok(status) if status.success() => {
@@ -155,7 +150,7 @@ impl Call {
                 Err(ClusterError::Failed { command: self.line(), status: status_text(status), stderr: tail(&stderr) })
             }
             Err(Stopped::Cancelled) => Err(ClusterError::Interrupted),
-            Err(Stopped::Late) => {
+            Err(Stopped::TimedOut) => {
                 Err(ClusterError::Deadline { command: self.line(), limit: self.limit, stderr: tail(&stderr) })
             }
         }
@@ -170,7 +165,7 @@ impl Call {
         let expression = duct::cmd(&self.program, &self.args)
             .full_env(&self.env)
             .unchecked()
-            // A second Ctrl-C of the terminal must not end the clean-up.
+            // Use a separate process group, so that a second Ctrl-C cannot interrupt the cleanup.
             .before_spawn(|command| {
                 command.process_group(0);
                 Ok(())
@@ -181,28 +176,28 @@ impl Call {
         }
     }
 
-    /// Waits for the program's end, or ends it.
+    /// Waits for the program to exit, and terminates it on timeout or cancellation.
     fn watch(
         &self,
         handle: &duct::Handle,
-        tell: &dyn Fn(Duration),
+        progress: &dyn Fn(Duration),
         cancel: &CancellationToken,
     ) -> io::Result<Result<ExitStatus, Stopped>> {
         let started = Instant::now();
-        let mut next_word = FIRST_WORD;
+        let mut next_progress = FIRST_PROGRESS;
         let mut pause = Duration::from_millis(1);
         loop {
             if let Some(output) = handle.try_wait()? {
                 return Ok(Ok(output.status));
             }
-            if started.elapsed() >= next_word {
-                tell(started.elapsed());
-                next_word += NEXT_WORD;
+            if started.elapsed() >= next_progress {
+                progress(started.elapsed());
+                next_progress += PROGRESS_INTERVAL;
             }
             let stopped = if cancel.is_cancelled() {
                 Stopped::Cancelled
             } else if started.elapsed() >= self.limit {
-                Stopped::Late
+                Stopped::TimedOut
             } else {
                 thread::sleep(pause);
                 pause = POLL.min(pause * 2);
@@ -213,7 +208,7 @@ impl Call {
         }
     }
 
-    /// The command line, as one would type it.
+    /// The command line, quoted for a shell.
     fn line(&self) -> String {
         let words = std::iter::once(&self.program).chain(&self.args);
         let quoted: Vec<String> = words.map(|word| shell_word(&word.to_string_lossy())).collect();
@@ -221,18 +216,18 @@ impl Call {
     }
 }
 
-/// Ends a program and its process group: asks first, so that `docker` can tell its plug-ins.
+/// Terminates a process group. SIGTERM comes first, so that `docker` can stop its plugins.
 fn end(handle: &duct::Handle) -> io::Result<()> {
-    // A group that has just ended cannot be signalled, and need not be.
+    // Signalling fails if the group has just exited, which is harmless.
     let signal = |signal| {
         for pid in handle.pids().into_iter().filter_map(|pid| Pid::from_raw(pid.cast_signed())) {
             let _ = kill_process_group(pid, signal);
         }
     };
     signal(Signal::TERM);
-    let asked = Instant::now();
+    let signalled = Instant::now();
     while handle.try_wait()?.is_none() {
-        if asked.elapsed() >= GRACE {
+        if signalled.elapsed() >= GRACE {
             signal(Signal::KILL);
             handle.wait()?;
             break;
@@ -249,7 +244,7 @@ fn contents(file: &mut File) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// The last lines of what a program printed, without Compose's progress (` Container x  Started`).
+/// The last lines of output, excluding Compose's progress lines such as ` Container x  Started`.
 pub(crate) fn tail(bytes: &[u8]) -> String {
     let text = String::from_utf8_lossy(bytes);
     let lines: Vec<&str> =
@@ -265,7 +260,7 @@ fn is_progress(line: &str) -> bool {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 
@@ -294,7 +289,7 @@ mod tests {
 
     #[test]
     fn deadline_ends_the_whole_group() {
-        // Were the grandchild alive or its output awaited, this would take a minute.
+        // Waiting for the grandchild or its output would take a minute.
         let started = Instant::now();
         let error = sh("echo busy >&2; sleep 60 & wait", Duration::from_millis(200))
             .read(&CancellationToken::new())
@@ -320,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_gets_what_passes_and_nothing_else() {
+    fn the_environment_is_filtered() {
         let seen = Call::new("env", Duration::from_secs(60))
             .keep_env(|name| name == "PATH")
             .env("ONE", "1")
@@ -332,13 +327,13 @@ mod tests {
     }
 
     #[test]
-    fn a_program_that_takes_long_is_told_of() {
-        let told = std::cell::RefCell::new(Vec::new());
-        let tell = |elapsed: Duration| told.borrow_mut().push(elapsed.as_secs());
-        sh("sleep 1.5", Duration::from_secs(60)).read_telling(&tell, &CancellationToken::new()).unwrap();
-        assert_eq!(*told.borrow(), [1]);
-        sh("exit 0", Duration::from_secs(60)).read_telling(&tell, &CancellationToken::new()).unwrap();
-        assert_eq!(told.borrow().len(), 1);
+    fn a_slow_program_reports_progress() {
+        let reports = std::cell::RefCell::new(Vec::new());
+        let progress = |elapsed: Duration| reports.borrow_mut().push(elapsed.as_secs());
+        sh("sleep 1.5", Duration::from_secs(60)).read_with_progress(&progress, &CancellationToken::new()).unwrap();
+        assert_eq!(*reports.borrow(), [1]);
+        sh("exit 0", Duration::from_secs(60)).read_with_progress(&progress, &CancellationToken::new()).unwrap();
+        assert_eq!(reports.borrow().len(), 1);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The Docker client: what there is of it, and how it is called.
+//! Detects and invokes the Docker client and Compose.
 
 mod call;
 
@@ -15,23 +15,22 @@ use tokio_util::sync::CancellationToken;
 use super::ClusterError;
 use super::folder::OwnedFolder;
 
-/// How long the engine may take to say which version it is.
+/// The timeout for querying the engine's version.
 const PROBE_LIMIT: Duration = Duration::from_secs(5);
 
-/// How long Compose may take to say which it is: no engine is asked, but the old one is a Python
-/// program, which takes its time to start on a busy machine.
+/// Compose 1.x is a Python program, and can start slowly on a busy machine.
 const COMPOSE_PROBE_LIMIT: Duration = Duration::from_secs(30);
 
-/// How long the engine may take to answer a question.
-const QUESTION_LIMIT: Duration = Duration::from_secs(20);
+/// The timeout for a query to the engine.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The oldest stand-alone Compose that reads our file (it has no `version:`).
+/// The oldest Compose that accepts a file without `version:`.
 const OLDEST_COMPOSE: (u32, u32) = (1, 27);
 
-/// An empty file: where Compose is told to look for variables.
+/// An empty file, passed as `--env-file` to keep Compose from reading `.env`.
 const NO_VARIABLES: &str = "no-variables";
 
-/// Variables that say which engine is used. labctl says so where one of them is set.
+/// Variables that select the engine. labctl reports those that are set.
 const ENGINE_VARIABLES: [&str; 7] = [
     "DOCKER_API_VERSION",
     "DOCKER_CERT_PATH",
@@ -69,7 +68,7 @@ const SYSTEM_VARIABLES: [&str; 18] = [
 pub struct Programs {
     /// The client, `docker`.
     pub docker: OsString,
-    /// The stand-alone Compose, `docker-compose`, used where the client has no plug-in.
+    /// Standalone Compose, `docker-compose`, which is used if the client has no Compose plugin.
     pub standalone: OsString,
 }
 
@@ -79,42 +78,40 @@ impl Default for Programs {
     }
 }
 
-/// A Docker engine that answers, with a Compose to drive it.
+/// A reachable Docker engine and a usable Compose.
 #[derive(Debug, Clone)]
 pub struct Docker {
     programs: Programs,
     facts: DockerFacts,
-    /// Files that its programs read; removed with the last clone.
+    /// Temporary files for Docker commands. They are removed when the last clone is dropped.
     files: Arc<OwnedFolder>,
 }
 
-/// Which Docker this is.
+/// The detected versions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DockerFacts {
-    /// The engine's version.
     pub engine: String,
-    /// Compose's version.
     pub compose: String,
-    /// Whether that is the client's plug-in (`docker compose`) or the stand-alone program.
+    /// True for the plugin (`docker compose`), and false for the standalone program.
     pub plugin: bool,
 }
 
-/// Why Docker Compose cannot be used. Its text says what was found, [`Self::advice`] what to do.
+/// The reason why Docker Compose cannot be used. [`Self::advice`] gives the remedy.
 #[derive(Debug, thiserror::Error)]
 pub enum Unavailable {
-    /// There is no client.
+    /// The client is not installed.
     #[error("there is no `{0}` program")]
     NoClient(String),
-    /// The engine refuses this user.
+    /// The user has no permission to use the engine.
     #[error("the Docker engine refuses this user: {0}")]
     Denied(String),
-    /// Client and engine are too far apart in age.
+    /// The client and engine have incompatible API versions.
     #[error("the Docker client and its engine do not fit together: {0}")]
     Mismatch(String),
-    /// No engine answers.
+    /// The client cannot connect to an engine.
     #[error("no Docker engine answers: {0}")]
     NoEngine(String),
-    /// An engine is there and says nothing in time.
+    /// The engine did not respond in time.
     #[error("no Docker engine answers: nothing heard within {} s", .0.as_secs())]
     Silent(Duration),
     /// There is an engine, but no usable Compose.
@@ -122,16 +119,15 @@ pub enum Unavailable {
     NoCompose {
         /// The engine's version.
         engine: String,
-        /// What was seen instead.
         detail: String,
     },
-    /// The question itself could not be asked, or was interrupted.
+    /// The probe itself failed or was interrupted.
     #[error(transparent)]
     Unasked(ClusterError),
 }
 
 impl Unavailable {
-    /// What to do about it, as an imperative clause; empty where there is nothing to advise.
+    /// The remedy as an imperative clause, or an empty string.
     pub fn advice(&self) -> &'static str {
         match self {
             Self::NoClient(_) => "install Docker Engine with its Compose plug-in, or use the process backend",
@@ -161,7 +157,7 @@ impl From<Unavailable> for ClusterError {
     }
 }
 
-/// Asks which Docker answers, in a few seconds at most.
+/// Detects the versions of the engine and Compose.
 pub fn probe(programs: &Programs, cancel: &CancellationToken) -> Result<DockerFacts, Unavailable> {
     let engine = probe_engine(programs, cancel)?;
     probe_compose(programs, engine, cancel)
@@ -176,13 +172,13 @@ fn probe_engine(programs: &Programs, cancel: &CancellationToken) -> Result<Strin
             Err(Unavailable::NoClient(programs.docker.to_string_lossy().into_owned()))
         }
         Err(ClusterError::Failed { stderr, status, .. }) => {
-            let said = stderr.lines().last().map_or(status, str::to_owned);
-            Err(if said.to_lowercase().contains("permission denied") {
-                Unavailable::Denied(said)
-            } else if said.contains("client version") {
-                Unavailable::Mismatch(said)
+            let output = stderr.lines().last().map_or(status, str::to_owned);
+            Err(if output.to_lowercase().contains("permission denied") {
+                Unavailable::Denied(output)
+            } else if output.contains("client version") {
+                Unavailable::Mismatch(output)
             } else {
-                Unavailable::NoEngine(said)
+                Unavailable::NoEngine(output)
             })
         }
         Err(ClusterError::Deadline { limit, .. }) => Err(Unavailable::Silent(limit)),
@@ -217,14 +213,14 @@ fn probe_compose(programs: &Programs, engine: String, cancel: &CancellationToken
     Err(Unavailable::NoCompose { engine, detail: seen })
 }
 
-/// Whether a Compose of this version (`2.26.1-4`, `v2.10.0`, `1.29.2`) reads our file.
+/// Whether a Compose version, such as `2.26.1-4` or `v2.10.0`, is supported.
 fn new_enough(version: &str) -> bool {
     let mut parts = version.trim_start_matches('v').split('.').map(str::parse::<u32>);
     matches!((parts.next(), parts.next()), (Some(Ok(major)), Some(Ok(minor))) if (major, minor) >= OLDEST_COMPOSE)
 }
 
 impl Docker {
-    /// The Docker that [`probe`] finds.
+    /// Runs [`probe`] and creates the temporary directory.
     pub fn new(programs: Programs, cancel: &CancellationToken) -> Result<Self, Unavailable> {
         let facts = probe(&programs, cancel)?;
         let made = OwnedFolder::new().and_then(|files| fs::write(files.path().join(NO_VARIABLES), "").map(|()| files));
@@ -232,60 +228,58 @@ impl Docker {
         Ok(Self { programs, facts, files: Arc::new(files) })
     }
 
-    /// Which Docker this is.
     pub fn facts(&self) -> &DockerFacts {
         &self.facts
     }
 
-    /// A call of the client.
     pub(super) fn client(&self, limit: Duration) -> Call {
         tool(&self.programs.docker, limit)
     }
 
-    /// A call of the client that asks the engine something.
-    pub(super) fn question(&self) -> Call {
-        self.client(QUESTION_LIMIT)
+    /// A client command with the timeout for queries.
+    pub(super) fn query(&self) -> Call {
+        self.client(QUERY_TIMEOUT)
     }
 
-    /// A call of Compose, whichever there is, that reads no `.env` of the project's folder.
+    /// A Compose command that ignores the project's `.env` file.
     pub(super) fn compose(&self, limit: Duration) -> Call {
         self.compose_with_env_file(limit).args(["--env-file".into(), self.file(NO_VARIABLES)])
     }
 
-    /// A call of Compose that reads the `.env` of the project's folder.
+    /// A Compose command that reads the project's `.env` file.
     pub(super) fn compose_with_env_file(&self, limit: Duration) -> Call {
         if self.facts.plugin { self.client(limit).args(["compose"]) } else { tool(&self.programs.standalone, limit) }
     }
 
-    /// The folder of those files.
+    /// The directory for temporary files.
     pub(super) fn folder(&self) -> &Path {
         self.files.path()
     }
 
-    /// A file of this name that is removed when this Docker and its clones are dropped.
+    /// The path of a temporary file, which is removed when the last clone of `self` is dropped.
     pub(super) fn file(&self, name: &str) -> PathBuf {
         self.files.path().join(name)
     }
 }
 
-/// A call that gets of the user's environment what says where the engine is and how to reach it, and nothing else:
-/// everything that a measurement depends on labctl sets itself.
+/// A command that inherits only the variables needed to reach the engine, so that the user's environment cannot affect
+/// a measurement.
 fn tool(program: &OsString, limit: Duration) -> Call {
-    // Python, in which old Compose is written, takes file names for ASCII without a locale.
+    // Without a locale, Compose 1.x (Python) assumes that file names are ASCII.
     Call::new(program, limit).keep_env(passes).env("LANG", "C.UTF-8")
 }
 
-/// Whether the tools get this variable of the user's environment.
+/// Whether Docker commands inherit this variable.
 fn passes(name: &OsString) -> bool {
     ENGINE_VARIABLES.iter().chain(&SYSTEM_VARIABLES).any(|allowed| name == allowed)
 }
 
-/// The variables of the user's environment that say which engine is used, as `NAME=value`.
+/// The engine-selecting variables that are set, as `NAME=value`.
 pub(super) fn engine_variables() -> Vec<String> {
     set_variables(ENGINE_VARIABLES).map(|(name, value)| format!("{name}={value}")).collect()
 }
 
-/// Those of these variables that are set in the user's environment and not blank, with their values.
+/// The name and value of each listed variable that is set and not blank.
 pub(super) fn set_variables<'a>(names: impl IntoIterator<Item = &'a str>) -> impl Iterator<Item = (&'a str, String)> {
     let value = |name: &'a str| Some((name, env::var_os(name)?.to_string_lossy().into_owned()));
     names.into_iter().filter_map(value).filter(|(_, value)| !value.trim().is_empty())
@@ -306,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_leads_to_the_engine_passes() {
+    fn only_variables_needed_to_reach_the_engine_are_inherited() {
         for name in ["PATH", "HOME", "DOCKER_HOST", "DOCKER_CONTEXT", "DOCKER_CONFIG", "XDG_RUNTIME_DIR"] {
             assert!(passes(&name.into()), "{name}");
         }

@@ -1,25 +1,25 @@
-//! The links that lead through a proxy, and what each proxy is told of its link.
+//! Decides which links need a proxy, and configures each proxy.
 
 use std::collections::BTreeMap;
 
 use labctl_core::config::{BackendChoice, Experiment, Fault};
 use labctl_core::model::{Act, Dialer, Distribution, LinkDelays, NodeId};
 
-/// A link that leads through a proxy. Where nodes connect [both ways](Dialer::Both), all links between the leader and its
-/// followers are one: the leader has one address for all of them.
+/// A link that passes through a proxy. If nodes connect [in both directions](Dialer::Both), the leader advertises a
+/// single address, so one proxy serves all of its links.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ProxiedLink {
     node: NodeId,
     dialer: Dialer,
-    /// What the proxy delays. `None`: the system does that itself, or it is the way of clients, which takes no time.
+    /// `None` if the system injects its own delays, or if this is the client link, which has no delay.
     delays: Option<LinkDelays>,
     seed: u64,
-    /// How long a delay stays as it is; empty if the experiment does not say.
+    /// How long each sampled delay stays in effect. Empty for the default.
     coherence_ms: String,
 }
 
 impl ProxiedLink {
-    /// The follower at its end; the leader for the link between clients and the leader, and for all links in one.
+    /// The link's follower. For the client link and for a shared proxy, this is the leader.
     pub fn node(&self) -> NodeId {
         self.node
     }
@@ -39,7 +39,7 @@ impl ProxiedLink {
         self.dialer == Dialer::Mesh
     }
 
-    /// The node that connects to the proxy. `None` if clients do, or several nodes.
+    /// The node that connects to the proxy, or `None` if clients or several nodes connect to it.
     pub fn from(&self) -> Option<NodeId> {
         match (self.node, self.dialer) {
             (NodeId::Leader, _) | (_, Dialer::All | Dialer::Mesh) => None,
@@ -56,31 +56,30 @@ impl ProxiedLink {
         }
     }
 
-    /// Whether every node reaches the one at its end through its proxy, which so stands at the address that this one announces.
+    /// Whether the target node advertises the proxy's address, so that all other nodes connect through the proxy.
     fn is_for_all_nodes(&self) -> bool {
         matches!(self.dialer, Dialer::Both | Dialer::All | Dialer::Mesh)
     }
 
-    /// Whether its proxy has to listen on the port of the node behind it, on another address: where nodes announce an address
-    /// without a port.
+    /// Whether the proxy must use the target's port on a different IP address. This is needed if nodes advertise an
+    /// address without a port.
     pub fn has_port_of_node(&self) -> bool {
         self.dialer == Dialer::All
     }
 
-    /// Whether `from` reaches a node through its proxy; `from` is `None` for clients.
-    fn leads(&self, from: Option<NodeId>, to: NodeId) -> bool {
+    /// Whether connections from `from` to `to` use this proxy. `from` is `None` for clients.
+    fn carries(&self, from: Option<NodeId>, to: NodeId) -> bool {
         let is_taken = if self.is_for_all_nodes() { from.is_some() } else { from == self.from() };
         is_taken && to == self.to()
     }
 
-    /// The environment of its proxy, which passes on to `to`, listens on `listen` and takes orders on `control`: all are
-    /// `HOST:PORT`.
+    /// The proxy's environment. The target, listening and control addresses have the form `HOST:PORT`.
     pub fn environment(&self, to: &str, listen: &str, control: &str) -> BTreeMap<String, String> {
-        // What clients send to a leader are writes.
+        // On the client link, the connecting side sends the writes.
         let dialer_writes = self.is_for_clients() || matches!(self.dialer, Dialer::Leader | Dialer::All);
         let text = |delay: Option<&Distribution>| delay.map(ToString::to_string).unwrap_or_default();
         let (write, ack) = self.delays.as_ref().map_or((None, None), |link| (Some(&link.write), link.ack.as_ref()));
-        // A container that is described like a node's has the node's variables too: what is blank counts as not set.
+        // Set every variable, to override any inherited from a node's service definition. An empty value means unset.
         let variables = [
             ("NODE_NAME", self.name()),
             ("PROXY_TO", to.to_owned()),
@@ -96,14 +95,15 @@ impl ProxiedLink {
     }
 }
 
-/// The name of the proxy of a link, by the link's node.
+/// The name of the proxy on a node's link.
 pub(super) fn name(node: NodeId) -> String {
     format!("link-{node}")
 }
 
-/// Every link that leads through a proxy, by node. Those to followers all do, unless the system injects the delays
-/// itself (`own_delays`); then only those do that faults cut or slow. A leader is cut off from all nodes, so that takes
-/// all links. Where nodes connect [both ways](Dialer::Both), one proxy stands for all links, which then have one delay.
+/// The links that need a proxy, in node order.
+///
+/// Every follower link needs one, unless the system injects its own delays. In that case only links affected by a fault
+/// do, and a fault on the leader affects all links. With [`Dialer::Both`], all links share one proxy and one delay.
 pub fn proxied_links(experiment: &Experiment, dialer: Dialer, own_delays: bool) -> Vec<ProxiedLink> {
     let followers = experiment.followers;
     let links = if own_delays { Vec::new() } else { experiment.network.links(followers.get()) };
@@ -119,7 +119,8 @@ pub fn proxied_links(experiment: &Experiment, dialer: Dialer, own_delays: bool) 
         }];
     }
     let mut delays: BTreeMap<NodeId, LinkDelays> = NodeId::followers(followers).zip(links).collect();
-    let is_disturbed = |node: NodeId| experiment.faults.iter().any(|fault| works_on(fault, node, experiment.backend));
+    let is_disturbed =
+        |node: NodeId| experiment.faults.iter().any(|fault| affects_link(fault, node, experiment.backend));
     let link = |node| match delays.remove(&node) {
         None if dialer != Dialer::Mesh && !is_disturbed(node) => None,
         delays => Some(ProxiedLink { node, dialer, delays, seed, coherence_ms: coherence_ms.clone() }),
@@ -127,13 +128,13 @@ pub fn proxied_links(experiment: &Experiment, dialer: Dialer, own_delays: bool) 
     NodeId::all(followers).filter_map(link).collect()
 }
 
-/// The link through whose proxy `from` reaches a node; `from` is `None` for clients. `None` if the way is direct.
+/// The proxied link from `from` (`None` for clients) to `to`, or `None` if the connection is direct.
 pub fn link_between(links: &[ProxiedLink], from: Option<NodeId>, to: NodeId) -> Option<&ProxiedLink> {
-    links.iter().find(|link| link.leads(from, to))
+    links.iter().find(|link| link.carries(from, to))
 }
 
-/// Whether a fault cuts or slows the link of a node. A swarm takes seconds to kill a node, which is cut off meanwhile.
-fn works_on(fault: &Fault, node: NodeId, backend: BackendChoice) -> bool {
+/// Whether a fault needs a proxy on a node's link. On a swarm a kill takes seconds, so the link is cut first.
+fn affects_link(fault: &Fault, node: NodeId, backend: BackendChoice) -> bool {
     let is_slow_kill = backend.spans_machines() && fault.kind.acts().contains(&Act::Kill);
     (fault.kind.works_on_links() || is_slow_kill) && (fault.node.is_leader() || fault.node == node)
 }
@@ -155,7 +156,7 @@ pub(crate) fn mesh_environment(links: &[ProxiedLink], address: impl Fn(NodeId) -
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
     use labctl_core::config::{CutFrom, FaultKind, FollowerNetwork, Kill, Network, Partition, Slow, Trigger};
@@ -172,7 +173,7 @@ mod tests {
         Experiment { network, faults, followers: 3.try_into().unwrap(), ..Experiment::default() }
     }
 
-    /// No delays but that f2 takes 5 ms, and its acknowledgements 2 ms.
+    /// Only f2 has delays: 5 ms for writes and 2 ms for acknowledgements.
     fn only_f2_takes_time() -> Network {
         let far = FollowerNetwork {
             ack_delay: Some("constant(2)".parse().unwrap()),
@@ -191,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_system_with_its_own_delays_has_a_proxy_where_a_fault_works_on_a_link() {
+    fn a_system_with_its_own_delays_needs_proxies_only_for_faults() {
         let links = |faults| names(&proxied_links(&experiment(Network::default(), faults), Dialer::Leader, true));
         assert_eq!(links(vec![fault("f1", FaultKind::Kill(Kill {}))]), [""; 0]);
         assert_eq!(links(vec![fault("f2", FaultKind::Slow(Slow { delay_ms: 9 })), cut("f2")]), ["link-f2"]);
@@ -206,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn a_system_without_has_one_on_every_link() {
+    fn other_systems_have_a_proxy_on_every_link() {
         let links = |faults| names(&proxied_links(&experiment(Network::default(), faults), Dialer::Follower, false));
         assert_eq!(links(Vec::new()), ["link-f1", "link-f2", "link-f3"]);
         assert_eq!(links(vec![cut("f1")]), ["link-f1", "link-f2", "link-f3"]);
@@ -214,26 +215,30 @@ mod tests {
     }
 
     #[test]
-    fn a_proxy_is_told_where_it_stands_and_what_it_delays() {
-        let told = |dialer, own_delays, link: usize| {
+    fn the_proxy_environment_contains_addresses_and_delays() {
+        let variables = |dialer, own_delays, link: usize| {
             let links = proxied_links(&experiment(only_f2_takes_time(), vec![cut("leader")]), dialer, own_delays);
-            let told = links[link].environment("f2:8000", "0.0.0.0:8000", "0.0.0.0:9000");
-            ["NODE_NAME", "WRITES_FROM", "DELAY", "ACK_DELAY"].map(|name| told[name].clone())
+            let variables = links[link].environment("f2:8000", "0.0.0.0:8000", "0.0.0.0:9000");
+            ["NODE_NAME", "WRITES_FROM", "DELAY", "ACK_DELAY"].map(|name| variables[name].clone())
         };
-        assert_eq!(told(Dialer::Leader, false, 2), ["link-f2", "dialer", "5+constant(0)", "constant(2)"]);
-        assert_eq!(told(Dialer::Follower, false, 2), ["link-f2", "target", "5+constant(0)", "constant(2)"]);
-        assert_eq!(told(Dialer::Follower, false, 3), ["link-f3", "target", "constant(0)", ""]);
-        assert_eq!(told(Dialer::Leader, true, 2), ["link-f2", "dialer", "", ""], "a node's own delays are not its");
-        assert_eq!(told(Dialer::Follower, false, 0), ["link-leader", "dialer", "", ""]);
-        let told = |network: Network| {
+        assert_eq!(variables(Dialer::Leader, false, 2), ["link-f2", "dialer", "5+constant(0)", "constant(2)"]);
+        assert_eq!(variables(Dialer::Follower, false, 2), ["link-f2", "target", "5+constant(0)", "constant(2)"]);
+        assert_eq!(variables(Dialer::Follower, false, 3), ["link-f3", "target", "constant(0)", ""]);
+        assert_eq!(
+            variables(Dialer::Leader, true, 2),
+            ["link-f2", "dialer", "", ""],
+            "a node's own delays are not its"
+        );
+        assert_eq!(variables(Dialer::Follower, false, 0), ["link-leader", "dialer", "", ""]);
+        let variables = |network: Network| {
             let link = &proxied_links(&experiment(network, Vec::new()), Dialer::Leader, false)[0];
-            let told = link.environment("f1:8000", "0.0.0.0:8000", "0.0.0.0:9000");
+            let variables = link.environment("f1:8000", "0.0.0.0:8000", "0.0.0.0:9000");
             ["PROXY_TO", "LISTEN_ADDR", "CONTROL_ADDR", "DELAY_SEED", "REPLICATION_COHERENCE_MS"]
-                .map(|name| told[name].clone())
+                .map(|name| variables[name].clone())
         };
-        assert_eq!(told(Network::default()), ["f1:8000", "0.0.0.0:8000", "0.0.0.0:9000", "42", ""]);
+        assert_eq!(variables(Network::default()), ["f1:8000", "0.0.0.0:8000", "0.0.0.0:9000", "42", ""]);
         let coherent = Network { coherence_ms: Some(2.5.try_into().unwrap()), ..Network::default() };
-        assert_eq!(told(coherent)[4], "2.5");
+        assert_eq!(variables(coherent)[4], "2.5");
     }
 
     #[test]
@@ -241,17 +246,17 @@ mod tests {
         let links = proxied_links(&experiment(only_f2_takes_time(), Vec::new()), Dialer::Both, false);
         assert_eq!(names(&links), ["link-leader"]);
         assert!(!links[0].is_for_clients());
-        let told = links[0].environment("leader:1", "0.0.0.0:1", "0.0.0.0:9000");
-        assert_eq!((told["WRITES_FROM"].as_str(), told["DELAY"].as_str()), ("target", "constant(0)"));
+        let variables = links[0].environment("leader:1", "0.0.0.0:1", "0.0.0.0:9000");
+        assert_eq!((variables["WRITES_FROM"].as_str(), variables["DELAY"].as_str()), ("target", "constant(0)"));
         let (leader, f1, f2) = (NodeId::Leader, NodeId::Follower(0), NodeId::Follower(1));
         let between = |from, to| link_between(&links, from, to).is_some();
-        // The leader too: all nodes have to be told the same address of it.
+        // This includes the leader, because all nodes must be configured with the same leader address.
         assert!([leader, f1, f2].iter().all(|from| between(Some(*from), leader)));
         assert!(!between(None, leader) && !between(Some(leader), f1) && !between(Some(f2), f1));
     }
 
     #[test]
-    fn a_proxy_stands_in_front_of_the_node_that_is_dialled() {
+    fn a_proxy_forwards_to_the_accepting_side() {
         let all = |dialer| proxied_links(&experiment(Network::default(), vec![cut("leader")]), dialer, true);
         let (leader, f3) = (NodeId::Leader, NodeId::Follower(2));
         let between = |dialer, from, to| link_between(&all(dialer), from, to).map(ProxiedLink::node);

@@ -1,7 +1,7 @@
-//! Proxies between nodes: which links lead through one, what each is told of its link, and orders to it.
+//! Configures and controls the proxies that delay or cut the links between nodes.
 //!
-//! A link joins the leader and one follower. Its writes go from leader to follower and its acknowledgements back, no
-//! matter which of the two opens the connection.
+//! A link connects the leader and one follower. Writes flow to the follower and acknowledgements flow back, regardless
+//! of which side opens the connection.
 
 mod link;
 
@@ -15,44 +15,42 @@ pub use link::{ProxiedLink, link_between, proxied_links};
 
 use labctl_core::model::{NodeId, ProxyOrder};
 
-/// The argument with which labctl, and the lab's node, is a proxy.
+/// The subcommand that runs labctl or labnode as a proxy.
 pub const PROXY_COMMAND: &str = "proxy";
-/// What a proxy prints before its address once it listens.
+/// The prefix of the output line with a proxy's listening address.
 pub const LISTENING: &str = "listening on ";
-/// What it prints before the address where it takes orders.
+/// The prefix of the output line with a proxy's control address.
 pub const CONTROL: &str = "control on ";
-/// How long it may take until it listens.
+/// The time allowed until a proxy listens.
 pub const PROXY_START_LIMIT: Duration = Duration::from_secs(10);
-/// What has a proxy, or a node of the lab, that is a local process end once labctl is gone.
+/// The environment variable that makes a local proxy or labnode exit with its parent.
 pub const ENDS_WITH_LABCTL: (&str, &str) = ("EXIT_WITH_PARENT", "1");
-/// How long a proxy may take for each step of an order.
+/// The timeout for each of connecting, sending a command and reading the reply.
 const ORDER_LIMIT: Duration = Duration::from_secs(5);
 
 /// The proxies of a running cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Proxies {
-    /// Where each takes orders, by the node of its link.
+    /// The control address of the proxy on each node's link.
     controls: BTreeMap<NodeId, SocketAddr>,
-    /// How a fault has each link pass messages; of others they pass.
+    /// The last mode set on each link. Links without an entry pass traffic normally.
     states: BTreeMap<NodeId, ProxyOrder>,
-    /// Whether every proxy needs the orders for every link.
+    /// Whether every proxy needs the commands for every link.
     is_mesh: bool,
 }
 
-/// A proxy did not do what it was told.
+/// A proxy did not confirm a command.
 #[derive(Debug, thiserror::Error)]
 #[error("{proxy} does not take orders on {control}: {source}")]
 pub struct ProxyError {
-    /// Its name.
+    /// The proxy's name.
     pub proxy: String,
-    /// Where it takes orders.
     pub control: SocketAddr,
-    /// What failed.
     pub source: io::Error,
 }
 
 impl Proxies {
-    /// Notes where the proxy of a node's link takes orders.
+    /// Records the control address of the proxy on a node's link.
     pub fn insert(&mut self, node: NodeId, control: SocketAddr) {
         self.controls.insert(node, control);
     }
@@ -63,7 +61,7 @@ impl Proxies {
         self.insert(link.node(), control);
     }
 
-    /// Sends an order to every proxy that carries traffic of `link`.
+    /// Sends a command to every proxy that carries traffic of `link`.
     fn dispatch(&self, link: NodeId, control: SocketAddr, order: ProxyOrder) -> Result<(), ProxyError> {
         if !self.is_mesh {
             return send(link, control, |stream| order.send(stream));
@@ -75,11 +73,11 @@ impl Proxies {
             .try_for_each(|(node, control)| send(*node, *control, |stream| order.send_to_mesh(index + 1, stream)))
     }
 
-    /// Gives an order to the proxies of all links that lead to a node or away from it: for the leader these are all.
-    /// The order is in force when this returns; it blocks until then.
+    /// Sends a command to the proxies on a node's links, which for the leader are all links. Blocks until it takes
+    /// effect.
     ///
     /// # Errors
-    /// When a proxy cannot be reached, or does not confirm in time.
+    /// If a proxy is unreachable or does not confirm in time.
     pub fn order(&mut self, node: NodeId, order: ProxyOrder) -> Result<(), ProxyError> {
         for (link, control) in self.links_of(node) {
             self.dispatch(link, control, order)?;
@@ -90,13 +88,13 @@ impl Proxies {
         Ok(())
     }
 
-    /// Has all links of a node hold what is on its way, until [`Self::drop_held`]: a node takes a while to end, and what it
-    /// had sent would arrive meanwhile.
+    /// Holds the data in transit on a node's links until [`Self::drop_held`]. Killing a node takes time, during which
+    /// its data would otherwise still be delivered.
     pub fn hold(&self, node: NodeId) -> Result<(), ProxyError> {
         self.links_of(node).into_iter().try_for_each(|(link, control)| self.dispatch(link, control, ProxyOrder::Cut))
     }
 
-    /// Drops what the links of a node hold, resets their connections, and has them pass messages as before.
+    /// Discards the held data, resets the connections and restores each link's previous mode.
     pub fn drop_held(&self, node: NodeId) -> Result<(), ProxyError> {
         self.links_of(node).into_iter().try_for_each(|(link, control)| {
             self.dispatch(link, control, ProxyOrder::Drop)?;
@@ -104,13 +102,13 @@ impl Proxies {
         })
     }
 
-    /// The proxies of all links that lead to a node or away from it.
+    /// The proxies on a node's links.
     fn links_of(&self, node: NodeId) -> Vec<(NodeId, SocketAddr)> {
         let concerned = self.controls.iter().filter(|(link, _)| node.is_leader() || **link == node);
         concerned.map(|(link, control)| (*link, *control)).collect()
     }
 
-    /// Gives an order to all proxies, as [`Self::order`].
+    /// Sends a command to all proxies. See [`Self::order`].
     pub fn order_all(&self, order: ProxyOrder) -> Result<(), ProxyError> {
         self.controls.iter().try_for_each(|(link, control)| self.dispatch(*link, *control, order))
     }
@@ -123,7 +121,7 @@ fn send(
 ) -> Result<(), ProxyError> {
     let sent = || {
         let stream = TcpStream::connect_timeout(&control, ORDER_LIMIT)?;
-        // The order is one small packet, which must not wait for more.
+        // Disable Nagle's algorithm, which could delay the short command.
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(ORDER_LIMIT))?;
         stream.set_write_timeout(Some(ORDER_LIMIT))?;

@@ -1,4 +1,4 @@
-//! Local processes as a backend.
+//! The local process backend.
 
 use std::env;
 use std::fs;
@@ -6,23 +6,21 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::{NAME, ProcessCluster};
-use crate::backend::{Backend, BackendKind, BackendRequest, PlayCluster, Refusal};
+use crate::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
 use crate::{Cluster, ClusterError, ClusterSpec, up_port};
 use labctl_core::model::{NodeProgram, sha256};
 use labctl_core::programs::find_program;
 
-/// Local processes in the list of backends.
 #[derive(Debug)]
 pub(crate) struct ProcessKind;
 
-/// Local processes that can be started.
 #[derive(Debug)]
 struct LocalProcesses {
-    /// labctl itself.
+    /// The path of the labctl executable.
     labctl: PathBuf,
-    /// What the nodes run: labctl too, or another program.
+    /// The nodes' executable, which may also be labctl.
     program: PathBuf,
-    /// Why processes were chosen. `None` if the user asked for them.
+    /// Why `auto` chose this backend. `None` if the user selected it.
     reason: Option<String>,
 }
 
@@ -47,7 +45,7 @@ impl BackendKind for ProcessKind {
             })
         };
         let check = || (request.presence)().map_err(explained);
-        // Where the user named processes, what the system says of its program comes first.
+        // If the user selected this backend, prefer the system's more specific message about a missing program.
         if reason.is_none() {
             check()?;
         }
@@ -87,9 +85,9 @@ impl Backend for LocalProcesses {
         Ok(Box::new(self.new_cluster(spec)))
     }
 
-    fn play(&self, spec: ClusterSpec) -> Result<PlayCluster, String> {
+    fn play(&self, spec: ClusterSpec) -> Result<UpCluster, String> {
         let cluster = Box::new(self.new_cluster(spec).on_ports(up_port()?));
-        Ok(PlayCluster { cluster, outlives_labctl: false })
+        Ok(UpCluster { cluster, outlives_labctl: false })
     }
 
     fn node_sha256(&self) -> Option<String> {

@@ -1,4 +1,4 @@
-//! A program as a child process of labctl.
+//! Spawns and signals child processes.
 
 use std::collections::BTreeMap;
 use std::env;
@@ -23,40 +23,38 @@ use crate::error::status_text;
 use crate::network::ENDS_WITH_LABCTL;
 use labctl_core::model::{NodeProgram, Readiness};
 
-/// How often a process that is to end is looked at.
 const POLL: Duration = Duration::from_millis(1);
 
-/// What one process is to run, with every place of its texts filled in.
+/// A command to run, with all placeholders expanded.
 #[derive(Debug)]
 pub(super) struct Program {
-    /// The executable.
     pub(super) path: PathBuf,
     pub(super) arguments: Vec<String>,
-    /// Its whole environment, but for the mark of its owner.
+    /// The complete environment, except for the ownership markers.
     pub(super) variables: BTreeMap<OsString, OsString>,
-    /// How it shows that it listens.
+    /// How to detect that the process is listening.
     pub(super) readiness: Readiness,
-    /// How long it may take until it listens.
+    /// The time allowed until the process listens.
     pub(super) start_limit: Duration,
-    /// What supervises it. `None` if it is labctl itself, which ends by itself once its parent is gone.
+    /// `None` if the program is labctl, which needs no supervisor because it exits with its parent.
     pub(super) supervisor: Option<Supervisor>,
 }
 
-/// What supervises a program that knows nothing of labctl.
+/// The supervisor settings for a third-party program.
 #[derive(Debug)]
 pub(super) struct Supervisor {
-    /// The executable of labctl.
+    /// The path of the labctl executable.
     pub(super) labctl: PathBuf,
-    /// The folder that is the program's own.
+    /// The node's private directory.
     pub(super) folder: PathBuf,
-    /// The folder in which the program starts.
+    /// The working directory.
     pub(super) start_in: PathBuf,
     pub(super) supervision: Supervision,
 }
 
-/// Variables of the user's environment that a foreign program gets: what it needs to find its
-/// libraries, its files, its user and its language. All else that it depends on the system sets.
-const PASSED_ON: [&str; 16] = [
+/// The variables that a third-party program inherits, so that it can find its libraries, files, user and locale. The
+/// system definition sets all others.
+const INHERITED: [&str; 16] = [
     "DYLD_LIBRARY_PATH",
     "GOROOT",
     "HOME",
@@ -75,10 +73,10 @@ const PASSED_ON: [&str; 16] = [
     "XDG_RUNTIME_DIR",
 ];
 
-/// The variables of the user's environment that a program gets.
-pub(super) fn passed_on(program: &NodeProgram) -> BTreeMap<OsString, OsString> {
+/// The part of the user's environment that a program inherits.
+pub(super) fn inherited_variables(program: &NodeProgram) -> BTreeMap<OsString, OsString> {
     let is_passed = |name: &OsString| {
-        PASSED_ON.iter().any(|passed| name == passed) || name.to_str().is_some_and(|name| name.starts_with("LC_"))
+        INHERITED.iter().any(|passed| name == passed) || name.to_str().is_some_and(|name| name.starts_with("LC_"))
     };
     match program {
         NodeProgram::Labctl => BTreeMap::new(),
@@ -86,33 +84,33 @@ pub(super) fn passed_on(program: &NodeProgram) -> BTreeMap<OsString, OsString> {
     }
 }
 
-/// A process that labctl has started, with all the processes that this one has started.
+/// A child process together with its descendants.
 pub(super) trait Child: Debug + Send {
-    /// The process that is labctl's own child.
+    /// labctl's direct child.
     fn process(&mut self) -> &mut process::Child;
 
-    /// The whole lines that it has printed since the last call.
+    /// The complete lines of output since the last call.
     fn new_lines(&mut self) -> Vec<String>;
 
-    /// How its program ended. `None` while it runs.
+    /// The exit status, or `None` while the program is running.
     fn ended(&mut self) -> io::Result<Option<String>>;
 
-    /// SIGKILL, and its end. An error if something of it is left.
+    /// Sends SIGKILL and waits. Fails if any process survives.
     fn kill(&mut self) -> io::Result<()>;
 
-    /// Sends its stop signal.
-    fn ask_to_stop(&mut self) -> io::Result<()>;
+    /// Sends the configured stop signal.
+    fn send_stop_signal(&mut self) -> io::Result<()>;
 
-    /// SIGSTOP; it stands still when this returns.
+    /// Sends SIGSTOP and waits until the processes have stopped.
     fn pause(&mut self) -> io::Result<()>;
 
-    /// SIGCONT; it goes on when this returns.
+    /// Sends SIGCONT and waits until the processes have resumed.
     fn resume(&mut self) -> io::Result<()>;
 
-    /// Asks it to end, frozen or not, if it has not ended yet.
-    fn ask_to_end(&mut self);
+    /// Requests a shutdown, resuming the processes if they are paused. Does nothing if they have exited.
+    fn request_shutdown(&mut self);
 
-    /// Whether all of it has ended by a deadline.
+    /// Waits for the exit, and returns false if the deadline passes first.
     fn ends_by(&mut self, deadline: Instant) -> io::Result<bool> {
         while self.process().try_wait()?.is_none() {
             if Instant::now() > deadline {
@@ -124,8 +122,7 @@ pub(super) trait Child: Debug + Send {
     }
 }
 
-/// A command that starts a node or proxy of this name, with what tells a later labctl whose it is. Its standard error
-/// goes to `log`.
+/// A command for a node or proxy, with ownership markers in its environment and stderr redirected to `log`.
 pub(super) fn command(executable: &Path, name: &str, program: &Program, log: &File) -> io::Result<Command> {
     let mut command = Command::new(executable);
     command
@@ -136,13 +133,13 @@ pub(super) fn command(executable: &Path, name: &str, program: &Program, log: &Fi
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(log.try_clone()?)
-        // A Ctrl-C on the terminal is labctl's to handle. A group of its own also has the kernel wake and end a
-        // frozen process once labctl is gone, mostly: see `Direct::pause`.
+        // A separate process group keeps Ctrl-C from reaching the child. It usually also makes the kernel terminate a
+        // paused child when labctl dies; see `Direct::pause`.
         .process_group(0);
     Ok(command)
 }
 
-/// Reads the lines that a process prints on a thread of their own; those that say nothing here are left out.
+/// Parses a process's output lines on a separate thread, skipping those that do not parse.
 pub(super) fn read_lines<T: FromStr + Send + 'static>(stdout: Option<ChildStdout>) -> mpsc::Receiver<T> {
     let (sender, lines) = mpsc::channel();
     thread::spawn(move || {
@@ -156,18 +153,18 @@ pub(super) fn read_lines<T: FromStr + Send + 'static>(stdout: Option<ChildStdout
     lines
 }
 
-/// A child that ends by itself once labctl is gone: labctl itself, as a node or a proxy. One process, without children.
+/// labctl running as a node or proxy. This is a single process that exits with its parent.
 #[derive(Debug)]
 pub(super) struct Direct {
     child: process::Child,
-    /// Lines of its standard output.
+    /// Lines from stdout.
     lines: mpsc::Receiver<String>,
 }
 
 impl Direct {
-    /// Starts it; its standard error goes to `log`.
+    /// Starts the process with stderr redirected to `log`.
     pub(super) fn spawn(name: &str, program: &Program, log: &File) -> io::Result<Self> {
-        // It holds the read end of a pipe, and ends once this labctl, which has the other, is gone.
+        // The child exits when its stdin closes, which happens when this process dies.
         let (variable, value) = ENDS_WITH_LABCTL;
         let mut command = command(&program.path, name, program, log)?;
         let mut child = command.args(&program.arguments).env(variable, value).spawn()?;
@@ -179,9 +176,9 @@ impl Direct {
         Ok(kill_process(Pid::from_child(&self.child), signal)?)
     }
 
-    /// Waits until the kernel has frozen or thawed it, or it has ended, which `ended` will tell.
+    /// Waits until the process has stopped, resumed or exited.
     fn await_change(&self, change: WaitIdOptions) -> io::Result<()> {
-        // Its end is left for `Child` to see.
+        // NOWAIT leaves the exit status for `ended` to collect.
         let options = change | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
         waitid(WaitId::Pid(Pid::from_child(&self.child)), options)?;
         Ok(())
@@ -205,14 +202,14 @@ impl Child for Direct {
         self.child.kill().and_then(|()| self.child.wait().map(drop))
     }
 
-    fn ask_to_stop(&mut self) -> io::Result<()> {
+    fn send_stop_signal(&mut self) -> io::Result<()> {
         self.signal(Signal::TERM)
     }
 
-    /// A frozen process cannot see that labctl is gone, but it is in a process group that it shares with no other node,
-    /// and POSIX has the kernel send SIGHUP and SIGCONT to the stopped members of a group that is orphaned (`_exit`,
-    /// "Consequences of Process Termination"). It is not orphaned where labctl's heir is of the same session, as in some
-    /// containers; then the next labctl finds it: see `orphans`.
+    /// A stopped process cannot notice that labctl has died. However, POSIX requires the kernel to send SIGHUP and
+    /// SIGCONT to the stopped members of an orphaned process group (`_exit`, "Consequences of Process Termination").
+    /// The group is not orphaned if its new parent is in the same session, as in some containers. The next labctl
+    /// process then cleans up; see `orphans`.
     fn pause(&mut self) -> io::Result<()> {
         self.signal(Signal::STOP)?;
         self.await_change(WaitIdOptions::STOPPED)
@@ -223,8 +220,8 @@ impl Child for Direct {
         self.await_change(WaitIdOptions::CONTINUED)
     }
 
-    fn ask_to_end(&mut self) {
-        // It may have ended already. Frozen, it has to wake up to take notice.
+    fn request_shutdown(&mut self) {
+        // The process may have exited already. A stopped process must be resumed to handle SIGTERM.
         let _ = self.signal(Signal::TERM);
         let _ = self.signal(Signal::CONT);
     }

@@ -1,7 +1,6 @@
-//! The processes that descend from one, however they were started.
+//! Signals all descendants of the supervisor.
 //!
-//! A process whose parent has ended is inherited by its nearest ancestor that asked for that, so
-//! that neither a session of its own nor a double fork takes a process out of the family.
+//! On Linux the supervisor is a subreaper, so neither `setsid` nor a double fork removes a process from its tree.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -11,52 +10,51 @@ use std::time::{Duration, Instant};
 use labctl_core::platform::{ADOPTS_ORPHANS, ProcessEntry, ProcessState, process_table};
 use rustix::process::{Pid, Signal, getpid, kill_process, kill_process_group};
 
-/// How long it may take until all stand still.
 const FREEZE_LIMIT: Duration = Duration::from_secs(5);
-/// The pause between two looks at the family.
+/// The interval between scans of the process table.
 const PAUSE: Duration = Duration::from_millis(1);
 
-/// Sends SIGKILL to every process of the family; `child` is the one that this process started. Those
-/// that are started meanwhile are missed: to be called again until none is left.
+/// Sends SIGKILL to all descendants; `child` is the direct child. Processes forked during the scan are missed, so the
+/// caller must repeat this until none remain.
 pub(super) fn kill(child: Pid) {
     for member in members(child) {
-        // It may have ended since.
+        // The process may have exited since the scan.
         let _ = kill_process(member.pid, Signal::KILL);
     }
     if !ADOPTS_ORPHANS {
-        // Most of the family is in the child's group.
+        // Without a subreaper, the process group is the best way to reach orphaned descendants.
         let _ = kill_process_group(child, Signal::KILL);
     }
 }
 
-/// Freezes every process of the family.
+/// Stops all descendants with SIGSTOP.
 pub(super) fn freeze(child: Pid) -> io::Result<()> {
     let deadline = Instant::now() + FREEZE_LIMIT;
-    let mut still_in_a_row = 0;
-    // A process that was started during one look, by one that was frozen after it, is seen by the next.
-    while still_in_a_row < 2 {
-        let moving: Vec<Pid> =
-            members(child).iter().filter(|one| one.state == ProcessState::Running).map(|one| one.pid).collect();
-        still_in_a_row = if moving.is_empty() { still_in_a_row + 1 } else { 0 };
+    let mut quiet_scans = 0;
+    // A process can fork during a scan, so two consecutive scans must find nothing running.
+    while quiet_scans < 2 {
+        let running: Vec<Pid> =
+            members(child).iter().filter(|entry| entry.state == ProcessState::Running).map(|entry| entry.pid).collect();
+        quiet_scans = if running.is_empty() { quiet_scans + 1 } else { 0 };
         if Instant::now() > deadline {
-            return Err(io::Error::other(format!("these processes do not stand still: {}", listed(&moving))));
+            return Err(io::Error::other(format!("these processes do not stand still: {}", listed(&running))));
         }
-        for pid in &moving {
+        for pid in &running {
             let _ = kill_process(*pid, Signal::STOP);
         }
-        if !moving.is_empty() {
+        if !running.is_empty() {
             thread::sleep(PAUSE);
         }
     }
     Ok(())
 }
 
-/// Thaws every process of the family.
+/// Resumes all descendants with SIGCONT.
 pub(super) fn thaw(child: Pid) -> io::Result<()> {
     let deadline = Instant::now() + FREEZE_LIMIT;
     loop {
         let stopped: Vec<Pid> =
-            members(child).iter().filter(|one| one.state == ProcessState::Stopped).map(|one| one.pid).collect();
+            members(child).iter().filter(|entry| entry.state == ProcessState::Stopped).map(|entry| entry.pid).collect();
         if stopped.is_empty() {
             return Ok(());
         }
@@ -70,10 +68,10 @@ pub(super) fn thaw(child: Pid) -> io::Result<()> {
     }
 }
 
-/// The ids of those that have not ended.
+/// The PIDs of the surviving descendants.
 pub(super) fn left(child: Pid) -> String {
     let running: Vec<Pid> =
-        members(child).iter().filter(|one| one.state != ProcessState::Zombie).map(|one| one.pid).collect();
+        members(child).iter().filter(|entry| entry.state != ProcessState::Zombie).map(|entry| entry.pid).collect();
     listed(&running)
 }
 
@@ -87,22 +85,22 @@ fn members(child: Pid) -> Vec<ProcessEntry> {
     if table.is_empty() {
         return vec![ProcessEntry { pid: child, state: ProcessState::Running, parent: getpid() }];
     }
-    below(getpid(), table.into_iter())
+    subtree(getpid(), table.into_iter())
 }
 
 pub(super) fn descendants(root: Pid) -> Vec<Pid> {
-    below(root, process_table().into_iter()).iter().map(|member| member.pid).collect()
+    subtree(root, process_table().into_iter()).iter().map(|member| member.pid).collect()
 }
 
 /// Selects the descendants of `root`.
-fn below(root: Pid, processes: impl Iterator<Item = ProcessEntry>) -> Vec<ProcessEntry> {
+fn subtree(root: Pid, processes: impl Iterator<Item = ProcessEntry>) -> Vec<ProcessEntry> {
     let mut children: BTreeMap<i32, Vec<ProcessEntry>> = BTreeMap::new();
     for member in processes {
         children.entry(member.parent.as_raw_nonzero().get()).or_default().push(member);
     }
     let (mut found, mut open, mut seen) = (Vec::new(), vec![root], BTreeSet::new());
     while let Some(parent) = open.pop() {
-        // Ids may be given out anew while they are read.
+        // PID reuse during the scan could create a cycle.
         if seen.insert(parent.as_raw_nonzero()) {
             let members = children.remove(&parent.as_raw_nonzero().get()).unwrap_or_default();
             open.extend(members.iter().map(|member| member.pid));
@@ -113,7 +111,7 @@ fn below(root: Pid, processes: impl Iterator<Item = ProcessEntry>) -> Vec<Proces
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 
@@ -122,11 +120,11 @@ mod tests {
     }
 
     #[test]
-    fn the_family_is_every_descendant_and_nobody_else() {
+    fn a_subtree_contains_exactly_the_descendants() {
         let process = |own, parent| ProcessEntry { pid: pid(own), state: ProcessState::Running, parent: pid(parent) };
         let all = [process(2, 1), process(3, 2), process(4, 3), process(9, 8), process(8, 9), process(5, 2)];
         let mut found: Vec<i32> =
-            below(pid(2), all.into_iter()).iter().map(|member| member.pid.as_raw_nonzero().get()).collect();
+            subtree(pid(2), all.into_iter()).iter().map(|member| member.pid.as_raw_nonzero().get()).collect();
         found.sort_unstable();
         assert_eq!(found, [3, 4, 5]);
     }

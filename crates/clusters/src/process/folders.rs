@@ -1,4 +1,4 @@
-//! The folders of a cluster's nodes, and the user who runs them where labctl itself is root.
+//! Creates the nodes' directories, and selects the user that runs the nodes if labctl runs as root.
 
 use std::env;
 use std::fs::{self, Permissions};
@@ -12,72 +12,71 @@ use crate::folder::OwnedFolder;
 use labctl_core::model::{NodeProgram, NodeSpec, NodeUser, RunAs, Storage};
 use labctl_core::platform;
 
-/// The file that lists the users of a machine (passwd(5)).
+/// See passwd(5).
 const USERS: &str = "/etc/passwd";
-/// What the durable folder of a node on disk is called, in its own folder.
+/// The subdirectory for a node's persistent data.
 const STORAGE: &str = "storage";
 
-/// The folders of all nodes of a cluster. They are there until this is dropped, also while a node is down.
+/// The directories of a cluster's nodes. They survive node restarts, and are removed on drop.
 #[derive(Debug, Default)]
 pub(super) struct NodeFolders {
-    /// Holds each node's own folder.
+    /// The parent of each node's private directory.
     disk: Option<OwnedFolder>,
-    /// Holds durable folders in memory.
+    /// The parent of data directories on a memory file system.
     memory: Option<OwnedFolder>,
 }
 
-/// The folders of one node.
 #[derive(Debug, Default)]
 pub(super) struct NodeFolder {
-    /// Its own. Empty if it runs labctl itself, and needs none.
+    /// The private directory. The path is empty for labnode, which needs none.
     pub(super) own: PathBuf,
-    /// Its durable one. Empty if it has none.
+    /// The data directory. The path is empty if the node has none.
     pub(super) storage: PathBuf,
 }
 
 impl NodeFolders {
-    /// Makes the folders of a node, or finds them if it has been started before. They belong to `user`, if one is given.
+    /// Creates a node's directories unless they exist. They are owned by `user`, if given.
     pub(super) fn make(&mut self, spec: &NodeSpec, user: Option<RunAs>) -> Result<NodeFolder, ClusterError> {
         if spec.program == NodeProgram::Labctl {
             return Ok(NodeFolder::default());
         }
         let name = spec.node.to_string();
-        let own = below(&mut self.disk, &env::temp_dir(), &name, user)?;
+        let own = subdirectory(&mut self.disk, &env::temp_dir(), &name, user)?;
         let storage = match spec.lifecycle.storage {
             None => PathBuf::new(),
-            Some(Storage::Disk) => made(own.join(STORAGE), user)?,
+            Some(Storage::Disk) => create_owned(own.join(STORAGE), user)?,
             Some(Storage::Memory) => {
-                below(&mut self.memory, platform::memory_dir().map_err(ClusterError::temporary)?, &name, user)?
+                subdirectory(&mut self.memory, platform::memory_dir().map_err(ClusterError::temporary)?, &name, user)?
             }
         };
         Ok(NodeFolder { own, storage })
     }
 }
 
-/// The folder of this name in one of labctl's, which is made in `place` if it is not there.
-fn below(
-    all: &mut Option<OwnedFolder>,
+/// Creates the subdirectory `name` of `root`. On first use, `root` is created in `place`.
+fn subdirectory(
+    root: &mut Option<OwnedFolder>,
     place: &Path,
     name: &str,
     user: Option<RunAs>,
 ) -> Result<PathBuf, ClusterError> {
-    let folder = all.take().map_or_else(|| OwnedFolder::new_in(place), Ok).map_err(ClusterError::temporary)?;
-    let folder = all.insert(folder);
+    let folder = root.take().map_or_else(|| OwnedFolder::new_in(place), Ok).map_err(ClusterError::temporary)?;
+    let folder = root.insert(folder);
     if user.is_some() {
-        // The user may pass through, and see nothing.
+        // Let the node's user traverse the directory without listing it.
         fs::set_permissions(folder.path(), Permissions::from_mode(0o711)).map_err(ClusterError::temporary)?;
     }
-    made(folder.path().join(name), user)
+    create_owned(folder.path().join(name), user)
 }
 
-/// A folder that is there, and belongs to `user`, if one is given.
-fn made(folder: PathBuf, user: Option<RunAs>) -> Result<PathBuf, ClusterError> {
+/// Creates a directory owned by `user`, if given.
+fn create_owned(folder: PathBuf, user: Option<RunAs>) -> Result<PathBuf, ClusterError> {
     fs::create_dir_all(&folder).map_err(ClusterError::temporary)?;
-    user.map_or(Ok(()), |user| give(&folder, user))?;
+    user.map_or(Ok(()), |user| change_owner(&folder, user))?;
     Ok(folder)
 }
 
-/// The user who has to run a node. `None` if it is the one who runs labctl.
+/// The user that must run a node, or `None` for the current user.
 pub(super) fn find_user(wanted: &NodeUser) -> Result<Option<RunAs>, ClusterError> {
     let (own, name) = (geteuid(), &wanted.name);
     if !own.is_root() && !wanted.is_required {
@@ -98,8 +97,8 @@ pub(super) fn find_user(wanted: &NodeUser) -> Result<Option<RunAs>, ClusterError
     }
 }
 
-/// Gives a folder to a user.
-fn give(folder: &Path, user: RunAs) -> Result<(), ClusterError> {
+/// Changes a directory's owner, after checking that the user can reach it.
+fn change_owner(folder: &Path, user: RunAs) -> Result<(), ClusterError> {
     if let Some(closed) = folder.ancestors().skip(1).find(|above| !may_enter(user, above)) {
         return Err(ClusterError::Setup(format!(
             "the user {user} (UID:GID), who is to run the nodes, may not enter {}: set TMPDIR to a folder that everybody \
@@ -121,7 +120,7 @@ fn may_enter(user: RunAs, folder: &Path) -> bool {
     })
 }
 
-/// The user of a line of the list, `name:x:101:104:...`, if it is of this name.
+/// Parses a passwd entry, `name:x:101:104:...`, if it is for `name`.
 fn user(line: &str, name: &str) -> Option<RunAs> {
     let mut fields = line.split(':');
     let is_of_name = fields.next() == Some(name);
@@ -130,7 +129,7 @@ fn user(line: &str, name: &str) -> Option<RunAs> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 
@@ -145,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn whether_a_user_may_enter_a_folder_is_told_by_its_rights() {
+    fn directory_access_follows_the_permission_bits() {
         let folder = tempfile::tempdir().unwrap();
         let meta = folder.path().metadata().unwrap();
         let (owner, group) = (RunAs { uid: meta.uid(), gid: meta.gid() }, RunAs { uid: 65_533, gid: meta.gid() });

@@ -1,4 +1,4 @@
-//! Whose a listening port is: a connection alone does not tell which program took it.
+//! Finds the process that owns a listening port. A successful connection alone does not identify the listener.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,8 +10,8 @@ use rustix::process::Pid;
 use super::family;
 use labctl_core::platform;
 
-/// Whether some process listens on this port of the machine that neither is `root` nor descends from
-/// it. False where that cannot be told: without `/proc`, or if a process of another user may be the one.
+/// Whether a process outside the tree of `root` listens on `port`. Returns false if that cannot be determined, because
+/// `/proc` is missing or a descendant belongs to another user.
 pub(super) fn belongs_to_other_process(port: u16, root: Pid) -> bool {
     let sockets = listening(port);
     if sockets.is_empty() {
@@ -28,7 +28,7 @@ pub(super) fn belongs_to_other_process(port: u16, root: Pid) -> bool {
     true
 }
 
-/// The addresses on which `root` and what descends from it listen. Empty where that cannot be told.
+/// The addresses on which `root` and its descendants listen. Empty if they cannot be determined.
 pub(super) fn addresses_of(root: Pid) -> BTreeSet<SocketAddr> {
     let own = family::descendants(root).into_iter().chain([root]).filter_map(|pid| open_sockets(pid).ok());
     let own: BTreeSet<u64> = own.flatten().collect();
@@ -40,14 +40,14 @@ fn listening(port: u16) -> BTreeSet<u64> {
     listeners().into_iter().filter(|(own, _)| own.port() == port).map(|(_, inode)| inode).collect()
 }
 
-/// Every socket that listens: its address and inode.
+/// The address and inode of every listening socket.
 fn listeners() -> Vec<(SocketAddr, u64)> {
     let tables = ["net/tcp", "net/tcp6"].map(|table| platform::read_proc(table).unwrap_or_default());
     tables.iter().flat_map(|table| table.lines()).filter_map(listener).collect()
 }
 
-/// Address and inode, if this row of the kernel's table (proc_net_tcp in the kernel's documentation) is a
-/// socket that listens: `0: 0100007F:1F90 00000000:0000 0A ... INODE ...`.
+/// Parses a row of `/proc/net/tcp` if it describes a listening socket: `0: 0100007F:1F90 00000000:0000 0A ... INODE
+/// ...`.
 fn listener(row: &str) -> Option<(SocketAddr, u64)> {
     let fields: Vec<&str> = row.split_whitespace().collect();
     let (host, port) = fields.get(1)?.rsplit_once(':')?;
@@ -55,7 +55,7 @@ fn listener(row: &str) -> Option<(SocketAddr, u64)> {
     (*fields.get(3)? == "0A").then_some((address, fields.get(9)?.parse().ok()?))
 }
 
-/// An address as the kernel's tables have it: words of 32 bits, each in the byte order of the machine.
+/// Parses an address written as hexadecimal 32-bit words in native byte order.
 fn host_of(text: &str) -> Option<IpAddr> {
     let word = |index: usize| u32::from_str_radix(text.get(8 * index..8 * (index + 1))?, 16).ok().map(u32::to_ne_bytes);
     match text.len() {
@@ -77,7 +77,7 @@ fn open_sockets(pid: Pid) -> io::Result<BTreeSet<u64>> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use std::net::TcpListener;
 
@@ -97,7 +97,7 @@ mod tests {
 
     #[test]
     #[cfg(target_os = "linux")]
-    fn a_port_is_told_apart_from_anothers() {
+    fn the_owner_of_a_port_is_identified() {
         let own = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = own.local_addr().unwrap();
         let port = address.port();

@@ -1,41 +1,38 @@
-//! What a foreign program prints, in a file of bounded size: the first megabyte and the last.
+//! A log file that keeps only the first and last MiB of a program's output.
 //!
-//! The file begins with the first megabyte. The last one follows as a ring, in which what is new
-//! takes the place of what is oldest. Behind the ring stands how many bytes were printed in all, once
-//! they are more than the file holds.
+//! The file contains the first MiB, followed by a ring buffer for the last MiB. Once the ring has wrapped, it is
+//! followed by the total number of bytes written.
 
 use labctl_core::platform;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 
-/// How much is kept of the beginning.
 const HEAD_BYTES: u64 = 1024 * 1024;
-/// How much is kept of the end.
 const TAIL_BYTES: u64 = 1024 * 1024;
-/// How much room the file has from the beginning, so that a node that fills the disk can still say so.
+/// Space reserved in advance, so that a node that fills the disk can still log the error.
 const RESERVED_BYTES: u64 = 256 * 1024;
-/// As long as no more is printed, the file is what was printed.
+/// Up to this size, the file is an exact copy of the output.
 const HELD_BYTES: u64 = HEAD_BYTES + TAIL_BYTES;
 
-/// A bounded log. Several handles may share its file: one writes, others read.
+/// One writer and several readers may share the underlying file.
 #[derive(Debug)]
 pub(super) struct BoundedLog {
     file: File,
 }
 
 impl BoundedLog {
-    /// The log in a file, which is empty or holds a log.
+    /// Opens a file that is empty or already contains a log.
     pub(super) fn new(file: File) -> Self {
         Self { file }
     }
 
-    /// Takes room on the disk for the first lines, where the file system can.
+    /// Preallocates space if the file system supports it.
     pub(super) fn reserve(&self) {
         let _ = platform::preallocate(&self.file, RESERVED_BYTES);
     }
 
-    /// How many bytes were printed in all.
+    /// The total number of bytes written, including discarded ones.
     fn printed(&self) -> io::Result<u64> {
         let length = self.file.metadata()?.len();
         if length <= HELD_BYTES {
@@ -46,20 +43,20 @@ impl BoundedLog {
         Ok(u64::from_le_bytes(total))
     }
 
-    /// Adds what was printed next.
+    /// Appends output.
     pub(super) fn write(&self, mut bytes: &[u8]) -> io::Result<()> {
         let mut printed = self.printed()?;
         while !bytes.is_empty() {
-            let (place, room) = place_of(printed);
-            let (now, later) = bytes.split_at(room.min(bytes.len() as u64) as usize);
-            self.file.write_all_at(now, place)?;
+            let (position, space) = next_position(printed);
+            let (now, later) = bytes.split_at(space.min(bytes.len() as u64) as usize);
+            self.file.write_all_at(now, position)?;
             printed += now.len() as u64;
             bytes = later;
         }
         if printed > HELD_BYTES { self.file.write_all_at(&printed.to_le_bytes(), HELD_BYTES) } else { Ok(()) }
     }
 
-    /// The kept output, with a line in place of what was dropped.
+    /// The retained output, with a marker line where bytes were discarded.
     pub(super) fn read(&self) -> io::Result<Vec<u8>> {
         let printed = self.printed()?;
         if printed <= HELD_BYTES {
@@ -72,7 +69,7 @@ impl BoundedLog {
         Ok(kept)
     }
 
-    /// The kept output after this number of printed bytes, and how many bytes were printed in all.
+    /// The retained output after the first `seen` bytes, and the total number of bytes written.
     pub(super) fn since(&self, seen: u64) -> io::Result<(Vec<u8>, u64)> {
         let printed = self.printed()?;
         if printed <= HELD_BYTES {
@@ -83,24 +80,23 @@ impl BoundedLog {
         Ok((kept.split_off(kept.len().saturating_sub(new)), printed))
     }
 
-    /// The ring from its oldest byte on, which is the one that would be overwritten next.
+    /// The contents of the ring buffer, oldest byte first.
     fn tail(&self, printed: u64) -> io::Result<Vec<u8>> {
-        let (oldest, room) = place_of(printed);
-        let mut tail = self.part(oldest, room)?;
+        let (oldest, space) = next_position(printed);
+        let mut tail = self.part(oldest, space)?;
         tail.extend(self.part(HEAD_BYTES, oldest - HEAD_BYTES)?);
         Ok(tail)
     }
 
-    fn part(&self, place: u64, length: u64) -> io::Result<Vec<u8>> {
+    fn part(&self, position: u64, length: u64) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0; usize::try_from(length).map_err(io::Error::other)?];
-        self.file.read_exact_at(&mut bytes, place)?;
+        self.file.read_exact_at(&mut bytes, position)?;
         Ok(bytes)
     }
 }
 
-/// Where the byte goes that follows `printed` others, and how many bytes fit from there on
-/// without a break.
-fn place_of(printed: u64) -> (u64, u64) {
+/// The file offset of the next byte after `printed` bytes, and the contiguous space at that offset.
+fn next_position(printed: u64) -> (u64, u64) {
     if printed < HELD_BYTES {
         return (printed, HELD_BYTES - printed);
     }
@@ -109,16 +105,16 @@ fn place_of(printed: u64) -> (u64, u64) {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 
-    /// What is printed: each byte tells its place to some extent.
+    /// Test output in which the value of a byte depends on its position.
     fn output(length: u64) -> Vec<u8> {
-        (0..length).map(|place| u8::try_from((place + place / 251) % 251).unwrap()).collect()
+        (0..length).map(|position| u8::try_from((position + position / 251) % 251).unwrap()).collect()
     }
 
-    /// What is kept after this was printed in pieces of a length.
+    /// Writes the output in chunks and reads the log back.
     fn kept(printed: &[u8], piece: usize) -> Vec<u8> {
         let log = BoundedLog::new(tempfile::tempfile().unwrap());
         for piece in printed.chunks(piece) {
@@ -136,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn of_more_the_beginning_and_the_end_are_kept() {
+    fn a_long_log_keeps_its_beginning_and_end() {
         for (length, piece) in [
             (HELD_BYTES + 1, 999_983),
             (HELD_BYTES + TAIL_BYTES, 65_536),
@@ -154,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_writer_goes_on_where_the_first_ended() {
+    fn a_second_writer_appends() {
         let file = tempfile::tempfile().unwrap();
         BoundedLog::new(file.try_clone().unwrap()).write(b"first\n").unwrap();
         let second = BoundedLog::new(file);
@@ -163,17 +159,17 @@ mod tests {
     }
 
     #[test]
-    fn what_is_new_is_told_also_of_a_log_that_is_full() {
+    fn incremental_reads_work_after_the_ring_wraps() {
         let log = BoundedLog::new(tempfile::tempfile().unwrap());
-        let (mut seen, mut told) = (0, Vec::new());
+        let (mut seen, mut received) = (0, Vec::new());
         let printed = output(2 * HELD_BYTES + 5);
         for piece in printed.chunks(700_001) {
             log.write(piece).unwrap();
             let (new, now) = log.since(seen).unwrap();
             seen = now;
-            told.extend(new);
+            received.extend(new);
         }
-        assert!(told == printed);
+        assert!(received == printed);
         assert_eq!(log.since(seen).unwrap(), (Vec::new(), printed.len() as u64));
         assert_eq!(log.since(0).unwrap().0.len() as u64, TAIL_BYTES);
     }

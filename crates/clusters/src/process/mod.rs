@@ -1,7 +1,6 @@
-//! Nodes as child processes of labctl on free loopback ports.
+//! Runs the nodes as child processes on free loopback ports.
 //!
-//! A child holds the read end of a pipe whose other end only labctl has, and exits when that
-//! closes, so not even `kill -9` of labctl leaves one behind.
+//! Each child exits when a pipe from labctl closes, so even `kill -9` of labctl leaves no child behind.
 
 mod backend;
 mod child;
@@ -29,7 +28,7 @@ pub use session::supervise_session;
 pub use supervisor::supervise;
 use tokio_util::sync::CancellationToken;
 
-use self::child::{Program, Supervisor, passed_on};
+use self::child::{Program, Supervisor, inherited_variables};
 use self::folders::{NodeFolder, NodeFolders, find_user};
 use self::running::Running;
 use super::network::{self, ProxiedLink, Proxies, ProxyError};
@@ -44,30 +43,29 @@ use labctl_core::programs::find_program;
 /// The name of this backend in files and messages.
 const NAME: &str = "process";
 
-/// How long a proxy may take to end after SIGTERM before it is killed.
+/// The time between SIGTERM and SIGKILL for a proxy.
 const STOP_LIMIT: Duration = Duration::from_secs(2);
 
-/// How often a cluster is started whose free ports other programs take before it does.
+/// The number of start attempts if another program takes one of the chosen ports.
 const TRIES: u32 = 5;
 
 /// A cluster of local processes.
 #[derive(Debug)]
 pub struct ProcessCluster {
     spec: ClusterSpec,
-    /// labctl itself.
+    /// The path of the labctl executable.
     labctl: PathBuf,
     /// Nodes and proxies, by name.
     running: BTreeMap<String, Running>,
     proxies: Proxies,
     folders: NodeFolders,
     facts: BackendFacts,
-    /// The leader's port, the followers' following it; free ones without.
+    /// The leader's port; the followers use the next ports. If `None`, free ports are chosen.
     first_port: Option<u16>,
 }
 
 impl ProcessCluster {
-    /// A cluster of these nodes; `labctl` is the program of those that run labctl itself, and of
-    /// proxies. Nothing is started yet.
+    /// Creates a cluster without starting it. `labctl` is the executable for labnode, proxies and supervisors.
     pub fn new(spec: ClusterSpec, labctl: &Path, reason: Option<String>) -> Self {
         let facts = BackendFacts { reason, ..BackendFacts::named(NAME) };
         let labctl = labctl.to_owned();
@@ -82,25 +80,25 @@ impl ProcessCluster {
         }
     }
 
-    /// The same on fixed ports: the leader's, and the followers' following it.
+    /// Uses consecutive fixed ports, starting with the leader's.
     #[must_use]
     pub fn on_ports(mut self, leader: u16) -> Self {
         self.first_port = Some(leader);
         self
     }
 
-    /// Where a node or proxy listens, if that is known.
+    /// The listening address of a node or proxy, once it is known.
     fn address(&self, name: &str) -> Option<SocketAddr> {
         self.running.get(name)?.address
     }
 
-    /// Where other nodes reach a node without a proxy.
+    /// A node's address for replication traffic, bypassing any proxy.
     fn peer_address(&self, node: NodeId) -> Option<SocketAddr> {
         let running = self.running.get(&node.to_string())?;
         running.peer_address.or(running.address)
     }
 
-    /// Where one node reaches another.
+    /// The address that `from` must use to reach `to`.
     fn address_seen_from(&self, from: NodeId, to: NodeId) -> Option<SocketAddr> {
         match self.spec.proxied_link(from, to) {
             Some(link) => self.address(&link.name()),
@@ -108,7 +106,7 @@ impl ProcessCluster {
         }
     }
 
-    /// A text of a node with every place filled in.
+    /// Expands the placeholders in one of a node's settings.
     fn fill(&self, spec: &NodeSpec, text: &Text, folder: &NodeFolder) -> String {
         let own = self.running.get(&spec.node.to_string());
         let port = |address: Option<SocketAddr>| address.map_or(0, |address| address.port()).to_string();
@@ -127,7 +125,7 @@ impl ProcessCluster {
         })
     }
 
-    /// The program of a node.
+    /// Creates a node's directories and files, and returns its command.
     fn node(&mut self, spec: &NodeSpec) -> Result<Program, ClusterError> {
         let lifecycle = &spec.lifecycle;
         let user = lifecycle.user.as_ref().map_or(Ok(None), find_user)?;
@@ -140,7 +138,7 @@ impl ProcessCluster {
             let reason = format!("there is no folder {}, in which it starts", start_in.display());
             return Err(ClusterError::of_node(&spec.node.to_string(), reason, b""));
         }
-        let mut variables = passed_on(&spec.program);
+        let mut variables = inherited_variables(&spec.program);
         let own = spec.environment.iter().map(|(name, text)| (name.into(), self.fill(spec, text, &folder).into()));
         variables.extend(own);
         let mut path = match &spec.program {
@@ -150,7 +148,7 @@ impl ProcessCluster {
         let mut arguments: Vec<String> = spec.arguments.iter().map(|text| self.fill(spec, text, &folder)).collect();
         if !lifecycle.setup.is_empty() {
             arguments.insert(0, path.display().to_string());
-            arguments = self.prepared(spec, &folder, arguments);
+            arguments = self.with_setup(spec, &folder, arguments);
             path = find_program(Path::new("sh"), None)?;
         }
         let supervisor = (spec.program != NodeProgram::Labctl).then(|| Supervisor {
@@ -163,8 +161,8 @@ impl ProcessCluster {
         Ok(Program { path, arguments, variables, readiness, start_limit, supervisor })
     }
 
-    /// The arguments with which a shell prepares a node, and then becomes `program`.
-    fn prepared(&self, spec: &NodeSpec, folder: &NodeFolder, program: Vec<String>) -> Vec<String> {
+    /// Shell arguments that run the node's setup steps and then exec `program`.
+    fn with_setup(&self, spec: &NodeSpec, folder: &NodeFolder, program: Vec<String>) -> Vec<String> {
         let writer = StepWriter {
             program: &|path| path.display().to_string(),
             fill: &|text| self.fill(spec, text, folder),
@@ -174,7 +172,7 @@ impl ProcessCluster {
         shell_arguments(&spec.lifecycle.setup, &writer, program)
     }
 
-    /// The program of a proxy in front of the node at `target`.
+    /// The command for a proxy that forwards to `target`.
     fn proxy(&self, link: &ProxiedLink, target: SocketAddr) -> Result<Program, ClusterError> {
         let anywhere = "127.0.0.1:0";
         let listen = if link.has_port_of_node() {
@@ -202,7 +200,7 @@ impl ProcessCluster {
         self.find(&spec.node.to_string())?.start(&program, cancel)
     }
 
-    /// Starts every proxy that is not there yet and whose node's address is known.
+    /// Starts the remaining proxies whose target address is known.
     fn start_proxies(&mut self, cancel: &CancellationToken) -> Result<(), ClusterError> {
         for link in self.spec.links.clone() {
             let name = link.name();
@@ -210,7 +208,7 @@ impl ProcessCluster {
                 if link.is_for_clients() { self.address(&link.to().to_string()) } else { self.peer_address(link.to()) };
             let Some(target) = target.filter(|_| !self.running.contains_key(&name)) else { continue };
             let program = self.proxy(&link, target)?;
-            // Kept even where it does not start, so that its log can be read.
+            // Register the proxy first, so that its log is available if it fails to start.
             self.running.insert(name.clone(), Running::new(name.clone(), None)?);
             let proxy = self.find(&name)?;
             proxy.start(&program, cancel)?;
@@ -220,8 +218,7 @@ impl ProcessCluster {
         Ok(())
     }
 
-    /// Starts every node and proxy; the ports of all that are told one are chosen first, so that they may
-    /// name each other.
+    /// Starts all nodes and proxies. Ports are assigned first, because the nodes' settings refer to each other.
     fn start_all(&mut self, cancel: &CancellationToken) -> Result<(), ClusterError> {
         let nodes = self.spec.nodes.clone();
         for spec in &nodes {
@@ -247,7 +244,7 @@ impl ProcessCluster {
         Ok(())
     }
 
-    /// Starts all nodes at once, and then waits for each.
+    /// Spawns all nodes before waiting for any of them.
     fn start_together(&mut self, nodes: &[NodeSpec], cancel: &CancellationToken) -> Result<(), ClusterError> {
         let mut programs = Vec::new();
         for spec in nodes {
@@ -261,7 +258,7 @@ impl ProcessCluster {
             .try_for_each(|(spec, program)| self.find(&spec.node.to_string())?.await_listening(program, cancel))
     }
 
-    /// Where clients reach the nodes.
+    /// The addresses for clients.
     fn endpoints(&self) -> Endpoints {
         let address = |node: NodeId| {
             let address = self.address(&self.spec.name_for_clients(node));
@@ -279,8 +276,8 @@ impl ProcessCluster {
         spec.ok_or_else(|| ClusterError::Setup(format!("there is no node {node}")))
     }
 
-    /// Does one thing to a node or to its links.
-    fn carry_out(&mut self, node: NodeId, act: Act, cancel: &CancellationToken) -> Result<(), ClusterError> {
+    /// Applies one action to a node or its links.
+    fn apply(&mut self, node: NodeId, act: Act, cancel: &CancellationToken) -> Result<(), ClusterError> {
         let name = &*node.to_string();
         match act {
             Act::Kill => {
@@ -293,7 +290,7 @@ impl ProcessCluster {
                 self.find(name)?.stop(Instant::now() + limit)?;
                 self.order(node, ProxyOrder::Drop)
             }
-            // It listens where it did before.
+            // The node keeps its previous address.
             Act::Start => {
                 let spec = self.spec_of(node)?.clone();
                 self.start_node(&spec, cancel)
@@ -304,18 +301,18 @@ impl ProcessCluster {
             Act::Mute => self.order(node, ProxyOrder::Mute),
             Act::Slow { added_ms } => self.order(node, ProxyOrder::Slow { added_ms }),
             Act::Pass => self.order(node, ProxyOrder::Pass),
-            // labctl is the only client, and asks no node that is hidden.
+            // labctl is the only client, and it does not contact hidden nodes.
             Act::Hide | Act::Show => Ok(()),
         }
     }
 
-    /// Gives an order to the proxies of the links of a node.
+    /// Sends a command to the proxies on a node's links.
     fn order(&mut self, node: NodeId, order: ProxyOrder) -> Result<(), ClusterError> {
         let done = self.proxies.order(node, order);
         done.map_err(|error| self.proxy_error(error))
     }
 
-    /// Why a proxy did not do what it was told.
+    /// Adds the proxy's log to its error.
     fn proxy_error(&self, error: ProxyError) -> ClusterError {
         let log = self.running.get(&error.proxy).and_then(Running::log).unwrap_or_default();
         ClusterError::of_node(&error.proxy, error.to_string(), &log)
@@ -327,7 +324,7 @@ impl Cluster for ProcessCluster {
         let mut tries = 1;
         loop {
             match self.start_all(cancel) {
-                // Some other program was quicker. What had been started was told the port.
+                // Restart all nodes, because those already running are configured with the lost port.
                 Err(ClusterError::PortTaken { .. }) if self.first_port.is_none() && tries < TRIES => {
                     self.down()?;
                     tries += 1;
@@ -338,7 +335,7 @@ impl Cluster for ProcessCluster {
     }
 
     fn inject(&mut self, node: NodeId, acts: &[Act], cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
-        acts.iter().try_for_each(|act| self.carry_out(node, *act, cancel))?;
+        acts.iter().try_for_each(|act| self.apply(node, *act, cancel))?;
         Ok(self.endpoints())
     }
 
@@ -351,22 +348,26 @@ impl Cluster for ProcessCluster {
     }
 
     fn logs(&mut self) -> BTreeMap<String, Vec<u8>> {
-        self.running.iter().filter_map(|(name, one)| Some((name.clone(), one.log()?))).collect()
+        self.running.iter().filter_map(|(name, process)| Some((name.clone(), process.log()?))).collect()
     }
 
     fn down(&mut self) -> Result<(), ClusterError> {
-        self.running.values_mut().for_each(Running::ask_to_end);
+        self.running.values_mut().for_each(Running::request_shutdown);
         let limits = self.spec.nodes.iter().map(|spec| spec.lifecycle.stop.limit);
         let deadline = Instant::now() + limits.fold(STOP_LIMIT, Duration::max);
-        let mut left = Vec::new();
-        for mut one in std::mem::take(&mut self.running).into_values() {
-            if let Err(error) = one.end(deadline) {
-                left.push(error.to_string());
+        let mut survivors = Vec::new();
+        for mut process in std::mem::take(&mut self.running).into_values() {
+            if let Err(error) = process.end(deadline) {
+                survivors.push(error.to_string());
             }
         }
         self.proxies = Proxies::default();
         self.folders = NodeFolders::default();
-        if left.is_empty() { Ok(()) } else { Err(ClusterError::Setup(format!("cannot stop {}", left.join(", ")))) }
+        if survivors.is_empty() {
+            Ok(())
+        } else {
+            Err(ClusterError::Setup(format!("cannot stop {}", survivors.join(", "))))
+        }
     }
 
     fn facts(&self) -> BackendFacts {

@@ -1,8 +1,7 @@
-//! Orphans: processes and folders whose labctl is gone.
+//! Removes the processes and directories of labctl processes that no longer exist.
 //!
-//! Nodes that run labctl, proxies and supervisors end by themselves once their labctl has, by the end
-//! of their standard input. A frozen node cannot notice, and the kernel wakes it only if its session has no
-//! other process that could. A supervisor that was killed itself leaves its node behind.
+//! labnode, proxies and supervisors normally exit when their stdin closes. There are two exceptions: a paused node that
+//! the kernel does not resume (see `Direct::pause`), and a node whose supervisor was killed.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,24 +12,24 @@ use rustix::process::{Pid, Signal, getpid, kill_process};
 
 use super::protocol::COMMAND;
 use crate::folder::orphaned;
-use crate::{Fate, Owner};
+use crate::{Owner, OwnerStatus};
 use labctl_core::platform;
 
-/// The variable that tells which labctl has started a process.
+/// The environment variable that identifies the owning labctl process.
 pub(super) const OWNER: &str = "LABCTL_OWNER";
-/// The variable that tells which node or proxy of labctl's a process is.
+/// The environment variable with the name of the node or proxy.
 pub(super) const NODE: &str = "LABCTL_NODE";
-/// The variable that tells which folder is a foreign node's own.
+/// The environment variable with a supervised node's private directory.
 pub(super) const FOLDER: &str = "LABCTL_NODE_FOLDER";
 
-/// How long the supervisors of a labctl that was killed may take to end their nodes.
+/// The time allowed for orphaned supervisors to stop their nodes.
 const SUPERVISOR_LIMIT: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(5);
 
-/// What a labctl that was killed had left behind.
+/// The result of cleaning up after a killed labctl process.
 #[derive(Debug, Default)]
 pub struct Orphans {
-    /// Names of nodes and proxies that were ended.
+    /// The names of the nodes and proxies that were killed.
     pub processes: Vec<String>,
     /// Folders that were removed.
     pub folders: Vec<PathBuf>,
@@ -38,20 +37,20 @@ pub struct Orphans {
     pub left: Vec<String>,
 }
 
-/// Kills every node and proxy whose labctl is known not to run any more, and removes its temporary
-/// folders. Those of containers are seen from outside too, but not their owners.
-/// Where the system has no `/proc` no process can be found.
+/// Kills every node and proxy whose owner is known to have exited, and removes the owner's temporary directories.
+/// Processes in containers are skipped, because their owners cannot be checked. Without `/proc`, no processes are
+/// found.
 #[must_use]
 pub fn end_orphans() -> Orphans {
     let deadline = Instant::now() + SUPERVISOR_LIMIT;
-    // They do it better: nothing that their node has started escapes them.
-    while processes().iter().any(|one| one.is_supervisor && one.is_orphan()) && Instant::now() < deadline {
+    // Let the supervisors finish first, because only they know all descendants of their nodes.
+    while processes().iter().any(|entry| entry.is_supervisor && entry.is_orphan()) && Instant::now() < deadline {
         thread::sleep(POLL);
     }
     let folders = orphaned();
     let lost: Vec<Process> = processes()
         .into_iter()
-        .filter(|one| one.is_orphan() || folders.iter().any(|folder| one.belongs_to(&folder.path)))
+        .filter(|entry| entry.is_orphan() || folders.iter().any(|folder| entry.belongs_to(&folder.path)))
         .collect();
     let mut orphans = Orphans::default();
     for process in lost {
@@ -71,22 +70,22 @@ pub fn end_orphans() -> Orphans {
 
 /// Kills every process of the node with this folder, after its supervisor was killed.
 pub(super) fn kill_node(folder: &Path) {
-    for process in processes().iter().filter(|one| one.belongs_to(folder) && one.pid != getpid()) {
-        // It may have ended since.
+    for process in processes().iter().filter(|entry| entry.belongs_to(folder) && entry.pid != getpid()) {
+        // The process may have exited since the scan.
         let _ = kill_process(process.pid, Signal::KILL);
     }
 }
 
-/// What a process tells of itself.
+/// Information about a process from `/proc`.
 #[derive(Debug)]
 struct Process {
     pid: Pid,
     owner: Option<Owner>,
     node: Option<String>,
-    /// The folder that it was told is its node's.
+    /// The node directory named in the process's environment.
     folder: Option<PathBuf>,
-    /// The folder that it is in, if its environment cannot be read any more: a process that changes
-    /// its title, as databases do, writes over it.
+    /// The working directory, used if the environment is unreadable. Databases overwrite their environment when they
+    /// set the process title.
     works_in: Option<PathBuf>,
     is_supervisor: bool,
 }
@@ -94,10 +93,10 @@ struct Process {
 impl Process {
     fn read(pid: Pid) -> Option<Self> {
         let process = platform::proc_dir().ok()?.join(pid.as_raw_nonzero().to_string());
-        // Those of other users cannot be read, and are none of labctl's.
+        // Other users' processes are unreadable, and do not belong to this labctl.
         let environment = fs::read(process.join("environ")).ok()?;
         let variable = |name: &str| {
-            let mut variables = environment.split(|byte| *byte == 0).filter_map(|one| str::from_utf8(one).ok());
+            let mut variables = environment.split(|byte| *byte == 0).filter_map(|entry| str::from_utf8(entry).ok());
             variables.find_map(|variable| variable.strip_prefix(name)?.strip_prefix('=').map(str::to_owned))
         };
         let command = fs::read(process.join("cmdline")).unwrap_or_default();
@@ -112,7 +111,7 @@ impl Process {
     }
 
     fn is_orphan(&self) -> bool {
-        self.owner.as_ref().is_some_and(|owner| owner.fate() == Fate::Gone)
+        self.owner.as_ref().is_some_and(|owner| owner.fate() == OwnerStatus::Gone)
     }
 
     fn belongs_to(&self, folder: &Path) -> bool {
@@ -120,7 +119,7 @@ impl Process {
     }
 }
 
-/// Every process that can be looked at.
+/// All processes that the current user can inspect.
 fn processes() -> Vec<Process> {
     let entries = platform::proc_dir().and_then(fs::read_dir).into_iter().flatten().flatten();
     let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok().and_then(Pid::from_raw));

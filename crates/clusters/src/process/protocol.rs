@@ -1,61 +1,60 @@
-//! What labctl and the supervisor of a node say to each other, a line each.
+//! The line protocol between labctl and a node's supervisor.
 
 use std::fmt;
 use std::str::FromStr;
 
 use labctl_core::model::{RunAs, StopSignal};
 
-/// The argument with which labctl is a supervisor.
+/// The subcommand that runs labctl as a supervisor.
 pub(super) const COMMAND: &str = "supervise";
 
-/// What a supervisor does for its program beyond starting it.
+/// The options of a supervisor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Supervision {
-    /// Who runs the program. `None`: the supervisor's own user.
+    /// The user that runs the program. Defaults to the supervisor's user.
     pub user: Option<RunAs>,
-    /// The signal that asks it to end.
+    /// The signal for a graceful shutdown.
     pub stop_signal: StopSignal,
 }
 
 impl Supervision {
-    /// The same as arguments of the supervisor.
+    /// The options as command-line arguments.
     pub(super) fn arguments(self) -> Vec<String> {
         let user = self.user.map(|user| format!("--user={user}"));
         user.into_iter().chain([format!("--stop-signal={}", self.stop_signal)]).collect()
     }
 }
 
-/// What labctl asks of a supervisor.
+/// A command from labctl to a supervisor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum NodeOrder {
-    /// Freeze every process of the node; answered once all stand still.
+pub(super) enum NodeCommand {
+    /// Pause all of the node's processes. Acknowledged once they have stopped.
     Pause,
-    /// Thaw them; answered once that is done.
+    /// Resume the processes. Acknowledged once they are running.
     Resume,
-    /// Ask the node's program to end, by its stop signal; answered once it is asked.
+    /// Send the stop signal. Acknowledged once the signal is sent.
     Stop,
-    /// Kill every process of the node; the supervisor ends once all are gone.
+    /// Kill all of the node's processes. The supervisor then exits.
     Kill,
 }
 
-/// What a supervisor tells labctl.
+/// A message from a supervisor to labctl.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Notice {
-    /// The node's program runs.
     Started,
-    /// The node's program cannot be started, and why.
+    /// The program could not be started, for the given reason.
     Unstartable(String),
-    /// An order is carried out.
+    /// The last command succeeded.
     Done,
-    /// An order cannot be carried out, and why.
+    /// The last command failed, for the given reason.
     Refused(String),
-    /// The node's program has ended, and how. What it left behind is being killed.
+    /// The program exited with the given status. The supervisor kills any remaining descendants.
     Ended(String),
-    /// Processes of the node cannot be killed: their ids.
+    /// The PIDs of processes that could not be killed.
     Left(String),
 }
 
-impl NodeOrder {
+impl NodeCommand {
     const ALL: [Self; 4] = [Self::Pause, Self::Resume, Self::Stop, Self::Kill];
 
     const fn word(self) -> &'static str {
@@ -68,13 +67,13 @@ impl NodeOrder {
     }
 }
 
-impl fmt::Display for NodeOrder {
+impl fmt::Display for NodeCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.word())
     }
 }
 
-impl FromStr for NodeOrder {
+impl FromStr for NodeCommand {
     type Err = String;
 
     fn from_str(line: &str) -> Result<Self, String> {
@@ -120,8 +119,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_said_is_understood() {
-        for order in NodeOrder::ALL {
+    fn messages_round_trip() {
+        for order in NodeCommand::ALL {
             assert_eq!(order.to_string().parse(), Ok(order));
         }
         for notice in [
@@ -135,6 +134,6 @@ mod tests {
             assert_eq!(notice.to_string().parse(), Ok(notice));
         }
         assert_eq!(Notice::Refused("a\nb".into()).to_string(), "refused a b");
-        assert!("".parse::<NodeOrder>().is_err() && "x y".parse::<Notice>().is_err());
+        assert!("".parse::<NodeCommand>().is_err() && "x y".parse::<Notice>().is_err());
     }
 }

@@ -1,4 +1,4 @@
-//! One node or proxy as a local process, through all its lives.
+//! The state of one local node or proxy, which persists across restarts.
 
 use std::fs::File;
 use std::io;
@@ -20,36 +20,33 @@ use crate::error::last_lines;
 use crate::network::CONTROL;
 use labctl_core::model::Readiness;
 
-/// How often a process that starts is looked at.
 const POLL: Duration = Duration::from_millis(5);
-/// How long it may take to connect to a port of this machine.
 const CONNECT_LIMIT: Duration = Duration::from_millis(500);
 
-/// A node or proxy and the process that runs it now.
+/// A node or proxy and its current process.
 #[derive(Debug)]
 pub(super) struct Running {
     /// `leader`, `f1`, `link-f1`, ...
     name: String,
-    /// `None` if it was not started, or ended on purpose.
+    /// `None` before the start and after a deliberate stop.
     process: Option<Box<dyn Child>>,
     is_paused: bool,
-    /// Where it listens, once that is known; the same from one life to the next.
+    /// The listening address, once known. It is preserved across restarts.
     pub(super) address: Option<SocketAddr>,
-    /// Where it listens for other nodes, if that is another port.
+    /// The address for replication traffic, if that uses a separate port.
     pub(super) peer_address: Option<SocketAddr>,
-    /// Where it takes orders, if it is a proxy that listens.
+    /// The control address of a running proxy.
     control: Option<SocketAddr>,
-    /// What it prints, in all its lives. The file has no name, so that a labctl that is killed
-    /// leaves none behind.
+    /// The output of all starts. The file is unlinked, so it disappears even if labctl is killed.
     log: File,
-    /// Whether the log is kept within bounds by a supervisor.
+    /// Whether a supervisor writes the log, in which case it is a [`BoundedLog`].
     is_supervised: bool,
-    /// Keeps its ports for it while it is down.
+    /// Sockets that reserve the ports while the process is down.
     reserved: Vec<TcpSocket>,
 }
 
 impl Running {
-    /// A node or proxy that is not started yet, and listens at `address` if that is known.
+    /// Creates the state without starting a process.
     pub(super) fn new(name: String, address: Option<SocketAddr>) -> Result<Self, ClusterError> {
         let log = tempfile::tempfile().map_err(ClusterError::temporary)?;
         Ok(Self {
@@ -65,28 +62,28 @@ impl Running {
         })
     }
 
-    /// Chooses a free port for it and keeps that until it starts.
+    /// Chooses a free port and reserves it until the process starts.
     pub(super) fn reserve_port(&mut self) -> Result<SocketAddr, ClusterError> {
         let chosen = bound(SocketAddr::from(([127, 0, 0, 1], 0))).and_then(|socket| Ok((socket.local_addr()?, socket)));
         let (address, socket) =
-            chosen.map_err(|error| self.refuse(format!("there is no free port for it: {error}")))?;
+            chosen.map_err(|error| self.node_error(format!("there is no free port for it: {error}")))?;
         self.reserved.push(socket);
         Ok(address)
     }
 
-    /// Starts it and waits until it listens.
+    /// Starts the process and waits until it listens.
     pub(super) fn start(&mut self, program: &Program, cancel: &CancellationToken) -> Result<(), ClusterError> {
         self.spawn(program)?;
         self.await_listening(program, cancel)
     }
 
-    /// Starts it.
+    /// Starts the process without waiting.
     pub(super) fn spawn(&mut self, program: &Program) -> Result<(), ClusterError> {
         self.is_supervised = program.supervisor.is_some();
         let started = match &program.supervisor {
             None => Direct::spawn(&self.name, program, &self.log).map(|child| Box::new(child) as Box<dyn Child>),
             Some(supervisor) => {
-                // Not every program may bind a port that another socket is bound to.
+                // A program that does not set SO_REUSEADDR cannot bind a reserved port.
                 self.reserved.clear();
                 self.check_port()?;
                 Supervised::spawn(&self.name, supervisor, program, &self.log).map(|child| Box::new(child) as _)
@@ -100,7 +97,7 @@ impl Running {
         Ok(())
     }
 
-    /// Waits until it listens.
+    /// Waits until the process listens. Fails if it exits or times out.
     pub(super) fn await_listening(
         &mut self,
         program: &Program,
@@ -108,8 +105,8 @@ impl Running {
     ) -> Result<(), ClusterError> {
         let deadline = Instant::now() + program.start_limit;
         while !cancel.is_cancelled() {
-            let Some(process) = &mut self.process else { return Err(self.refuse("it is not running")) };
-            // Asked first: a process that has ended has printed all that it will.
+            let Some(process) = &mut self.process else { return Err(self.node_error("it is not running")) };
+            // Check for an exit before reading, so that no final output is missed.
             let ended = process.ended();
             let lines = process.new_lines();
             if self.listens(&program.readiness, &lines)? {
@@ -120,20 +117,20 @@ impl Running {
                 Ok(None) if Instant::now() < deadline => thread::sleep(POLL),
                 Ok(None) => {
                     let place = self.address.map(|address| format!(" on {address}")).unwrap_or_default();
-                    let (limit, others) = (in_words(program.start_limit), self.listens_elsewhere());
-                    return Err(self.refuse_by_log(format!("it did not listen{place} within {limit}{others}")));
+                    let (limit, others) = (format_duration(program.start_limit), self.listens_elsewhere());
+                    return Err(self.startup_error(format!("it did not listen{place} within {limit}{others}")));
                 }
                 Ok(Some(status)) => {
                     self.check_port()?;
-                    return Err(self.refuse_by_log(format!("it ended before it listened ({status})")));
+                    return Err(self.startup_error(format!("it ended before it listened ({status})")));
                 }
-                Err(error) => return Err(self.refuse(format!("cannot tell whether it runs: {error}"))),
+                Err(error) => return Err(self.node_error(format!("cannot tell whether it runs: {error}"))),
             }
         }
         Err(ClusterError::Interrupted)
     }
 
-    /// Whether it listens, by what it has printed or whether its port takes connections.
+    /// Detects readiness from the process's output or by connecting to its port.
     fn listens(&mut self, readiness: &Readiness, lines: &[String]) -> Result<bool, ClusterError> {
         if let Some(control) = lines.iter().find_map(|line| line.strip_prefix(CONTROL)) {
             self.control = control.parse().ok();
@@ -157,7 +154,7 @@ impl Running {
         }
     }
 
-    /// Says where it listens instead. Empty if nowhere.
+    /// A message suffix that lists the addresses on which the process does listen, if any.
     fn listens_elsewhere(&mut self) -> String {
         let addresses = self.pid().map(listener::addresses_of).unwrap_or_default();
         let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
@@ -168,14 +165,14 @@ impl Running {
         self.process.as_mut().map(|process| Pid::from_child(process.process()))
     }
 
-    /// Whether no other program listens on its ports, while it does not run.
+    /// Checks that no other program uses the ports. Call this only while the process is down.
     fn check_port(&self) -> Result<(), ClusterError> {
         let is_taken =
             |address: &SocketAddr| bound(*address).is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse);
         self.addresses().find(is_taken).map_or(Ok(()), |address| Err(self.port_taken(address)))
     }
 
-    /// Every address on which it listens, but for orders.
+    /// The client and replication addresses.
     fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
         self.address.into_iter().chain(self.peer_address)
     }
@@ -185,110 +182,107 @@ impl Running {
         ClusterError::PortTaken { node: self.name.clone(), address, log }
     }
 
-    /// SIGKILL, and its end.
+    /// Sends SIGKILL and waits for the exit.
     pub(super) fn kill(&mut self) -> Result<(), ClusterError> {
         let Some(process) = &mut self.process else {
-            return Err(self.refuse("it cannot be killed: it is not running"));
+            return Err(self.node_error("it cannot be killed: it is not running"));
         };
         let ended = process.kill();
         self.ended_on_purpose(ended)
     }
 
-    /// Its stop signal, and its end.
+    /// Sends the stop signal and waits for the exit.
     pub(super) fn stop(&mut self, deadline: Instant) -> Result<(), ClusterError> {
         let Some(process) = self.process.as_mut().filter(|_| !self.is_paused) else {
-            return Err(self.refuse("it cannot be stopped: it is paused, or not running"));
+            return Err(self.node_error("it cannot be stopped: it is paused, or not running"));
         };
-        match process.ask_to_stop().and_then(|()| process.ends_by(deadline)) {
+        match process.send_stop_signal().and_then(|()| process.ends_by(deadline)) {
             Ok(true) => self.ended_on_purpose(Ok(())),
-            Ok(false) => Err(self.refuse("it does not end when it is asked to")),
-            Err(error) => Err(self.refuse(format!("it cannot be stopped: {error}"))),
+            Ok(false) => Err(self.node_error("it does not end when it is asked to")),
+            Err(error) => Err(self.node_error(format!("it cannot be stopped: {error}"))),
         }
     }
 
     fn ended_on_purpose(&mut self, ended: io::Result<()>) -> Result<(), ClusterError> {
-        ended.map_err(|error| self.refuse(format!("cannot end it: {error}")))?;
+        ended.map_err(|error| self.node_error(format!("cannot end it: {error}")))?;
         self.process = None;
-        // Binds its ports without listening, so that no other program gets them and a client that
-        // connects is refused. Where that does not work, the ports are likely to stay free all the
-        // same.
+        // Binding without listening reserves the ports, while connections are still refused. A failure is ignored,
+        // because the ports will probably stay free anyway.
         self.reserved = self.addresses().filter_map(|address| bound(address).ok()).collect();
         Ok(())
     }
 
-    /// Freezes it.
     pub(super) fn pause(&mut self) -> Result<(), ClusterError> {
         let Some(process) = self.process.as_mut().filter(|_| !self.is_paused) else {
-            return Err(self.refuse("it cannot be paused: it is not running"));
+            return Err(self.node_error("it cannot be paused: it is not running"));
         };
-        process.pause().map_err(|error| self.refuse(format!("it cannot be paused: {error}")))?;
+        process.pause().map_err(|error| self.node_error(format!("it cannot be paused: {error}")))?;
         self.is_paused = true;
         Ok(())
     }
 
-    /// Thaws it.
     pub(super) fn resume(&mut self) -> Result<(), ClusterError> {
         let Some(process) = self.process.as_mut().filter(|_| self.is_paused) else {
-            return Err(self.refuse("it cannot be resumed: it is not paused"));
+            return Err(self.node_error("it cannot be resumed: it is not paused"));
         };
-        process.resume().map_err(|error| self.refuse(format!("it cannot be resumed: {error}")))?;
+        process.resume().map_err(|error| self.node_error(format!("it cannot be resumed: {error}")))?;
         self.is_paused = false;
         Ok(())
     }
 
-    /// Where it takes orders, if it is a proxy that listens.
+    /// The control address of a running proxy.
     pub(super) fn control(&self) -> Result<SocketAddr, ClusterError> {
-        self.control.ok_or_else(|| self.refuse("it takes no orders"))
+        self.control.ok_or_else(|| self.node_error("it takes no orders"))
     }
 
-    /// Whether it runs, unless it was ended on purpose.
+    /// Fails if the process has exited unexpectedly.
     pub(super) fn check(&mut self) -> Result<(), ClusterError> {
         match self.process.as_mut().map_or(Ok(None), |process| process.ended()) {
             Ok(None) => Ok(()),
-            Ok(Some(status)) => Err(self.refuse(format!("its process ended ({status})"))),
-            Err(error) => Err(self.refuse(format!("cannot tell whether it runs: {error}"))),
+            Ok(Some(status)) => Err(self.node_error(format!("its process ended ({status})"))),
+            Err(error) => Err(self.node_error(format!("cannot tell whether it runs: {error}"))),
         }
     }
 
-    /// Asks it to end, if it runs.
-    pub(super) fn ask_to_end(&mut self) {
+    /// Requests a shutdown if the process is running.
+    pub(super) fn request_shutdown(&mut self) {
         if let Some(process) = &mut self.process {
-            process.ask_to_end();
+            process.request_shutdown();
         }
     }
 
-    /// Waits for its end until `deadline`, and kills it then.
+    /// Waits for the exit until `deadline`, and then kills the process.
     pub(super) fn end(&mut self, deadline: Instant) -> Result<(), ClusterError> {
         let Some(process) = &mut self.process else { return Ok(()) };
-        // What it has started may be left also where it has ended.
+        // Kill even after a clean exit, because descendants may remain.
         let _ = process.ends_by(deadline);
         let ended = process.kill();
         self.ended_on_purpose(ended)
     }
 
-    /// What it has printed so far, in all its lives; of much, the beginning and the end.
+    /// The output of all starts. A long log is reduced to its beginning and end.
     pub(super) fn log(&self) -> Option<Vec<u8>> {
         if self.is_supervised {
             return BoundedLog::new(self.log.try_clone().ok()?).read().ok();
         }
         let mut bytes = vec![0; usize::try_from(self.log.metadata().ok()?.len()).ok()?];
-        // At a place, not where the file stands: that is where its writer goes on.
+        // Do not move the file offset, which is shared with the writer.
         self.log.read_exact_at(&mut bytes, 0).ok()?;
         Some(bytes)
     }
 
-    /// The same where only its log can tell why.
-    fn refuse_by_log(&self, reason: impl Into<String>) -> ClusterError {
+    /// An error whose cause only the log can show. See [`ClusterError::by_log`].
+    fn startup_error(&self, reason: impl Into<String>) -> ClusterError {
         ClusterError::by_log(&self.name, reason, &self.log().unwrap_or_default())
     }
 
-    fn refuse(&self, reason: impl Into<String>) -> ClusterError {
+    fn node_error(&self, reason: impl Into<String>) -> ClusterError {
         ClusterError::of_node(&self.name, reason, &self.log().unwrap_or_default())
     }
 }
 
-/// A duration as a reader would say it.
-fn in_words(duration: Duration) -> String {
+/// Formats a duration in whole seconds or milliseconds.
+fn format_duration(duration: Duration) -> String {
     match duration.subsec_millis() {
         0 => format!("{} s", duration.as_secs()),
         _ => format!("{} ms", duration.as_millis()),

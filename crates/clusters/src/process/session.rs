@@ -1,8 +1,7 @@
-//! `labctl supervise --session`: the parent of a program that talks with labctl over its standard streams.
+//! `labctl supervise --session`: supervises a program that communicates with labctl over stdin and stdout.
 //!
-//! The program has this process's own streams, so that nothing stands between it and labctl. Once labctl closes
-//! the program's input, the program has a moment to end by itself. When the pipe of its standard error closes,
-//! because labctl has ended or was killed, every process that it has started is killed.
+//! The program inherits the supervisor's streams, so no data is copied. When labctl closes stdin, the program gets a
+//! short time to exit. When the stderr pipe closes because labctl has died, the program and its descendants are killed.
 
 use std::ffi::OsString;
 use std::fs::File;
@@ -21,15 +20,14 @@ use super::orphans::OWNER;
 use super::supervisor::{SupervisorEvent, end_all, start};
 use crate::Owner;
 
-/// How long a program may take to end by itself once its input is closed.
+/// The time allowed for the program to exit after its stdin closes.
 const CLOSE_LIMIT: Duration = Duration::from_secs(2);
-/// The exit code of a program that cannot be started, as shells have it.
+/// The shell's conventional exit code for a command that cannot be started.
 const UNSTARTABLE: u8 = 127;
-/// What shells add to the number of the signal that has ended a program.
+/// Shells report death by a signal as this value plus the signal number.
 const SIGNALLED: i32 = 128;
 
-/// Runs a program that talks with labctl until it and all that it started have ended. The exit code is the
-/// program's.
+/// Runs a program until it and its descendants have exited, and returns the program's exit code.
 #[must_use]
 pub fn supervise_session(program: &OsString, arguments: &[OsString]) -> ExitCode {
     match start(|| spawn(program, arguments)) {
@@ -47,10 +45,10 @@ pub fn supervise_session(program: &OsString, arguments: &[OsString]) -> ExitCode
 /// Starts the program in a new process group, so that it cannot signal its supervisor by signalling its group.
 fn spawn(program: &OsString, arguments: &[OsString]) -> io::Result<Pid> {
     let mut command = Command::new(program);
-    // Should this process be killed, the next labctl finds what it had started.
+    // The marker lets the next labctl process find the program if this supervisor is killed.
     command.args(arguments).env(OWNER, Owner::this().to_string()).process_group(0);
     let child = Pid::from_child(&command.spawn()?);
-    // So that labctl sees the end of the output when the program closes it.
+    // Release this copy of stdout, so that labctl sees EOF when the program closes it.
     rustix::stdio::dup2_stdout(File::open("/dev/null")?)?;
     Ok(child)
 }
@@ -61,7 +59,7 @@ fn watch_streams(events: Sender<SupervisorEvent>) {
         let (input, errors) = (io::stdin(), io::stderr());
         let mut is_open = true;
         loop {
-            // What is asked for is always told: that the other end was closed.
+            // `poll` reports a closed peer even if no events are requested.
             let mut streams = vec![PollFd::from_borrowed_fd(errors.as_fd(), PollFlags::empty())];
             if is_open {
                 streams.push(PollFd::from_borrowed_fd(input.as_fd(), PollFlags::empty()));
@@ -84,11 +82,11 @@ fn watch_streams(events: Sender<SupervisorEvent>) {
     });
 }
 
-/// Waits for the program's end, or for labctl's, and ends what is left then.
+/// Waits until the program or labctl exits, and then kills the remaining processes.
 fn watch(child: Pid, events: &Receiver<SupervisorEvent>) -> ExitCode {
     let mut deadline: Option<Instant> = None;
     let code = loop {
-        // Without an event by the deadline the program has not ended by itself.
+        // A timeout means that the program did not exit after its stdin closed.
         let event = match deadline {
             None => events.recv().ok(),
             Some(deadline) => events.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok(),
@@ -106,7 +104,7 @@ fn watch(child: Pid, events: &Receiver<SupervisorEvent>) -> ExitCode {
     code
 }
 
-/// The exit code that says how a program has ended.
+/// Converts a wait status to an exit code, as a shell does.
 fn exit_code(status: WaitStatus) -> ExitCode {
     let code = status.exit_status().or_else(|| status.terminating_signal().map(|signal| SIGNALLED + signal));
     code.and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from)

@@ -1,4 +1,4 @@
-//! A foreign program under supervision: see [`supervisor`](super::supervisor).
+//! labctl's side of the connection to a [`supervisor`](super::supervisor).
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -10,11 +10,10 @@ use std::time::{Duration, Instant};
 use super::child::{Child, Program, Supervisor, command, read_lines};
 use super::log::BoundedLog;
 use super::orphans::{self, FOLDER};
-use super::protocol::{COMMAND, NodeOrder, Notice};
+use super::protocol::{COMMAND, NodeCommand, Notice};
 use crate::error::status_text;
 
-/// How long a supervisor may take to start the program, to carry an order out, and to end. Longer
-/// than it gives the processes of its node.
+/// The timeout for each supervisor operation. It exceeds the supervisor's own timeouts.
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 
 /// A program and its supervisor.
@@ -23,30 +22,30 @@ pub(super) struct Supervised {
     supervisor: process::Child,
     orders: Option<ChildStdin>,
     notices: mpsc::Receiver<Notice>,
-    /// How the program ended, once it has.
+    /// The program's exit status, once it has exited.
     ended: Option<String>,
     /// Processes that could not be killed.
     left: Option<String>,
-    /// The node's own folder, by which what a killed supervisor leaves behind is found.
+    /// The node's private directory, which identifies its processes if the supervisor is killed.
     folder: PathBuf,
     log: BoundedLog,
-    /// How much of the log has been looked at.
+    /// The number of log bytes already read.
     seen: u64,
-    /// The beginning of a line whose end has not been printed yet.
-    begun: Vec<u8>,
+    /// The incomplete last line of the log.
+    partial_line: Vec<u8>,
 }
 
 impl Supervised {
-    /// Starts a supervisor, `labctl supervise`, and the program.
-    pub(super) fn spawn(name: &str, by: &Supervisor, program: &Program, log: &File) -> io::Result<Self> {
-        let mut supervisor = command(&by.labctl, name, program, log)?
+    /// Starts the program under `labctl supervise`.
+    pub(super) fn spawn(name: &str, settings: &Supervisor, program: &Program, log: &File) -> io::Result<Self> {
+        let mut supervisor = command(&settings.labctl, name, program, log)?
             .arg(COMMAND)
-            .args(by.supervision.arguments())
+            .args(settings.supervision.arguments())
             .arg("--")
             .arg(&program.path)
             .args(&program.arguments)
-            .env(FOLDER, &by.folder)
-            .current_dir(&by.start_in)
+            .env(FOLDER, &settings.folder)
+            .current_dir(&settings.start_in)
             .spawn()?;
         let (orders, notices) = (supervisor.stdin.take(), read_lines(supervisor.stdout.take()));
         let log = BoundedLog::new(log.try_clone()?);
@@ -57,28 +56,28 @@ impl Supervised {
             notices,
             ended: None,
             left: None,
-            folder: by.folder.clone(),
+            folder: settings.folder.clone(),
             log,
             seen,
-            begun: Vec::new(),
+            partial_line: Vec::new(),
         };
-        started.await_answer(&Notice::Started)?;
+        started.await_notice(&Notice::Started)?;
         Ok(started)
     }
 
-    /// Gives an order and waits until it is carried out.
-    fn order(&mut self, order: NodeOrder) -> io::Result<()> {
-        self.give(order)?;
-        self.await_answer(&Notice::Done)
+    /// Sends a command and waits for its acknowledgement.
+    fn order(&mut self, order: NodeCommand) -> io::Result<()> {
+        self.send(order)?;
+        self.await_notice(&Notice::Done)
     }
 
-    fn give(&mut self, order: NodeOrder) -> io::Result<()> {
+    fn send(&mut self, order: NodeCommand) -> io::Result<()> {
         let orders = self.orders.as_mut().ok_or_else(|| io::Error::other("it is ending"))?;
         writeln!(orders, "{order}")
     }
 
-    /// Waits until the supervisor says this.
-    fn await_answer(&mut self, wanted: &Notice) -> io::Result<()> {
+    /// Waits for a specific notice from the supervisor.
+    fn await_notice(&mut self, wanted: &Notice) -> io::Result<()> {
         let deadline = Instant::now() + ANSWER_LIMIT;
         loop {
             match self.notices.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
@@ -94,7 +93,7 @@ impl Supervised {
         }
     }
 
-    /// Notes what the supervisor has said since.
+    /// Processes the pending notices.
     fn take_notices(&mut self) {
         while let Ok(notice) = self.notices.try_recv() {
             self.note(notice);
@@ -118,10 +117,10 @@ impl Child for Supervised {
     fn new_lines(&mut self) -> Vec<String> {
         let Ok((new, seen)) = self.log.since(self.seen) else { return Vec::new() };
         self.seen = seen;
-        self.begun.extend(new);
-        let whole = self.begun.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
-        let rest = self.begun.split_off(whole);
-        let lines = std::mem::replace(&mut self.begun, rest);
+        self.partial_line.extend(new);
+        let whole = self.partial_line.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
+        let rest = self.partial_line.split_off(whole);
+        let lines = std::mem::replace(&mut self.partial_line, rest);
         String::from_utf8_lossy(&lines).lines().map(str::to_owned).collect()
     }
 
@@ -130,7 +129,7 @@ impl Child for Supervised {
         if self.ended.is_none()
             && let Some(status) = self.supervisor.try_wait()?
         {
-            // Its last words may have come since.
+            // The supervisor may have sent more notices just before it exited.
             while let Ok(notice) = self.notices.recv() {
                 self.note(notice);
             }
@@ -143,41 +142,41 @@ impl Child for Supervised {
     }
 
     fn kill(&mut self) -> io::Result<()> {
-        // An order that cannot be given finds a supervisor that ends already.
-        let _ = self.give(NodeOrder::Kill);
+        // Sending fails only if the supervisor is already exiting.
+        let _ = self.send(NodeCommand::Kill);
         self.orders = None;
         if !self.ends_by(Instant::now() + ANSWER_LIMIT)? {
             self.supervisor.kill()?;
         }
         if !self.supervisor.wait()?.success() {
-            // It was killed, and could not end its node.
+            // The supervisor died without stopping its node.
             orphans::kill_node(&self.folder);
         }
         self.take_notices();
         self.left.take().map_or(Ok(()), |pids| Err(io::Error::other(format!("these processes stay: {pids}"))))
     }
 
-    fn ask_to_stop(&mut self) -> io::Result<()> {
-        self.order(NodeOrder::Stop)
+    fn send_stop_signal(&mut self) -> io::Result<()> {
+        self.order(NodeCommand::Stop)
     }
 
     fn pause(&mut self) -> io::Result<()> {
-        self.order(NodeOrder::Pause)
+        self.order(NodeCommand::Pause)
     }
 
     fn resume(&mut self) -> io::Result<()> {
-        self.order(NodeOrder::Resume)
+        self.order(NodeCommand::Resume)
     }
 
-    fn ask_to_end(&mut self) {
-        // It may have ended already. Frozen, it has to wake up to take notice.
-        let _ = self.give(NodeOrder::Stop).and_then(|()| self.give(NodeOrder::Resume));
+    fn request_shutdown(&mut self) {
+        // The program may have exited already. A paused program must be resumed to handle the signal.
+        let _ = self.send(NodeCommand::Stop).and_then(|()| self.send(NodeCommand::Resume));
     }
 }
 
 impl Drop for Supervised {
     fn drop(&mut self) {
-        // Its orders end with this value, and then it ends its node. Waiting leaves no zombie behind.
+        // Closing stdin makes the supervisor kill its node and exit. Waiting reaps the supervisor.
         self.orders = None;
         let _ = self.ends_by(Instant::now() + ANSWER_LIMIT);
     }

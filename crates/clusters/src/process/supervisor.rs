@@ -1,9 +1,8 @@
-//! `labctl supervise`: the parent of a program that knows nothing of labctl.
+//! `labctl supervise`: the parent process of a third-party node.
 //!
-//! It inherits whatever the program starts, takes orders on its standard input and tells on its
-//! standard output what becomes of the program. Its standard error is the file of the node's log.
-//! Once its input ends, because labctl has ended or was killed, it kills every process of the node and
-//! ends too.
+//! The supervisor adopts the node's orphaned descendants, reads commands from stdin and reports events on stdout. Its
+//! stderr is the node's log file. When stdin closes because labctl has died, it kills all of the node's processes and
+//! exits.
 
 use std::ffi::OsString;
 use std::fs::File;
@@ -21,42 +20,40 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::family;
 use super::log::BoundedLog;
-use super::protocol::{NodeOrder, Notice, Supervision};
+use super::protocol::{NodeCommand, Notice, Supervision};
 use crate::error::status_text;
 use labctl_core::model::{RunAs, StopSignal};
 use labctl_core::platform;
 
-/// How long the last of the node's output may take to be read.
+/// The time allowed for reading the node's remaining output after it exits.
 const DRAIN_LIMIT: Duration = Duration::from_secs(2);
-/// How much of the output is read at a time.
 const CHUNK_BYTES: usize = 64 * 1024;
-/// How long killed processes may take to end.
+/// The time allowed for killed processes to exit.
 const KILL_LIMIT: Duration = Duration::from_secs(10);
-/// How often they are killed meanwhile, since others may have been started.
+/// SIGKILL is repeated at this interval, to catch newly forked processes.
 const KILL_PAUSE: Duration = Duration::from_millis(2);
 /// The kernel's list of shared memory (proc_sysvipc_shm(5)).
 const SEGMENTS: &str = "sysvipc/shm";
 
-/// What happens to a supervisor.
 pub(super) enum SupervisorEvent {
-    /// labctl gives an order.
-    Ordered(NodeOrder),
+    /// labctl sent a command.
+    Ordered(NodeCommand),
     /// labctl has closed the input of a session.
     Closed,
-    /// labctl is gone, or somebody asks the supervisor to end.
+    /// labctl has exited, or the supervisor received a termination signal.
     Abandoned,
-    /// A process below the supervisor has ended.
+    /// A descendant has exited.
     Ended(Pid, WaitStatus),
-    /// The last of them has ended.
+    /// No descendants remain.
     AllEnded,
 }
 
-/// Starts what is to be supervised, and reports from then on what happens to the supervisor.
+/// Spawns the program, and starts the threads that report signals and exits.
 pub(super) fn start<T>(
     spawn: impl FnOnce() -> io::Result<T>,
 ) -> io::Result<(T, Sender<SupervisorEvent>, Receiver<SupervisorEvent>)> {
     let (sender, events) = mpsc::channel();
-    // Before there is a process that a signal could leave behind.
+    // Install the handlers first, so that an early signal cannot orphan the child.
     report_signals(sender.clone())?;
     platform::adopt_orphans()?;
     let started = spawn()?;
@@ -64,7 +61,7 @@ pub(super) fn start<T>(
     Ok((started, sender, events))
 }
 
-/// Takes notice of the signals that ask a supervisor to end, on a thread of their own.
+/// Reports termination signals from a separate thread.
 fn report_signals(events: Sender<SupervisorEvent>) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let catch = |kind| {
@@ -86,8 +83,8 @@ fn report_signals(events: Sender<SupervisorEvent>) -> io::Result<()> {
     Ok(())
 }
 
-/// Takes notice of the end of every process below this one, on a thread of its own. While one of them
-/// is left, one is a child of this process.
+/// Reaps descendants on a separate thread. Orphans are reparented to this process, so `wait` fails only when none
+/// remain.
 fn report_ends(events: Sender<SupervisorEvent>) {
     thread::spawn(move || {
         loop {
@@ -104,10 +101,10 @@ fn report_ends(events: Sender<SupervisorEvent>) {
     });
 }
 
-/// Kills every process below this one until none is left; `child` is the one that this process started.
+/// Kills descendants until none remain; `child` is the direct child.
 ///
 /// # Errors
-/// The ids of those that are left after the time limit.
+/// The PIDs of the processes that survive the timeout.
 pub(super) fn end_all(child: Pid, events: &Receiver<SupervisorEvent>) -> Result<(), String> {
     let deadline = Instant::now() + KILL_LIMIT;
     while Instant::now() <= deadline {
@@ -122,26 +119,26 @@ pub(super) fn end_all(child: Pid, events: &Receiver<SupervisorEvent>) -> Result<
     Err(family::left(child))
 }
 
-/// Runs a program under supervision until it and all that it started have ended.
+/// Supervises a program until it and its descendants have exited.
 #[must_use]
 pub fn supervise(supervision: Supervision, program: &OsString, arguments: &[OsString]) -> ExitCode {
     let ((child, drain), sender, events) = match start(|| spawn(supervision.user, program, arguments)) {
         Ok(started) => started,
         Err(error) => {
-            tell(&Notice::Unstartable(error.to_string()));
+            send_notice(&Notice::Unstartable(error.to_string()));
             return ExitCode::FAILURE;
         }
     };
-    tell(&Notice::Started);
+    send_notice(&Notice::Started);
     read_orders(sender);
     let (is_clean, ended) = watch(child, supervision.stop_signal, &events);
     let deadline = Instant::now() + DRAIN_LIMIT;
     while !drain.is_finished() && Instant::now() < deadline {
         thread::sleep(KILL_PAUSE);
     }
-    // After the log is complete: on this notice labctl looks for the reason in it.
+    // Report the exit only now, because labctl reads the log when it receives this notice.
     if let Some(status) = ended {
-        tell(&Notice::Ended(status));
+        send_notice(&Notice::Ended(status));
     }
     if is_clean { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
@@ -155,16 +152,15 @@ fn spawn(user: Option<RunAs>, program: &OsString, arguments: &[OsString]) -> io:
     let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::null()).stdout(input.try_clone()?).stderr(input).process_group(0);
     if let Some(RunAs { uid, gid }) = user {
-        // Without the groups of the supervisor's user: the standard library drops them with the user.
+        // The standard library also drops the supplementary groups when it changes the user.
         command.uid(uid).gid(gid);
     }
     let child = command.spawn()?;
-    // `command`, which ends here, holds the write end of the pipe.
+    // Dropping `command` closes this process's write end of the pipe.
     Ok((Pid::from_child(&child), thread::spawn(move || drain(output, &log))))
 }
 
-/// Writes what the node prints to its log. A log that cannot be written, as on a full disk, must
-/// not stop the node: its output is read all the same.
+/// Copies the node's output to its log. Write errors, such as a full disk, are ignored so that the node never blocks.
 fn drain(mut output: PipeReader, log: &BoundedLog) {
     let mut buffer = vec![0; CHUNK_BYTES];
     loop {
@@ -177,20 +173,21 @@ fn drain(mut output: PipeReader, log: &BoundedLog) {
     }
 }
 
-/// Reads labctl's orders on a thread of their own.
+/// Reads labctl's commands on a separate thread.
 fn read_orders(events: Sender<SupervisorEvent>) {
     thread::spawn(move || {
         for line in io::stdin().lock().lines().map_while(Result::ok) {
             match line.parse() {
                 Ok(order) => drop(events.send(SupervisorEvent::Ordered(order))),
-                Err(reason) => tell(&Notice::Refused(reason)),
+                Err(reason) => send_notice(&Notice::Refused(reason)),
             }
         }
         let _ = events.send(SupervisorEvent::Abandoned);
     });
 }
 
-/// Carries out orders until every process of the node has ended. True if that is so, and how the program ended, if by itself.
+/// Executes commands until the node ends. Returns whether all processes are gone, and the program's exit status unless
+/// the supervisor killed it.
 fn watch(child: Pid, stop_signal: StopSignal, events: &Receiver<SupervisorEvent>) -> (bool, Option<String>) {
     let stop_signal = match stop_signal {
         StopSignal::Terminate => process::Signal::TERM,
@@ -198,12 +195,12 @@ fn watch(child: Pid, stop_signal: StopSignal, events: &Receiver<SupervisorEvent>
     };
     loop {
         match events.recv().unwrap_or(SupervisorEvent::Abandoned) {
-            SupervisorEvent::Ordered(NodeOrder::Pause) => answer(family::freeze(child)),
-            SupervisorEvent::Ordered(NodeOrder::Resume) => answer(family::thaw(child)),
-            SupervisorEvent::Ordered(NodeOrder::Stop) => {
-                answer(kill_process(child, stop_signal).map_err(io::Error::from))
+            SupervisorEvent::Ordered(NodeCommand::Pause) => acknowledge(family::freeze(child)),
+            SupervisorEvent::Ordered(NodeCommand::Resume) => acknowledge(family::thaw(child)),
+            SupervisorEvent::Ordered(NodeCommand::Stop) => {
+                acknowledge(kill_process(child, stop_signal).map_err(io::Error::from))
             }
-            SupervisorEvent::Ordered(NodeOrder::Kill) | SupervisorEvent::Abandoned => {
+            SupervisorEvent::Ordered(NodeCommand::Kill) | SupervisorEvent::Abandoned => {
                 return (kill_all(child, events), None);
             }
             SupervisorEvent::Ended(pid, status) if pid == child => {
@@ -215,42 +212,42 @@ fn watch(child: Pid, stop_signal: StopSignal, events: &Receiver<SupervisorEvent>
     }
 }
 
-/// Kills every process of the node until none is left; true if that is so in time.
+/// Kills all of the node's processes. Returns false if any survive the timeout.
 fn kill_all(child: Pid, events: &Receiver<SupervisorEvent>) -> bool {
     let mut creators = family::descendants(process::getpid());
     creators.push(child);
     let ended = end_all(child, events);
     remove_segments(&creators);
-    ended.map_err(|left| tell(&Notice::Left(left))).is_ok()
+    ended.map_err(|left| send_notice(&Notice::Left(left))).is_ok()
 }
 
-/// Removes the shared memory that one of these processes has made, and that no process uses: databases have some
-/// (shm_overview(7), System V), and only their orderly end removes it.
+/// Removes unused System V shared memory segments created by these processes. Databases remove their segments only on a
+/// clean shutdown.
 fn remove_segments(creators: &[Pid]) {
     let segments = platform::read_proc(SEGMENTS).unwrap_or_default();
     let creators: Vec<i32> = creators.iter().map(|pid| pid.as_raw_nonzero().get()).collect();
     for id in segments.lines().filter_map(|line| unused(line, &creators)) {
-        // There is no call for it without `unsafe`. What cannot be removed is a few bytes until the machine ends.
+        // Calling `shmctl` would require `unsafe`. A failure leaks only a few bytes until the next reboot.
         let mut command = Command::new("ipcrm");
         command.args(["--shmem-id", &id.to_string()]).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         let _ = command.status();
     }
 }
 
-/// The id in a line of the list, `key shmid perms size cpid lpid nattch ...`, if one of these processes has made the segment
-/// and none uses it.
+/// Returns the ID from a row `key shmid perms size cpid lpid nattch ...`, if the segment is unattached and was created
+/// by one of `creators`.
 fn unused(line: &str, creators: &[i32]) -> Option<i64> {
     let fields: Vec<&str> = line.split_whitespace().collect();
     let is_theirs = creators.contains(&fields.get(4)?.parse().ok()?) && *fields.get(6)? == "0";
     is_theirs.then(|| fields.get(1)?.parse().ok()).flatten()
 }
 
-fn answer(done: io::Result<()>) {
-    tell(&done.map_or_else(|error| Notice::Refused(error.to_string()), |()| Notice::Done));
+fn acknowledge(done: io::Result<()>) {
+    send_notice(&done.map_or_else(|error| Notice::Refused(error.to_string()), |()| Notice::Done));
 }
 
-/// Tells labctl something. Where labctl is gone, the end of the orders will say so.
-fn tell(notice: &Notice) {
+/// Sends a notice. Errors are ignored, because the command reader detects that labctl has exited.
+fn send_notice(notice: &Notice) {
     let mut output = io::stdout().lock();
     let _ = writeln!(output, "{notice}").and_then(|()| output.flush());
 }
@@ -260,7 +257,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_segment_of_the_process_is_found_once_nobody_uses_it() {
+    fn only_unattached_segments_of_the_node_are_selected() {
         let line = "   2359 32768   600   56  4321  4399      0   101   104   101   104 1 2 3 4096 0";
         assert_eq!(unused(line, &[1, 4321]), Some(32_768));
         assert_eq!(unused(line, &[432]), None);

@@ -15,15 +15,15 @@ use crate::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Remo
 use labctl_core::model::{Act, BackendFacts, Endpoints, NodeId, sha256};
 
 pub(super) const NAME: &str = "swarm";
-/// How long the machines may take to pull the images and start all containers.
+/// The timeout for pulling the images and starting all containers.
 const UP_LIMIT: Duration = Duration::from_mins(5);
 
-/// A swarm that has the images of an experiment.
+/// A swarm to which the experiment's images have been distributed.
 #[derive(Debug, Clone)]
 pub(super) struct Swarm {
     pub(super) deployment: Deployment,
     pub(super) machines: Machines,
-    /// By id, what services call each image.
+    /// Maps image IDs to the references that services use.
     pub(super) images: BTreeMap<String, String>,
     /// The id of the image of labctl.
     pub(super) own_image: String,
@@ -33,11 +33,11 @@ pub(super) struct Swarm {
 pub(super) struct SwarmCluster {
     swarm: Swarm,
     spec: ClusterSpec,
-    /// Writes the Compose file that the stack is made of, and is never started.
+    /// Only used to generate the Compose file from which the stack is derived.
     compose: ComposeCluster,
     stack: Stack,
     placed: BTreeMap<NodeId, Machine>,
-    /// Nodes that were ended on purpose, by name.
+    /// The names of the nodes that a fault has stopped.
     ended: BTreeSet<String>,
     is_deployed: bool,
 }
@@ -47,7 +47,7 @@ impl SwarmCluster {
         let nodes = std::iter::once(NodeId::Leader).chain(spec.followers());
         let placed = swarm.machines.place(nodes, &spec.zones).map_err(ClusterError::Setup)?;
         let compose = ComposeCluster::new(&swarm.deployment, spec.clone());
-        // Short, since the names of stack and service together may have 63 characters.
+        // The combined stack and service name is limited to 63 characters.
         let name = format!("labctl-w{}-{:.8}", spec.quorum, sha256(compose.project().as_bytes()));
         let stack = Stack { docker: swarm.deployment.docker.clone(), name };
         Ok(Self { swarm: swarm.clone(), spec, compose, stack, placed, ended: BTreeSet::new(), is_deployed: false })
@@ -57,13 +57,13 @@ impl SwarmCluster {
         self.swarm.deployment.containers.service_of(&name.to_string())
     }
 
-    /// The name of each node and proxy, with its machine: a proxy runs beside the node at the end of its link.
+    /// The name and machine of each node and proxy. A proxy runs on the same machine as its link's node.
     fn members(&self) -> impl Iterator<Item = (String, &Machine)> {
         let proxies = self.spec.links.iter().filter_map(|link| Some((link.name(), self.placed.get(&link.node())?)));
         self.placed.iter().map(|(node, machine)| (node.to_string(), machine)).chain(proxies)
     }
 
-    /// Where the nodes are on the stack's network.
+    /// The nodes' addresses on the stack's network.
     fn endpoints(&self) -> Endpoints {
         let port = |node| self.swarm.deployment.containers.port_of(node);
         let address = |node| format!("{}:{}", self.service(self.spec.name_for_clients(node)), port(node));
@@ -81,7 +81,7 @@ impl SwarmCluster {
         StackFile::from_compose(&compose.map_err(ClusterError::temporary)?, &plan).map_err(ClusterError::Setup)
     }
 
-    /// Waits until these services run or have done their work. Starts those that need others once these do.
+    /// Waits until the services are running or complete, starting each one when its dependencies are up.
     fn await_started(
         &self,
         mut needs: BTreeMap<String, Vec<String>>,
@@ -127,7 +127,7 @@ impl Cluster for SwarmCluster {
     fn remote_driver(&mut self) -> Result<Option<RemoteDriver>, ClusterError> {
         let call = self.stack.docker.client(Duration::MAX).args(["run", "--rm", "--interactive", "--log-driver=none"]);
         let call = call.args(["--network", &self.stack.scoped(NETWORK), "--label", &self.stack.label()]);
-        let (input, output) = call.args([&self.swarm.own_image, "drive"]).converse()?;
+        let (input, output) = call.args([&self.swarm.own_image, "drive"]).spawn_piped()?;
         let control = |link: &ProxiedLink| {
             let port = control_port(self.swarm.deployment.containers.port_of(link.to()));
             (link.node(), format!("{}:{port}", link.name()))
@@ -135,7 +135,7 @@ impl Cluster for SwarmCluster {
         Ok(Some(RemoteDriver { input, output, controls: self.spec.links.iter().map(control).collect() }))
     }
 
-    /// Ends and starts containers. Only the remote driver reaches the proxies, and gives them their orders.
+    /// Stops and starts containers. Link faults are applied by the remote driver, which alone can reach the proxies.
     fn inject(&mut self, node: NodeId, acts: &[Act], cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
         let service = self.service(node);
         let has_data = self.spec.nodes.iter().any(|spec| spec.node == node && spec.lifecycle.storage.is_some());
@@ -150,7 +150,7 @@ impl Cluster for SwarmCluster {
                     })?;
                 }
                 Act::Start if !has_data => {
-                    // While the ended task is listed the swarm counts it as the replica, and never makes another.
+                    // The swarm does not create a new task while the old one is still listed.
                     wait(CHANGE_LIMIT, || {
                         Ok(self.stack.tasks(cancel)?.get(&service).map(|_| format!("{node} is still being removed")))
                     })?;

@@ -1,4 +1,4 @@
-//! Brings the images of a run from the manager to the other machines.
+//! Distributes images from the manager to the other machines.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -6,13 +6,13 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 use super::machines::Machines;
-use crate::{ClusterError, Docker, Tell};
+use crate::{ClusterError, Docker, Notify};
 use labctl_core::config::SwarmSettings;
 
-/// How long it may take to send one image.
+/// The timeout for transferring one image.
 const TRANSFER_LIMIT: Duration = Duration::from_mins(15);
 
-/// Fails if images cannot get to some machine.
+/// Checks that images can be delivered to every machine.
 pub(super) fn check_route(
     docker: &Docker,
     settings: &SwarmSettings,
@@ -23,9 +23,8 @@ pub(super) fn check_route(
     if settings.registry.is_some() {
         return Ok(());
     }
-    let id = |engine: &String| {
-        docker.question().args(["--host", engine, "info", "--format", "{{.Swarm.NodeID}}"]).read(cancel)
-    };
+    let id =
+        |engine: &String| docker.query().args(["--host", engine, "info", "--format", "{{.Swarm.NodeID}}"]).read(cancel);
     let reached: Vec<String> = settings.engines.iter().map(id).collect::<Result<_, _>>()?;
     let lacking = machines.all.iter().find(|machine| machine.id != manager && !reached.contains(&machine.id));
     lacking.map_or(Ok(()), |machine| {
@@ -37,16 +36,18 @@ pub(super) fn check_route(
     })
 }
 
-/// Pushes images to the registry, or loads them on each engine that lacks them. Returns by id what a service calls each.
+/// Pushes the images to the registry, or loads them into each engine that lacks them. Returns the reference that
+/// services must use for each image ID.
 pub(super) fn distribute(
     docker: &Docker,
     settings: &SwarmSettings,
     ids: &BTreeSet<&String>,
-    tell: Tell,
+    tell: Notify,
     cancel: &CancellationToken,
 ) -> Result<BTreeMap<String, String>, ClusterError> {
-    let still = |elapsed: Duration| tell(&format!("sending an image to the machines ({} s so far)", elapsed.as_secs()));
-    let run = |words: &[&str]| docker.client(TRANSFER_LIMIT).args(words).read_telling(&still, cancel);
+    let progress =
+        |elapsed: Duration| tell(&format!("sending an image to the machines ({} s so far)", elapsed.as_secs()));
+    let run = |words: &[&str]| docker.client(TRANSFER_LIMIT).args(words).read_with_progress(&progress, cancel);
     let send = |id: &str| {
         if let Some(registry) = &settings.registry {
             let place = registry.rsplit("://").next().unwrap_or(registry).trim_end_matches('/');
@@ -63,7 +64,7 @@ pub(super) fn distribute(
             }
             run(&["--host", engine, "load", "--input", &archive])?;
         }
-        // An engine tries to pull any name, but no id.
+        // An engine would try to pull a name, but never an ID.
         Ok(id.to_owned())
     };
     ids.iter().map(|id| Ok(((*id).clone(), send(id)?))).collect()

@@ -1,6 +1,6 @@
-//! The machines of a swarm, and which node runs on which.
+//! Assigns nodes to the machines of a swarm.
 //!
-//! labctl places the nodes itself: the swarm's scheduler would put them elsewhere at each W, and the runs could not be compared.
+//! The swarm's scheduler would place the nodes differently for each W, which would make the runs incomparable.
 
 use std::collections::BTreeMap;
 use std::env::consts::ARCH;
@@ -20,18 +20,18 @@ pub(super) struct Machine {
     zone: Option<String>,
 }
 
-/// The machines that get nodes, in their turn.
+/// The machines that receive nodes, in round-robin order.
 #[derive(Debug, Clone)]
 pub(super) struct Machines {
     pub(super) all: Vec<Machine>,
     zone_label: String,
 }
 
-/// The id of the engine in its swarm. `None` if it manages none.
+/// The engine's swarm node ID, or `None` if the engine is not a manager.
 pub(super) fn manager_id(docker: &Docker, cancel: &CancellationToken) -> Result<Option<String>, ClusterError> {
-    let told =
-        docker.question().args(["info", "--format", "{{.Swarm.ControlAvailable}} {{.Swarm.NodeID}}"]).read(cancel)?;
-    Ok(told.strip_prefix("true ").map(str::to_owned))
+    let output =
+        docker.query().args(["info", "--format", "{{.Swarm.ControlAvailable}} {{.Swarm.NodeID}}"]).read(cancel)?;
+    Ok(output.strip_prefix("true ").map(str::to_owned))
 }
 
 impl Machines {
@@ -41,13 +41,15 @@ impl Machines {
         settings: &SwarmSettings,
         cancel: &CancellationToken,
     ) -> Result<Self, ClusterError> {
-        let ids = docker.question().args(["node", "ls", "--quiet"]).read(cancel)?;
-        let told = docker.question().args(["node", "inspect"]).args(ids.lines()).read(cancel)?;
-        let all = serde_json::from_str::<Vec<Value>>(&told).map_err(|error| format!("`docker node inspect`: {error}"));
+        let ids = docker.query().args(["node", "ls", "--quiet"]).read(cancel)?;
+        let output = docker.query().args(["node", "inspect"]).args(ids.lines()).read(cancel)?;
+        let all =
+            serde_json::from_str::<Vec<Value>>(&output).map_err(|error| format!("`docker node inspect`: {error}"));
         all.and_then(|all| Self::choose(&all, manager, settings)).map_err(ClusterError::Setup)
     }
 
-    /// Those that the settings name; or else all that can run this labctl, the manager first.
+    /// Selects the configured machines. The default is every machine that can run this executable, starting with the
+    /// manager.
     fn choose(inspected: &[Value], manager: &str, settings: &SwarmSettings) -> Result<Self, String> {
         let is_usable = |node: &&Value| {
             let platform = &node["Description"]["Platform"];
@@ -78,7 +80,7 @@ impl Machines {
         self.all.iter().map(|machine| machine.name.as_str()).collect::<Vec<_>>().join(", ")
     }
 
-    /// Deals the nodes out to the machines; with zones, each to those of its zone.
+    /// Assigns nodes to machines round-robin, within each node's zone if zones are configured.
     pub(super) fn place(
         &self,
         nodes: impl Iterator<Item = NodeId>,
@@ -101,7 +103,7 @@ impl Machines {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use serde_json::json;
 
@@ -127,14 +129,14 @@ mod tests {
     }
 
     #[test]
-    fn nodes_are_dealt_out_in_turn_and_stay_in_their_zones() {
+    fn nodes_are_placed_round_robin_within_their_zones() {
         assert_eq!(placed(&[], Value::Null).unwrap(), "bacb");
         assert_eq!(placed(&["c", "a"], Value::Null).unwrap(), "caca");
         assert_eq!(placed(&[], json!({ "west": ["leader", "f1", "f3"], "east": ["f2"] })).unwrap(), "acba");
     }
 
     #[test]
-    fn a_machine_or_zone_that_is_not_there_is_named() {
+    fn an_unavailable_machine_or_zone_is_reported() {
         assert!(placed(&["d"], Value::Null).unwrap_err().ends_with("(b, a, c), and \"d\" is not"));
         let error = placed(&[], json!({ "west": ["leader", "f1", "f3"], "north": ["f2"] })).unwrap_err();
         assert!(error.starts_with("f2 is in zone north, and none of the machines (b, a, c) is;"), "{error}");

@@ -1,7 +1,7 @@
-//! The nodes as services of a Docker Swarm, on several machines: one stack a run.
+//! Runs the nodes on several machines as Docker Swarm services, with one stack per run.
 //!
-//! A swarm would publish ports on all interfaces of all machines, so nothing is published. The load is driven from a container on the
-//! stack's own network, which talks with this labctl through the engine.
+//! No ports are published, because a swarm would expose them on every interface of every machine. Instead, a container
+//! in the stack's network generates the load, and communicates with labctl through the engine.
 
 mod cluster;
 mod images;
@@ -16,8 +16,8 @@ use tokio_util::sync::CancellationToken;
 use self::cluster::{NAME, Swarm, SwarmCluster};
 use self::machines::{Machines, manager_id};
 use super::{
-    Backend, BackendKind, BackendRequest, Cleared, Cluster, ClusterError, ClusterSpec, Deployment, Docker, OwnImage,
-    PlayCluster, Programs, Refusal, Tell,
+    Backend, BackendKind, BackendRequest, CleanupReport, Cluster, ClusterError, ClusterSpec, Deployment, Docker,
+    Notify, OwnImage, Programs, Refusal, UpCluster,
 };
 use labctl_core::platform;
 
@@ -59,15 +59,15 @@ impl BackendKind for SwarmKind {
         let own_image = deployment.own_image.get(&deployment.docker, tell, cancel)?.id;
         let ids = deployment.user_images.values().chain([&deployment.image, &own_image]).collect();
         let images = images::distribute(&deployment.docker, settings, &ids, tell, cancel)?;
-        // The client reads the files of a stack, not the engine: their paths stay those that labctl sees.
+        // The client reads a stack's files itself, so their paths must not be translated to host paths.
         Ok(Arc::new(Swarm { deployment: Deployment { inside: None, ..deployment }, machines, images, own_image }))
     }
 
-    fn remove_all(&self, _: Tell, cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
-        // The Compose backend says so if there is no engine.
+    fn remove_all(&self, _: Notify, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
+        // The Compose backend already reports a missing engine.
         let docker = Docker::new(Programs::default(), cancel).ok();
         let manager = docker.filter(|docker| manager_id(docker, cancel).is_ok_and(|id| id.is_some()));
-        manager.map_or_else(|| Ok(Cleared::default()), |docker| stack::remove_orphans(&docker, cancel))
+        manager.map_or_else(|| Ok(CleanupReport::default()), |docker| stack::remove_orphans(&docker, cancel))
     }
 }
 
@@ -84,11 +84,11 @@ impl Backend for Swarm {
         Ok(Box::new(SwarmCluster::new(self, spec)?))
     }
 
-    fn play(&self, _: ClusterSpec) -> Result<PlayCluster, String> {
+    fn play(&self, _: ClusterSpec) -> Result<UpCluster, String> {
         Err(ONLY_RUN.to_owned())
     }
 
-    fn remove_orphans(&self, cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
+    fn remove_orphans(&self, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
         stack::remove_orphans(&self.deployment.docker, cancel)
     }
 

@@ -1,4 +1,4 @@
-//! A stack on the swarm: its tasks, their logs, and its removal, also after a labctl that was killed.
+//! Deploys, inspects and removes a swarm stack.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 
-use crate::{Cleared, ClusterError, Docker, Fate, Owner};
+use crate::{CleanupReport, ClusterError, Docker, Owner, OwnerStatus};
 
-/// Says which labctl a stack is of. Its network has it, which is made first and removed last.
+/// Identifies a stack's owner. The label is on the network, which is created first and removed last.
 pub(super) const OWNER_LABEL: &str = "labctl.swarm.owner";
 const STACK_LABEL: &str = "com.docker.stack.namespace";
-/// How long the swarm may take to accept a stack, to end a task, or to remove a network.
+/// The timeout for deploying a stack, stopping a task or removing a network.
 pub(super) const CHANGE_LIMIT: Duration = Duration::from_secs(90);
 const POLL: Duration = Duration::from_millis(250);
 
@@ -22,7 +22,7 @@ pub(super) struct Stack {
     pub(super) name: String,
 }
 
-/// The container of a service, as the manager knows it.
+/// The state of a service's container, as reported by the manager.
 #[derive(Debug)]
 pub(super) struct SwarmTask {
     /// Such as `pending`, `running` or `failed`.
@@ -36,14 +36,14 @@ impl SwarmTask {
     }
 }
 
-/// Asks again and again what is still missing, until nothing is.
+/// Polls `missing` until it returns `None`. Its last message is used in the timeout error.
 pub(super) fn wait(
     limit: Duration,
     mut missing: impl FnMut() -> Result<Option<String>, ClusterError>,
 ) -> Result<(), ClusterError> {
-    let begun = Instant::now();
+    let start = Instant::now();
     while let Some(what) = missing()? {
-        if begun.elapsed() > limit {
+        if start.elapsed() > limit {
             let advice = "`docker node ls` says whether all machines are ready";
             return Err(ClusterError::Setup(format!("{what} after {} s; {advice}", limit.as_secs())));
         }
@@ -53,12 +53,13 @@ pub(super) fn wait(
 }
 
 impl Stack {
-    /// The swarm's name of a service or network of this stack.
+    /// Prefixes a service or network name with the stack's name.
     pub(super) fn scoped(&self, name: &str) -> String {
         format!("{}_{name}", self.name)
     }
 
-    /// A call that is never interrupted: what it has begun would appear after the stack's removal.
+    /// Runs a command that cannot be cancelled. An interrupted command could create resources after the stack is
+    /// removed.
     fn change(&self, words: &[&str]) -> Result<String, ClusterError> {
         self.docker.client(CHANGE_LIMIT).args(words).read(&CancellationToken::new())
     }
@@ -76,14 +77,14 @@ impl Stack {
     /// The task of each service that has one.
     pub(super) fn tasks(&self, cancel: &CancellationToken) -> Result<BTreeMap<String, SwarmTask>, ClusterError> {
         let format = "{{.Name}}|{{.CurrentState}}|{{.Error}}";
-        let told = match self
+        let output = match self
             .docker
-            .question()
+            .query()
             .args(["stack", "ps", "--no-trunc", "--format", format, &self.name])
             .read(cancel)
         {
             Err(ClusterError::Failed { stderr, .. }) if stderr.contains("nothing found") => String::new(),
-            told => told?,
+            output => output?,
         };
         let task = |line: &str| {
             let [name, state, error] = line.splitn(3, '|').collect::<Vec<_>>()[..] else { return None };
@@ -93,16 +94,16 @@ impl Stack {
             Some((service.to_owned(), task))
         };
         // The newest task of a service is listed first.
-        Ok(told.lines().rev().filter_map(task).collect())
+        Ok(output.lines().rev().filter_map(task).collect())
     }
 
     pub(super) fn log(&self, service: &str) -> Vec<u8> {
-        let call = self.docker.question().args(["service", "logs", "--raw", &self.scoped(service)]).merged();
+        let call = self.docker.query().args(["service", "logs", "--raw", &self.scoped(service)]).merged();
         call.printed(&CancellationToken::new())
             .unwrap_or_else(|error| format!("labctl: the log cannot be had: {error}\n").into())
     }
 
-    /// The ids of its services, containers on this engine, configs or networks.
+    /// The IDs of the stack's services, local containers, configs or networks.
     fn list(&self, kind: &str) -> Result<String, ClusterError> {
         self.change(&[kind, "ls", "--quiet", "--filter", &format!("label={}", self.label())])
     }
@@ -111,7 +112,7 @@ impl Stack {
         format!("{STACK_LABEL}={}", self.name)
     }
 
-    /// Removes all of it. `docker stack rm` would return while its containers still run.
+    /// Removes the stack and waits. `docker stack rm` would return while containers are still running.
     pub(super) fn remove(&self) -> Result<(), ClusterError> {
         let remove_all = |kind: &str, options: &[&str]| {
             wait(CHANGE_LIMIT, || {
@@ -134,20 +135,20 @@ impl Stack {
     }
 }
 
-/// Removes the stacks of labctls that are known not to run any more.
-pub(super) fn remove_orphans(docker: &Docker, cancel: &CancellationToken) -> Result<Cleared, ClusterError> {
+/// Removes the stacks whose owner is known to have exited.
+pub(super) fn remove_orphans(docker: &Docker, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
     let format = [STACK_LABEL, OWNER_LABEL].map(|label| format!("{{{{.Label \"{label}\"}}}}")).join(" ");
     let filter = format!("label={OWNER_LABEL}");
-    let told = docker.question().args(["network", "ls", "--filter", &filter, "--format", &format]).read(cancel)?;
-    let mut cleared = Cleared::default();
-    for (name, owner) in told.lines().filter_map(|line| line.split_once(' ')) {
+    let output = docker.query().args(["network", "ls", "--filter", &filter, "--format", &format]).read(cancel)?;
+    let mut cleared = CleanupReport::default();
+    for (name, owner) in output.lines().filter_map(|line| line.split_once(' ')) {
         match Owner::from(owner).fate() {
-            Fate::Running => {}
-            Fate::Gone => {
+            OwnerStatus::Running => {}
+            OwnerStatus::Gone => {
                 Stack { docker: docker.clone(), name: name.to_owned() }.remove()?;
                 cleared.removed.push(name.to_owned());
             }
-            Fate::Unknown => cleared.left_alone.push(format!(
+            OwnerStatus::Unknown => cleared.left_alone.push(format!(
                 "{name}: it was started on another machine or in another container; `docker stack rm {name}` removes it"
             )),
         }

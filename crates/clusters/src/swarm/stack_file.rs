@@ -1,6 +1,6 @@
-//! Translates the Compose file of a run into the file of a stack.
+//! Converts a run's Compose file to a stack file.
 //!
-//! A swarm refuses some keys of Compose and silently ignores others, so a key that is not listed here is an error.
+//! A swarm rejects some Compose keys and silently ignores others, so any key that is not listed here is an error.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -10,23 +10,23 @@ use serde_json::{Map, Value, json};
 use super::stack::OWNER_LABEL;
 use crate::Owner;
 
-/// Keys of a service that mean the same in a stack.
+/// Service keys that have the same meaning in a stack.
 const KEPT: &str = "cap_add cap_drop command entrypoint environment extra_hosts healthcheck hostname init logging read_only \
                     stdin_open stop_grace_period stop_signal sysctls tty ulimits user working_dir";
-/// Keys that are translated, or that a stack can do without.
+/// Service keys that are translated or can safely be dropped.
 const REPLACED: &str = "depends_on deploy expose image labels networks ports pull_policy restart tmpfs volumes";
-/// The one network of a stack.
+/// The stack's only network.
 pub(super) const NETWORK: &str = "default";
 
-/// What a stack needs to know beside the Compose file.
+/// The inputs to the conversion, other than the Compose file.
 pub(super) struct StackPlan<'a> {
-    /// By id, what services call each image.
+    /// Maps image IDs to the references that services use.
     pub(super) images: &'a BTreeMap<String, String>,
-    /// By service, the id of its machine.
+    /// Maps service names to machine IDs.
     pub(super) machines: BTreeMap<String, &'a str>,
-    /// The machine of all other services.
+    /// The machine for services that are not in `machines`.
     pub(super) first_machine: &'a str,
-    /// Services that are to end by SIGKILL.
+    /// Services whose stop signal must be SIGKILL.
     pub(super) killed: BTreeSet<String>,
 }
 
@@ -35,11 +35,12 @@ pub(super) struct StackFile {
     services: Map<String, Value>,
     configs: Map<String, Value>,
     volumes: BTreeSet<String>,
-    /// Each service, with those that must run before it. A swarm ignores `depends_on`: one that has any begins without a replica.
+    /// The dependencies of each service. A swarm ignores `depends_on`, so a service with dependencies starts with no
+    /// replicas.
     pub(super) needs: BTreeMap<String, Vec<String>>,
 }
 
-/// The keys of a table, the texts of a list, or one text.
+/// The keys of an object, the strings of an array, or a single string.
 fn words(value: &Value) -> Vec<String> {
     match value {
         Value::Object(table) => table.keys().cloned().collect(),
@@ -65,7 +66,7 @@ impl StackFile {
     }
 
     fn add(&mut self, name: &str, compose: &Value, plan: &StackPlan<'_>) -> Result<(), String> {
-        // The swarm knows a name only once its container runs, and a node may look up its own at once.
+        // The swarm's DNS knows a name only once the container runs, but a node may resolve its own name immediately.
         let mut service = json!({ "hostname": name });
         for (key, value) in compose.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null()) {
             let is_in = |keys: &str| keys.split(' ').any(|known| known == key);
@@ -83,7 +84,7 @@ impl StackFile {
         service["networks"] = json!({ NETWORK: { "aliases": aliases } });
         service["deploy"] = json!({
             "replicas": u32::from(needs.is_empty()),
-            // A name leads to the container itself, not through a load balancer.
+            // Resolve the name to the container instead of a load balancer.
             "endpoint_mode": "dnsrr",
             "restart_policy": { "condition": "none" },
             "placement": { "constraints": [format!("node.id=={machine}")] },
@@ -98,7 +99,8 @@ impl StackFile {
         Ok(())
     }
 
-    /// Files of this machine travel as configs. Volumes lose their names, so that each goes with its container.
+    /// Converts bind-mounted files to configs. Volumes become anonymous, so that they are removed with their
+    /// containers.
     fn mount(&mut self, compose: &Value, service: &mut Value) -> Result<(), String> {
         let in_memory = |place: String| json!({ "type": "tmpfs", "target": place.split(':').next() });
         let (mut volumes, mut configs): (Vec<Value>, _) =
@@ -130,7 +132,7 @@ impl StackFile {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use super::*;
 
@@ -161,13 +163,13 @@ mod tests {
     }
 
     #[test]
-    fn what_would_be_different_on_a_swarm_is_refused_by_name() {
-        for (f1, said) in [
+    fn unsupported_settings_are_rejected_by_name() {
+        for (f1, expected) in [
             (json!({ "security_opt": ["no-new-privileges"] }), "the service f1 has `security_opt`"),
             (json!({ "volumes": ["/:/app"] }), "the service f1 mounts /,"),
             (json!({ "volumes": ["shared:/x"] }), "the service f1 shares the volume shared"),
         ] {
-            assert!(translated(&f1).unwrap_err().starts_with(said), "{f1}");
+            assert!(translated(&f1).unwrap_err().starts_with(expected), "{f1}");
         }
     }
 }

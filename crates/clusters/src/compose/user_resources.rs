@@ -1,7 +1,8 @@
-//! What a user's Compose file shares with the machine: volumes and networks that exist apart from it, and folders.
+//! Protects the existing volumes, networks and directories that a user's Compose file refers to.
 //!
-//! Compose treats a volume or a network with a `name:` as the project's own, even if it existed before, and `down --volumes` removes
-//! it. So each run gets new ones, unless the user asks for theirs. Those count as `external`, which Compose never removes.
+//! Compose treats a volume or network with a `name:` as part of the project even if it already existed, and `down
+//! --volumes` removes it. Each run therefore gets new ones. Those that the user asks to keep are marked `external`,
+//! which Compose never removes.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -13,24 +14,24 @@ use crate::ClusterError;
 use crate::docker::Docker;
 use labctl_core::model::ProjectSpec;
 
-/// What of the user's a Compose file names.
+/// The user's resources that a Compose file refers to.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Belongings {
-    /// Volumes and networks in whose place each run has new ones.
+pub(super) struct UserResources {
+    /// Volumes and networks that each run replaces with new ones.
     replaced: Vec<String>,
-    /// Volumes to which runs write because the user asks for that, by their names on the engine.
+    /// The engine's names for the volumes listed in `keep_volumes`.
     volumes: BTreeSet<String>,
-    /// Files and folders to which services may write.
+    /// Writable bind mounts.
     written: BTreeSet<String>,
-    /// What services only read.
+    /// Read-only mounts.
     read: BTreeSet<String>,
 }
 
-impl Belongings {
-    /// Changes a file that Compose has resolved as the project `name`, so that runs leave alone what is the user's.
+impl UserResources {
+    /// Rewrites a file that Compose has resolved as project `name`, so that runs do not modify the user's resources.
     ///
     /// # Errors
-    /// What is wrong with a volume or network that the user wants to keep.
+    /// If a volume or network that the user wants to keep is unused or has no name.
     pub(super) fn separate(
         content: &mut Map<String, Value>,
         name: &str,
@@ -46,22 +47,22 @@ impl Belongings {
                 return Err(format!("keep_{section} names {unused}, and no service uses a {kind} of that name"));
             }
             for (key, entry) in &mut entries {
-                let own = name_of_users(entry, &format!("{name}_{key}"));
+                let external_name = name_of_users(entry, &format!("{name}_{key}"));
                 if kept.contains(key) {
-                    let own = own.ok_or_else(|| {
+                    let external_name = external_name.ok_or_else(|| {
                         format!(
                             "keep_{section} names {key}, which has no name: there; add that of your {kind}, which `docker {kind} \
                              ls` lists"
                         )
                     })?;
-                    *entry = json!({ "external": true, "name": own });
-                    found.volumes.extend((kind == "volume").then_some(own));
-                } else if let Some(own) = own.or_else(|| place_of_data(entry)) {
+                    *entry = json!({ "external": true, "name": external_name });
+                    found.volumes.extend((kind == "volume").then_some(external_name));
+                } else if let Some(external_name) = external_name.or_else(|| place_of_data(entry)) {
                     if is_external(entry) {
                         free_addresses(content, key);
                     }
                     *entry = renewed(entry, kind);
-                    found.replaced.push(format!("{kind} {key} ({own})"));
+                    found.replaced.push(format!("{kind} {key} ({external_name})"));
                 }
             }
             content.insert(section.to_owned(), Value::Object(entries));
@@ -73,7 +74,7 @@ impl Belongings {
         Ok(found)
     }
 
-    /// Notes what a service mounts, and has it only read the volumes of a container that is not of the file.
+    /// Records a service's mounts. Volumes borrowed from a container outside the project are made read-only.
     fn add_mounts(&mut self, service: &mut Value) {
         for (source, is_read_only) in service["volumes"].as_array().into_iter().flatten().filter_map(folder_mount) {
             if is_read_only { &mut self.read } else { &mut self.written }.insert(source.to_owned());
@@ -88,18 +89,18 @@ impl Belongings {
         self.read.retain(|source| !self.written.contains(source));
     }
 
-    /// What the user should know before the first run.
+    /// Notices to show before the first run.
     ///
     /// # Errors
-    /// When a container uses a volume to which runs are to write: two servers would write to the same files.
-    pub(super) fn told(
+    /// If a container is using a kept volume, because two servers would then write to the same files.
+    pub(super) fn notices(
         &self,
         docker: &Docker,
         project: &ProjectSpec,
         cancel: &CancellationToken,
     ) -> Result<Vec<String>, ClusterError> {
         let users_of = |source: &str| {
-            let call = docker.question().args(["ps", "--format", "{{.Names}}", "--filter"]);
+            let call = docker.query().args(["ps", "--format", "{{.Names}}", "--filter"]);
             let users = call.args([format!("volume={source}")]).read(cancel)?;
             Ok::<_, ClusterError>(users.lines().collect::<Vec<_>>().join(", "))
         };
@@ -140,13 +141,12 @@ impl Belongings {
     }
 }
 
-/// The name on the engine of a volume or network that exists apart from the project. `None` if it is the project's, which
-/// then calls it `in_project`.
+/// The name of a volume or network, unless it is `in_project`, the name that Compose generates.
 fn name_of_users(entry: &Value, in_project: &str) -> Option<String> {
     entry["name"].as_str().filter(|name| *name != in_project).map(str::to_owned)
 }
 
-/// Where a volume has its data, if that is not with the engine.
+/// The device of a volume whose data is stored outside the engine.
 fn place_of_data(entry: &Value) -> Option<String> {
     entry["driver_opts"]["device"].as_str().filter(|_| !is_in_memory(entry)).map(str::to_owned)
 }
@@ -159,15 +159,15 @@ fn is_in_memory(entry: &Value) -> bool {
     entry["driver_opts"]["type"] == json!("tmpfs")
 }
 
-/// A new volume or network in place of one of the user's. What the file says of an external one is not how it was made, and
-/// options of a volume may lead to the user's data.
+/// The definition of a replacement volume or network. The options of an external resource are dropped because they were
+/// never applied, and those of a volume because they may point to the user's data.
 fn renewed(entry: &Value, kind: &str) -> Value {
     let keeps = |key: &str| if kind == "volume" { key == "driver_opts" && is_in_memory(entry) } else { key != "name" };
     let entries = entry.as_object().into_iter().flatten().filter(|(key, _)| !is_external(entry) && keeps(key));
     Value::Object(entries.map(|(key, value)| (key.clone(), value.clone())).collect())
 }
 
-/// Takes the fixed addresses on a network away, which has other ones now.
+/// Removes static addresses on a replaced network, whose subnet will be different.
 fn free_addresses(content: &mut Map<String, Value>, network: &str) {
     let services = content.get_mut("services").and_then(Value::as_object_mut);
     for service in services.into_iter().flat_map(Map::values_mut) {
@@ -178,10 +178,10 @@ fn free_addresses(content: &mut Map<String, Value>, network: &str) {
     }
 }
 
-/// The file or folder of this machine that a service mounts, and whether it only reads it. `None` if a volume is mounted.
+/// The source of a bind mount and whether it is read-only. Returns `None` for other mounts.
 fn folder_mount(mount: &Value) -> Option<(&str, bool)> {
     if let Some(text) = mount.as_str() {
-        // As docker-compose 1.x prints it: `/source:/target:ro`.
+        // docker-compose 1.x prints the short syntax, `/source:/target:ro`.
         let (source, target) = text.split_once(':')?;
         let mode = target.split_once(':').map_or("", |(_, mode)| mode);
         return source.starts_with('/').then(|| (source, mode.split(',').any(|option| option == "ro")));
@@ -191,7 +191,7 @@ fn folder_mount(mount: &Value) -> Option<(&str, bool)> {
 }
 
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
 mod tests {
     use std::collections::BTreeMap;
 
@@ -208,7 +208,7 @@ mod tests {
         }
     }
 
-    /// A file as Compose 2 prints it for the project `p`, and mounts as docker-compose 1.x does.
+    /// The output of Compose 2 for project `p`, with additional mounts in the syntax of docker-compose 1.x.
     fn file() -> Map<String, Value> {
         let volumes = json!({
             "own": { "name": "p_own" }, "named": { "name": "company-data" },
@@ -236,9 +236,9 @@ mod tests {
     }
 
     #[test]
-    fn a_run_has_new_volumes_and_networks_in_place_of_those_that_exist_apart_from_it() {
+    fn existing_volumes_and_networks_are_replaced() {
         let mut content = file();
-        let found = Belongings::separate(&mut content, "p", &keeping(&["external"])).unwrap();
+        let found = UserResources::separate(&mut content, "p", &keeping(&["external"])).unwrap();
         let volumes = json!({
             "own": { "name": "p_own" }, "named": {}, "external": { "name": "real", "external": true }, "disk": {},
             "memory": { "driver_opts": { "type": "tmpfs", "device": "tmpfs" } },
@@ -263,8 +263,8 @@ mod tests {
     }
 
     #[test]
-    fn a_volume_to_keep_must_be_one_of_the_engine() {
-        let refused = |name| Belongings::separate(&mut file(), "p", &keeping(&[name])).unwrap_err();
+    fn a_kept_volume_must_be_used_and_named() {
+        let refused = |name| UserResources::separate(&mut file(), "p", &keeping(&[name])).unwrap_err();
         assert_eq!(refused("nmaed"), "keep_volumes names nmaed, and no service uses a volume of that name");
         assert_eq!(
             refused("own"),
