@@ -143,7 +143,7 @@ fn auto_falls_back_to_processes_and_records_the_reason() {
     // On macOS `auto` chooses processes without trying Docker.
     if cfg!(target_os = "linux") {
         assert!(
-            stderr.contains("backend process: no Docker engine answers") || stderr.contains("there is no `docker`")
+            stderr.contains("backend process: cannot reach a Docker engine") || stderr.contains("there is no `docker`")
         );
         assert!(manifest["backend"]["reason"].as_str().is_some_and(|reason| reason.to_lowercase().contains("docker")));
     }

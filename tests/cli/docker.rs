@@ -43,12 +43,12 @@ fn unavailable_docker_gives_advice() {
     let cases = [
         (
             "echo 'permission denied while trying to connect to the Docker daemon socket' >&2; exit 1",
-            "the Docker engine refuses this user: permission denied",
+            "this user cannot access the Docker engine: permission denied",
             "sudo usermod -aG docker",
         ),
         (
             "echo 'Cannot connect to the Docker daemon at unix:///var/run/docker.sock.' >&2; exit 1",
-            "no Docker engine answers: Cannot connect",
+            "cannot reach a Docker engine: Cannot connect",
             "sudo systemctl start docker",
         ),
         (no_compose, "no Docker Compose: docker: 'compose' is not a docker command.", "install the Compose plug-in"),
@@ -67,7 +67,7 @@ fn unavailable_docker_gives_advice() {
 fn hung_engine_times_out() {
     let ended = run(&["sleep 600"], &["run", "all", "--backend", "compose"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    assert!(ended.stderr.contains("nothing heard within 5 s; start it"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("no response within 5 s; start it"), "{}", ended.stderr);
 }
 
 #[test]
@@ -141,7 +141,11 @@ fn stuck_network_is_reported_only_by_down() {
     let (lab, fake) = (Lab::new(SMALL), Fake::new(&[ENGINE, &keeps]));
     let down: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
     assert_eq!((down.code, down.stdout.as_str()), (Some(0), ""), "{}", down.stderr);
-    assert!(down.stderr.contains("left alone labctl-dead-w1-00: its network is empty"), "{}", down.stderr);
+    assert!(
+        down.stderr.contains("left alone labctl-dead-w1-00: the engine reports its empty network"),
+        "{}",
+        down.stderr
+    );
     let run: Ended = command(&lab, &fake, &["run", "1", "--backend", "compose"]).output().unwrap().into();
     assert!(run.stderr.contains("up ends here") && !run.stderr.contains("labctl-dead"), "{}", run.stderr);
     assert!(fake.calls("?").iter().filter(|call| *call == "docker network rm n1").count() > 1);
@@ -175,7 +179,7 @@ fn up_replaces_only_its_own_cluster_and_only_on_request() {
         (ended.stderr, called("docker rm "), called(" up "))
     };
     let (stderr, removed, started) = up(&ours, &["up", "1", "--backend", "compose"]);
-    assert!(stderr.contains("`labctl up --replace` puts a new one in its place"), "{stderr}");
+    assert!(stderr.contains("`labctl up --replace` replaces it"), "{stderr}");
     assert_eq!((removed, started), (None, None));
 
     let (stderr, removed, started) = up(&ours, &["up", "1", "--backend", "compose", "--replace"]);
@@ -218,7 +222,7 @@ fn missing_temp_directory_is_not_blamed_on_docker() {
         let ended: Ended = command(&lab, &fake, args).env("TMPDIR", "/nonexistent").output().unwrap().into();
         assert_eq!(ended.code, Some(5), "{args:?}: {}", ended.stderr);
         assert!(
-            ended.stderr.contains("cannot make a temporary file in /nonexistent: No such file"),
+            ended.stderr.contains("cannot create a temporary file in /nonexistent: No such file"),
             "{}",
             ended.stderr
         );
@@ -234,9 +238,9 @@ fn missing_temp_directory_is_not_blamed_on_docker() {
 #[ignore = "slow: waits for a timeout"]
 fn down_reports_an_unreachable_engine() {
     let cases = [
-        ("sleep 600", Some(3), "nothing heard within 5 s"),
-        ("echo 'permission denied while trying to connect' >&2; exit 1", Some(3), "refuses this user"),
-        ("echo 'Cannot connect to the Docker daemon.' >&2; exit 1", Some(0), "no containers were looked for"),
+        ("sleep 600", Some(3), "no response within 5 s"),
+        ("echo 'permission denied while trying to connect' >&2; exit 1", Some(3), "this user cannot access"),
+        ("echo 'Cannot connect to the Docker daemon.' >&2; exit 1", Some(0), "skipped the container cleanup"),
     ];
     for (answers, code, expected) in cases {
         let (lab, fake) = (Lab::new(SMALL), Fake::new(&[answers]));

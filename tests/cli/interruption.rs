@@ -175,7 +175,7 @@ fn node_crash_is_reported_with_its_log() {
         kill_process(find_node(&nodes, name), Signal::KILL).unwrap();
         let ended: Ended = child.wait_with_output().unwrap().into();
         assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-        assert!(ended.stderr.contains(&format!("{name}: its process ended (killed by signal 9)")), "{}", ended.stderr);
+        assert!(ended.stderr.contains(&format!("{name}: the process exited (killed by signal 9)")), "{}", ended.stderr);
         assert!(ended.stderr.contains("listens on 127.0.0.1"), "{}", ended.stderr);
         assert!(!lab.path("data/W3").exists());
     }
@@ -191,5 +191,5 @@ fn node_crash_aborts_a_long_workload() {
     kill_process(find_node(&nodes, "f2"), Signal::KILL).unwrap();
     let ended: Ended = child.wait_with_output().unwrap().into();
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    assert!(ended.stderr.contains("f2: its process ended (killed by signal 9)"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("f2: the process exited (killed by signal 9)"), "{}", ended.stderr);
 }

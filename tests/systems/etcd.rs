@@ -190,7 +190,7 @@ fn old_version_and_startup_failure_are_reported() {
     assert_eq!(log, "");
     let refuses = "case \"$*\" in --version) exec etcd --version;; esac\necho no room\nexit 4";
     let (line, log) = error_and_log(&run_with_script(CONFIG, "etcd", refuses));
-    assert!(line.ends_with("W = 1: leader: it ended before it listened (exit status 4)"), "{line}");
+    assert!(line.ends_with("W = 1: leader: the process exited before listening (exit status 4)"), "{line}");
     assert_eq!(log, "    no room");
 }
 

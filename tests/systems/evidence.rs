@@ -138,7 +138,7 @@ fn startup_timeout_shows_the_output_or_the_actual_address() {
     silent.edit("experiments.toml", |text| text.replace("BAD = \"silent\"", "BAD = \"\"\nHOST = \"::1\""));
     let ended = run(&silent, 3);
     assert!(ended.stderr.contains(" within 5 s, but on [::1]:"), "{}", ended.stderr);
-    assert!(ended.stderr.contains("(it printed nothing, or kept it in a buffer"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("(no output; many programs buffer"), "{}", ended.stderr);
 }
 
 #[test]

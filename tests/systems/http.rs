@@ -223,9 +223,9 @@ json = { value = "{value}" }
 #[ignore = "needs python"]
 fn crashed_or_unresponsive_leader_gives_a_one_line_error() {
     require::python();
-    assert_run_fails("crash", &["leader: its process ended (exit status 7)"]);
-    assert_run_fails("hang", &["leader: it runs, but none of the last "]);
-    assert_run_fails("broken", &["leader: it runs, but none of the last "]);
+    assert_run_fails("crash", &["leader: the process exited (exit status 7)"]);
+    assert_run_fails("hang", &["leader: the node is running, but none of the last "]);
+    assert_run_fails("broken", &["leader: the node is running, but none of the last "]);
 }
 
 #[test]
@@ -235,7 +235,10 @@ fn unexpected_response_names_the_failed_rule() {
     let entries = "GET /debug/store: status 200: entries = `.store | to_entries[]`: cannot ";
     assert_run_fails("html", &[entries, "cannot index", "the response was: <!DOCTYPE html>"]);
     assert_run_fails("everything", &[entries, "the response was: {\"status\": \"ok\"}"]);
-    assert_run_fails("redirect", &["writes was answered", "redirects to /elsewhere, which labctl does not follow"]);
+    assert_run_fails(
+        "redirect",
+        &["writes received a response", "redirects to /elsewhere, which labctl does not follow"],
+    );
 }
 
 #[test]
@@ -270,8 +273,8 @@ fn quorum_is_set_again_after_a_restart() {
 #[ignore = "needs python"]
 fn endless_or_oversized_response_is_abandoned() {
     require::python();
-    assert_run_fails("stream", &["writes was answered", "the response is longer than 1 MiB"]);
-    assert_run_fails("drip", &["writes was answered", "the response did not end within 2.5 s"]);
+    assert_run_fails("stream", &["writes received a response", "the response is longer than 1 MiB"]);
+    assert_run_fails("drip", &["writes received a response", "the response did not end within 2.5 s"]);
     assert_run_fails("large", &["GET /debug/store: the response is longer than 32 MiB"]);
 }
 

@@ -67,7 +67,7 @@ fn crashed_hung_or_garbled_service_is_reported() {
     build_base_image();
     for (mode, expected) in [
         ("crash", "leader: its container is not running (exited)"),
-        ("hang", "leader: it runs, but none of the last 20 writes was answered"),
+        ("hang", "leader: the node is running, but none of the last 20 writes received a response"),
         ("html", "GET /debug/store: status 200: entries = `.store | to_entries[]`: cannot index"),
     ] {
         let (_, ended) = run_misbehaving(mode);

@@ -228,10 +228,10 @@ fn startup_failure_shows_the_log() {
     require::postgres();
     let refuses = "case \"$1\" in --single|--version) exec REAL \"$@\";; esac\nexec REAL \"$@\" -c no_such_setting=1";
     let (line, log) = startup_error(&[("postgres", refuses)]);
-    assert!(line.ends_with("W = 1: leader: it ended before it listened (exit status 1)"), "{line}");
+    assert!(line.ends_with("W = 1: leader: the process exited before listening (exit status 1)"), "{line}");
     assert!(log.contains("unrecognized configuration parameter \"no_such_setting\""), "{log}");
     let (line, log) = startup_error(&[("initdb", "echo no room >&2; exit 1")]);
-    assert!(line.ends_with("W = 1: leader: it ended before it listened (exit status 1)"), "{line}");
+    assert!(line.ends_with("W = 1: leader: the process exited before listening (exit status 1)"), "{line}");
     assert_eq!(log, "    no room");
 }
 
@@ -243,7 +243,7 @@ fn password_requirement_is_reported() {
         echo 'host all all all password' >hba\necho 'host replication all all password' >>hba\n\
         exec REAL \"$@\" -c hba_file=\"$PWD/hba\"";
     let (line, log) = startup_error(&[("postgres", requires_password)]);
-    assert!(line.ends_with("W = 1: f1: it ended before it listened (exit status 1)"), "{line}");
+    assert!(line.ends_with("W = 1: f1: the process exited before listening (exit status 1)"), "{line}");
     assert!(log.contains("no password supplied"), "{log}");
 }
 
@@ -253,6 +253,6 @@ fn unknown_run_as_user_is_reported() {
     require::postgres();
     let lab = Lab::new(&format!("{CONFIG}[system.postgres]\nrun_as = \"no-such-user\"\n"));
     let (line, log) = error_and_log(&lab.run_cleanly(&["run", "1"]));
-    assert!(line.contains("the nodes do not run as root, and /etc/passwd lists no user no-such-user"), "{line}");
+    assert!(line.contains("the nodes cannot run as root, and /etc/passwd lists no user no-such-user"), "{line}");
     assert_eq!(log, "");
 }

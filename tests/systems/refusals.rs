@@ -62,7 +62,7 @@ fn missing_or_old_server_is_reported_before_startup() {
 fn startup_failure_shows_the_log() {
     require::redis();
     let (line, log) = error_and_log(&run_with("exec redis-server \"$@\" --no-such-setting 1"));
-    assert!(line.ends_with("W = 1: leader: it ended before it listened (exit status 1)"), "{line}");
+    assert!(line.ends_with("W = 1: leader: the process exited before listening (exit status 1)"), "{line}");
     assert!(log.contains("no-such-setting"), "{log}");
 }
 
@@ -72,7 +72,7 @@ fn replica_startup_failure_is_reported() {
     require::redis();
     let replica = "case \"$*\" in *--replicaof*) echo I am no replica; exit 4;; esac\nexec redis-server \"$@\"";
     let (line, log) = error_and_log(&run_with(replica));
-    assert!(line.ends_with("W = 1: f1: it ended before it listened (exit status 4)"), "{line}");
+    assert!(line.ends_with("W = 1: f1: the process exited before listening (exit status 4)"), "{line}");
     assert_eq!(log, "    I am no replica");
 }
 

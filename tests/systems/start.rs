@@ -112,7 +112,7 @@ fn compose_services_are_measured_through_proxies() {
     assert!(latencies_ms(&lab).iter().all(|ms| *ms >= 20.0));
     let manifest = json(&lab, "data/W2/manifest.json");
     assert_eq!(manifest["backend"]["name"], "compose");
-    assert_eq!(manifest["backend"]["reason"], "nothing says how the nodes run as local processes");
+    assert_eq!(manifest["backend"]["reason"], "the system is not configured to run as local processes");
     for log in ["leader", "f1", "f2", "link-f1", "link-f2"] {
         assert!(lab.path(&format!("data/W2/logs/{log}.log")).is_file(), "{log}");
     }
@@ -213,7 +213,7 @@ fn running_nodes_are_measured_and_left_running() {
     assert_eq!(probed.code, Some(0), "{}{}", probed.stdout, probed.stderr);
     assert!(probed.stdout.ends_with("all responses match the mapping: labctl can measure this system\n"));
     let up = run(&lab, &["up", "2"]);
-    assert!(up.stderr.contains("the nodes of mine run already: there is nothing to start"), "{}", up.stderr);
+    assert!(up.stderr.contains("the nodes of mine are already running, so there is nothing to start"), "{}", up.stderr);
     let several = run(&lab, &["run", "1,2", "--no-report"]);
     assert_eq!(several.code, Some(2), "{}", several.stderr);
     assert!(several.stderr.contains("quorums must have one value, not 2"), "{}", several.stderr);

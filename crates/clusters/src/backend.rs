@@ -167,5 +167,5 @@ pub struct DoctorLine {
 }
 
 /// The advice shown if a `labctl up` cluster already exists.
-pub const REPLACE_ADVICE: &str = "`labctl up --replace` puts a new one in its place, without what was written to it; \
+pub const REPLACE_ADVICE: &str = "`labctl up --replace` replaces it and discards its data; \
                                   `labctl down` removes it";

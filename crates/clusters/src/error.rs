@@ -17,7 +17,7 @@ pub enum ClusterError {
     Spawn { command: String, source: io::Error },
     /// A temporary file could not be created.
     #[error(
-        "cannot make a temporary file in {}: {source}; set TMPDIR to a folder that can be written",
+        "cannot create a temporary file in {}: {source}; set TMPDIR to a writable directory",
         .folder.display()
     )]
     Temporary { folder: PathBuf, source: io::Error },
@@ -31,7 +31,7 @@ pub enum ClusterError {
         stderr: String,
     },
     /// A command timed out and was killed.
-    #[error("`{command}` did not end within {} s and was killed{}", .limit.as_secs(), indented(.stderr))]
+    #[error("`{command}` did not finish within {} s and was killed{}", .limit.as_secs(), indented(.stderr))]
     Deadline {
         command: String,
         limit: Duration,
@@ -94,8 +94,7 @@ impl ClusterError {
     }
 }
 
-const NO_OUTPUT: &[u8] =
-    b"(it printed nothing, or kept it in a buffer: many programs do unless they print to a terminal)";
+const NO_OUTPUT: &[u8] = b"(no output; many programs buffer their output unless it goes to a terminal)";
 
 pub(super) fn last_lines(log: &[u8]) -> String {
     let text = String::from_utf8_lossy(log);
@@ -131,8 +130,8 @@ const ADDRESS_POOLS: &str = "the engine has no addresses left for another networ
                              /etc/docker/daemon.json)";
 
 /// Two networks cannot have overlapping subnets.
-const SUBNET: &str = "another network has the subnet that the Compose file gives one of its own (`ipam`): remove that network, \
-                      or leave the subnet out";
+const SUBNET: &str = "an existing network overlaps a subnet in the Compose file (`ipam`): remove that network, \
+                      or omit the subnet";
 
 /// docker-compose 1.29 uses API 1.41, but Docker Engine 29.0 requires 1.44 or later.
 const OLD_CLIENT: &str =

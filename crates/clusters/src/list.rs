@@ -42,7 +42,7 @@ pub fn choose(
         lab.flat_map(|node| set_variables(node.environment.keys().map(String::as_str))).map(|(name, _)| name).collect();
     if !ignored.is_empty() {
         let ignored: Vec<&str> = ignored.into_iter().collect();
-        (request.tell)(&format!("ignored: {} (nodes get what experiments.toml says)", ignored.join(", ")));
+        (request.tell)(&format!("ignored: {} (nodes are configured by experiments.toml)", ignored.join(", ")));
     }
     match BACKENDS.iter().find(|(named, _)| *named == choice) {
         Some(named) if !is_possible(named, hosting) => Err(ClusterError::Setup(impossible(named))),
@@ -54,7 +54,7 @@ pub fn choose(
 /// The display name of the backend that [`choose`] would select from `available`, or `None` if none is suitable.
 pub fn predict_backend(choice: BackendChoice, hosting: &Hosting, available: &[BackendChoice]) -> Option<&'static str> {
     if matches!(hosting, Hosting::Running(_)) && choice.runs_as() != Some(RunsAs::VirtualTime) {
-        return Some("the nodes that run already");
+        return Some("the nodes that are already running");
     }
     let is_named = |(named, _): &&Entry| *named == choice;
     let named = BACKENDS.iter().any(|entry| is_named(&entry));
@@ -119,7 +119,7 @@ fn is_possible((choice, _): &Entry, hosting: &Hosting) -> bool {
 /// The message for a system that cannot run on this backend.
 fn impossible((choice, _): &Entry) -> String {
     let place = choice.runs_as().map(|runs_as| runs_as.to_string()).unwrap_or_default();
-    format!("nothing says how the nodes run {place}")
+    format!("the system is not configured to run {place}")
 }
 
 /// The backend name recorded for external nodes. It cannot be selected; the system's configuration implies it.
@@ -146,11 +146,11 @@ impl Backend for RunningNodes {
     }
 
     fn only_one_at_a_time(&self) -> Option<&'static str> {
-        Some("all runs have the same nodes, which run already")
+        Some("all runs share the same external nodes")
     }
 
     fn play(&self, _: ClusterSpec) -> Result<UpCluster, String> {
-        Err(format!("the nodes of {} run already: there is nothing to start", self.system))
+        Err(format!("the nodes of {} are already running, so there is nothing to start", self.system))
     }
 }
 
@@ -161,7 +161,7 @@ impl Cluster for RunningNodes {
 
     /// Always fails: labctl only injects faults into nodes that it started.
     fn inject(&mut self, node: NodeId, _: &[Act], _: &CancellationToken) -> Result<Endpoints, ClusterError> {
-        Err(ClusterError::Setup(format!("labctl has not started {node}, so it cannot break it")))
+        Err(ClusterError::Setup(format!("cannot inject a fault into {node}, because labctl did not start it")))
     }
 
     fn start_epoch(&mut self) -> Result<(), ClusterError> {
@@ -288,14 +288,14 @@ mod tests {
         let [containers, processes] = &AVAILABLE;
         let [no_containers, no_processes] = &UNAVAILABLE;
         assert_eq!(chosen(containers, processes, &both), "containers: it is there");
-        let reason = "containers: nothing says how the nodes run as local processes";
+        let reason = "containers: the system is not configured to run as local processes";
         assert_eq!(chosen(containers, processes, &only_containers), reason);
-        let reason = "processes: nothing says how the nodes run in containers";
+        let reason = "processes: the system is not configured to run in containers";
         assert_eq!(chosen(containers, processes, &only_processes), reason);
         assert_eq!(chosen(no_containers, processes, &both), "processes: no containers");
         assert_eq!(chosen(no_containers, processes, &only_containers), "error: no containers; get one");
         assert_eq!(chosen(no_containers, no_processes, &both), "error: no processes; get one");
-        let reason = "error: nothing says how the nodes run as local processes";
+        let reason = "error: the system is not configured to run as local processes";
         assert_eq!(chosen(containers, processes, &neither), reason);
     }
 

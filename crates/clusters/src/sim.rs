@@ -20,7 +20,7 @@ impl BackendKind for SimKind {
     }
 
     fn reason_for_auto(&self) -> &'static str {
-        "labctl brings it along"
+        "it is built into labctl"
     }
 
     fn prepare(&self, _: &BackendRequest<'_>, _: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
@@ -38,11 +38,11 @@ impl Backend for SimKind {
     }
 
     fn cluster(&self, _: ClusterSpec) -> Result<Box<dyn Cluster>, ClusterError> {
-        Err(ClusterError::Setup("nodes in virtual time cannot be reached from outside".into()))
+        Err(ClusterError::Setup("this command needs real nodes; use --backend process or compose".into()))
     }
 
     fn play(&self, _: ClusterSpec) -> Result<UpCluster, String> {
-        Err(format!("the {VIRTUAL_TIME} backend has no cluster to play with: its nodes live in virtual time"))
+        Err(format!("the {VIRTUAL_TIME} backend does not support `labctl up`, because its nodes are simulated"))
     }
 
     fn is_virtual_time(&self) -> bool {

@@ -68,7 +68,7 @@ pub fn end_processes() -> Vec<String> {
     let Orphans { processes, folders, left } = end_orphans();
     let ended = processes.iter().map(|name| format!("ended {name}, a process"));
     let removed = folders.iter().map(|folder| format!("removed {}, a folder", folder.display()));
-    let done = ended.chain(removed).map(|what| format!("{what} which a labctl that was killed had left behind"));
+    let done = ended.chain(removed).map(|what| format!("{what} left behind by a killed labctl"));
     done.chain(left.iter().map(|folder| format!("cannot remove the folder {folder}"))).collect()
 }
 
@@ -145,7 +145,7 @@ impl Injector for FaultInjector {
         if action.acts.contains(&Act::Start) {
             let configured = self.session.restarted(action.node).await;
             configured.map_err(|error| {
-                recovery_error(action.node, &format!("it is back, and cannot be told what it has to know: {error}"))
+                recovery_error(action.node, &format!("cannot configure the restarted node: {error}"))
             })?;
         }
         Ok(())
@@ -169,7 +169,7 @@ impl FaultInjector {
         let deadline = Instant::now() + RECOVERY_TIMEOUT;
         while let Err(error) = self.session.ready(node).await {
             if Instant::now() > deadline {
-                return Err(recovery_error(node, &format!("it was to be back, and does not answer: {error}")));
+                return Err(recovery_error(node, &format!("the node does not respond after recovery: {error}")));
             }
             sleep(RECOVERY_POLL).await;
         }
@@ -200,7 +200,9 @@ pub async fn explain(error: anyhow::Error, cluster: &SharedCluster, cancel: &Can
             (node.to_string(), unreachable.unwrap_or_else(|| silent.to_string()))
         }
         (Some(RecordError::Silent { writes, last }), _) => {
-            let reason = format!("it runs, but none of the last {writes} writes was answered; of the last: {last}");
+            let reason = format!(
+                "the node is running, but none of the last {writes} writes received a response; last error: {last}"
+            );
             (LEADER.to_owned(), reason)
         }
         _ => return error,

@@ -240,10 +240,9 @@ fn invalid_compose_file_gives_a_one_line_error() {
                 &FILE.replace("  copy-2: *copy", "  copy-2: {image: labctl-test-lab, network_mode: host}"),
                 &|_| {}
             ),
-            "the service copy-2 of DIR/compose.yml has network_mode host, so that none of its ports can be published: leave \
-             network_mode out"
+            "the service copy-2 of DIR/compose.yml has network_mode host, which prevents publishing its ports; remove network_mode"
         );
-        let prefix = "Compose does not understand DIR/compose.yml, which [system.mine.start] compose names: ";
+        let prefix = "Compose cannot parse DIR/compose.yml, which [system.mine.start] compose names: ";
         for (file, text) in [("services: [", ""), ("services: {main: {imgae: x}}", "imgae"), ("", "")] {
             let refused = error_for(file, &|_| {});
             assert!(refused.starts_with(prefix) && refused.contains(text), "{refused}");

@@ -165,8 +165,7 @@ fn kept_volumes_are_used_only_if_no_other_container_uses_them() {
         cluster.up(&cancel).unwrap();
         assert_eq!([users_of(&resources.named("data")), users_of(&resources.named("more"))], [2, 2]);
         let refused = prepared(programs.clone(), project.clone()).unwrap_err().to_string();
-        let volume =
-            format!("the volume {}, which keep_volumes of [system.mine.start] compose has", resources.named("data"));
+        let volume = format!("the volume {} (in keep_volumes of [system.mine.start] compose)", resources.named("data"));
         assert!(refused.starts_with(&volume), "{refused}");
         assert!(refused.contains(" is in use by the container labctl-mine-"), "{refused}");
         cluster.down().unwrap();
@@ -176,7 +175,7 @@ fn kept_volumes_are_used_only_if_no_other_container_uses_them() {
         let mut wrong = project.clone();
         wrong.keep_volumes.insert("dota".to_owned());
         let refused = prepared(programs, wrong).unwrap_err().to_string();
-        assert!(refused.ends_with("keep_volumes names dota, and no service uses a volume of that name"), "{refused}");
+        assert!(refused.ends_with("keep_volumes names dota, but no service uses a volume of that name"), "{refused}");
     }
 }
 
@@ -200,11 +199,11 @@ fn mounts_that_services_can_write_are_listed_before_the_run() {
     for programs in composes(tools.path()) {
         let name = &resources.name;
         let expected = [
-            format!("as compose.yml says, runs write to ./FOLDER (as does the container {name}-app)"),
+            format!("because of the mounts in compose.yml, runs write to ./FOLDER (as does the container {name}-app)"),
             format!(
-                "each run has new ones in place of yours, which stay as they are: volume data ({name}-data), volume disk ({}), \
+                "each run uses temporary replacements and leaves these unchanged: volume data ({name}-data), volume disk ({}), \
                  volume more ({name}-more), network lab ({name}-net), network web ({name}-web); keep_volumes and keep_networks of \
-                 [system.mine.start] compose name those that runs are to use",
+                 [system.mine.start] compose select the originals instead",
                 resources.folder.path().display()
             ),
         ];

@@ -131,7 +131,7 @@ fn exited_node_is_reported_with_its_log() {
         seen = cluster.check(&no_cancel()).err().map(|error| error.to_string()).unwrap_or_default();
         !seen.is_empty()
     });
-    assert!(seen.starts_with("leader: its process ended (killed by signal 9)\n"), "{seen}");
+    assert!(seen.starts_with("leader: the process exited (killed by signal 9)\n"), "{seen}");
     assert!(seen.contains("\n    says so\n"), "{seen}");
     scripts.await_marked(0);
 }
@@ -156,7 +156,7 @@ fn killed_supervisor_leaves_no_node() {
         seen = cluster.check(&no_cancel()).err().map(|error| error.to_string()).unwrap_or_default();
         !seen.is_empty()
     });
-    assert!(seen.contains("its supervisor ended: killed by signal 9"), "{seen}");
+    assert!(seen.contains("its supervisor exited: killed by signal 9"), "{seen}");
     scripts.await_marked(0);
 }
 
@@ -267,11 +267,11 @@ fn startup_failures_are_explained() {
     let error = startup_error(program(interpreter.to_str().unwrap()));
     assert!(error.starts_with("cannot run `") && error.contains("No such file or directory"), "{error}");
     let dies = startup_error(vec![scripts.node(LEADER, "echo bad option; exit 3")]);
-    assert_eq!(dies, "leader: it ended before it listened (exit status 3)\n    bad option");
+    assert_eq!(dies, "leader: the process exited before listening (exit status 3)\n    bad option");
     let silent =
         NodeSpec { start_limit: Duration::from_millis(2_000), ..scripts.node(LEADER, "echo works; sleep 1000") };
     let silent = startup_error(vec![silent]);
-    assert!(silent.starts_with("leader: it did not listen on 127.0.0.1:"), "{silent}");
+    assert!(silent.starts_with("leader: the process did not listen on 127.0.0.1:"), "{silent}");
     assert!(silent.ends_with(" within 2 s\n    works"), "{silent}");
 }
 

@@ -193,7 +193,7 @@ fn failed_health_check_shows_the_service_and_output() {
         esac"#;
     let fake = Fake::new(&[ENGINE, RUNNING, fails]);
     let error = cluster(&fake).up(&CancellationToken::new()).unwrap_err().to_string();
-    let expected = "f1: its health check does not pass, and other services wait for that: `curl -f localhost` (exit code 127)\n    \
+    let expected = "f1: other services are waiting for its failing health check: `curl -f localhost` (exit code 127)\n    \
                     sh: curl: not found";
     assert_eq!(error, expected);
 }
@@ -282,7 +282,7 @@ fn probe_reports_the_missing_component() {
     let error = Fake::new(&[down]).probe();
     assert_eq!(
         error.to_string(),
-        "no Docker engine answers: Cannot connect to the Docker daemon at tcp://127.0.0.1:1."
+        "cannot reach a Docker engine: Cannot connect to the Docker daemon at tcp://127.0.0.1:1."
     );
 
     let old_standalone = r#"
@@ -305,7 +305,7 @@ fn probe_reports_the_missing_component() {
 fn hung_engine_times_out() {
     let started = Instant::now();
     let error = Fake::new(&["sleep 600"]).probe();
-    assert_eq!(error.to_string(), "no Docker engine answers: nothing heard within 5 s");
+    assert_eq!(error.to_string(), "cannot reach a Docker engine: no response within 5 s");
     assert!(started.elapsed() < Duration::from_secs(60));
 }
 
@@ -332,5 +332,5 @@ fn unreadable_log_is_replaced_by_the_reason() {
     let mut cluster = cluster(&fake);
     cluster.up(&CancellationToken::new()).unwrap();
     let log = String::from_utf8(cluster.logs()["f1"].clone()).unwrap();
-    assert!(log.starts_with("labctl: the log cannot be had: `") && log.contains("does not support reading"), "{log}");
+    assert!(log.starts_with("labctl: the log is unavailable: `") && log.contains("does not support reading"), "{log}");
 }

@@ -29,7 +29,7 @@ impl BackendKind for ComposeKind {
     }
 
     fn reason_for_auto(&self) -> &'static str {
-        "a Docker engine answers"
+        "a Docker engine is available"
     }
 
     fn examine(&self) -> Result<Vec<DoctorLine>, ClusterError> {
@@ -54,17 +54,16 @@ impl BackendKind for ComposeKind {
     fn prepare(&self, request: &BackendRequest<'_>, reason: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
         let BackendRequest { nodes, tell, cancel, .. } = *request;
         let containers = request.containers.cloned();
-        let containers =
-            containers.ok_or_else(|| ClusterError::Setup("nothing says how the nodes run in containers".to_owned()))?;
+        let containers = containers
+            .ok_or_else(|| ClusterError::Setup("the system is not configured to run in containers".to_owned()))?;
         report_engine_variables(tell);
         let docker = Docker::new(Programs::default(), cancel).map_err(|unavailable| match unavailable {
             Unavailable::Unasked(error) => error.into(),
             unavailable => Refusal::NotHere { found: unavailable.to_string(), error: unavailable.into() },
         })?;
         if let Some(engine) = remote_engine(&docker, cancel) {
-            let found = format!("the Docker engine is on another machine ({engine}), where labctl reaches no node");
-            let advice =
-                "run labctl there, or choose an engine of this machine (`docker context use`, DOCKER_HOST)".to_owned();
+            let found = format!("the Docker engine is on another machine ({engine}), so labctl cannot reach the nodes");
+            let advice = "run labctl there, or select a local engine (`docker context use`, DOCKER_HOST)".to_owned();
             return Err(ClusterError::Unusable { found, advice }.into());
         }
         let deployment = Deployment::prepare(docker, containers, nodes, OwnImage::default(), tell, cancel)?;
@@ -77,7 +76,7 @@ impl BackendKind for ComposeKind {
             Ok(docker) => orphans::remove(&docker, &current_folder()?, Keep::Nothing, cancel),
             // After any other error, containers may still be running.
             Err(unavailable @ (Unavailable::NoClient(_) | Unavailable::NoEngine(_))) => {
-                let not_looked = Some(format!("no containers were looked for: {unavailable}"));
+                let not_looked = Some(format!("skipped the container cleanup: {unavailable}"));
                 Ok(CleanupReport { not_looked, ..CleanupReport::default() })
             }
             Err(unavailable) => Err(unavailable.into()),

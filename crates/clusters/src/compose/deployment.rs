@@ -77,7 +77,7 @@ impl Deployment {
 
 pub(super) fn current_folder() -> Result<PathBuf, ClusterError> {
     let current = env::current_dir();
-    current.map_err(|error| ClusterError::Setup(format!("cannot tell in which folder labctl runs: {error}")))
+    current.map_err(|error| ClusterError::Setup(format!("cannot determine the working directory: {error}")))
 }
 
 /// Returns the ID of an image, `sha256:...`, and pulls the image first if necessary.
@@ -104,7 +104,7 @@ fn fetch(docker: &Docker, spec: &ImageSpec, tell: Notify, cancel: &CancellationT
             Err(unobtainable(spec, &output))
         }
         Err(ClusterError::Deadline { limit, .. }) => {
-            Err(unobtainable(spec, &format!("it was not there within {} s", limit.as_secs())))
+            Err(unobtainable(spec, &format!("timed out after {} s", limit.as_secs())))
         }
         Err(error) => Err(error),
     }
@@ -120,7 +120,7 @@ fn unobtainable(spec: &ImageSpec, why: &str) -> ClusterError {
     ClusterError::Unusable {
         found: format!("the image {image} is not on this machine and cannot be pulled: {why}"),
         advice: format!(
-            "build one from a program of this machine (`scripts/image-from-binary NAME PROGRAM`) or load one, and name it \
+            "build one from a local program (`scripts/image-from-binary NAME PROGRAM`) or load one, and name it \
              in experiments.toml ({setting} = \"NAME\")"
         ),
     }

@@ -50,7 +50,7 @@ impl ComposeCluster {
             ContainerSpec::Image(_) => String::new(),
         };
         Some(format!(
-            "nothing can be reached on port {} of its container; usually the program listens on 127.0.0.1 there and has to \
+            "nothing is reachable on port {} of its container; usually the program listens on 127.0.0.1 there and has to \
              listen on 0.0.0.0{other}",
             self.deployment.containers.port_of(node)
         ))
@@ -66,9 +66,8 @@ fn failed(service: &str, inspected: &Value) -> Option<ClusterError> {
     // `CMD` or `CMD-SHELL` comes first.
     let words: Vec<&str> = check.as_array()?.iter().skip(1).filter_map(Value::as_str).collect();
     let last = health["Log"].as_array().and_then(|log| log.last());
-    let ended = last.map_or("it has not ended yet".to_owned(), |last| format!("exit code {}", last["ExitCode"]));
-    let reason =
-        format!("its health check does not pass, and other services wait for that: `{}` ({ended})", words.join(" "));
+    let ended = last.map_or("still running".to_owned(), |last| format!("exit code {}", last["ExitCode"]));
+    let reason = format!("other services are waiting for its failing health check: `{}` ({ended})", words.join(" "));
     let output = last.and_then(|last| last["Output"].as_str()).unwrap_or_default();
     Some(ClusterError::of_node(service, reason, output.as_bytes()))
 }

@@ -93,6 +93,6 @@ impl ComposeCluster {
 
     fn id(&self, service: &str) -> Result<&str, ClusterError> {
         let id = self.containers.get(service).map(String::as_str);
-        id.ok_or_else(|| ClusterError::Setup(format!("there is no container of {service}")))
+        id.ok_or_else(|| ClusterError::Setup(format!("no container found for {service}")))
     }
 }

@@ -231,7 +231,7 @@ impl Cluster for ComposeCluster {
             let name = link.name();
             let inside = control_port(self.deployment.containers.port_of(link.to()));
             let control = running.get(&name).and_then(|proxy| proxy.addresses.get(&inside).copied());
-            let control = control.ok_or_else(|| ClusterError::of_node(&name, "it has no port for orders", b""))?;
+            let control = control.ok_or_else(|| ClusterError::of_node(&name, "the proxy has no control port", b""))?;
             self.proxies.register(link, control);
         }
         self.locate(&running)
@@ -265,7 +265,7 @@ impl Cluster for ComposeCluster {
                 self.containers.iter().map(|(node, id)| (node, scope.spawn(move || project.log(id)))).collect();
             let results = requests.into_iter().filter_map(|(node, log)| Some((node.clone(), log.join().ok()?)));
             let logs = results.map(|(node, log)| {
-                (node, log.unwrap_or_else(|error| format!("labctl: the log cannot be had: {error}\n").into_bytes()))
+                (node, log.unwrap_or_else(|error| format!("labctl: the log is unavailable: {error}\n").into_bytes()))
             });
             logs.collect()
         })

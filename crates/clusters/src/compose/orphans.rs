@@ -11,8 +11,7 @@ use crate::backend::{CleanupReport, REPLACE_ADVICE};
 use crate::docker::Docker;
 use crate::{ClusterError, Notify, OwnerStatus};
 
-const NETWORK_KEPT: &str =
-    "its network is empty, and the engine takes it to be in use; it can be removed once the engine has been restarted";
+const NETWORK_KEPT: &str = "the engine reports its empty network as in use; restart the engine to remove the network";
 
 /// The projects that a cleanup spares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,11 +66,11 @@ pub(super) fn replace(
     let Some(there) = there else { return Ok(()) };
     match decide(&there, here, Keep::Nothing) {
         Cleanup::LeaveAlone(why) => {
-            Err(ClusterError::Setup(format!("there is a cluster of another `labctl up`, {UP_PROJECT}: {why}")))
+            Err(ClusterError::Setup(format!("another `labctl up` owns the cluster {UP_PROJECT}: {why}")))
         }
-        _ if !replace => {
-            Err(ClusterError::Setup(format!("a cluster of `labctl up` is there, {UP_PROJECT}: {REPLACE_ADVICE}")))
-        }
+        _ if !replace => Err(ClusterError::Setup(format!(
+            "`labctl up` has already started the cluster {UP_PROJECT}: {REPLACE_ADVICE}"
+        ))),
         _ => {
             remove_project(docker, UP_PROJECT)?;
             tell(&format!("removed {UP_PROJECT}, the cluster of an earlier `labctl up`"));
@@ -89,7 +88,7 @@ fn decide(project: &ExistingProject, here: &Path, keep: Keep) -> Cleanup {
     let folder = project.folder.display();
     match project.owner.fate() {
         OwnerStatus::Unknown => Cleanup::LeaveAlone(format!(
-            "it was started in {folder} of another machine or container, by process {}; `docker compose -p {} down` \
+            "it was started in {folder} on another machine or in another container, by process {}; `docker compose -p {} down` \
              removes it",
             project.owner, project.name
         )),

@@ -112,7 +112,7 @@ impl Project {
 
     /// The last lines of a container's log, or the reason why the log is unavailable.
     pub(super) fn log_tail(&self, id: &str) -> String {
-        self.log(id).map_or_else(|error| format!("its log cannot be had: {error}"), |log| tail(&log))
+        self.log(id).map_or_else(|error| format!("its log is unavailable: {error}"), |log| tail(&log))
     }
 
     /// Stops and removes the project, including resources that Compose misses. The engine completes the requests of a
@@ -152,7 +152,7 @@ fn sweep_until_gone(
         thread::sleep(SWEEP_PAUSE);
     }
     let problem =
-        problem.unwrap_or_else(|| ClusterError::Setup(format!("the Compose project {name} does not go away")));
+        problem.unwrap_or_else(|| ClusterError::Setup(format!("the Compose project {name} could not be removed")));
     if problem.to_string().contains(IN_USE) && ids(docker, name, &["ps", "--all", "--quiet"])?.is_empty() {
         return Ok(Removal::NetworkKept(problem));
     }

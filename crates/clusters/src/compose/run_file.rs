@@ -142,9 +142,9 @@ impl ImageNodes<'_> {
             let file = self.files.join(node.to_string()).join(name);
             let folder = file.parent().unwrap_or(self.files);
             fs::create_dir_all(folder).and_then(|()| fs::write(&file, fill(text))).map_err(ClusterError::temporary)?;
-            let source = file.to_str().ok_or_else(|| {
-                ClusterError::Setup(format!("{}: a path that is not UTF-8 cannot be named to Compose", file.display()))
-            })?;
+            let source = file
+                .to_str()
+                .ok_or_else(|| ClusterError::Setup(format!("{}: Compose requires UTF-8 paths", file.display())))?;
             // Use the long syntax: with the short syntax, the engine creates a directory if the file is missing.
             let target = format!("{FOLDER}/{}", escaped(name));
             volumes.push(json!({ "type": "bind", "source": escaped(source), "target": target, "read_only": true }));

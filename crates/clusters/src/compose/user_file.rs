@@ -126,7 +126,7 @@ impl ResolvedFile {
             if let Some(mode) = found.get("network_mode").and_then(Value::as_str) {
                 let what = format!("the service {service} of {file} has network_mode {mode}");
                 return Err(ClusterError::Setup(format!(
-                    "{what}, so that none of its ports can be published: leave network_mode out"
+                    "{what}, which prevents publishing its ports; remove network_mode"
                 )));
             }
         }
@@ -199,7 +199,7 @@ fn no_file(file: &Path, folder: &Path, project: &ProjectSpec) -> String {
 
 fn invalid_file(file: &Path, project: &ProjectSpec, why: &str) -> ClusterError {
     let (file, setting) = (file.display(), &project.setting);
-    ClusterError::Setup(format!("Compose does not understand {file}, which {setting} names: {why}"))
+    ClusterError::Setup(format!("Compose cannot parse {file}, which {setting} names: {why}"))
 }
 
 /// Joins Compose's error output into one line, without the warnings.

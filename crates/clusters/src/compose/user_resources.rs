@@ -44,14 +44,14 @@ impl UserResources {
             let mut entries =
                 content.remove(section).and_then(|entries| entries.as_object().cloned()).unwrap_or_default();
             if let Some(unused) = kept.iter().find(|key| !entries.contains_key(*key)) {
-                return Err(format!("keep_{section} names {unused}, and no service uses a {kind} of that name"));
+                return Err(format!("keep_{section} names {unused}, but no service uses a {kind} of that name"));
             }
             for (key, entry) in &mut entries {
                 let external_name = name_of_users(entry, &format!("{name}_{key}"));
                 if kept.contains(key) {
                     let external_name = external_name.ok_or_else(|| {
                         format!(
-                            "keep_{section} names {key}, which has no name: there; add that of your {kind}, which `docker {kind} \
+                            "keep_{section} names {key}, which has no `name:` in the Compose file; add the name of your {kind}, which `docker {kind} \
                              ls` lists"
                         )
                     })?;
@@ -110,8 +110,8 @@ impl UserResources {
             let users = users_of(volume)?;
             if !users.is_empty() {
                 return Err(ClusterError::Setup(format!(
-                    "the volume {volume}, which keep_volumes of {setting} has runs write to, is in use by the container \
-                     {users}: stop that first"
+                    "the volume {volume} (in keep_volumes of {setting}) is in use by the container \
+                     {users}: stop that container first"
                 )));
             }
             written.push(format!("the volume {volume}"));
@@ -129,11 +129,11 @@ impl UserResources {
         let read: Vec<String> = self.read.iter().map(shown).collect();
         let uses = [("write to", written), ("read", read)].into_iter().filter(|(_, what)| !what.is_empty());
         let uses: Vec<String> = uses.map(|(verb, what)| format!("{verb} {}", what.join(", "))).collect();
-        let used = (!uses.is_empty()).then(|| format!("as {file} says, runs {}", uses.join("; and ")));
+        let used = (!uses.is_empty()).then(|| format!("because of the mounts in {file}, runs {}", uses.join("; and ")));
         let replaced = (!self.replaced.is_empty()).then(|| {
             format!(
-                "each run has new ones in place of yours, which stay as they are: {}; keep_volumes and keep_networks of \
-                 {setting} name those that runs are to use",
+                "each run uses temporary replacements and leaves these unchanged: {}; keep_volumes and keep_networks of \
+                 {setting} select the originals instead",
                 self.replaced.join(", ")
             )
         });
@@ -265,10 +265,10 @@ mod tests {
     #[test]
     fn a_kept_volume_must_be_used_and_named() {
         let refused = |name| UserResources::separate(&mut file(), "p", &keeping(&[name])).unwrap_err();
-        assert_eq!(refused("nmaed"), "keep_volumes names nmaed, and no service uses a volume of that name");
+        assert_eq!(refused("nmaed"), "keep_volumes names nmaed, but no service uses a volume of that name");
         assert_eq!(
             refused("own"),
-            "keep_volumes names own, which has no name: there; add that of your volume, which `docker volume ls` lists"
+            "keep_volumes names own, which has no `name:` in the Compose file; add the name of your volume, which `docker volume ls` lists"
         );
     }
 }

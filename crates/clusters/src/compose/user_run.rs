@@ -53,7 +53,7 @@ impl ResolvedFile {
             if services.insert(link.name(), proxy).is_some() {
                 let (name, file) = (link.name(), self.file.display());
                 return Err(ClusterError::Setup(format!(
-                    "{file} has a service {name}, which is the name of a proxy of labctl's: give it another name"
+                    "{file} has a service {name}, but labctl needs that name for a proxy; rename the service"
                 )));
             }
         }

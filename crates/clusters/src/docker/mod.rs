@@ -103,16 +103,16 @@ pub enum Unavailable {
     #[error("there is no `{0}` program")]
     NoClient(String),
     /// The user has no permission to use the engine.
-    #[error("the Docker engine refuses this user: {0}")]
+    #[error("this user cannot access the Docker engine: {0}")]
     Denied(String),
     /// The client and engine have incompatible API versions.
-    #[error("the Docker client and its engine do not fit together: {0}")]
+    #[error("the Docker client and its engine have incompatible versions: {0}")]
     Mismatch(String),
     /// The client cannot connect to an engine.
-    #[error("no Docker engine answers: {0}")]
+    #[error("cannot reach a Docker engine: {0}")]
     NoEngine(String),
     /// The engine did not respond in time.
-    #[error("no Docker engine answers: nothing heard within {} s", .0.as_secs())]
+    #[error("cannot reach a Docker engine: no response within {} s", .0.as_secs())]
     Silent(Duration),
     /// There is an engine, but no usable Compose.
     #[error("there is a Docker engine ({engine}) but no Docker Compose: {detail}")]
@@ -167,7 +167,7 @@ fn probe_engine(programs: &Programs, cancel: &CancellationToken) -> Result<Strin
     let call = tool(&programs.docker, PROBE_LIMIT).args(["version", "--format", "{{.Server.Version}}"]);
     match call.read(cancel) {
         Ok(version) if !version.is_empty() => Ok(version),
-        Ok(_) => Err(Unavailable::NoEngine("it told no version".into())),
+        Ok(_) => Err(Unavailable::NoEngine("no version was reported".into())),
         Err(ClusterError::Spawn { source, .. }) if source.kind() == std::io::ErrorKind::NotFound => {
             Err(Unavailable::NoClient(programs.docker.to_string_lossy().into_owned()))
         }

@@ -41,7 +41,7 @@ pub struct Proxies {
 
 /// A proxy did not confirm a command.
 #[derive(Debug, thiserror::Error)]
-#[error("{proxy} does not take orders on {control}: {source}")]
+#[error("{proxy} did not accept a command on {control}: {source}")]
 pub struct ProxyError {
     /// The proxy's name.
     pub proxy: String,

@@ -34,7 +34,7 @@ impl BackendKind for ProcessKind {
     }
 
     fn reason_for_auto(&self) -> &'static str {
-        "processes need nothing but this machine"
+        "local processes need no container engine"
     }
 
     fn prepare(&self, request: &BackendRequest<'_>, reason: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
@@ -50,7 +50,7 @@ impl BackendKind for ProcessKind {
             check()?;
         }
         let labctl = env::current_exe()
-            .map_err(|error| ClusterError::Setup(format!("cannot tell where labctl itself is: {error}")))?;
+            .map_err(|error| ClusterError::Setup(format!("cannot locate the labctl executable: {error}")))?;
         let first = request.nodes.first();
         let program = match first.map(|node| &node.program) {
             Some(NodeProgram::Executable(program)) => {

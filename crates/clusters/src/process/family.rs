@@ -37,7 +37,7 @@ pub(super) fn freeze(child: Pid) -> io::Result<()> {
             members(child).iter().filter(|entry| entry.state == ProcessState::Running).map(|entry| entry.pid).collect();
         quiet_scans = if running.is_empty() { quiet_scans + 1 } else { 0 };
         if Instant::now() > deadline {
-            return Err(io::Error::other(format!("these processes do not stand still: {}", listed(&running))));
+            return Err(io::Error::other(format!("cannot pause these processes: {}", listed(&running))));
         }
         for pid in &running {
             let _ = kill_process(*pid, Signal::STOP);
@@ -59,7 +59,7 @@ pub(super) fn thaw(child: Pid) -> io::Result<()> {
             return Ok(());
         }
         if Instant::now() > deadline {
-            return Err(io::Error::other(format!("these processes stay frozen: {}", listed(&stopped))));
+            return Err(io::Error::other(format!("cannot resume these processes: {}", listed(&stopped))));
         }
         for pid in &stopped {
             let _ = kill_process(*pid, Signal::CONT);

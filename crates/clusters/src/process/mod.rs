@@ -135,7 +135,7 @@ impl ProcessCluster {
         }
         if let Some(start_in) = spec.start_in.as_deref().filter(|start_in| !start_in.is_dir()) {
             let start_in = std::path::absolute(start_in).unwrap_or_else(|_| start_in.to_owned());
-            let reason = format!("there is no folder {}, in which it starts", start_in.display());
+            let reason = format!("the working directory {} does not exist", start_in.display());
             return Err(ClusterError::of_node(&spec.node.to_string(), reason, b""));
         }
         let mut variables = inherited_variables(&spec.program);

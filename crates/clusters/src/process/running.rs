@@ -65,8 +65,7 @@ impl Running {
     /// Chooses a free port and reserves it until the process starts.
     pub(super) fn reserve_port(&mut self) -> Result<SocketAddr, ClusterError> {
         let chosen = bound(SocketAddr::from(([127, 0, 0, 1], 0))).and_then(|socket| Ok((socket.local_addr()?, socket)));
-        let (address, socket) =
-            chosen.map_err(|error| self.node_error(format!("there is no free port for it: {error}")))?;
+        let (address, socket) = chosen.map_err(|error| self.node_error(format!("cannot allocate a port: {error}")))?;
         self.reserved.push(socket);
         Ok(address)
     }
@@ -118,13 +117,13 @@ impl Running {
                 Ok(None) => {
                     let place = self.address.map(|address| format!(" on {address}")).unwrap_or_default();
                     let (limit, others) = (format_duration(program.start_limit), self.listens_elsewhere());
-                    return Err(self.startup_error(format!("it did not listen{place} within {limit}{others}")));
+                    return Err(self.startup_error(format!("the process did not listen{place} within {limit}{others}")));
                 }
                 Ok(Some(status)) => {
                     self.check_port()?;
-                    return Err(self.startup_error(format!("it ended before it listened ({status})")));
+                    return Err(self.startup_error(format!("the process exited before listening ({status})")));
                 }
-                Err(error) => return Err(self.node_error(format!("cannot tell whether it runs: {error}"))),
+                Err(error) => return Err(self.node_error(format!("cannot determine the process status: {error}"))),
             }
         }
         Err(ClusterError::Interrupted)
@@ -185,7 +184,7 @@ impl Running {
     /// Sends SIGKILL and waits for the exit.
     pub(super) fn kill(&mut self) -> Result<(), ClusterError> {
         let Some(process) = &mut self.process else {
-            return Err(self.node_error("it cannot be killed: it is not running"));
+            return Err(self.node_error("cannot kill the process: it is not running"));
         };
         let ended = process.kill();
         self.ended_on_purpose(ended)
@@ -194,17 +193,17 @@ impl Running {
     /// Sends the stop signal and waits for the exit.
     pub(super) fn stop(&mut self, deadline: Instant) -> Result<(), ClusterError> {
         let Some(process) = self.process.as_mut().filter(|_| !self.is_paused) else {
-            return Err(self.node_error("it cannot be stopped: it is paused, or not running"));
+            return Err(self.node_error("cannot stop the process: it is paused, or not running"));
         };
         match process.send_stop_signal().and_then(|()| process.ends_by(deadline)) {
             Ok(true) => self.ended_on_purpose(Ok(())),
-            Ok(false) => Err(self.node_error("it does not end when it is asked to")),
-            Err(error) => Err(self.node_error(format!("it cannot be stopped: {error}"))),
+            Ok(false) => Err(self.node_error("the process did not exit after its stop signal")),
+            Err(error) => Err(self.node_error(format!("cannot stop the process: {error}"))),
         }
     }
 
     fn ended_on_purpose(&mut self, ended: io::Result<()>) -> Result<(), ClusterError> {
-        ended.map_err(|error| self.node_error(format!("cannot end it: {error}")))?;
+        ended.map_err(|error| self.node_error(format!("cannot terminate the process: {error}")))?;
         self.process = None;
         // Binding without listening reserves the ports, while connections are still refused. A failure is ignored,
         // because the ports will probably stay free anyway.
@@ -214,33 +213,33 @@ impl Running {
 
     pub(super) fn pause(&mut self) -> Result<(), ClusterError> {
         let Some(process) = self.process.as_mut().filter(|_| !self.is_paused) else {
-            return Err(self.node_error("it cannot be paused: it is not running"));
+            return Err(self.node_error("cannot pause the process: it is not running"));
         };
-        process.pause().map_err(|error| self.node_error(format!("it cannot be paused: {error}")))?;
+        process.pause().map_err(|error| self.node_error(format!("cannot pause the process: {error}")))?;
         self.is_paused = true;
         Ok(())
     }
 
     pub(super) fn resume(&mut self) -> Result<(), ClusterError> {
         let Some(process) = self.process.as_mut().filter(|_| self.is_paused) else {
-            return Err(self.node_error("it cannot be resumed: it is not paused"));
+            return Err(self.node_error("cannot resume the process: it is not paused"));
         };
-        process.resume().map_err(|error| self.node_error(format!("it cannot be resumed: {error}")))?;
+        process.resume().map_err(|error| self.node_error(format!("cannot resume the process: {error}")))?;
         self.is_paused = false;
         Ok(())
     }
 
     /// The control address of a running proxy.
     pub(super) fn control(&self) -> Result<SocketAddr, ClusterError> {
-        self.control.ok_or_else(|| self.node_error("it takes no orders"))
+        self.control.ok_or_else(|| self.node_error("the proxy has no control port"))
     }
 
     /// Fails if the process has exited unexpectedly.
     pub(super) fn check(&mut self) -> Result<(), ClusterError> {
         match self.process.as_mut().map_or(Ok(None), |process| process.ended()) {
             Ok(None) => Ok(()),
-            Ok(Some(status)) => Err(self.node_error(format!("its process ended ({status})"))),
-            Err(error) => Err(self.node_error(format!("cannot tell whether it runs: {error}"))),
+            Ok(Some(status)) => Err(self.node_error(format!("the process exited ({status})"))),
+            Err(error) => Err(self.node_error(format!("cannot determine the process status: {error}"))),
         }
     }
 

@@ -84,7 +84,7 @@ impl Supervised {
                 Ok(notice) if notice == *wanted => return Ok(()),
                 Ok(Notice::Unstartable(reason) | Notice::Refused(reason)) => return Err(io::Error::other(reason)),
                 Ok(notice) => self.note(notice),
-                Err(RecvTimeoutError::Timeout) => return Err(io::Error::other("its supervisor does not answer")),
+                Err(RecvTimeoutError::Timeout) => return Err(io::Error::other("the supervisor does not respond")),
                 Err(RecvTimeoutError::Disconnected) => {
                     let ended = self.ended()?.unwrap_or_default();
                     return Err(io::Error::other(format!("it has ended ({ended})")));
@@ -135,7 +135,7 @@ impl Child for Supervised {
             }
             if self.ended.is_none() {
                 orphans::kill_node(&self.folder);
-                self.ended = Some(format!("its supervisor ended: {}", status_text(status)));
+                self.ended = Some(format!("its supervisor exited: {}", status_text(status)));
             }
         }
         Ok(self.ended.clone())
@@ -153,7 +153,7 @@ impl Child for Supervised {
             orphans::kill_node(&self.folder);
         }
         self.take_notices();
-        self.left.take().map_or(Ok(()), |pids| Err(io::Error::other(format!("these processes stay: {pids}"))))
+        self.left.take().map_or(Ok(()), |pids| Err(io::Error::other(format!("cannot kill these processes: {pids}"))))
     }
 
     fn send_stop_signal(&mut self) -> io::Result<()> {

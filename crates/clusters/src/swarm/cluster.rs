@@ -160,7 +160,7 @@ impl Cluster for SwarmCluster {
                 }
                 _ => {
                     return Err(ClusterError::Setup(format!(
-                        "a swarm can only end {node}, and start it without its data"
+                        "a swarm can only stop {node} or restart it without its data"
                     )));
                 }
             }

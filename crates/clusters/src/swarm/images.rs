@@ -30,7 +30,7 @@ pub(super) fn check_route(
     lacking.map_or(Ok(()), |machine| {
         let name = &machine.name;
         Err(ClusterError::Setup(format!(
-            "nothing says how images get to the machine {name}; in a table [swarm] of experiments.toml, set registry = \
+            "cannot deliver images to the machine {name}; in a table [swarm] of experiments.toml, set registry = \
              \"HOST:PORT\", or engines = [\"ssh://{name}\", ...]"
         )))
     })

@@ -100,7 +100,7 @@ impl Stack {
     pub(super) fn log(&self, service: &str) -> Vec<u8> {
         let call = self.docker.query().args(["service", "logs", "--raw", &self.scoped(service)]).merged();
         call.printed(&CancellationToken::new())
-            .unwrap_or_else(|error| format!("labctl: the log cannot be had: {error}\n").into())
+            .unwrap_or_else(|error| format!("labctl: the log is unavailable: {error}\n").into())
     }
 
     /// The IDs of the stack's services, local containers, configs or networks.

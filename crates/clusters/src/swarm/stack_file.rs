@@ -73,7 +73,7 @@ impl StackFile {
             if is_in(KEPT) {
                 service[key] = value.clone();
             } else if !is_in(REPLACED) && !key.starts_with("x-") {
-                return Err(format!("has `{key}`, which labctl cannot give to a swarm; leave it out"));
+                return Err(format!("has `{key}`, which is not supported on a swarm; remove it"));
             }
         }
         let needs = words(&compose["depends_on"]);
@@ -121,7 +121,9 @@ impl StackFile {
                     return Err(format!("mounts {folder}, which other machines lack; copy it into the image"));
                 }
                 Some(name) if !self.volumes.insert(name.to_owned()) => {
-                    return Err(format!("shares the volume {name}, which several machines cannot; give it its own"));
+                    return Err(format!(
+                        "shares the volume {name}, which is impossible across machines; give it a separate volume"
+                    ));
                 }
                 _ => volumes.push(json!({ "type": volume["type"].as_str().unwrap_or("volume"), "target": target })),
             }
