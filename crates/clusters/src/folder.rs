@@ -3,7 +3,7 @@
 use std::env;
 use std::fs::{self, DirBuilder};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
@@ -94,6 +94,12 @@ pub(super) fn orphaned() -> Vec<OrphanedFolder> {
     orphaned.map(|mark| OrphanedFolder { path: mark.with_extension(""), mark }).collect()
 }
 
+/// Writes a file that a node can read as any user, regardless of the umask. The enclosing directory restricts access.
+pub(super) fn write_node_file(path: &Path, contents: &str) -> io::Result<()> {
+    fs::write(path, contents)?;
+    fs::set_permissions(path, fs::Permissions::from_mode(0o644))
+}
+
 /// Removes a directory recursively. A missing directory is not an error.
 fn remove(folder: &Path) -> io::Result<()> {
     let mut tries = 0;
@@ -149,5 +155,13 @@ mod tests {
         orphaned().iter().find(|orphan| orphan.path == gone).unwrap().remove().unwrap();
         assert!(!gone.exists() && !is_orphaned(&gone));
         fs::remove_file(elsewhere.with_extension(MARK)).unwrap();
+    }
+
+    #[test]
+    fn node_files_are_readable_by_other_users() {
+        // The umask is shared by all test threads, so start from a file with mode 0600 instead.
+        let file = tempfile::NamedTempFile::new().unwrap();
+        write_node_file(file.path(), "SELECT 1").unwrap();
+        assert_eq!(file.path().metadata().unwrap().mode() & 0o777, 0o644);
     }
 }

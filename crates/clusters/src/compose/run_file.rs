@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::inside::OwnContainer;
 use super::project::control_port;
+use crate::folder::write_node_file;
 use crate::network::{PROXY_COMMAND, ProxiedLink, mesh_environment};
 use crate::setup::{StepWriter, shell_arguments};
 use crate::{ClusterError, ClusterSpec, port_after};
@@ -141,7 +142,9 @@ impl ImageNodes<'_> {
         for (name, text) in &spec.files {
             let file = self.files.join(node.to_string()).join(name);
             let folder = file.parent().unwrap_or(self.files);
-            fs::create_dir_all(folder).and_then(|()| fs::write(&file, fill(text))).map_err(ClusterError::temporary)?;
+            fs::create_dir_all(folder)
+                .and_then(|()| write_node_file(&file, &fill(text)))
+                .map_err(ClusterError::temporary)?;
             let source = file
                 .to_str()
                 .ok_or_else(|| ClusterError::Setup(format!("{}: Compose requires UTF-8 paths", file.display())))?;

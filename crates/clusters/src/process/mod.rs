@@ -16,7 +16,6 @@ mod supervised;
 mod supervisor;
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -31,6 +30,7 @@ use tokio_util::sync::CancellationToken;
 use self::child::{Program, Supervisor, inherited_variables};
 use self::folders::{NodeFolder, NodeFolders, find_user};
 use self::running::Running;
+use super::folder::write_node_file;
 use super::network::{self, ProxiedLink, Proxies, ProxyError};
 use super::setup::{StepWriter, shell_arguments};
 use super::{Cluster, ClusterError, ClusterSpec, port_after};
@@ -131,7 +131,8 @@ impl ProcessCluster {
         let user = lifecycle.user.as_ref().map_or(Ok(None), find_user)?;
         let folder = self.folders.make(spec, user)?;
         for (name, text) in &spec.files {
-            fs::write(folder.own.join(name), self.fill(spec, text, &folder)).map_err(ClusterError::temporary)?;
+            write_node_file(&folder.own.join(name), &self.fill(spec, text, &folder))
+                .map_err(ClusterError::temporary)?;
         }
         if let Some(start_in) = spec.start_in.as_deref().filter(|start_in| !start_in.is_dir()) {
             let start_in = std::path::absolute(start_in).unwrap_or_else(|_| start_in.to_owned());
