@@ -112,7 +112,8 @@ fn fetch(docker: &Docker, spec: &ImageSpec, tell: Notify, cancel: &CancellationT
 
 /// Whether the client's error message means that the image does not exist locally.
 fn is_absent(output: &str) -> bool {
-    output.to_lowercase().contains("no such image")
+    // The second form is Podman's.
+    ["no such image", "image not known"].iter().any(|text| output.to_lowercase().contains(text))
 }
 
 fn unobtainable(spec: &ImageSpec, why: &str) -> ClusterError {
@@ -223,4 +224,16 @@ fn image_name(file: &Path, service: &str) -> String {
     let file = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
     let digest = sha256(file.as_os_str().as_encoded_bytes());
     format!("labctl-{}-{}", &digest[..8], service.to_lowercase())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_absent;
+
+    #[test]
+    fn a_missing_image_is_recognized_with_docker_and_podman() {
+        assert!(is_absent("Error response from daemon: No such image: redis:7"));
+        assert!(is_absent("Error: redis:7: image not known"));
+        assert!(!is_absent("permission denied"));
+    }
 }

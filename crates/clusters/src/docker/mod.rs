@@ -216,7 +216,11 @@ fn probe_compose(programs: &Programs, engine: String, cancel: &CancellationToken
 /// Whether a Compose version, such as `2.26.1-4` or `v2.10.0`, is supported.
 fn new_enough(version: &str) -> bool {
     let mut parts = version.trim_start_matches('v').split('.').map(str::parse::<u32>);
-    matches!((parts.next(), parts.next()), (Some(Ok(major)), Some(Ok(minor))) if (major, minor) >= OLDEST_COMPOSE)
+    match (parts.next(), parts.next()) {
+        (Some(Ok(major)), Some(Ok(minor))) => (major, minor) >= OLDEST_COMPOSE,
+        // Some distributions build Compose without a version number, and it then reports `dev`.
+        _ => !version.is_empty() && !version.contains(char::is_whitespace),
+    }
 }
 
 impl Docker {
@@ -291,10 +295,10 @@ mod tests {
 
     #[test]
     fn compose_versions_are_compared_as_numbers() {
-        for version in ["1.27.0", "1.29.2", "2.26.1-4", "v2.5.0", "2.40.3+ds1"] {
+        for version in ["1.27.0", "1.29.2", "2.26.1-4", "v2.5.0", "2.40.3+ds1", "dev"] {
             assert!(new_enough(version), "{version}");
         }
-        for version in ["1.9.0", "1.26.2", "", "dev"] {
+        for version in ["1.9.0", "1.26.2", "", "Usage: docker [OPTIONS] COMMAND"] {
             assert!(!new_enough(version), "{version}");
         }
     }
