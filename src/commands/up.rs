@@ -47,7 +47,7 @@ pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     let (mut cluster, endpoints) = started(cluster, &cancel).await?;
     ready(system.as_ref(), experiment, args.quorum, &endpoints, &cancel).await?;
     cluster.start_epoch()?;
-    announce(system.as_ref(), &endpoints);
+    announce(system.as_ref(), &cluster.host_endpoints().unwrap_or(endpoints));
     if outlives_labctl {
         say!("`labctl down` stops it");
         cluster.detach();

@@ -183,6 +183,11 @@ pub trait Cluster: Send {
     /// If some resources cannot be removed.
     fn down(&mut self) -> Result<(), ClusterError>;
 
+    /// The nodes' addresses on the host, if they differ from those that labctl uses inside its own container.
+    fn host_endpoints(&self) -> Option<Endpoints> {
+        None
+    }
+
     /// Keeps the nodes running after drop, if the backend supports it. See [`UpCluster::outlives_labctl`].
     fn detach(&mut self) {}
 

@@ -6,7 +6,8 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 use super::deployment::{Deployment, current_folder};
-use super::orphans::{self, Keep};
+use super::inside::OwnContainer;
+use super::orphans::{self, Keep, WorkingDir};
 use super::own_image::OwnImage;
 use super::{ComposeCluster, NAME};
 use crate::backend::{Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Refusal, UpCluster};
@@ -73,7 +74,10 @@ impl BackendKind for ComposeKind {
     fn remove_all(&self, tell: Notify, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
         report_engine_variables(tell);
         match Docker::new(Programs::default(), cancel) {
-            Ok(docker) => orphans::remove(&docker, &current_folder()?, Keep::Nothing, cancel),
+            Ok(docker) => {
+                let here = WorkingDir::new(&current_folder()?, OwnContainer::find(&docker, cancel).as_ref());
+                orphans::remove(&docker, &here, Keep::Nothing, cancel)
+            }
             // After any other error, containers may still be running.
             Err(unavailable @ (Unavailable::NoClient(_) | Unavailable::NoEngine(_))) => {
                 let not_looked = Some(format!("skipped the container cleanup: {unavailable}"));
@@ -124,11 +128,11 @@ impl Backend for Deployment {
     }
 
     fn make_room(&self, replace: bool, tell: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
-        orphans::replace(&self.docker, &self.folder, replace, tell, cancel)
+        orphans::replace(&self.docker, &WorkingDir::new(&self.folder, self.inside.as_ref()), replace, tell, cancel)
     }
 
     fn remove_orphans(&self, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
-        orphans::remove(&self.docker, &self.folder, Keep::UpCluster, cancel)
+        orphans::remove(&self.docker, &WorkingDir::new(&self.folder, self.inside.as_ref()), Keep::UpCluster, cancel)
     }
 
     fn only_one_at_a_time(&self) -> Option<&'static str> {

@@ -28,6 +28,7 @@ pub(super) use project::control_port;
 pub use project::{ExistingProject, projects_left};
 use tokio_util::sync::CancellationToken;
 
+use self::orphans::WorkingDir;
 use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project};
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
 use self::user_file::{JoinedNetwork, ResolvedFile};
@@ -35,7 +36,7 @@ use self::user_run::{Additions, variables};
 use super::docker::Call;
 use super::folder::OwnedFolder;
 use super::network::{ProxiedLink, Proxies};
-use super::{Cluster, ClusterError, ClusterSpec, FIRST_PLAY_PORT, Owner};
+use super::{Cluster, ClusterError, ClusterSpec, FIRST_PLAY_PORT, Owner, port_after};
 use labctl_core::model::{Act, BackendFacts, ContainerSpec, Endpoints, NodeId, ProxyOrder};
 
 /// The timeout for creating and starting all containers.
@@ -127,7 +128,9 @@ impl ComposeCluster {
     /// Writes the project's files and returns a Compose command that uses them.
     fn prepare_command(&mut self, cancel: &CancellationToken) -> Result<Call, ClusterError> {
         let Deployment { docker, folder, containers, own_image, inside, .. } = &self.deployment;
-        let labels = [(OWNER_LABEL, Owner::this().to_string()), (FOLDER_LABEL, escaped(&folder.to_string_lossy()))];
+        let here = WorkingDir::new(folder, inside.as_ref());
+        let labels =
+            [(OWNER_LABEL, Owner::this().to_string()), (FOLDER_LABEL, escaped(&here.label().to_string_lossy()))];
         let proxy_id = match self.spec.links.is_empty() {
             true => String::new(),
             false => own_image.get(docker, &|_| {}, cancel)?.id,
@@ -283,6 +286,12 @@ impl Cluster for ComposeCluster {
         self.progress = Progress::Down;
         self.files = None;
         Ok(())
+    }
+
+    fn host_endpoints(&self) -> Option<Endpoints> {
+        let first = self.first_port.filter(|_| self.deployment.inside.is_some())?;
+        let address = |node| format!("127.0.0.1:{}", port_after(first, node));
+        Some(Endpoints { leader: address(NodeId::Leader), followers: self.spec.followers().map(address).collect() })
     }
 
     fn detach(&mut self) {

@@ -1,10 +1,11 @@
 //! Removes the containers and networks of labctl processes that no longer exist.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use tokio_util::sync::CancellationToken;
 
 use super::UP_PROJECT;
+use super::inside::OwnContainer;
 use super::own_image::checkout_around;
 use super::project::{ExistingProject, Removal, projects_left, remove_project};
 use crate::backend::{CleanupReport, REPLACE_ADVICE};
@@ -12,6 +13,27 @@ use crate::docker::Docker;
 use crate::{ClusterError, Notify, OwnerStatus};
 
 const NETWORK_KEPT: &str = "the engine reports its empty network as in use; restart the engine to remove the network";
+
+/// labctl's working directory, which determines who owns the `labctl up` cluster.
+pub(super) struct WorkingDir {
+    path: PathBuf,
+    /// The directory's path on the host, if labctl runs in a container that mounts it.
+    on_host: Option<PathBuf>,
+}
+
+impl WorkingDir {
+    pub(super) fn new(path: &Path, container: Option<&OwnContainer>) -> Self {
+        Self {
+            path: path.to_owned(),
+            on_host: container.and_then(|container| container.outside(path)).map(PathBuf::from),
+        }
+    }
+
+    /// The path to record in a project's label.
+    pub(super) fn label(&self) -> &Path {
+        self.on_host.as_ref().unwrap_or(&self.path)
+    }
+}
 
 /// The projects that a cleanup spares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,7 +56,7 @@ enum Cleanup {
 /// Removes every project whose owner is known to have exited.
 pub(super) fn remove(
     docker: &Docker,
-    here: &Path,
+    here: &WorkingDir,
     keep: Keep,
     cancel: &CancellationToken,
 ) -> Result<CleanupReport, ClusterError> {
@@ -57,7 +79,7 @@ pub(super) fn remove(
 /// Removes an existing `labctl up` cluster if `replace` is set, and otherwise fails if there is one.
 pub(super) fn replace(
     docker: &Docker,
-    here: &Path,
+    here: &WorkingDir,
     replace: bool,
     tell: Notify,
     cancel: &CancellationToken,
@@ -80,12 +102,17 @@ pub(super) fn replace(
 }
 
 /// Decides how a labctl process with the working directory `here` treats a project.
-fn decide(project: &ExistingProject, here: &Path, keep: Keep) -> Cleanup {
-    let is_play = project.name == UP_PROJECT;
-    if is_play && keep == Keep::UpCluster {
+fn decide(project: &ExistingProject, here: &WorkingDir, keep: Keep) -> Cleanup {
+    let is_up_cluster = project.name == UP_PROJECT;
+    if is_up_cluster && keep == Keep::UpCluster {
         return Cleanup::Keep;
     }
     let folder = project.folder.display();
+    let started_elsewhere = Cleanup::LeaveAlone(format!("it was started in {folder}; `labctl down` there removes it"));
+    // Each `docker run` has a new PID namespace and the same mount point, so only the host path identifies the owner.
+    if is_up_cluster && let Some(on_host) = &here.on_host {
+        return if project.folder == *on_host { Cleanup::Remove } else { started_elsewhere };
+    }
     match project.owner.fate() {
         OwnerStatus::Unknown => Cleanup::LeaveAlone(format!(
             "it was started in {folder} on another machine or in another container, by process {}; `docker compose -p {} down` \
@@ -93,10 +120,8 @@ fn decide(project: &ExistingProject, here: &Path, keep: Keep) -> Cleanup {
             project.owner, project.name
         )),
         // This cluster outlives the process that started it, so it belongs to a directory.
-        _ if is_play && !is_same_place(&project.folder, here) => {
-            Cleanup::LeaveAlone(format!("it was started in {folder}; `labctl down` there removes it"))
-        }
-        OwnerStatus::Running if !is_play => Cleanup::Keep,
+        _ if is_up_cluster && !is_same_place(&project.folder, &here.path) => started_elsewhere,
+        OwnerStatus::Running if !is_up_cluster => Cleanup::Keep,
         OwnerStatus::Running | OwnerStatus::Gone => Cleanup::Remove,
     }
 }
@@ -120,7 +145,9 @@ mod tests {
     #[test]
     fn a_run_is_removed_only_if_its_labctl_is_known_to_be_gone() {
         let here = Path::new("/");
-        let decision = |owner: &str| decide(&project("labctl-a", Owner::from(owner), here), here, Keep::Nothing);
+        let decision = |owner: &str| {
+            decide(&project("labctl-a", Owner::from(owner), here), &WorkingDir::new(here, None), Keep::Nothing)
+        };
         let this = Owner::this().to_string();
         assert_eq!(decision(&this), Cleanup::Keep);
         let (_, place) = this.split_once('/').unwrap();
@@ -133,13 +160,24 @@ mod tests {
     #[test]
     fn the_up_cluster_belongs_to_its_directory() {
         let (first, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let decision =
-            |owner: Owner, folder: &Path, keep| decide(&project(UP_PROJECT, owner, folder), first.path(), keep);
+        let decision = |owner: Owner, folder: &Path, keep| {
+            decide(&project(UP_PROJECT, owner, folder), &WorkingDir::new(first.path(), None), keep)
+        };
         let this = Owner::this;
         assert_eq!(decision(this(), first.path(), Keep::Nothing), Cleanup::Remove);
         assert_eq!(decision(this(), first.path(), Keep::UpCluster), Cleanup::Keep);
         assert!(matches!(decision(this(), other.path(), Keep::Nothing), Cleanup::LeaveAlone(_)));
         assert_eq!(decision(this(), &other.path().join("gone"), Keep::Nothing), Cleanup::Remove);
         assert!(matches!(decision(Owner::from("1@1/1/2/3"), first.path(), Keep::Nothing), Cleanup::LeaveAlone(_)));
+    }
+
+    #[test]
+    fn in_a_container_the_up_cluster_belongs_to_the_host_directory() {
+        let here = WorkingDir { path: "/lab".into(), on_host: Some("/host/lab".into()) };
+        let decision = |name, owner, folder| decide(&project(name, owner, folder), &here, Keep::Nothing);
+        let other_container = || Owner::from("1@1/1/2/3");
+        assert_eq!(decision(UP_PROJECT, other_container(), here.label()), Cleanup::Remove);
+        assert!(matches!(decision(UP_PROJECT, Owner::this(), Path::new("/host/other")), Cleanup::LeaveAlone(_)));
+        assert!(matches!(decision("labctl-run", other_container(), here.label()), Cleanup::LeaveAlone(_)));
     }
 }
