@@ -1,11 +1,10 @@
-//! Writes to a leader and its followers as fast as the leader answers, and says what that cost.
+//! Measures the node's maximum write throughput, latency and resource use.
 //!
 //!     cargo run --release -p labnode --example write_load -- NODE [SECONDS [CONNECTIONS,... [W,... [N,... [BYTES,...]]]]]
 //!
-//! NODE is the program of a node, as `cargo build --release` leaves it. It is started on loopback, without delays, anew for each
-//! line of the table: a leader and N followers (5 unless told) of which W acknowledge a write, and values of BYTES bytes (16
-//! unless told). Every connection sends its next write once the last one was answered (a closed loop), so
-//! the numbers compare with `redis-benchmark` without pipelining. All connections share one thread.
+//! NODE is a release build of labnode. Each table row starts a new cluster on loopback without delays: a leader and N
+//! followers (default 5) at quorum W, with values of BYTES bytes (default 16). The load is a closed loop on one thread,
+//! so the results are comparable to `redis-benchmark` without pipelining.
 
 use std::env;
 use std::error::Error;
@@ -19,10 +18,10 @@ use tokio::task::JoinSet;
 
 type Failure = Box<dyn Error + Send + Sync>;
 
-/// Keys that writes go round, as many as values that a store can hold at once.
+/// The number of keys that the writes cycle through, which bounds the size of the store.
 const KEYS: usize = 1_000;
 
-/// The kernel's clock ticks in a second, in which it counts the time of processes.
+/// Clock ticks per second, the unit of CPU time in `/proc`.
 const TICKS_PER_S: f64 = 100.0;
 
 fn main() -> Result<(), Failure> {
@@ -65,11 +64,11 @@ fn list(text: &str) -> Result<Vec<usize>, Failure> {
     Ok(text.split(',').map(str::parse).collect::<Result<_, _>>()?)
 }
 
-/// Loads a cluster; returns the columns of the table: rates, latencies, and CPU time a write.
+/// Runs the load and returns one table row: throughput, latency and CPU time per write.
 fn measure(cluster: &Cluster, connections: usize, length: Duration, size: usize) -> Result<String, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let leader = cluster.leader.address.clone();
-    // Connections and caches are warm when counting begins.
+    // Warm up the connections and caches before measuring.
     runtime.block_on(load(&leader, connections, Duration::from_millis(500), size))?;
     let (leader_before, follower_before, own_before) =
         (cluster.leader.cpu_s()?, cluster.followers_cpu_s()?, cpu_s("self")?);
@@ -137,7 +136,7 @@ async fn write_until(end: Instant, mut stream: TcpStream, client: usize, size: u
     }
 }
 
-/// Whether an answer is whole. Only success counts as an answer.
+/// Whether a response is complete. Only successful responses are accepted.
 fn is_whole(answer: &[u8]) -> Result<bool, Failure> {
     let Some(head_end) = answer.windows(4).position(|bytes| bytes == b"\r\n\r\n") else {
         return Ok(false);
@@ -151,7 +150,7 @@ fn is_whole(answer: &[u8]) -> Result<bool, Failure> {
     Ok(answer.len() >= head_end + 4 + length)
 }
 
-/// A leader and its followers; they end with their standard inputs.
+/// A leader and its followers. Each node exits when its stdin closes.
 struct Cluster {
     leader: Node,
     followers: Vec<Node>,
@@ -183,7 +182,7 @@ impl Cluster {
 struct Node {
     process: Child,
     address: String,
-    /// The node ends once this is closed.
+    /// Closing this pipe stops the node.
     _stdin: Option<ChildStdin>,
 }
 
@@ -201,12 +200,12 @@ impl Node {
         Ok(Self { _stdin: process.stdin.take(), process, address })
     }
 
-    /// The processor time that the node has used.
+    /// The node's CPU time so far.
     fn cpu_s(&self) -> Result<f64, Failure> {
         cpu_s(&self.process.id().to_string())
     }
 
-    /// The most memory that the node ever held.
+    /// The node's peak memory use.
     fn peak_mb(&self) -> Result<f64, Failure> {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.process.id()))?;
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"));
@@ -216,16 +215,16 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // The node may have exited already.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
 }
 
-/// Processor time of a process, user and system (proc_pid_stat(5), fields 14 and 15).
+/// User and system CPU time of a process (proc_pid_stat(5), fields 14 and 15).
 fn cpu_s(process: &str) -> Result<f64, Failure> {
     let stat = std::fs::read_to_string(format!("/proc/{process}/stat"))?;
-    // The name may hold spaces; it ends with the last parenthesis.
+    // The process name may contain spaces, and ends at the last parenthesis.
     let (_, fields) = stat.rsplit_once(") ").ok_or_else(|| io::Error::other("malformed stat"))?;
     let ticks: f64 = fields.split(' ').skip(11).take(2).filter_map(|field| field.parse::<f64>().ok()).sum();
     Ok(ticks / TICKS_PER_S)

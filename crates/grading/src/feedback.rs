@@ -23,7 +23,9 @@ impl Issue<'_> {
     #[must_use]
     pub fn also_affects(&self) -> Option<String> {
         let names: Vec<String> = self.consequences.iter().map(|check| check.check.to_string()).collect();
-        (!names.is_empty()).then(|| format!("This probably also explains: {}.", names.join(", ")))
+        let is_identical = self.consequences.iter().all(|check| check.verdict == self.cause.verdict);
+        let lead = if is_identical { "The same applies to" } else { "This probably also explains" };
+        (!names.is_empty()).then(|| format!("{lead}: {}.", names.join(", ")))
     }
 }
 

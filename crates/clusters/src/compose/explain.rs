@@ -46,7 +46,9 @@ impl ComposeCluster {
             return None;
         }
         let other = match &self.deployment.containers {
-            ContainerSpec::Project(project) => format!(", or listens on another port than {} says", project.setting),
+            ContainerSpec::Project(project) => {
+                format!(", or listens on a port other than the one in {}", project.setting)
+            }
             ContainerSpec::Image(_) => String::new(),
         };
         Some(format!(
