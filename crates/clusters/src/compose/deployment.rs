@@ -66,7 +66,7 @@ impl Deployment {
             ContainerSpec::Project(project) => {
                 let variables = user_run::variables(project, nodes, None);
                 let file = ResolvedFile::read(&docker, project, BUILD_PROJECT, &variables, cancel)?;
-                file.user_resources.current(&docker, project, cancel)?.iter().for_each(|line| tell(line));
+                file.user_resources.notices(&docker, project, cancel)?.iter().for_each(|line| tell(line));
                 user_images = user_file_images(&docker, project, &file, tell, cancel)?;
                 user_images.get(&project.service(NodeId::Leader)).cloned().unwrap_or_default()
             }
