@@ -13,4 +13,5 @@ pub mod lab;
 pub mod program;
 pub mod require;
 pub mod results;
+pub mod servers;
 pub mod wait;
