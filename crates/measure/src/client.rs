@@ -1,0 +1,45 @@
+//! The operations that a database must support to be measured.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use tokio_util::sync::CancellationToken;
+
+use crate::error::Error;
+use crate::measurement::Cluster;
+
+/// A replica that takes longer than this to acknowledge a write is considered stalled.
+pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The log position that each replica has acknowledged, by [`Standby::id`](crate::Standby::id).
+pub type Positions = BTreeMap<String, u64>;
+
+/// The address and credentials of a primary.
+pub trait Database {
+    /// The address without any password, for display.
+    fn address(&self) -> String;
+
+    /// Every statement that a measurement can send: at the start, for each write, and for each poll.
+    fn statements(&self) -> [Vec<String>; 3];
+
+    /// Logs in, and discovers the replicas and the current setting. `cancel` interrupts this and every later request.
+    fn connect(&self, cancel: CancellationToken) -> Result<(Box<dyn Client>, Cluster), Error>;
+}
+
+/// A connection to a primary. It takes no statement or key from its caller.
+pub trait Client {
+    /// Appends a small record to the replication log.
+    fn write(&mut self) -> Result<Write, Error>;
+
+    fn poll(&mut self) -> Result<Positions, Error>;
+}
+
+/// A write that the primary has committed locally.
+#[derive(Debug)]
+pub struct Write {
+    /// A replica has the write once it acknowledges this log position.
+    pub position: u64,
+    pub committed_at: Instant,
+    /// The result of the first poll, which is sent with the write to save a round trip.
+    pub acknowledged: Positions,
+}

@@ -1,0 +1,50 @@
+//! Measures what each write quorum would cost on a running PostgreSQL, Redis or Valkey cluster.
+//!
+//! The method needs only one connection to the primary. Each round makes a small write that waits for no quorum, and then
+//! polls the primary until every replica has acknowledged that write. One round therefore gives the latency of every W.
+//!
+//! [`database`] resolves a URL, a [`Sampler`] connects and fills a [`Measurement`], and [`Assessment`] checks the current
+//! setting and every alternative against the user's limits. Start reading at `sampler.rs`.
+//!
+//! This crate runs against production servers, so it deliberately shares no client code with `labctl-run`, whose sessions
+//! reconfigure and promote nodes. Everything that it can send is in `postgres/statements.rs` and `redis/commands.rs`.
+
+mod assessment;
+mod client;
+mod current;
+mod error;
+mod measurement;
+mod postgres;
+mod redis;
+mod report;
+mod sampler;
+mod saved;
+#[cfg(test)]
+mod tests;
+mod tls;
+mod transport;
+mod url;
+
+pub use assessment::Assessment;
+pub use client::{Client, Database, Positions, Write};
+pub use current::Current;
+pub use error::Error;
+pub use measurement::{Cluster, Measurement, Policy, Round, Standby};
+pub use sampler::{MAX_DURATION, MAX_RATE, Sampler, Schedule};
+pub use saved::MEASUREMENT_FILE;
+pub use url::ConnectOptions;
+
+/// Resolves a URL to a database, without connecting to it.
+///
+/// # Errors
+/// If the URL or an option is invalid. The message never quotes the URL, which may contain a password.
+pub fn database(url: &str, options: &ConnectOptions) -> Result<Box<dyn Database>, Error> {
+    let url = url::Url::parse(url, options)?;
+    match url.scheme.as_str() {
+        "postgres" | "postgresql" => Ok(Box::new(postgres::Settings::new(url, options)?)),
+        "redis" | "rediss" | "redis+unix" | "valkey" | "valkeys" | "valkey+unix" | "unix" => {
+            Ok(Box::new(redis::Settings::new(url, options)?))
+        }
+        _ => Err(Error::invalid(url::EXPECTED)),
+    }
+}

@@ -1,0 +1,141 @@
+//! Redis and Valkey: sets one expiring key, and then polls each replica's acknowledged offset.
+
+mod commands;
+mod info;
+mod settings;
+
+use std::time::Instant;
+
+use redis::aio::MultiplexedConnection;
+use redis::{AsyncConnectionConfig, RedisConnectionInfo, RedisError, RedisResult, Value};
+use tokio_util::sync::CancellationToken;
+
+use self::commands::{Command, Key};
+use self::info::Info;
+pub(crate) use self::settings::Settings;
+use crate::client::{Client, Database, Positions, Write};
+use crate::error::Error;
+use crate::measurement::Cluster;
+use crate::transport::Driver;
+
+impl Database for Settings {
+    fn address(&self) -> String {
+        self.endpoint.to_string()
+    }
+
+    fn statements(&self) -> [Vec<String>; 3] {
+        let start = [self.auth(), Some(Command::ServerInfo), self.select(), Some(Command::ReplicationInfo)];
+        let key = Key::unique();
+        [start.into_iter().flatten().collect(), key.write().concat(), vec![Command::ReplicationInfo]]
+            .map(|phase| phase.into_iter().map(Command::display).collect())
+    }
+
+    fn connect(&self, cancel: CancellationToken) -> Result<(Box<dyn Client>, Cluster), Error> {
+        let driver = Driver::new(cancel)?;
+        let (connection, server) = driver.run_within(self.timeout, log_in(self))??;
+        server.check_standalone()?;
+        let session = Session { connection, driver, key: Key::unique(), grant: grant(self) };
+        let commands: Vec<_> = self.select().into_iter().chain([Command::ReplicationInfo]).collect();
+        let cluster = info::cluster(self.address(), &server, &session.request(&commands)?, self.wait)?;
+        Ok((Box::new(session), cluster))
+    }
+}
+
+/// Returns the connection and the output of `INFO server`.
+async fn log_in(settings: &Settings) -> Result<(MultiplexedConnection, Info), Error> {
+    let mut stream = settings.endpoint.connect().await?;
+    if let Some(tls) = &settings.tls {
+        (stream, _) = tls.handshake(stream).await?;
+    }
+    // With these settings, the library sends no commands of its own and leaves timeouts to the driver.
+    let info = RedisConnectionInfo::default().set_skip_set_lib_name();
+    let config = AsyncConnectionConfig::new().set_response_timeout(None);
+    let (connection, task) =
+        MultiplexedConnection::new_with_config(&info, stream, config).await.map_err(Error::disconnected)?;
+    tokio::spawn(task);
+
+    // A server can repeat the arguments of AUTH in its response, so no part of that response is shown.
+    let no_reply = || {
+        let next_step = match settings.tls {
+            Some(_) => "if it requires a client certificate, add ?sslcert=FILE&sslkey=FILE to the URL",
+            None => "check the port, and use rediss:// if it requires TLS",
+        };
+        Error::Unavailable(format!("the server sent no Redis response; {next_step}"))
+    };
+    if let Some(auth) = settings.auth() {
+        send(&connection, &[auth]).await.map_err(|error| match error.code() {
+            Some(_) => Error::invalid("authentication failed; check the user and password in the URL or REDISCLI_AUTH"),
+            None => no_reply(),
+        })?;
+    }
+    match send(&connection, &[Command::ServerInfo]).await {
+        Ok(server) => Ok((connection, server)),
+        Err(error) if error.code().is_some() => Err(explain(&error, &grant(settings))),
+        Err(_) => Err(no_reply()),
+    }
+}
+
+/// Sends the commands in one round trip. Returns the last response, or the first error.
+async fn send(connection: &MultiplexedConnection, commands: &[Command<'_>]) -> RedisResult<Info> {
+    let mut pipeline = redis::pipe();
+    for command in commands {
+        pipeline.add_command(redis::Cmd::new()).arg(command.words());
+    }
+    let mut text = String::new();
+    for response in connection.clone().send_packed_commands(&pipeline, 0, commands.len()).await? {
+        if let Value::BulkString(bytes) = response.extract_error()? {
+            text = String::from_utf8_lossy(&bytes).into_owned();
+        }
+    }
+    Ok(Info(text))
+}
+
+/// The command that gives the user the minimum privileges.
+fn grant(settings: &Settings) -> String {
+    let select = if settings.database == 0 { "" } else { " +select" };
+    format!("ACL SETUSER {} ~labctl:* +info +set +wait{select}", settings.user.as_deref().unwrap_or("default"))
+}
+
+fn explain(error: &RedisError, grant: &str) -> Error {
+    let detail = error.detail().unwrap_or_default().trim_end_matches('.');
+    match error.code() {
+        Some("NOAUTH") => Error::invalid("the server requires a password; set REDISCLI_AUTH"),
+        Some("NOPERM") => Error::Invalid(format!("{detail}; ask an administrator to run: {grant}")),
+        Some("ERR") => Error::Invalid(format!("{detail}; --dry-run lists the commands that the server must accept")),
+        Some("READONLY" | "UNBLOCKED") => {
+            Error::Unavailable("the primary has become a replica; measure the new primary".to_owned())
+        }
+        Some(code) => {
+            Error::Unavailable(format!("the server responded with {code} {detail}; resolve this and try again"))
+        }
+        None => Error::disconnected(error),
+    }
+}
+
+struct Session {
+    connection: MultiplexedConnection,
+    driver: Driver,
+    key: Key,
+    grant: String,
+}
+
+impl Session {
+    fn request(&self, commands: &[Command<'_>]) -> Result<Info, Error> {
+        self.driver.run(send(&self.connection, commands))?.map_err(|error| explain(&error, &self.grant))
+    }
+}
+
+impl Client for Session {
+    fn write(&mut self) -> Result<Write, Error> {
+        let [set, wait] = self.key.write();
+        // Both halves are sent together. The response to the first arrives while WAIT blocks.
+        let local = async { Ok((send(&self.connection, &set).await?, Instant::now())) };
+        let responses = self.driver.run(async { tokio::try_join!(biased; local, send(&self.connection, &wait)) })?;
+        let ((written, committed_at), polled) = responses.map_err(|error| explain(&error, &self.grant))?;
+        Ok(Write { position: written.offset()?, committed_at, acknowledged: polled.positions() })
+    }
+
+    fn poll(&mut self) -> Result<Positions, Error> {
+        Ok(self.request(&[Command::ReplicationInfo])?.positions())
+    }
+}

@@ -1,0 +1,107 @@
+//! The report of a measurement, in HTML and Markdown, with a plot.
+
+use std::path::Path;
+
+use labctl_advice::{Advice, FollowerRow, QuorumRow};
+use labctl_metrics::{LimitVerdict, decisive};
+use labctl_report::document::{Block, Document, Figure, Section, Table};
+use labctl_report::{ReportError, files, page};
+
+use crate::assessment::{Assessment, format_estimate};
+
+const PLOT_FILE: &str = "latency.png";
+const PLOT_CAPTION: &str = "Estimated write latency per W.";
+
+impl Assessment<'_> {
+    /// Writes `report.html`, `report.md` and the plot.
+    ///
+    /// # Errors
+    /// If a file cannot be rendered or written.
+    pub fn write_report(&self, directory: &Path) -> Result<(), ReportError> {
+        let plot = self.advice.plot();
+        let document = self.document(Figure {
+            id: "latency".to_owned(),
+            caption: PLOT_CAPTION.to_owned(),
+            reading: "W is the number of replicas for which a write waits.".to_owned(),
+            svg: plot.svg(PLOT_CAPTION)?,
+            width: plot.width(),
+            phone_svg: None,
+            file: PLOT_FILE,
+            table: Table::default(),
+        });
+        let (html, markdown, png) = (page::html(&document)?, page::markdown(&document)?, plot.png()?);
+        files::write_all(
+            directory,
+            &[("report.html", html.as_bytes()), ("report.md", markdown.as_bytes()), (PLOT_FILE, &png)],
+        )
+    }
+
+    fn document(&self, plot: Figure) -> Document {
+        let Self { measurement, advice, .. } = self;
+        let section = |id: &str, heading: &str, mut blocks: Vec<Block>, list: Vec<String>| {
+            blocks.extend(Block::list(list));
+            Section { id: id.to_owned(), heading: heading.to_owned(), blocks }
+        };
+        Document {
+            title: "Replication measurement".to_owned(),
+            subtitle: format!("{}, started at {}", measurement.headline(), measurement.started),
+            answer: vec![self.sentence(), advice.sentence()],
+            sections: vec![
+                section("current", "Current setting", vec![code(&measurement.cluster.policy.setting)], self.findings()),
+                section(
+                    "quorums",
+                    "Latency per W",
+                    vec![quorum_table(advice), Block::Figure(plot)],
+                    advice.explanations(),
+                ),
+                section("recommendation", "Recommendation", recommendation(advice), Vec::new()),
+                section("method", "Samples and method", vec![replica_table(advice)], advice.notes.clone()),
+            ],
+            ..Document::default()
+        }
+    }
+}
+
+fn code(text: &str) -> Block {
+    Block::Code { language: "text", text: text.to_owned() }
+}
+
+fn recommendation(advice: &Advice) -> Vec<Block> {
+    let mut blocks = vec![Block::paragraph(advice.sentence())];
+    blocks.extend(advice.setting().map(code));
+    blocks.extend(Block::list(advice.conditions.clone()));
+    blocks.extend(advice.instructions.is_some().then(|| code(&advice.steps())));
+    blocks
+}
+
+fn quorum_table(advice: &Advice) -> Block {
+    let cells = |row: &QuorumRow| {
+        let degraded =
+            row.nearest_down.as_ref().map(|latency| [&latency.median, &latency.p99].map(format_estimate).join(" / "));
+        let verdict = match decisive(&row.limits).map(|limit| &limit.verdict) {
+            _ if row.limits.is_empty() => "none given",
+            Some(LimitVerdict::Fails(_)) => "fails",
+            Some(LimitVerdict::NotJudged(_)) => "inconclusive",
+            Some(LimitVerdict::Passes) | None => "passes",
+        };
+        vec![
+            row.quorum.to_string(),
+            format_estimate(&row.latency.median),
+            format_estimate(&row.latency.p99),
+            degraded.unwrap_or_else(|| "writes stop".to_owned()),
+            row.follower_failures_tolerated.to_string(),
+            verdict.to_owned(),
+        ]
+    };
+    let columns = ["W", "Median", "p99", "Nearest down: median / p99", "Follower failures tolerated", "Limits"];
+    Block::Table(Table::new("Estimated write latency").numbers(&columns).rows(advice.rows.iter().map(cells)))
+}
+
+fn replica_table(advice: &Advice) -> Block {
+    let cells = |row: &FollowerRow| {
+        let [samples, lost] = [row.samples, row.lost].map(|count| count.unwrap_or_default().to_string());
+        vec![row.label.clone(), samples, lost, format_estimate(&row.median)]
+    };
+    let table = Table::new("Time to acknowledge a write").text(&["Replica"]).numbers(&["Samples", "Stalled", "Median"]);
+    Block::Table(table.rows(advice.followers.iter().map(cells)))
+}

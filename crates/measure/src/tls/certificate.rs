@@ -1,0 +1,112 @@
+//! The fields of an X.509 certificate (RFC 5280, section 4.1) that webpki does not expose.
+
+use sha2::{Digest, Sha256, Sha384, Sha512};
+
+const VERSION_TAG: u8 = 0xa0;
+const EXTENSIONS_TAG: u8 = 0xa3;
+const COMMON_NAME: &[u8] = &[0x55, 0x04, 0x03];
+pub(super) const SUBJECT_ALT_NAME: &[u8] = &[0x55, 0x1d, 0x11];
+pub(super) const NAME_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 0x1e];
+/// The object identifiers under which the RSA and ECDSA signature algorithms are numbered.
+const RSA: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01];
+const ECDSA: &[u8] = &[0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03];
+
+/// Slices of a DER-encoded certificate.
+pub(super) struct Certificate<'a> {
+    der: &'a [u8],
+    pub(super) is_version_1: bool,
+    pub(super) signed_data: &'a [u8],
+    pub(super) signature_algorithm: &'a [u8],
+    pub(super) signature: &'a [u8],
+    pub(super) issuer: &'a [u8],
+    pub(super) subject: &'a [u8],
+    pub(super) public_key: &'a [u8],
+    validity: &'a [u8],
+    extensions: &'a [u8],
+}
+
+impl<'a> Certificate<'a> {
+    pub(super) fn parse(der: &'a [u8]) -> Option<Self> {
+        let mut parts = elements(first_content(der)?);
+        let (signed, algorithm, signature) = (parts.next()?, parts.next()?, parts.next()?);
+        let mut fields = elements(signed.content).peekable();
+        let is_version_1 = fields.next_if(|field| field.tag == VERSION_TAG).is_none();
+        // The serial number and a copy of the signature algorithm precede the issuer.
+        let (issuer, validity, subject, public_key) = (fields.nth(2)?, fields.next()?, fields.next()?, fields.next()?);
+        let extensions = fields.find(|field| field.tag == EXTENSIONS_TAG);
+        Some(Self {
+            der,
+            is_version_1,
+            signed_data: signed.encoded,
+            signature_algorithm: algorithm.content,
+            signature: signature.content.strip_prefix(&[0])?,
+            issuer: issuer.content,
+            subject: subject.content,
+            public_key: public_key.encoded,
+            validity: validity.content,
+            extensions: extensions.map_or(Some(&[][..]), |field| first_content(field.content))?,
+        })
+    }
+
+    pub(super) fn has_extension(&self, id: &[u8]) -> bool {
+        elements(self.extensions).any(|extension| first_content(extension.content) == Some(id))
+    }
+
+    pub(super) fn common_name(&self) -> Option<&'a str> {
+        let mut attributes = elements(self.subject).flat_map(|set| elements(set.content));
+        let name = attributes.find(|attribute| first_content(attribute.content) == Some(COMMON_NAME))?;
+        str::from_utf8(elements(name.content).nth(1)?.content).ok()
+    }
+
+    pub(super) fn is_valid_at(&self, time: jiff::Timestamp) -> bool {
+        let now = time.strftime("%Y%m%d%H%M%SZ").to_string().into_bytes();
+        let bounds: Vec<_> = elements(self.validity).map(|bound| with_century(bound.content)).collect();
+        matches!(&bounds[..], [start, end] if (start..=end).contains(&&now))
+    }
+
+    /// The `tls-server-end-point` value of RFC 5929. `None` for a signature algorithm other than PKCS #1 RSA and ECDSA.
+    pub(super) fn channel_binding(&self) -> Option<Vec<u8>> {
+        match first_content(self.signature_algorithm)?.split_last()? {
+            (4 | 5 | 11, RSA) | (2, ECDSA) => Some(Sha256::digest(self.der).to_vec()),
+            (12, RSA) | (3, ECDSA) => Some(Sha384::digest(self.der).to_vec()),
+            (13, RSA) | (4, ECDSA) => Some(Sha512::digest(self.der).to_vec()),
+            _ => None,
+        }
+    }
+}
+
+/// Certificates abbreviate the years 1950 to 2049 to two digits.
+fn with_century(time: &[u8]) -> Vec<u8> {
+    let century = match time {
+        _ if time.len() != "YYMMDDHHMMSSZ".len() => "",
+        [b'0'..=b'4', ..] => "20",
+        _ => "19",
+    };
+    [century.as_bytes(), time].concat()
+}
+
+struct Element<'a> {
+    tag: u8,
+    content: &'a [u8],
+    /// The tag, the length and the content.
+    encoded: &'a [u8],
+}
+
+/// Iterates over consecutive DER elements, and stops at the first malformed one.
+fn elements(mut input: &[u8]) -> impl Iterator<Item = Element<'_>> {
+    std::iter::from_fn(move || {
+        let (tag, header, length) = match *input {
+            [tag, length @ ..0x80, ..] => (tag, 2, usize::from(length)),
+            [tag, 0x81, length, ..] => (tag, 3, usize::from(length)),
+            [tag, 0x82, high, low, ..] => (tag, 4, usize::from(u16::from_be_bytes([high, low]))),
+            _ => return None,
+        };
+        let (encoded, rest) = input.split_at_checked(header + length)?;
+        input = rest;
+        Some(Element { tag, content: &encoded[header..], encoded })
+    })
+}
+
+fn first_content(input: &[u8]) -> Option<&[u8]> {
+    Some(elements(input).next()?.content)
+}

@@ -1,0 +1,100 @@
+//! Splits a database URL into its parts.
+//!
+//! libpq accepts URLs that the WHATWG standard rejects, such as `postgres://user@/db`, so a general parser does not fit.
+//! An unescaped character can move part of a password into any other part, so errors never quote the URL, and the types
+//! here do not implement `Debug`.
+
+use std::collections::BTreeMap;
+
+use percent_encoding::percent_decode_str;
+
+use crate::error::Error;
+
+pub(crate) const EXPECTED: &str =
+    "expected the primary's URL, such as postgres://user@host/database, redis://host or rediss://host (TLS)";
+const ESCAPING: &str = "in a user name or password, write @ / ? & % as %40 %2F %3F %26 %25";
+
+/// The settings that supplement a URL.
+#[derive(Clone, Default)]
+pub struct ConnectOptions {
+    /// The process environment, for `PGPASSWORD`, `REDISCLI_AUTH` and similar variables.
+    pub environment: BTreeMap<String, String>,
+    /// A PEM file of trusted certificates. It also makes `verify-full` the default mode.
+    pub ca_file: Option<String>,
+    /// The number of replicas for which a Redis application waits, which the server cannot report.
+    pub wait: Option<u32>,
+}
+
+impl ConnectOptions {
+    pub(crate) fn variable(&self, name: &str) -> Option<&str> {
+        self.environment.get(name).map(String::as_str).filter(|value| !value.is_empty())
+    }
+}
+
+/// A URL as named parameters, including `user`, `password`, `host`, `port` and `dbname`. Empty values are omitted.
+pub(crate) struct Url {
+    pub(crate) scheme: String,
+    /// Whether the credentials contain a colon. Without one, redis-cli reads them as a password.
+    pub(crate) has_password_separator: bool,
+    parameters: BTreeMap<String, String>,
+}
+
+impl Url {
+    pub(crate) fn parse(text: &str, options: &ConnectOptions) -> Result<Self, Error> {
+        let malformed = || Error::Invalid(format!("the URL is malformed; {ESCAPING}"));
+        let (scheme, rest) = text.trim().split_once("://").ok_or_else(|| Error::invalid(EXPECTED))?;
+        let (authority, rest) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let (path, query) = rest.split_once('?').unwrap_or((rest, ""));
+        let (credentials, address) = authority.rsplit_once('@').unwrap_or(("", authority));
+        if rest.contains('@') || path.contains(['&', '=']) || address.contains(['&', '=']) {
+            return Err(malformed());
+        }
+        let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
+        let (host, port) = address.rsplit_once(':').filter(|_| !address.ends_with(']')).unwrap_or((address, ""));
+        let mut pairs = vec![
+            ("user", user),
+            ("password", password),
+            ("host", host.trim_matches(['[', ']'])),
+            ("port", port),
+            ("dbname", path.strip_prefix('/').unwrap_or(path)),
+        ];
+        for pair in query.split('&').filter(|pair| !pair.is_empty()) {
+            pairs.push(pair.split_once('=').ok_or_else(malformed)?);
+        }
+
+        let mut parameters = BTreeMap::new();
+        for (name, value) in pairs.into_iter().filter(|(_, value)| !value.is_empty()) {
+            let value = percent_decode_str(value).decode_utf8().map_err(|_| malformed())?;
+            parameters.insert(name.to_owned(), value.into_owned());
+        }
+        parameters.extend(options.ca_file.clone().map(|file| ("sslrootcert".to_owned(), file)));
+        Ok(Self { scheme: scheme.to_ascii_lowercase(), has_password_separator: credentials.contains(':'), parameters })
+    }
+
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
+        self.parameters.get(name).map(String::as_str)
+    }
+
+    /// Sets a parameter unless it already has a value.
+    pub(crate) fn set_default(&mut self, name: &str, value: Option<impl Into<String>>) {
+        if let Some(value) = value {
+            self.parameters.entry(name.to_owned()).or_insert(value.into());
+        }
+    }
+
+    /// Rejects unknown parameters, because ignoring a misspelled `sslmode` would weaken the connection.
+    pub(crate) fn check_parameters(&self, accepted: &[&str]) -> Result<(), Error> {
+        if self.parameters.keys().all(|name| accepted.contains(&name.as_str())) {
+            return Ok(());
+        }
+        Err(Error::Invalid(format!("the URL has an unsupported parameter; labctl accepts {}", accepted.join(", "))))
+    }
+
+    pub(crate) fn port(&self, default: u16) -> Result<u16, Error> {
+        if ["host", "hostaddr", "port"].iter().filter_map(|name| self.get(name)).any(|value| value.contains(',')) {
+            return Err(Error::invalid("several hosts are given; give only the primary"));
+        }
+        let port = self.get("port").map_or(Some(default), |port| port.parse().ok().filter(|port| *port > 0));
+        port.ok_or_else(|| Error::Invalid(format!("the port must be a number from 1 to 65535; {ESCAPING}")))
+    }
+}

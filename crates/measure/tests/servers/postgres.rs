@@ -1,0 +1,161 @@
+//! Starting a PostgreSQL cluster takes seconds, so each test runs several checks on one cluster.
+
+use std::collections::BTreeSet;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+
+use labctl_measure::{ConnectOptions, database};
+use labctl_metrics::LimitVerdict;
+use labctl_test_support::require;
+use labctl_test_support::servers::{PASSWORD, Postgres, Site, free_port};
+
+use crate::{assert_at_least, assert_refused, connect, fail_during_run, measure, survive_one};
+
+#[test]
+#[ignore = "needs postgres"]
+fn settings_and_failures_are_reported() {
+    let site = Site::default();
+    let primary = Postgres::primary(&site);
+    let (_a, (b, link_b)) = (primary.add_standby("a", 2), primary.add_standby("b", 20));
+    only_the_listed_statements_are_sent(&site, &primary);
+    the_recommendation_passes_once_applied(&primary);
+    archivers_and_subscribers_are_not_replicas(&site, &primary);
+
+    let url = primary.url();
+    primary.set("synchronous_standby_names", "FIRST 1 (gone, B, a)");
+    primary.wait_for_sender("application_name = 'a' AND sync_priority = 3");
+    primary.wait_for_sender("application_name = 'b' AND sync_priority = 2");
+    let text = survive_one(&measure(&url)).to_text();
+    assert!(text.contains("A write waits for b,") && text.contains("The setting names gone"), "{text}");
+
+    let stall = link_b.stall();
+    let stalled = measure(&url);
+    assert_eq!(stalled.down, ["b"]);
+    assert!(survive_one(&stalled).current.is_blocked);
+    drop(stall);
+
+    assert!(fail_during_run(&url, b).contains("replica b disconnected"));
+    assert!(fail_during_run(&url, primary).contains("connection to the primary was lost"));
+}
+
+fn only_the_listed_statements_are_sent(site: &Site, primary: &Postgres<'_>) {
+    let state = || primary.sql("SHOW ALL") + &primary.sql("SELECT oid, relname FROM pg_class ORDER BY oid");
+    let before = state();
+    assert_at_least(&measure(&primary.url()), &[2.0, 20.0]);
+    assert_eq!(state(), before);
+
+    let log = site.read("primary.log");
+    let logged = log.lines().filter_map(|line| line.strip_prefix("probe LOG:  statement: "));
+    let logged: BTreeSet<_> = logged.flat_map(|batch| batch.split("; ")).map(|sql| format!("{sql};")).collect();
+    let listed = database(&primary.url(), &ConnectOptions::default()).unwrap().statements();
+    assert_eq!(logged, listed.into_iter().flatten().collect());
+}
+
+fn the_recommendation_passes_once_applied(primary: &Postgres<'_>) {
+    primary.set("synchronous_commit", "off");
+    let measurement = measure(&primary.url());
+    let before = survive_one(&measurement);
+    assert!(matches!(before.current.verdict(), Some(LimitVerdict::Fails(_))));
+    for command in before.advice.instructions.unwrap().apply.iter().flat_map(|step| &step.commands) {
+        primary.sql(command);
+    }
+    for name in ["a", "b"] {
+        primary.wait_for_sender(&format!("application_name = '{name}' AND sync_state = 'quorum'"));
+    }
+    primary.sql("CREATE TABLE commits_still_work ()");
+    assert_eq!(survive_one(&measure(&primary.url())).current.verdict(), Some(LimitVerdict::Passes));
+}
+
+fn archivers_and_subscribers_are_not_replicas(site: &Site, primary: &Postgres<'_>) {
+    let mut subscriber = primary.client("pg_recvlogical", "-d postgres -S cdc --create-slot --start -f -");
+    let _subscriber = site.spawn("subscriber", &mut subscriber);
+    primary.wait_for_sender("application_name = 'pg_recvlogical'");
+    let _archiver = site.spawn("archiver", &mut primary.client("pg_receivewal", "-D . --synchronous"));
+    primary.set("synchronous_standby_names", "ANY 1 (*)");
+    primary.wait_for_sender("application_name = 'pg_receivewal' AND sync_state = 'quorum'");
+
+    let measurement = measure(&primary.url());
+    assert_eq!((measurement.cluster.standbys.len(), measurement.cluster.policy.quorum), (2, 0));
+    let text = survive_one(&measurement).to_text();
+    for expected in ["an archiver", "a logical subscriber", "pg_receivewal can confirm a commit", "does not meet"] {
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+#[ignore = "needs postgres and pgbouncer"]
+fn connections_follow_libpq() {
+    let site = Site::default();
+    let primary = Postgres::primary(&site);
+    let url = primary.url();
+    assert_refused(&url, "no replicas");
+    let (standby, _link) = primary.add_standby("a", 0);
+    assert_refused(&standby.url(), "is a standby");
+    assert_refused(&url.replace(PASSWORD, "wrong-horse"), "password authentication failed");
+    assert_refused(&url.replace(PASSWORD, ""), "set PGPASSWORD");
+
+    for privilege in
+        ["pg_read_all_stats FROM probe", "ALL ON FUNCTION pg_logical_emit_message(boolean, text, text) FROM PUBLIC"]
+    {
+        let has_flush_parameter = primary.sql("SHOW server_version_num").as_str() >= "170000";
+        let signature_end = if has_flush_parameter { "text, boolean)" } else { "text)" };
+        primary.sql(&format!("REVOKE {}", privilege.replace("text)", signature_end)));
+        primary.sql(&assert_refused(&url, "to run: "));
+        measure(&url);
+    }
+    credentials_come_from_the_environment(&site, &primary);
+    no_setting_leaks_through_pgbouncer(&site, &primary);
+    each_sslmode_keeps_its_meaning(&site, &primary);
+}
+
+fn credentials_come_from_the_environment(site: &Site, primary: &Postgres<'_>) {
+    let (port, directory) = (primary.port.to_string(), site.path(""));
+    let variables = [("PGHOST", &*directory), ("PGPORT", &port), ("PGUSER", "probe"), ("PGPASSWORD", PASSWORD)];
+    connect("postgres:///postgres", &variables).unwrap();
+
+    site.write(".pgpass", &format!("localhost:{port}:*:probe:{PASSWORD}\n"));
+    let with_permissions = |mode| {
+        fs::set_permissions(site.path(".pgpass"), Permissions::from_mode(mode)).unwrap();
+        connect(&primary.url().replace(PASSWORD, ""), &[("HOME", &directory)]).err()
+    };
+    assert_eq!(with_permissions(0o600), None);
+    assert!(with_permissions(0o644).unwrap().to_string().contains("0600"));
+}
+
+fn no_setting_leaks_through_pgbouncer(site: &Site, primary: &Postgres<'_>) {
+    let port = free_port();
+    let config = format!(
+        "[databases]\npostgres = host=127.0.0.1 port={}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\n\
+         unix_socket_dir =\nauth_type = scram-sha-256\nauth_file = users.txt\npool_mode = transaction\n\
+         default_pool_size = 1\nserver_tls_sslmode = require\n",
+        primary.port
+    );
+    site.write("pgbouncer.ini", &config);
+    site.write("users.txt", &format!("\"probe\" \"{PASSWORD}\"\n"));
+    let _pooler = site.serve("pgbouncer", port, &mut site.command("pgbouncer", "pgbouncer.ini"));
+    let url = format!("postgres://probe:{PASSWORD}@127.0.0.1:{port}/postgres");
+    let mut psql = site.command(require::postgres().join("psql"), &format!("{url} -XAtc"));
+    psql.arg("SELECT pg_backend_pid(), current_setting('synchronous_commit')");
+
+    let before = psql.output().unwrap().stdout;
+    assert!(before.ends_with(b"|on\n"));
+    measure(&url);
+    assert_eq!(psql.output().unwrap().stdout, before);
+    // This pooler offers no TLS to its clients.
+    assert_refused(&format!("{url}?sslmode=require"), "does not offer it");
+    assert_refused(&format!("{url}?channel_binding=require"), "channel binding");
+}
+
+fn each_sslmode_keeps_its_meaning(site: &Site, primary: &Postgres<'_>) {
+    site.self_sign("other", "Other-CA");
+    let url = |mode: &str| format!("postgres://probe:{PASSWORD}@127.0.0.1:{}/postgres?sslmode={mode}", primary.port);
+    let with_ca = |mode, file| format!("{}&sslrootcert={}", url(mode), site.path(file));
+    for url in [url("allow"), url("prefer"), url("require&channel_binding=require"), with_ca("verify-ca", "ca.crt")] {
+        assert_eq!(connect(&url, &[]).err(), None, "{url}");
+    }
+    assert_refused(&url("disable"), "no pg_hba.conf entry");
+    assert_refused(&with_ca("verify-full", "ca.crt"), "does not match");
+    for mode in ["prefer", "require", "verify-ca", "verify-full"] {
+        assert_refused(&with_ca(mode, "other.crt"), "not trusted");
+    }
+}

@@ -1,0 +1,78 @@
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+
+use labctl_test_support::servers::{PASSWORD, Redis, Site, free_port};
+
+use crate::{assert_at_least, assert_refused, connect, fail_during_run, measure, measure_until, survive_one};
+
+#[test]
+#[ignore = "needs redis"]
+fn a_measurement_writes_one_expiring_key_and_reports_failures() {
+    let site = Site::default();
+    let primary = Redis::start(&site, "");
+    let ((far, link), _near) = (primary.add_replica(20), primary.add_replica(2));
+    primary.cli("SET existing value");
+    let (url, config) = (primary.tls_url(), primary.cli("CONFIG GET *"));
+
+    assert_at_least(&measure(&url), &[20.0, 2.0]);
+    let expiry: i64 = primary.cli(&format!("PTTL {}", primary.cli("KEYS labctl:measure:*"))).parse().unwrap();
+    assert!((1..=10_000).contains(&expiry));
+    assert_eq!(["DBSIZE", "GET existing", "ACL LOG"].map(|command| primary.cli(command)), ["2", "value", ""]);
+    assert_eq!(primary.cli("CONFIG GET *"), config);
+
+    let mut stall = Some(link.stall());
+    let (recovered, _) = measure_until(&url, |rounds| {
+        if stall.take_if(|_| rounds == 3).is_some() {
+            // This returns only when the replica has caught up.
+            measure(&url);
+        }
+        rounds == 5
+    });
+    let text = survive_one(&recovered).to_text();
+    assert!(text.contains(&format!("{} stalled for over 2 s, which affected 3 writes", far.port)), "{text}");
+
+    assert!(fail_during_run(&url, far).contains("disconnected from the primary"));
+    assert!(fail_during_run(&url, primary).contains("connection to the primary was lost"));
+}
+
+#[test]
+#[ignore = "needs redis"]
+fn connections_follow_redis_cli() {
+    let site = Site::default();
+    let primary = Redis::start(&site, "");
+    assert_refused(&primary.url(), "no replicas");
+    let (replica, _link) = primary.add_replica(0);
+    assert_refused(&replica.url(), "is a replica of 127.0.0.1");
+
+    let url = |credentials: &str| format!("redis://{credentials}127.0.0.1:{}", primary.port);
+    measure(&url(&format!("{PASSWORD}@")));
+    for url in [url(""), url("probe@"), format!("redis+unix://{}{}.sock", site.path(""), primary.port)] {
+        connect(&url, &[("REDISCLI_AUTH", PASSWORD)]).unwrap();
+    }
+    assert_refused(&url(""), "set REDISCLI_AUTH");
+    assert_refused(&url("probe:wrong-horse@"), "authentication failed");
+    assert_refused(&format!("redis://127.0.0.1:{}", primary.tls_port), "use rediss://");
+
+    let url = primary.url() + "/3";
+    for rule in ["-select", "-info", "-wait", "resetkeys"] {
+        primary.cli(&format!("ACL SETUSER probe {rule}"));
+        primary.cli(&assert_refused(&url, "to run: "));
+        measure(&url);
+    }
+}
+
+#[test]
+#[ignore = "needs redis"]
+fn cluster_and_sentinel_are_refused() {
+    let site = Site::default();
+    for (options, cause) in [
+        (format!("--cluster-enabled yes --cluster-port {}", free_port()), "Cluster is not supported"),
+        ("--sentinel".to_owned(), "is a Sentinel"),
+    ] {
+        let port = free_port();
+        site.write("redis.conf", &format!("bind 127.0.0.1\nport {port}\n"));
+        fs::set_permissions(site.path("redis.conf"), Permissions::from_mode(0o666)).unwrap();
+        let _server = site.serve("redis", port, &mut site.command("redis-server", &format!("redis.conf {options}")));
+        assert_refused(&format!("redis://127.0.0.1:{port}"), cause);
+    }
+}
