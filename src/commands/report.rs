@@ -2,14 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
+use anyhow::Context;
+
 use super::experiments;
-use super::output::{answer_table, note, say, say_json};
+use super::output::{note, say, say_json};
 use super::saved::{self, SavedRuns};
-use crate::commands::cli::{Exit, Format, Paths, ReportArgs};
+use crate::commands::cli::{Exit, Format, Paths, ReportArgs, ReportOptions};
 use crate::config::ExperimentName;
 use crate::data::{DataError, DataFolder, Lock, RunData, SCHEMA};
 use crate::metrics::{ExperimentFigures, QuorumChoice, RunFigures};
-use crate::report::{self, AnalysedRun, Answer, Extras, ReportedRuns};
+use crate::report::{self, AnalysedRun, Answer, Extras, Presentation, Rendered, ReportedRuns, Templates};
 use crate::systems::system_of;
 
 /// The lock of a folder of reports. A data folder has another one, since both may be the same folder.
@@ -22,29 +24,42 @@ pub(super) fn lock(paths: &Paths) -> Result<Lock, DataError> {
 
 /// Renders the selected experiments' reports from the saved data.
 pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
+    let presentation = presentation(&args.presentation)?;
     let all = saved::load(&paths.data, args.experiment.as_ref(), |run| AnalysedRun::of(&run))?;
     all.iter().for_each(SavedRuns::tell_left_out);
     let _lock = lock(paths)?;
-    let (mut written, mut answers) = (Vec::new(), Vec::new());
+    let (mut written, mut summaries, mut exits) = (Vec::new(), Vec::new(), Vec::new());
     let sound = all.iter().try_for_each(SavedRuns::check_sound);
     let complete = all.iter().try_for_each(SavedRuns::check_complete);
     for saved in all {
         let is_default = saved.folder.path() == paths.data;
         let folder = if is_default { paths.report.clone() } else { paths.report.join(saved.name.as_str()) };
-        let (answer, files) = write(saved, paths, &folder)?;
+        let (rendered, files) = write(saved, paths, &folder, presentation.clone())?;
         written.extend(files);
-        answers.push(answer);
+        exits.extend(limits_exit(&rendered.answer));
+        summaries.push(rendered.terminal);
     }
     match args.format {
         Format::Json => say_json(&written.iter().map(|path| path.to_string_lossy()).collect::<Vec<_>>())?,
         Format::Text => {
             written.iter().for_each(|path| say!("{}", path.display()));
-            answers.iter().for_each(|answer| say!("\n{}\n\n{}", answer.sentence, answer_table(answer)));
+            summaries.iter().for_each(|summary| say!("\n{summary}"));
         }
     }
     sound?;
     complete?;
-    Ok(answers.iter().filter_map(limits_exit).min().unwrap_or(Exit::Success))
+    Ok(exits.into_iter().min().unwrap_or(Exit::Success))
+}
+
+/// Loads the templates. Call this before a run, so that a syntax error does not waste it.
+pub(super) fn presentation(options: &ReportOptions) -> anyhow::Result<Presentation> {
+    let mut presentation = Presentation::default();
+    presentation.title.clone_from(&options.title);
+    presentation.author.clone_from(&options.author);
+    if let Some(dir) = &options.templates {
+        presentation.templates = Templates::load(dir).with_context(|| format!("--templates {}", dir.display()))?;
+    }
+    Ok(presentation)
 }
 
 /// What an answer's limits end labctl with. `None` if a W passes them all, or there are none.
@@ -66,10 +81,12 @@ pub(super) fn write(
     saved: SavedRuns<AnalysedRun>,
     paths: &Paths,
     folder: &Path,
-) -> anyhow::Result<(Answer, Vec<PathBuf>)> {
+    mut presentation: Presentation,
+) -> anyhow::Result<(Rendered, Vec<PathBuf>)> {
     if saved.runs.is_empty() {
         saved.check_sound()?;
     }
+    presentation.locate(folder, saved.folder.path());
     let rounds = saved::rounds(&saved, AnalysedRun::of)?;
     let SavedRuns { name, runs, unsound: contradicted, left_out, .. } = saved;
     let (runs, impossible) = reachable(runs, |run| &run.figures);
@@ -82,7 +99,7 @@ pub(super) fn write(
     let extras = Extras { notes: &notes, none_lost_from: promise, today: today.as_ref() };
     let mut all = ReportedRuns { runs, rounds, ..ReportedRuns::default() };
     add_others(&mut all, &paths.data, &name)?;
-    let rendered = report::render_analysed(all, extras)?;
+    let rendered = report::render_with(all, extras, &presentation)?;
     let files = rendered.write(folder)?;
     if let Some(aside) = &files.set_aside {
         note!(
@@ -90,7 +107,7 @@ pub(super) fn write(
             aside.display()
         );
     }
-    Ok((rendered.answer, files.paths().map(Path::to_owned).collect()))
+    Ok((rendered, files.paths().map(Path::to_owned).collect()))
 }
 
 /// What runs of an older schema lack.

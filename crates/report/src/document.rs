@@ -6,50 +6,39 @@ use super::charts::grid::QuorumMaps;
 use super::number::NONE;
 
 /// A whole report.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Default, Serialize)]
 pub struct Document {
     pub title: String,
-    /// Under which conditions, in one line.
+    pub author: Option<String>,
+    /// The conditions of the experiment, in one line.
     pub subtitle: String,
-    /// The answer, a finding an item.
+    /// Findings to list before the first section.
     pub answer: Vec<String>,
-    /// The answer in figures, and its picture.
-    pub opening: Option<Opening>,
-    /// What a reader must know before believing the rest.
+    /// Caveats that affect how the results should be read.
     pub warnings: Vec<String>,
     pub sections: Vec<Section>,
+    /// Sections that are collapsed on screen and expanded in print.
+    pub appendices: Vec<Section>,
 }
 
-/// What stands beside the answer on the first screen.
+/// A top-level section or an appendix.
 #[derive(Debug, Clone, Serialize)]
-pub struct Opening {
-    pub table: Table,
-    /// What is the same in every row, and why something is not known.
-    pub notes: Vec<String>,
-    /// `None` if no latency is known.
-    pub figure: Option<Figure>,
-    /// What each topic found, in sentences.
-    pub findings: Vec<String>,
-}
-
-/// One part with a heading.
-#[derive(Debug, Clone, Default, Serialize)]
 pub struct Section {
-    /// Its anchor.
-    pub id: &'static str,
-    pub heading: &'static str,
+    /// The HTML anchor.
+    pub id: String,
+    pub heading: String,
     pub blocks: Vec<Block>,
-    /// What few will read, folded below.
-    pub more: Vec<Section>,
-    /// Whether it only says why it knows nothing.
-    #[serde(skip)]
-    pub is_withheld: bool,
 }
 
 /// One thing in a section.
 #[derive(Debug, Clone, Serialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Block {
+    /// The heading of a subsection.
+    Heading {
+        id: Option<&'static str>,
+        text: String,
+    },
     Paragraph {
         text: String,
     },
@@ -69,6 +58,46 @@ pub enum Block {
     },
     Figure(Figure),
     Maps(Maps),
+    Values {
+        tables: Vec<ValueTable>,
+    },
+}
+
+/// The final values of one run, with one row per key and one column per node.
+#[derive(Debug, Clone, Serialize)]
+pub struct ValueTable {
+    pub caption: String,
+    /// The node names, each linked to the node's dump.
+    pub nodes: Vec<Link>,
+    pub rows: Vec<ValueRow>,
+}
+
+#[derive(Debug, Clone, Serialize)]
+pub struct ValueRow {
+    pub key: String,
+    pub cells: Vec<ValueCell>,
+}
+
+#[derive(Debug, Clone, Serialize)]
+pub struct ValueCell {
+    pub text: String,
+    pub is_divergent: bool,
+}
+
+#[derive(Debug, Clone, Serialize)]
+pub struct Link {
+    pub text: String,
+    /// A percent-encoded URL, or `None` for plain text.
+    pub href: Option<String>,
+}
+
+/// A shared heading for the `span` columns that follow the first column.
+#[derive(Debug, Clone, Serialize)]
+pub struct ColumnGroup {
+    pub name: &'static str,
+    /// Markdown has no spanning cells, so it appends the unit to each column name instead.
+    pub unit: &'static str,
+    pub span: usize,
 }
 
 /// A picture and the numbers behind it.
@@ -81,6 +110,10 @@ pub struct Figure {
     /// How to read it.
     pub reading: String,
     pub svg: String,
+    /// The natural width of `svg` in CSS pixels.
+    pub width: u32,
+    /// A version for phones. Without one, a wide figure scrolls sideways so that its labels remain legible.
+    pub phone_svg: Option<String>,
     /// The PNG file beside the report.
     pub file: &'static str,
     /// The numbers it is drawn from.
@@ -93,6 +126,9 @@ pub struct Table {
     pub caption: String,
     pub columns: Vec<Column>,
     pub rows: Vec<Vec<String>>,
+    pub group: Option<ColumnGroup>,
+    /// Sentences printed below the table.
+    pub notes: Vec<String>,
 }
 
 /// A table's column.
@@ -193,7 +229,7 @@ impl Block {
         match self {
             Self::Table(table) | Self::Details { table, .. } => table.drop_empty_columns(),
             Self::Figure(figure) => figure.table.drop_empty_columns(),
-            Self::Paragraph { .. } | Self::List { .. } | Self::Code { .. } | Self::Maps(_) => {}
+            _ => {}
         }
     }
 }

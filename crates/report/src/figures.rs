@@ -30,6 +30,14 @@ pub fn whiskers(Interval { lower, upper }: Interval) -> Option<Whiskers> {
     (lower.is_some() || upper.is_some()).then_some(Whiskers { lower, upper })
 }
 
+/// Adds a version for phone screens to a figure.
+pub(crate) fn with_phone_version(mut block: Block, scene: &Scene) -> Result<Block, ReportError> {
+    if let Block::Figure(figure) = &mut block {
+        figure.phone_svg = Some(scene.svg(&figure.caption)?);
+    }
+    Ok(block)
+}
+
 impl Figures {
     /// Has `scene` drawn into a PNG file.
     pub(crate) fn picture(&mut self, file: &'static str, scene: Scene) {
@@ -37,22 +45,11 @@ impl Figures {
     }
 
     /// Draws `page` into the page and has `file` drawn into a PNG file.
-    pub fn add(&mut self, legend: Legend, page: &Scene, file: Scene, table: Table) -> Result<Block, ReportError> {
-        self.figure(legend, page, file, table).map(Block::Figure)
-    }
-
-    /// The same as no block of a section.
-    pub(super) fn figure(
-        &mut self,
-        legend: Legend,
-        page: &Scene,
-        picture: Scene,
-        table: Table,
-    ) -> Result<Figure, ReportError> {
+    pub fn add(&mut self, legend: Legend, page: &Scene, picture: Scene, table: Table) -> Result<Block, ReportError> {
         let Legend { id, file, caption, reading } = legend;
         self.picture(file, picture);
         let svg = page.svg(&caption)?;
-        Ok(Figure { id, caption, reading, svg, file, table })
+        Ok(Block::Figure(Figure { id, caption, reading, svg, width: page.width(), phone_svg: None, file, table }))
     }
 
     /// Draws every PNG file, on as many threads as there are processors: that is most of the

@@ -7,26 +7,34 @@
 
 mod answer;
 pub mod charts;
+mod digest;
 pub mod document;
+mod escape;
+mod exhibits;
+mod facts;
 pub mod figures;
 pub mod files;
-mod headline;
 pub mod labels;
 mod method;
 mod metric_files;
 mod metrics;
 mod model;
 pub mod number;
-mod opening;
+mod options;
+mod outline;
 pub mod page;
+mod recipe;
 mod rendered;
 #[cfg(test)]
 mod schema;
 mod several_runs;
 pub mod side_by_side;
 mod summary;
+mod summary_json;
+mod templates;
 mod topic;
 mod topics;
+mod verdicts;
 mod warnings;
 
 use std::io;
@@ -40,8 +48,11 @@ pub use model::{
     AnalysedRun, ComparedExperiment, ComparedRun, ConsistencyReport, Course, DistributionCurves, DistributionPoint,
     FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, ReportedRuns, RunReport,
 };
-pub use rendered::{Extras, Rendered, ReportFiles, render, render_analysed, write};
-pub use summary::SCHEMA;
+pub use options::Presentation;
+pub use rendered::{Extras, Rendered, ReportFiles, render, render_analysed, render_with, write};
+pub use summary::{Divergence, LatencySummary, LossScope, LostWrites, Sourced, SummaryRow};
+pub use summary_json::SCHEMA;
+pub use templates::Templates;
 pub use topics::visible_after;
 pub use warnings::warnings;
 

@@ -51,8 +51,22 @@ pub(super) fn conditions(report: &Report) -> String {
     )
 }
 
+/// Summarizes the conditions in one line.
+pub(super) fn subtitle(report: &Report) -> String {
+    let Some(run) = report.runs.first() else { return String::new() };
+    let (manifest, config) = (&run.manifest, &run.manifest.config);
+    format!(
+        "Experiment `{}`: {} with {}, {} per run, {}.",
+        report.experiment,
+        manifest.system_name(),
+        followers(&report.runs),
+        count(config.workload.writes.get().into(), "write"),
+        run_on(manifest).unwrap_or_else(|| "simulated in virtual time".to_owned())
+    )
+}
+
 /// `run on 2026-01-02`; `None` of a run in virtual time.
-pub(super) fn run_on(manifest: &Manifest) -> Option<String> {
+fn run_on(manifest: &Manifest) -> Option<String> {
     Some(format!("run on {}", manifest.started.as_ref()?.split('T').next().unwrap_or_default()))
 }
 

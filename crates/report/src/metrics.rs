@@ -45,10 +45,10 @@ pub(super) enum Range {
 }
 
 /// Stands before a value that is the middle of others.
-pub(super) const ABOUT: &str = "about ";
+const ABOUT: &str = "about ";
 
 /// That nothing is lost.
-pub(super) const NONE_LOST: &str = "none";
+const NONE_LOST: &str = "none";
 
 /// Every metric, in the order of the rows. A new one is a line here.
 pub(super) const METRICS: &[Metric] = &[
@@ -183,13 +183,15 @@ impl MetricValue {
 
     /// The value, or the middle of what the data allow if that is as close as anybody has to know.
     pub(super) fn about(&self) -> Option<f64> {
-        let middle = || match self.range? {
-            Range::Bounds(ends) if ends.upper - ends.lower <= f64::max(0.25 * ends.upper, 0.5) => {
-                Some(f64::midpoint(ends.lower, ends.upper))
-            }
-            _ => None,
-        };
-        self.value.or_else(middle)
+        self.value.or_else(|| midpoint_if_narrow(self.bounds()?))
+    }
+
+    /// Returns the bounds that the data imply. Both equal the value if it is known exactly.
+    pub(super) fn bounds(&self) -> Option<Bounds<f64>> {
+        match self.range {
+            Some(Range::Bounds(bounds)) => Some(bounds),
+            _ => self.value.map(Bounds::exactly),
+        }
     }
 
     /// The same to one decimal, or to none of a greater middle: `14.6`, `about 15`.
@@ -206,6 +208,11 @@ impl MetricValue {
 pub(super) fn lost_in_words(run: &RunReport, metric: &Metric) -> Option<String> {
     let of = metric.measure(run);
     if run.loses_nothing && of.value == Some(0.0) { Some(NONE_LOST.to_owned()) } else { of.in_words() }
+}
+
+/// Returns the midpoint of bounds that are at most 25% or 0.5 apart.
+pub(super) fn midpoint_if_narrow(Bounds { lower, upper }: Bounds<f64>) -> Option<f64> {
+    (upper - lower <= f64::max(0.25 * upper, 0.5)).then(|| f64::midpoint(lower, upper))
 }
 
 /// A figure that is there or does not apply.
@@ -238,7 +245,7 @@ fn between(ends: Bounds<f64>, samples: u64) -> MetricValue {
 }
 
 /// Why a figure is missing that rests on this.
-fn without(run: &RunReport, needs: &[Need]) -> MetricValue {
+pub(super) fn without(run: &RunReport, needs: &[Need]) -> MetricValue {
     let why = run.withheld(needs).map(ToString::to_string);
     let why = why.unwrap_or_else(|| "the run has no usable record of its copies".to_owned());
     MetricValue { why_not: Some(why), ..MetricValue::default() }

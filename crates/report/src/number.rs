@@ -17,6 +17,11 @@ pub fn short_ms(value: f64) -> String {
     fixed(value, 2)
 }
 
+/// Formats milliseconds without a unit, to about three significant digits: `187`, `33.4` or `0.25`.
+pub fn compact_ms(value: f64) -> String {
+    fixed(value, usize::from(value.abs() < 99.95) + usize::from(value.abs() < 9.995))
+}
+
 /// A number with this many decimals; what rounds to zero has no sign.
 pub fn fixed(value: f64, decimals: usize) -> String {
     let text = format!("{value:.decimals$}");

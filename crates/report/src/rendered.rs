@@ -1,34 +1,50 @@
-//! A report's files: rendered from runs, held against the limits that their experiment has today, then written into a folder.
+//! The rendering pipeline, from analysed runs to files.
 
 use std::path::{Path, PathBuf};
 
-use super::answer::Answer;
-use super::figures::Figures;
-use super::headline::Headline;
-use super::metric_files::{metrics_csv, summary_csv};
-use super::metrics::{LOST, MEDIAN, Metric, P99};
-use super::model::{Report, ReportedRuns, RunReport};
-use super::topics::TOPICS;
-use super::{ReportError, files, page, summary};
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::RunData;
-use labctl_metrics::{JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge};
+use tera::{Context, Tera, TeraResult};
 
-/// A report whose text is there and whose PNG files are yet to be drawn.
+use super::answer::Answer;
+use super::digest::{Digest, total_failures};
+use super::document::Document;
+use super::exhibits::Exhibits;
+use super::facts::Facts;
+use super::figures::Figures;
+use super::metric_files::{metrics_csv, summary_csv};
+use super::model::{Report, ReportedRuns};
+use super::options::Presentation;
+use super::recipe::{RECIPE, recipe};
+use super::summary::{SummaryRow, SummaryTable, answer_csv, check_limits, summarize, terminal_text};
+use super::templates::{HTML, MARKDOWN};
+use super::topic::Inputs;
+use super::topics::TOPICS;
+use super::{ReportError, files, method, outline, page, summary_json};
+
+const DEFAULT_TITLE: &str = "Write quorum, latency and consistency in a replicated store";
+
+/// A rendered report. Its PNG files are not drawn until [`Rendered::write`] is called.
 #[derive(Debug)]
 pub struct Rendered {
-    /// `report.html`.
+    /// The contents of `report.html`.
     pub html: String,
-    /// `report.md`.
+    /// The contents of `report.md`.
     pub markdown: String,
-    /// `summary.csv`.
+    /// The contents of `summary.csv`.
     pub csv: String,
-    /// `summary.json`.
+    /// The contents of `summary.json`.
     pub json: String,
-    /// `metrics.csv`.
+    /// The contents of `metrics.csv`.
     pub metrics: String,
-    /// What the report says first, and the terminal last.
+    /// The contents of `recipe.toml`, or `None` if TOML cannot represent the configuration.
+    pub recipe: Option<String>,
+    /// The typed results, one row per W.
+    pub summary: Vec<SummaryRow>,
+    /// The headline and the formatted summary table.
     pub answer: Answer,
+    /// The summary laid out for a terminal of 100 columns.
+    pub terminal: String,
     figures: Figures,
 }
 
@@ -37,72 +53,133 @@ pub struct Rendered {
 pub struct ReportFiles {
     /// `report.html`.
     pub html: PathBuf,
-    /// The other texts.
+    /// The Markdown, CSV and JSON files.
     pub texts: [PathBuf; 5],
-    /// The figures, in the order of the report; the first is `answer.png`.
+    /// `recipe.toml`.
+    pub recipe: Option<PathBuf>,
+    /// The PNG files, starting with `answer.png`.
     pub figures: Vec<PathBuf>,
-    /// Where the earlier report is now that lay in the folder; `None` if there was none, or one on the same experiment under
-    /// the same conditions.
+    /// Where the previous report was archived. A report on the same experiment and conditions is simply replaced.
     pub set_aside: Option<PathBuf>,
 }
 
 impl ReportFiles {
-    /// Every file, the report first.
+    /// Returns every path, starting with `report.html`.
     pub fn paths(&self) -> impl Iterator<Item = &Path> {
-        std::iter::once(&self.html).chain(&self.texts).chain(&self.figures).map(PathBuf::as_path)
+        std::iter::once(&self.html).chain(&self.texts).chain(&self.recipe).chain(&self.figures).map(PathBuf::as_path)
     }
 }
 
-/// What a report tells beside the runs.
+/// Inputs to a report that are not stored with the runs.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Extras<'a> {
-    /// What a reader must know first: sentences without a full stop, such as on runs that were left out.
+    /// Additional warnings, such as about excluded runs. Each is a sentence without a full stop.
     pub notes: &'a [String],
-    /// From which W on a system other than the lab's promises that the leader's death loses nothing acknowledged, if the most
-    /// advanced follower takes its place.
+    /// The smallest W at which a system other than labnode is documented to lose no acknowledged write, provided that
+    /// the most up-to-date follower is promoted.
     pub none_lost_from: Option<u32>,
-    /// The experiment as it stands in experiments.toml today, whose limits count. `None` if it does not stand there.
+    /// The current configuration of the experiment, which supplies the limits. `None` if it is no longer configured.
     pub today: Option<&'a Experiment>,
 }
 
-/// Reports on the runs of one experiment. `others` are the runs of other experiments, to
-/// compare with.
+/// Renders a report on the runs of one experiment, comparing it with the experiments in `others`.
 ///
 /// # Errors
-/// [`ReportError::NoRuns`] without runs; the others only if a template or a figure is broken.
+/// Returns [`ReportError::NoRuns`] if `runs` is empty. Other errors indicate a broken template or figure.
 pub fn render(runs: &[RunData], others: &[(ExperimentName, Vec<RunData>)]) -> Result<Rendered, ReportError> {
     render_analysed(ReportedRuns::new(runs, others), Extras::default())
 }
 
-/// The same of runs that are analysed already, with what they do not tell.
+/// Renders a report on runs that have already been analysed.
 ///
 /// # Errors
-/// As [`render`].
+/// See [`render`].
 pub fn render_analysed(runs: ReportedRuns, extras: Extras<'_>) -> Result<Rendered, ReportError> {
-    let report = Report::of(runs).ok_or(ReportError::NoRuns)?;
-    let mut report = report.promising(extras.none_lost_from);
-    if let Some(today) = extras.today {
-        report.limits = judged(&report, today);
+    render_with(runs, extras, &Presentation::default())
+}
+
+/// Renders a report with a custom title, author or templates.
+///
+/// # Errors
+/// See [`render`].
+pub fn render_with(
+    runs: ReportedRuns,
+    extras: Extras<'_>,
+    presentation: &Presentation,
+) -> Result<Rendered, ReportError> {
+    let (report, details) = Report::with_details(runs).ok_or(ReportError::NoRuns)?;
+    let mut report = report.with_guarantee(extras.none_lost_from);
+    let summary = summarize(&report, &details);
+    if let Some(current) = extras.today {
+        report.limits = check_limits(&report, &summary, current);
     }
-    let (headline, answer) = (Headline::from_report(&report, extras.notes), Answer::from_report(&report));
+    let digest = Digest::new(&report, extras.notes);
+    let facts = Facts::new(&report, &summary, &digest).ok_or(ReportError::NoRuns)?;
+    let prose = Prose::render(&presentation.templates.prose()?, &facts)?;
+
     let mut figures = Figures::default();
-    let document = headline.document(&report, &answer, &mut figures)?;
+    let mut exhibits =
+        Exhibits::new(&report, Inputs { summary: &summary, details: &details, presentation }, &mut figures)?;
+    let mut document = front_matter(&report, &digest, presentation);
+    outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
+
+    let table = SummaryTable::new(&report, &summary);
     Ok(Rendered {
-        html: page::html(&document)?,
-        markdown: page::markdown(&document)?,
+        html: page::render(&presentation.templates, HTML, &document)?,
+        markdown: page::render(&presentation.templates, MARKDOWN, &document)?,
         csv: summary_csv(&report),
-        json: summary::json(&headline, &report)?,
+        json: summary_json::json(&digest, &report)?,
         metrics: metrics_csv(&report),
-        answer,
+        recipe: report.runs.first().and_then(|run| recipe(&run.manifest).ok()).map(|text| text + "\n"),
+        terminal: terminal_text(&prose.headline, &table, &prose.findings),
+        answer: Answer {
+            sentence: prose.headline,
+            columns: table.headings,
+            rows: table.rows,
+            notes: table.notes,
+            csv: answer_csv(&summary, &report.limits),
+            choice: report.limits.choice(),
+        },
+        summary,
         figures,
     })
 }
 
+fn front_matter(report: &Report, digest: &Digest, presentation: &Presentation) -> Document {
+    Document {
+        title: presentation.title.clone().unwrap_or_else(|| DEFAULT_TITLE.to_owned()),
+        author: presentation.author.clone(),
+        subtitle: method::subtitle(report),
+        warnings: total_failures(report).chain(digest.warnings.iter().cloned()).collect(),
+        ..Document::default()
+    }
+}
+
+/// The rendered prose templates. The terminal and the report share the headline and the findings.
+struct Prose {
+    headline: String,
+    findings: Vec<String>,
+    outline: String,
+}
+
+impl Prose {
+    fn render(tera: &Tera, facts: &Facts<'_>) -> TeraResult<Self> {
+        let one_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let mut context = Context::from_serialize(facts)?;
+        let headline = one_line(&tera.render("sections/headline.md", &context)?);
+        let list = format!("\n{}", tera.render("sections/findings.md", &context)?);
+        let findings: Vec<String> = list.split("\n- ").map(one_line).filter(|item| !item.is_empty()).collect();
+        context.insert("headline", &headline);
+        context.insert("findings", &findings);
+        Ok(Self { headline, findings, outline: tera.render("outline.md", &context)? })
+    }
+}
+
 impl Rendered {
-    /// Draws the figures and writes every file into `folder`, which is made if need be.
+    /// Draws the figures and writes all files to `folder`, creating it if necessary.
     ///
     /// # Errors
-    /// [`ReportError`]; every file is either whole or as it was before.
+    /// After an error, each file is either complete or unchanged.
     pub fn write(&self, folder: &Path) -> Result<ReportFiles, ReportError> {
         let pictures = self.figures.draw()?;
         let texts = [
@@ -113,83 +190,31 @@ impl Rendered {
             ("report.md", &self.markdown),
             ("report.html", &self.html),
         ];
-        let pngs = pictures.iter().map(|(name, png)| (*name, png.as_slice()));
-        let all: Vec<_> = pngs.chain(texts.map(|(name, text)| (name, text.as_bytes()))).collect();
-        let is_drawn = |name: &&str| pictures.iter().any(|(drawn, _)| drawn == name);
-        let absent: Vec<&str> = TOPICS.iter().filter_map(|topic| topic.file).filter(|name| !is_drawn(name)).collect();
-        let set_aside = files::write_report(folder, &all, &absent, &self.json)?;
+        let recipe = self.recipe.as_ref().map(|text| (RECIPE, text));
+        let mut all: Vec<_> = pictures.iter().map(|(name, png)| (*name, png.as_slice())).collect();
+        all.extend(recipe.into_iter().chain(texts).map(|(name, text)| (name, text.as_bytes())));
+        let optional = TOPICS.iter().filter_map(|topic| topic.file).chain([RECIPE]);
+        let obsolete: Vec<&str> = optional.filter(|name| all.iter().all(|(written, _)| written != name)).collect();
+        let set_aside = files::write_report(folder, &all, &obsolete, &self.json)?;
         let [answer, metrics, csv, json, markdown, html] = texts.map(|(name, _)| folder.join(name));
-        let figures = pictures.iter().map(|(name, _)| folder.join(name)).collect();
-        Ok(ReportFiles { html, texts: [markdown, answer, metrics, csv, json], figures, set_aside })
+        Ok(ReportFiles {
+            html,
+            texts: [markdown, answer, metrics, csv, json],
+            recipe: recipe.map(|(name, _)| folder.join(name)),
+            figures: pictures.iter().map(|(name, _)| folder.join(name)).collect(),
+            set_aside,
+        })
     }
 }
 
-/// Reports on the runs of one experiment into `folder`, which is made if need be. `others`
-/// are the runs of other experiments, to compare with.
+/// Renders a report with [`render`] and writes it to `folder`.
 ///
 /// # Errors
-/// [`ReportError`]; every file is either whole or as it was before.
+/// After an error, each file is either complete or unchanged.
 pub fn write(
     runs: &[RunData],
     others: &[(ExperimentName, Vec<RunData>)],
     folder: &Path,
 ) -> Result<ReportFiles, ReportError> {
     render(runs, others)?.write(folder)
-}
-
-/// Holds each W against the limits of `today`, the experiment as experiments.toml has it now.
-fn judged(report: &Report, today: &Experiment) -> JudgedQuorums {
-    let leader = leader(report);
-    let row = |run: &RunReport| (run.quorum, judge(&today.expect, &facts(report, run, today, leader.clone())));
-    JudgedQuorums {
-        rows: if today.expect.has_limits() { report.runs.iter().map(row).collect() } else { Vec::new() },
-        median_ms: today.expect.median_ms.map(|limit| limit.get()),
-        p99_ms: today.expect.p99_ms.map(|limit| limit.get()),
-    }
-}
-
-fn facts(report: &Report, run: &RunReport, today: &Experiment, leader: LimitVerdict) -> LimitFacts {
-    let latency = &run.latency;
-    let times = |metric: Metric, p: f64| {
-        let time = |run: &RunReport| {
-            let row = metric.measure(run);
-            let (value_ms, interval_ms) = row.estimate().ok_or(row.why_not.unwrap_or_default())?;
-            Ok::<_, String>(RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: row.samples })
-        };
-        // With the same seed a round repeats the delays of the first, and says nothing of others.
-        let is_another = |round: &RunReport| {
-            let followers = run.followers();
-            round.manifest.seed != run.manifest.seed || run.manifest.config.network.has_constant_delays(followers)
-        };
-        let further = report.rounds.iter().filter(|round| round.quorum == run.quorum && is_another(round));
-        Ok(std::iter::once(time(run)?).chain(further.flat_map(time)).collect())
-    };
-    let not_acknowledged = latency.failed + latency.unknown;
-    let all = latency.n + not_acknowledged;
-    LimitFacts {
-        quorum: run.quorum,
-        followers: run.followers(),
-        median: times(MEDIAN, 0.5),
-        p99: times(P99, 0.99),
-        unanswered: if run.faults.is_some() || all == 0 { 0.0 } else { not_acknowledged as f64 / all as f64 },
-        none_lost_from: report.none_lost_from(run),
-        lost: LOST.measure(run).value,
-        beside_leader: today.network.zones.followers_beside_leader(),
-        leader,
-    }
-}
-
-/// What the checks on the leader found, all W together.
-fn leader(report: &Report) -> LimitVerdict {
-    let breach = report.runs.iter().find_map(|run| run.durability()?.breach.as_ref().map(ToString::to_string));
-    if let Some(found) = report.diagnoses.first().map(|diagnosis| diagnosis.sentence.clone()).or(breach) {
-        return LimitVerdict::Fails(found.trim_end_matches('.').to_owned());
-    }
-    if let Some(why) = report.runs.iter().find_map(|run| run.withheld(&[Need::IndependentWrites])) {
-        return LimitVerdict::NotJudged(why.to_string());
-    }
-    if report.runs.iter().any(RunReport::was_machine_busy) {
-        return LimitVerdict::NotJudged("this machine was too busy to judge a leader by long latencies".to_owned());
-    }
-    LimitVerdict::Passes
 }

@@ -11,7 +11,7 @@ use schemars::generate::SchemaSettings;
 use schemars::{Schema, SchemaGenerator, json_schema};
 use serde_json::{Map, Value, json};
 
-use super::summary::{SCHEMA, SummaryFile};
+use super::summary_json::{SCHEMA, SummaryFile};
 use super::topic::Finding;
 use super::topics::{FORMER_TOPICS, TOPICS};
 

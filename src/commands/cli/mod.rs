@@ -5,6 +5,7 @@ mod conformance;
 mod init;
 mod overrides;
 mod predict;
+mod report;
 mod runs;
 
 use std::collections::BTreeSet;
@@ -22,6 +23,7 @@ pub use self::conformance::Conformance;
 pub use self::init::{DelayUnit, DelayedBy, Init, Interface, QuorumTold};
 pub use self::overrides::OverrideArgs;
 pub use self::predict::Explore;
+pub use self::report::ReportOptions;
 pub use self::runs::{
     Aside, CheckConsistency, Compare, CompareFormat, Jobs, Probe, ReportArgs, Run, StalenessArgs, Up,
 };

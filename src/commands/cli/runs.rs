@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use clap::{Args, ValueEnum};
 
+use super::report::ReportOptions;
 use super::{ExperimentSelection, Format, OverrideArgs, QuorumSelection, millis};
 use crate::config::{BackendChoice, ExperimentName, MAX_SEED};
 use crate::model::{Millis, Quorum, ReadQuorum};
@@ -64,6 +65,8 @@ pub struct Run {
     #[arg(long)]
     pub no_report: bool,
     #[command(flatten)]
+    pub presentation: ReportOptions,
+    #[command(flatten)]
     pub overrides: OverrideArgs,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
@@ -104,6 +107,8 @@ pub struct ReportArgs {
     /// Experiments to report on, or `all` [default: the file's default]
     #[arg(short, long, value_name = "NAME[,NAME...]")]
     pub experiment: Option<ExperimentSelection>,
+    #[command(flatten)]
+    pub presentation: ReportOptions,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,

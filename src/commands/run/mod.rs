@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::job::{Job, RunningNodes};
 use self::progress::result_line;
-use super::output::{self, answer_table, note, paths_as_text, say, say_json};
+use super::output::{self, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
 use super::{experiments, nodes, report};
 use crate::clusters::{Backend, ClusterError};
@@ -30,7 +30,7 @@ use crate::config::{Config, Experiment, ExperimentName, Overrides};
 use crate::data::{Conditions, DataError, DataFolder, Placement, RunData};
 use crate::metrics::{NothingWritten, RunConsistency, Summary, Verdict};
 use crate::model::{Quorum, ignore_poison};
-use crate::report::Answer;
+use crate::report::{Presentation, Rendered};
 use crate::systems::KINDS;
 
 /// The result of one round of an experiment, as printed by `--format json`.
@@ -74,6 +74,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
         .map(|(round, (name, experiment))| job(round, name, experiment).map(Arc::new))
         .collect::<anyhow::Result<Vec<_>>>()?;
     jobs.iter().filter(|job| job.round == 1).for_each(|job| job.warn_of_impossible());
+    let presentation = report::presentation(&args.presentation)?;
     if args.dry_run {
         jobs.iter().for_each(|job| say!("{}", job.describe(!args.no_report)));
         return Ok(Exit::Success);
@@ -94,8 +95,9 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     let cancel = signals::cancel_on_signal(activity.clone())?;
     let mut finished = Vec::new();
     for job in &jobs {
-        let done =
-            run_job(job, paths, args, &cancel, &activity).await.with_context(|| format!("experiment {}", job.name))?;
+        let done = run_job(job, paths, args, &presentation, &cancel, &activity)
+            .await
+            .with_context(|| format!("experiment {}", job.name))?;
         finished.push(done);
     }
     if args.format == Format::Json {
@@ -129,6 +131,7 @@ async fn run_job(
     job: &Arc<Job>,
     paths: &Paths,
     args: &Run,
+    presentation: &Presentation,
     cancel: &CancellationToken,
     activity: &Activity,
 ) -> anyhow::Result<Finished> {
@@ -148,13 +151,13 @@ async fn run_job(
     let mut integrity = Ok(());
     if job.round == job.rounds && !args.no_report {
         activity.set("finishing the report");
-        let (answer, written);
-        (answer, written, integrity) = write_report(job, paths).await?;
+        let (rendered, written);
+        (rendered, written, integrity) = write_report(job, paths, presentation.clone()).await?;
         finished.written.extend(written);
-        finished.limits = report::limits_exit(&answer);
+        finished.limits = report::limits_exit(&rendered.answer);
         if args.format == Format::Text {
             say!("  {}\n  {}", job.data.path().display(), page(&finished.written));
-            say!("\n{}\n\n{}", answer.sentence, answer_table(&answer));
+            say!("\n{}", rendered.terminal);
         }
     }
     job.explain_impossible(&finished.runs);
@@ -287,14 +290,18 @@ fn save(
 }
 
 /// Writes the report on a blocking thread, so that signals are still handled.
-async fn write_report(job: &Job, paths: &Paths) -> anyhow::Result<(Answer, Vec<PathBuf>, Result<(), DataError>)> {
+async fn write_report(
+    job: &Job,
+    paths: &Paths,
+    presentation: Presentation,
+) -> anyhow::Result<(Rendered, Vec<PathBuf>, Result<(), DataError>)> {
     let (name, data, folder, paths) = (job.name.clone(), job.first_round.clone(), job.report.clone(), paths.clone());
     let written = spawn_blocking(move || {
         let saved = report::read(name, data)?;
         saved.tell_left_out();
         let integrity = saved.check_sound();
-        let (answer, written) = report::write(saved, &paths, &folder)?;
-        Ok((answer, written, integrity))
+        let (rendered, written) = report::write(saved, &paths, &folder, presentation)?;
+        Ok((rendered, written, integrity))
     });
     written.await.context("rendering the report")?
 }

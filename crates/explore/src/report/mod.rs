@@ -70,13 +70,13 @@ fn document(points: &[PointRow], figures: &mut Figures) -> Result<Document, Repo
         subtitle: conditions::subtitle(points),
         answer: std::iter::once(conditions).chain(findings).chain([METHOD.to_owned()]).collect(),
         warnings: warnings(points),
-        opening: None,
         sections,
+        ..Document::default()
     })
 }
 
 fn section(id: &'static str, heading: &'static str, blocks: Vec<Block>) -> Section {
-    Section { id, heading, blocks, ..Section::default() }
+    Section { id: id.to_owned(), heading: heading.to_owned(), blocks }
 }
 
 /// Caveats that affect the interpretation of the results.

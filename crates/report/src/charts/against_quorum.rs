@@ -9,6 +9,7 @@ use super::scene::{Anchor, Point, Scene, Stroke};
 /// The width of a figure that has the page for itself, and of one beside a table or on a telephone.
 pub(crate) const WIDE: u32 = 900;
 pub(crate) const NARROW: u32 = 600;
+pub(crate) const PHONE: u32 = 400;
 const LABEL_SIZE: f64 = 14.0;
 
 /// How far the marks of neighbouring series stand beside their W, in logical pixels, to keep
@@ -18,8 +19,7 @@ const ASIDE: f64 = 3.0;
 /// What is drawn against W, and in which units.
 pub struct Chart {
     pub y_title: &'static str,
-    /// [`WIDE`] or [`NARROW`].
-    pub width: u32,
+
     /// Follows the values in labels.
     pub unit: &'static str,
     pub series: Vec<Line>,
@@ -96,7 +96,7 @@ impl Line {
 impl Chart {
     /// One that has the page for itself, without limits.
     pub const fn new(y_title: &'static str, unit: &'static str, series: Vec<Line>) -> Self {
-        Self { y_title, width: WIDE, unit, series, limits: Vec::new() }
+        Self { y_title, unit, series, limits: Vec::new() }
     }
 
     fn highest(&self) -> f64 {
@@ -107,17 +107,22 @@ impl Chart {
 
     /// Draws it. A title, where given, states the finding, and a subtitle how to read it.
     pub fn scene(&self, title: Option<(&str, &str)>) -> Scene {
+        self.scene_of_width(WIDE, title)
+    }
+
+    pub(crate) fn scene_of_width(&self, width: u32, title: Option<(&str, &str)>) -> Scene {
         let measured = self.series.iter().flat_map(|series| series.measured.iter().map(|point| point.quorum));
         let predicted = self.series.iter().flat_map(|series| series.predicted.iter().map(|(quorum, _)| *quorum));
         let quorums: BTreeSet<u32> = measured.chain(predicted).collect();
         if quorums.is_empty() {
             return nothing(title);
         }
-        let (mut scene, frame) = framed((self.width, 550), f64::from(self.width) - 160.0, title);
-        let x =
-            quorum_axis(&mut scene, frame, &quorums, (0.075, 20), "Write quorum W: acknowledgements a write waits for");
+        let (height, label_space) = if width < WIDE { (450, 140.0) } else { (550, 160.0) };
+        let (mut scene, frame) = framed((width, height), f64::from(width) - label_space, title);
+        let x = quorum_axis(&mut scene, frame, &quorums, (0.075, width as usize / 45), "Write quorum W");
         let high = self.highest();
-        let y = frame.y_axis(&mut scene, &ticks(0.0, high, 6), high, self.y_title);
+        // The 10% margin adds a tick above values that end just below it.
+        let y = frame.y_axis(&mut scene, &ticks(0.0, high * 1.1, 6), high, self.y_title);
         for (limit, hue) in &self.limits {
             let (left, right, height) = (frame.left, frame.right, y.at(*limit));
             scene.line((left, height), (right, height), Stroke::solid(Colour::Hue(*hue), 1.0));

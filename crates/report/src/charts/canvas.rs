@@ -72,7 +72,7 @@ pub(super) fn text_width(text: &str, size: f64) -> f64 {
 impl Scene {
     /// The figure as an SVG element that takes its colours from the page around it, for which
     /// `label` says in words what it shows.
-    pub(crate) fn svg(&self, label: &str) -> Result<String, DrawError> {
+    pub fn svg(&self, label: &str) -> Result<String, DrawError> {
         let mut svg = String::new();
         let size = self.device_size();
         {

@@ -146,22 +146,23 @@ pub(crate) struct CrossingCopy {
 
 impl Crossing {
     /// Each place is a line in the colour of what it holds at that time; each copy is a line between them.
-    pub(crate) fn scene(&self, title: Option<(&str, &str)>) -> Scene {
-        const LEFT: f64 = 84.0;
-        const RIGHT: f64 = 876.0;
+    pub(crate) fn scene(&self, width: u32, title: Option<(&str, &str)>) -> Scene {
+        const LEFT: f64 = 64.0;
+
         /// Between the two places.
         const WAY: f64 = 96.0;
         const LABEL_SIZE: f64 = 14.0;
+        let right = f64::from(width) - 24.0;
         let top = if title.is_some() { 118.0 } else { 50.0 };
-        let mut scene = Scene::new(WIDTH, (top + WAY + 92.0).ceil() as u32);
+        let mut scene = Scene::new(width, (top + WAY + 92.0).ceil() as u32);
         draw_title(&mut scene, title);
         let times = self.copies.iter().flat_map(|copy| copy.times);
         let (low, high) = times.fold((f64::MAX, f64::MIN), |(low, high), time| (low.min(time), high.max(time)));
         let end = high + (high - low) * 0.22;
-        let x = Scale::new((0.0, end - low), (LEFT, RIGHT));
+        let x = Scale::new((0.0, end - low), (LEFT, right));
         let at = |time: f64| x.at(time - low);
-        let frame = Frame { left: LEFT, right: RIGHT, top: top - 16.0, bottom: top + WAY + 26.0 };
-        frame.x_axis_with_grid(&mut scene, x, (0.0, end - low), 8, self.x_title);
+        let frame = Frame { left: LEFT, right, top: top - 16.0, bottom: top + WAY + 26.0 };
+        frame.x_axis_with_grid(&mut scene, x, (0.0, end - low), (width / 80).min(8), self.x_title);
         for copy in &self.copies {
             let [from, to] = copy.times.map(at);
             scene.line((from, top), (to, top + WAY), Stroke::solid(Colour::Hue(copy.hue), 1.75));
@@ -177,7 +178,7 @@ impl Crossing {
             let mut held: Vec<(f64, Hue)> = self.copies.iter().map(|copy| (copy.times[row], copy.hue)).collect();
             held.sort_by(|(a, _), (b, _)| a.total_cmp(b));
             for (i, (from, hue)) in held.iter().enumerate() {
-                let until = held.get(i + 1).map_or(RIGHT, |(next, _)| at(*next));
+                let until = held.get(i + 1).map_or(right, |(next, _)| at(*next));
                 scene.line((at(*from), y), (until, y), Stroke::solid(Colour::Hue(*hue), 7.0));
                 scene.disc((at(*from), y), 6.0, Colour::Hue(*hue));
             }

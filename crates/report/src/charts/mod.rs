@@ -11,6 +11,7 @@ pub(crate) mod rows;
 mod scene;
 pub(crate) mod shares;
 pub mod small_multiples;
+pub(crate) mod topology;
 
 pub(crate) use canvas::DrawError;
 pub use colour::{Hue, variables};

@@ -70,6 +70,10 @@ impl Scene {
         Self { width, height, marks: Vec::new() }
     }
 
+    pub const fn width(&self) -> u32 {
+        self.width
+    }
+
     pub(super) fn path(&mut self, points: Vec<Point>, stroke: Stroke) {
         if points.len() > 1 {
             self.marks.push(Mark::Path { points, stroke });

@@ -10,9 +10,11 @@ use labctl_metrics::{
     SteadyLoad, Verdict, claims, diagnose,
 };
 
+mod details;
 mod excerpts;
 mod run;
 
+pub(crate) use details::{FinalValues, RunDetails};
 pub use excerpts::{ConsistencyReport, Course, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite};
 pub use run::{AnalysedRun, FaultReport, OverheadReport, RunReport};
 
@@ -164,7 +166,25 @@ impl Report {
             none_lost_from: None,
             limits: JudgedQuorums::default(),
         };
-        Some(report.promising(None))
+        Some(report.with_guarantee(None))
+    }
+
+    /// Builds the report, and returns the details of each run in the order of [`Self::all_rounds`].
+    pub(crate) fn with_details(mut all: ReportedRuns) -> Option<(Self, Vec<RunDetails>)> {
+        all.runs.sort_by_key(|run| run.figures.quorum());
+        let details = all.runs.iter_mut().chain(&mut all.rounds).map(|run| std::mem::take(&mut run.details)).collect();
+        Some((Self::of(all)?, details))
+    }
+
+    /// Returns the runs of the first round, followed by those of later rounds.
+    pub(crate) fn all_rounds(&self) -> impl Iterator<Item = &RunReport> {
+        self.runs.iter().chain(&self.rounds)
+    }
+
+    /// Returns the largest number of rounds at any W.
+    pub(crate) fn round_count(&self) -> usize {
+        let rounds = |first: &RunReport| self.all_rounds().filter(|run| run.quorum == first.quorum).count();
+        self.runs.iter().map(rounds).max().unwrap_or(0)
     }
 
     /// From which W on the leader's death loses nothing acknowledged, if the follower with the newest write takes over: it has
@@ -175,12 +195,12 @@ impl Report {
     }
 
     /// The same of a system that promises this; see [`Self::none_lost_from`].
-    pub(crate) fn promising(mut self, none_lost_from: Option<u32>) -> Self {
+    pub(crate) fn with_guarantee(mut self, none_lost_from: Option<u32>) -> Self {
         self.none_lost_from = none_lost_from;
         let from: Vec<Option<u32>> = self.runs.iter().chain(&self.rounds).map(|run| self.none_lost_from(run)).collect();
         for (run, from) in self.runs.iter_mut().chain(&mut self.rounds).zip(from) {
             let is_promised = from.is_some_and(|least| run.quorum >= least);
-            run.loses_nothing = is_promised && run.faults.is_none() && run.latency.n > 0;
+            run.loses_nothing = is_promised && run.faults.is_none() && run.latency.n > 0 && !run.has_evidence_of_loss();
         }
         self
     }
@@ -231,7 +251,7 @@ impl ComparedRun {
             diverged: figures.summary.diverged,
             expected_diverged: expected.map(|expected| expected.diverged.mean),
             chance_of_any: expected.map(|expected| expected.chance_of_any),
-            mechanism: figures.mechanism,
+            mechanism: figures.mechanism.filter(|_| figures.consistency.verdict != Verdict::Inconsistent),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use super::details::RunDetails;
 use super::excerpts::{ConsistencyReport, Course, DistributionCurves, PlottedWrite, thinned};
 use labctl_core::data::{Contradiction, Manifest, RunData};
 use labctl_metrics::{
@@ -204,7 +205,27 @@ impl RunReport {
         self.load.and_then(|load| load.driver?.is_machine_saturated) == Some(true)
     }
 
-    /// N.
+    /// Returns whether the leader was killed or stopped.
+    pub(crate) fn leader_failed(&self) -> bool {
+        let mut spells = self.faults.iter().flat_map(|faults| &faults.figures.spells);
+        self.failover.is_some() || spells.any(|spell| spell.node.is_leader() && spell.kind.ends_the_node())
+    }
+
+    /// Returns whether the final dumps prove a loss. They cannot if the leader was alive but could not be read.
+    pub(crate) fn lost_acknowledged_writes(&self) -> bool {
+        let is_conclusive = self.leader_failed() || self.survival.nodes.iter().any(|node| node.node.is_leader());
+        is_conclusive && self.survival.lost.is_some_and(|lost| lost.lower > 0)
+    }
+
+    /// Returns whether the data show that writes were lost or unprotected, in which case no guarantee may be quoted.
+    pub(crate) fn has_evidence_of_loss(&self) -> bool {
+        let is_exposed = |durability: &Durability| {
+            durability.breach.is_some() || durability.loss.most_advanced.mean_writes.lower > 0.0
+        };
+        self.lost_acknowledged_writes() || self.durability().is_some_and(is_exposed)
+    }
+
+    /// Returns N, the number of followers.
     #[must_use]
     pub fn followers(&self) -> u32 {
         self.manifest.config.followers.get()
@@ -216,6 +237,7 @@ impl RunReport {
 pub struct AnalysedRun {
     pub figures: RunFigures,
     pub(super) report: RunReport,
+    pub(super) details: RunDetails,
 }
 
 impl AnalysedRun {
@@ -225,7 +247,10 @@ impl AnalysedRun {
         let (account, trials) = (Account::of(run), Expected::affordable_trials(&run.manifest.config));
         let figures = RunFigures::by(&account, trials.filter(|_| run.round == 1));
         let report = RunReport::from_run(run, &account, &figures);
-        Self { figures: RunFigures { arrivals: report.arrivals.clone(), ..figures }, report }
+        // Free the index of the trace first, so that the details do not add to peak memory.
+        drop(account);
+        let details = RunDetails::new(run, &figures);
+        Self { figures: RunFigures { arrivals: report.arrivals.clone(), ..figures }, report, details }
     }
 
     /// What a report on this run needs of a run of another experiment.

@@ -2,21 +2,26 @@
 
 use crate::document::{Block, Table};
 use crate::model::{ComparedExperiment, ComparedRun, Report, RunReport};
-use crate::number::{NONE, bounds, count, fixed, grouped, listed, maybe, ms};
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
-use labctl_metrics::{Bounds, Claim, ClaimFinding, Diagnosis, Divergence, Durability, Evidence, LeaderDefect, Need};
+use crate::number::{bounds, count, fixed, grouped, listed, maybe, ms};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use labctl_metrics::{Bounds, Claim, ClaimFinding, Diagnosis, Durability, Evidence, LeaderDefect, Need};
 
-pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's claims", ReaderQuestion::Cost, claims);
+pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's claims", Chapter::Overview, claims);
+
+pub(super) const MECHANISMS: Topic =
+    Topic::new("mechanisms", "Convergence mechanisms", Chapter::Comparison, |report, _| {
+        Ok(guards(&report.experiments).map(Block::Table).into_iter().collect())
+    });
 
 pub(super) const DIAGNOSIS: Topic = Topic {
     needs: &[Need::IndependentWrites],
-    ..Topic::new("diagnosis", "Checks on the leader", ReaderQuestion::Node, diagnosis)
+    ..Topic::new("diagnosis", "Checks on the leader", Chapter::Checks, diagnosis)
 };
 
 pub(super) const GUARANTEE: Topic = Topic {
     needs: &[Need::Arrivals, Need::Received],
     finding: Finding::Always(|report| guarantee(&report.runs)),
-    ..Topic::new("guarantee", "What an acknowledgement meant", ReaderQuestion::Node, |_, page| {
+    ..Topic::new("guarantee", "What an acknowledgement meant", Chapter::Checks, |_, page| {
         Ok(vec![Block::paragraph(page.finding())])
     })
 };
@@ -32,20 +37,17 @@ const RULES: [(LeaderDefect, &str); 4] = [
 fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
     let row = |claim: &Claim| {
         let verdict = match claim.finding {
-            ClaimFinding::Confirmed => "passes",
-            ClaimFinding::Refuted => "fails",
-            ClaimFinding::NotTestable => "not judged",
+            ClaimFinding::Confirmed => "confirmed",
+            ClaimFinding::Refuted if was_observed(&claim.evidence) => "observed but not guaranteed",
+            ClaimFinding::NotTestable if was_observed(&claim.evidence) => "observed but inconclusive",
+            ClaimFinding::Refuted => "refuted",
+            ClaimFinding::NotTestable => "inconclusive",
         };
-        vec![claim.statement.to_owned(), verdict.to_owned(), outcome(&claim.evidence), claim.sentence.clone()]
+        vec![claim.statement.to_owned(), verdict.to_owned(), claim.sentence.clone()]
     };
-    let table = Table::new(
-        "What the original lab concluded, tested on this experiment. A verdict needs more than the outcome of these runs: \
-         a difference beyond chance, a mechanism that allows no other outcome, or a counterexample, measured or \
-         simulated.",
-    )
-    .text(&["the lab said", "verdict", "in these runs", "because"])
-    .rows(report.claims.iter().map(row));
-    Ok(std::iter::once(table).chain(guards(&report.experiments)).map(Block::Table).collect())
+    Ok(vec![Block::Table(
+        Table::new("").text(&["Hypothesis", "Verdict", "Evidence"]).rows(report.claims.iter().map(row)),
+    )])
 }
 
 /// What keeps followers from diverging in each experiment that has data, and what it costs; `None` if
@@ -84,30 +86,15 @@ fn guards(experiments: &[ComparedExperiment]) -> Option<Table> {
     Some(table.rows(experiments.iter().map(row)))
 }
 
-/// Whether the statement held in the runs at hand. A guarantee is nothing that a run can hold.
-fn outcome(evidence: &Evidence) -> String {
-    let held = |held: bool| if held { "held" } else { "did not hold" }.to_owned();
+/// Returns whether the hypothesis held in all of these runs. A guarantee cannot be observed.
+fn was_observed(evidence: &Evidence) -> bool {
     match evidence {
-        Evidence::Steps { steps } if !steps.is_empty() => held(steps.iter().all(|step| step.rise.value_ms > 0.0)),
-        Evidence::Tails { shapes } => match shapes.as_slice() {
-            [low, high] => held(high.median_to_p95 > low.median_to_p95),
-            _ => NONE.to_owned(),
-        },
-        Evidence::Divergence { runs } => of_runs(runs),
-        Evidence::Steps { .. } | Evidence::Counterexamples { .. } => NONE.to_owned(),
-    }
-}
-
-/// `held`, or where it did and did not, as in "held at W = 1, did not hold at W = 2".
-fn of_runs(runs: &[Divergence]) -> String {
-    let outcomes = [(Some(true), "held"), (Some(false), "did not hold"), (None, "not known")];
-    let quorums = |held| listed(runs.iter().filter(|run| run.held == held).map(|run| run.quorum));
-    let parts: Vec<(&str, String)> =
-        outcomes.into_iter().map(|(held, name)| (name, quorums(held))).filter(|(_, at)| !at.is_empty()).collect();
-    match parts.as_slice() {
-        [] => NONE.to_owned(),
-        [(only, _)] => (*only).to_owned(),
-        parts => parts.iter().map(|(name, at)| format!("{name} at W = {at}")).collect::<Vec<_>>().join(", "),
+        Evidence::Steps { steps } => !steps.is_empty() && steps.iter().all(|step| step.rise.value_ms > 0.0),
+        Evidence::Tails { shapes } => {
+            matches!(shapes.as_slice(), [low, high] if high.median_to_p95 > low.median_to_p95)
+        }
+        Evidence::Divergence { runs } => !runs.is_empty() && runs.iter().all(|run| run.held == Some(true)),
+        Evidence::Counterexamples { .. } => false,
     }
 }
 

@@ -8,19 +8,19 @@ use crate::document::{Block, Noted, Table};
 use crate::model::{ComparedExperiment, ComparedRun, Report};
 use crate::number::{NONE, fixed, grouped, listed, maybe, ms};
 use crate::side_by_side::{HUES, NamedSystems, throughput};
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::model::ReplicationOrder;
 use labctl_metrics::{ComparedSystem, Concern, SystemRun, Throughput};
 
 pub(super) const SYSTEMS: Topic = Topic {
     file: Some("systems.png"),
     finding: Finding::IfAny(|report| systems_finding(&report.side_by_side.systems)),
-    ..Topic::new("systems", "Systems side by side", ReaderQuestion::Others, systems)
+    ..Topic::new("systems", "Systems side by side", Chapter::Comparison, systems)
 };
 
 pub(super) const THROUGHPUT: Topic = Topic {
     finding: Finding::IfAny(|report| throughput_finding(throughputs(report)?)),
-    ..Topic::new("throughput", "Writes a second without delays", ReaderQuestion::Others, |report, _| {
+    ..Topic::new("throughput", "Writes a second without delays", Chapter::Comparison, |report, _| {
         Ok(throughputs(report).and_then(throughput).into_iter().flat_map(Noted::into_blocks).collect())
     })
 };
@@ -28,7 +28,7 @@ pub(super) const THROUGHPUT: Topic = Topic {
 pub(super) const EXPERIMENTS: Topic = Topic {
     file: Some("experiments.png"),
     finding: Finding::IfAny(|report| experiments_finding(&report.experiments)),
-    ..Topic::new("comparison", "Other experiments", ReaderQuestion::Others, experiments)
+    ..Topic::new("comparison", "Other experiments", Chapter::Comparison, experiments)
 };
 
 fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {

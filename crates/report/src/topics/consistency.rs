@@ -7,7 +7,7 @@ use crate::labels;
 use crate::model::{MomentReport, Report, RunReport};
 use crate::number::{bounds, count, fixed, grouped, listed, maybe, ms, percent};
 use crate::several_runs::evenly;
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, Cause, Cell, Counts, FollowerConsistency, Need, Verdict};
 
 /// Most quorums that have maps.
@@ -21,7 +21,7 @@ pub(super) const TOPIC: Topic = Topic {
     needs: &[Need::Stores],
     finding: Finding::Always(|report| finding(&report.runs)),
     answer: |report| Some(format!("{}.", finding(&report.runs))),
-    ..Topic::new("consistency", "What the followers held", ReaderQuestion::Copies, blocks)
+    ..Topic::new("consistency", "What the followers held", Chapter::Consistency, blocks)
 };
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {

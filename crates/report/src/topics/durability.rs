@@ -8,7 +8,7 @@ use crate::metrics::{LOST, LOST_RANDOM, Metric, Range, lost_in_words};
 use crate::model::{Report, RunReport};
 use crate::number::{bounds, count, fixed, grouped, interval, listed, maybe};
 use crate::several_runs::first_and_last;
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, Durability, Exposure, Interval, Loss, LossExpectation, Need};
 
 /// Who may take over: a name for the line, its colour, and what is lost then.
@@ -24,7 +24,7 @@ const VISIBLE: f64 = 0.05;
 pub(super) const LOSSES: Topic = Topic {
     file: Some("losses.png"),
     finding: Finding::IfAny(|report| lost_on_average(&report.runs)),
-    ..Topic::new("losses", "Lost writes by who takes over", ReaderQuestion::Loss, losses)
+    ..Topic::new("losses", "Lost writes by who takes over", Chapter::Durability, losses)
 };
 
 pub(super) const DURABILITY: Topic = Topic {
@@ -32,7 +32,7 @@ pub(super) const DURABILITY: Topic = Topic {
     needs: &[Need::Arrivals, Need::Received],
     finding: Finding::Always(|report| unprotected(&report.runs)),
     answer: |report| answer(&report.runs),
-    ..Topic::new("durability", "What the leader's death would cost", ReaderQuestion::Loss, durability)
+    ..Topic::new("durability", "What the leader's death would cost", Chapter::Durability, durability)
 };
 
 /// What is lost with the follower that loses least, or if that is nothing, with a random one. `None` if the leader did die: what that

@@ -6,7 +6,7 @@ use crate::document::{Block, Table};
 use crate::model::{FaultReport, Report, RunReport};
 use crate::number::{NONE, bounds, fixed, grouped, listed, maybe, ms};
 use crate::several_runs::{evenly, first_and_last};
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, LostCopies, Need, Returned, Spell, Spread};
 
 /// Most lost writes that are listed.
@@ -16,7 +16,7 @@ pub(super) const TOPIC: Topic = Topic {
     file: Some("faults.png"),
     finding: Finding::IfAny(|report| finding(&report.runs)),
     answer: |report| answer(&report.runs),
-    ..Topic::new("faults", "What was broken, and what came of it", ReaderQuestion::Faults, blocks)
+    ..Topic::new("faults", "What was broken, and what came of it", Chapter::Faults, blocks)
 };
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {

@@ -11,7 +11,7 @@ use crate::document::{Block, Table};
 use crate::model::{Report, RunReport};
 use crate::number::{NONE, bounds, fixed, grouped, listed, maybe, ms, percent};
 use crate::several_runs::{evenly, first_and_last};
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::model::NodeId;
 use labctl_metrics::{
     Bounds, EarlyFollower, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, Outside, PredictedLagFigures,
@@ -30,13 +30,13 @@ pub(super) const LAG: Topic = Topic {
     file: Some("lag.png"),
     needs: &[Need::Arrivals],
     finding: Finding::Always(|report| lag_finding(&report.runs)),
-    ..Topic::new("lag", "How far followers lag", ReaderQuestion::Reads, lag_blocks)
+    ..Topic::new("lag", "How far followers lag", Chapter::Reads, lag_blocks)
 };
 
 pub(super) const OUTSIDE: Topic = Topic {
     file: Some("outside.png"),
     finding: Finding::IfAny(|report| outside_finding(&report.runs)),
-    ..Topic::new("outside", "What readers saw of the followers", ReaderQuestion::Reads, outside_blocks)
+    ..Topic::new("outside", "What readers saw of the followers", Chapter::Reads, outside_blocks)
 };
 
 fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {

@@ -1,37 +1,55 @@
 //! Latency against W: figure, table, and the same writes across quorums.
 
 use super::statistics::{
-    BASIS, BESIDE_PREDICTION, Statistics, beside_prediction, chart, intervals, method_sentence, reading, short_reading,
+    BASIS, BESIDE_PREDICTION, Statistics, beside_prediction, intervals, method_sentence, reading, short_reading,
+    summary_chart,
 };
+use crate::ReportError;
+use crate::charts::against_quorum::{NARROW, PHONE, WIDE};
 use crate::document::{Block, Table};
+use crate::figures::with_phone_version;
 use crate::metrics::MEAN;
 use crate::model::{Report, RunReport};
 use crate::number::{capitalized, count, grouped, interval, listed, maybe, ms};
 use crate::several_runs::{first_and_last, quorums_where};
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{CostPerAck, Need, NotPredicted, Paired};
 
 pub(super) const TOPIC: Topic = Topic {
     file: Some("quorum_vs_latency_full.png"),
     finding: Finding::Always(|report| finding(&report.runs)),
     answer,
-    ..Topic::new("latency", "Latency against the quorum", ReaderQuestion::Cost, blocks)
+    ..Topic::new("latency", "Latency against the quorum", Chapter::Latency, blocks)
 };
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
     let statistics: Vec<Statistics> = runs.iter().map(Statistics::from_latency).collect();
-    let subtitle = format!("{} a quorum. {}", writes_a_quorum(runs), short_reading(&statistics));
-    let reading = reading(&statistics) + &unpredicted(runs) + &spared(runs);
-    let chart = chart(&statistics, "Write latency, ms");
-    let figure =
-        page.figure(reading, &subtitle, intervals(&statistics, "Write latency"), |title| chart.scene(title))?;
-    let mut blocks = vec![figure, Block::Table(table(runs, &statistics))];
+    let mut blocks = vec![figure(report, &statistics, page)?];
+    blocks.extend([table(runs, &statistics), intervals(&statistics, "Write latency")].map(Block::Table));
     blocks.extend(Block::details("The same writes, quorum by quorum", pairs(&report.paired)));
     let withheld = runs.iter().find_map(|run| run.withheld(&[Need::Delays, Need::IndependentWrites]));
     let not_paired = |why| Block::paragraph(format!("The same write is not compared from one W to the next: {why}."));
     blocks.extend(withheld.map(not_paired));
     Ok(blocks)
+}
+
+fn figure(report: &Report, statistics: &[Statistics], page: &mut Page<'_>) -> Result<Block, ReportError> {
+    let (chart, differs_from_first_round) = summary_chart(report, page.inputs.summary);
+    let (reading, subtitle) = if differs_from_first_round {
+        page.set_caption("Write latency by quorum");
+        let is_predicted = chart.series.iter().any(|line| !line.predicted.is_empty());
+        let dashed = if is_predicted { " Dashed lines are predicted." } else { "" };
+        let text = format!("Solid lines show the measured values of the summary table.{dashed}");
+        (text.clone(), text)
+    } else {
+        (reading(statistics), format!("{} per quorum. {}", writes_a_quorum(&report.runs), short_reading(statistics)))
+    };
+    // The PNG file, which has a title, is full width. On the page the plot shares a row with the summary table.
+    let figure = page.figure(reading + &unpredicted(&report.runs), &subtitle, Table::default(), |title| {
+        chart.scene_of_width(if title.is_some() { WIDE } else { NARROW }, title)
+    })?;
+    with_phone_version(figure, &chart.scene_of_width(PHONE, None))
 }
 
 /// What latency does with W.

@@ -9,6 +9,7 @@ mod lag;
 mod latency;
 mod overhead;
 mod overtaking;
+mod overview;
 mod reproduce;
 mod staleness;
 mod statistics;
@@ -25,7 +26,10 @@ pub(super) const FORMER_TOPICS: [&str; 2] = ["forecast", "key-waits"];
 /// Every topic, in the order of the report. Their findings, figures, files and anchors follow from
 /// this list.
 pub(super) const TOPICS: &[Topic] = &[
+    overview::SUMMARY,
     latency::TOPIC,
+    overview::TOPOLOGY,
+    overview::VALUES,
     faults::TOPIC,
     survival::FAILOVER,
     overtaking::OVERTAKING,
@@ -33,6 +37,7 @@ pub(super) const TOPICS: &[Topic] = &[
     consistency::TOPIC,
     survival::SURVIVAL,
     checks::CLAIMS,
+    checks::MECHANISMS,
     checks::DIAGNOSIS,
     writes::DISTRIBUTION,
     writes::COURSE,

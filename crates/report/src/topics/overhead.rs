@@ -7,7 +7,7 @@ use crate::method::queueing;
 use crate::metrics::{Metric, OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99};
 use crate::model::{Report, RunReport};
 use crate::number::{capitalized, count, fixed, grouped, interval, listed, maybe, percent, range, short_ms};
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{DriverCost, LATE_MS, Need, OpenLoop};
 
 /// Half of the last digit that is told.
@@ -18,16 +18,19 @@ pub(super) const OVERHEAD: Topic = Topic {
     needs: &[Need::Delays],
     finding: Finding::Always(|report| added(&report.runs)),
     answer: |report| answer(&report.runs),
-    ..Topic::new("overhead", "Time the software added", ReaderQuestion::Cost, overhead)
+    ..Topic::new("overhead", "Time the software added", Chapter::Latency, overhead)
 };
 
 pub(super) const LOAD: Topic = Topic {
     finding: Finding::IfAny(|report| driving(&report.runs)),
-    ..Topic::new("load", "The load, and what driving it took", ReaderQuestion::Cost, load)
+    ..Topic::new("load", "The load, and what driving it took", Chapter::Latency, load)
 };
 
 fn overhead(report: &Report, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
+    if is_zero(runs) {
+        return Ok(vec![Block::paragraph(format!("{}.", page.finding()))]);
+    }
     let strips: Vec<Strip<'_>> = runs.iter().map(strip).collect();
     let reading = format!(
         "The time the software added to a write is its latency less the W-th smallest of the delays drawn for \
@@ -38,6 +41,13 @@ fn overhead(report: &Report, page: &mut Page<'_>) -> Blocks {
     let figure =
         page.figure(reading, subtitle, overhead_table(runs), |title| rows::strips(&strips, "Overhead, ms", title))?;
     Ok(vec![figure])
+}
+
+/// Returns whether every run was simulated and has no measurable overhead, which leaves nothing to plot.
+fn is_zero(runs: &[RunReport]) -> bool {
+    runs.iter().all(|run| {
+        run.manifest.backend.is_virtual_time() && run.overhead.figures.max_ms.is_some_and(|ms| ms.abs() < ROUNDING_MS)
+    })
 }
 
 /// Every write's overhead at one W.
@@ -63,6 +73,9 @@ fn quantiles(runs: &[RunReport], metric: Metric) -> impl Iterator<Item = f64> + 
 
 /// What the software cost.
 fn added(runs: &[RunReport]) -> String {
+    if is_zero(runs) {
+        return "Processing takes no virtual time, so the simulation has no overhead".to_owned();
+    }
     if quantiles(runs, OVERHEAD_MEDIAN).any(|median| median < -ROUNDING_MS) {
         return "Writes were answered sooner than their own delays allow".to_owned();
     }

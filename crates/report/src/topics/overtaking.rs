@@ -2,13 +2,14 @@
 //! wrong copies here: it slows the clients, and does nothing else.
 
 use crate::charts::Hue;
-use crate::charts::against_quorum::{Chart, Line, Measured};
+use crate::charts::against_quorum::{Chart, Line, Measured, PHONE, WIDE};
 use crate::charts::copies::{Crossing, CrossingCopy};
 use crate::document::Table;
+use crate::figures::with_phone_version;
 use crate::metrics::WRONG;
 use crate::model::{Report, RunReport};
 use crate::number::{fixed, grouped, maybe, ms};
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Need, Overtaking, RacingCopy, SteadyLoad};
 
 pub(super) const OVERTAKING: Topic = Topic {
@@ -18,7 +19,7 @@ pub(super) const OVERTAKING: Topic = Topic {
         let (quorum, Overtaking { follower, key, .. }) = shown(report)?;
         Some(format!("The older write of {key} reached {follower} last, and stayed (W = {quorum})"))
     }),
-    ..Topic::new("overtaking", "One key, two writes", ReaderQuestion::Copies, overtaking)
+    ..Topic::new("overtaking", "One key, two writes", Chapter::Consistency, overtaking)
 };
 
 pub(super) const CONSTANT_RATE: Topic = Topic {
@@ -30,7 +31,7 @@ pub(super) const CONSTANT_RATE: Topic = Topic {
             "At a constant rate of {rate} writes a second as many copies would end wrong at every W: about {wrong}"
         ))
     }),
-    ..Topic::new("constant-rate", "The same writes at a constant rate", ReaderQuestion::Copies, constant_rate)
+    ..Topic::new("constant-rate", "The same writes at a constant rate", Chapter::Consistency, constant_rate)
 };
 
 /// That of the least W that has one.
@@ -46,9 +47,7 @@ fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
         places: ["leader".to_owned(), seen.follower.to_string()],
         copies: [copy("older write", Hue::Vermillion, seen.older), copy("newer write", Hue::Blue, seen.newer)],
     };
-    let reading = "A thick line has the colour of the write that a node holds; thin lines are copies on their way, each with a delay of \
-                   its own. Followers that keep the newest version (`order = \"version\"`), or links that keep the order \
-                   (`link = \"ordered\"`), end equal at every W.";
+
     let row = |name: &str, copy: RacingCopy| {
         vec![name.to_owned(), copy.write.to_string(), ms(copy.written_ms), ms(copy.arrived_ms)]
     };
@@ -57,7 +56,8 @@ fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
         .numbers(&["write", "sent by the client", "arrived"])
         .rows([row("older", seen.older), row("newer", seen.newer)]);
     let subtitle = "A thick line has the colour of the write that a node holds; thin lines are copies on their way.";
-    Ok(vec![page.figure(reading, subtitle, table, |title| crossing.scene(title))?])
+    let figure = page.figure(subtitle, subtitle, table, |title| crossing.scene(WIDE, title))?;
+    Ok(vec![with_phone_version(figure, &crossing.scene(PHONE, None))?])
 }
 
 fn constant_rate(report: &Report, page: &mut Page<'_>) -> Blocks {

@@ -1,46 +1,50 @@
 //! How to get these numbers again, and which of them one gets.
 
-use std::collections::BTreeMap;
-
-use serde::Serialize;
+use std::path::Path;
 
 use crate::document::{Block, Table};
+use crate::escape;
 use crate::labels;
 use crate::model::{Report, RunReport};
 use crate::number::{count, fixed, grouped, listed, maybe};
-use crate::topic::{Blocks, Page, ReaderQuestion, Topic};
-use labctl_core::config::{Experiment, FollowersByQuorum, SCHEMA, SystemConfig, SystemSettings};
+use crate::recipe::{RECIPE, recipe};
+use crate::topic::{Blocks, Chapter, Page, Topic};
 use labctl_core::data::{HostFacts, Manifest};
-use labctl_core::model::{SystemName, TimeSpan};
+use labctl_core::model::TimeSpan;
 use labctl_metrics::Need;
 
-/// The name of the file that holds the experiment.
-const RECIPE: &str = "recipe.toml";
+pub(super) const TOPIC: Topic = Topic::new("reproduce", "How to reproduce it", Chapter::Reproduction, blocks);
 
-pub(super) const TOPIC: Topic = Topic::new("reproduce", "How to reproduce it", ReaderQuestion::Repeat, blocks);
-
-fn blocks(report: &Report, _: &mut Page<'_>) -> Blocks {
+fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let Some(RunReport { manifest, .. }) = report.runs.first() else { return Ok(Vec::new()) };
-    let mut blocks = vec![Block::Code { language: "sh", text: commands(report, manifest) }];
-    // What a manifest holds, TOML can hold; were it otherwise, the hash below would still name it.
+    let mut blocks = Vec::new();
+    // If TOML cannot represent the configuration, the SHA-256 in the table of conditions still identifies it.
     if let Ok(text) = recipe(manifest) {
-        let intro = format!("The file `{RECIPE}` that these commands read holds the experiment as it was run:");
-        blocks.extend([Block::paragraph(intro), Block::Code { language: "toml", text }]);
+        let report_dir = page.inputs.presentation.report_dir.as_deref();
+        let place = if report_dir.is_some() { "where labctl was run" } else { "that contains this report" };
+        blocks.extend([
+            Block::paragraph(format!("Run this command in the directory {place}. It saves its results in `rerun/`.")),
+            Block::Code { language: "sh", text: command(report, manifest, report_dir.unwrap_or(Path::new(""))) },
+            Block::paragraph(format!("`{RECIPE}` is saved with this report and contains the complete configuration:")),
+            Block::Code { language: "toml", text },
+        ]);
     }
     blocks.push(Block::List { items: reproduces(report, manifest) });
     blocks.extend([conditions(manifest), runs(&report.runs)].map(Block::Table));
     Ok(blocks)
 }
 
-fn commands(report: &Report, manifest: &Manifest) -> String {
+fn command(report: &Report, manifest: &Manifest, report_dir: &Path) -> String {
     let run: Vec<u32> = report.runs.iter().map(|run| run.quorum).collect();
     let mut planned: Vec<u32> = manifest.config.quorums.iter().map(|quorum| quorum.get()).collect();
     planned.sort_unstable();
     let quorums =
         if run == planned { "all".to_owned() } else { run.iter().map(u32::to_string).collect::<Vec<_>>().join(",") };
-    let checkout = manifest.git.as_ref().map(|git| format!("git checkout {}\n", git.commit)).unwrap_or_default();
-    let (name, backend, seed) = (&manifest.experiment, &manifest.backend.name, manifest.seed);
-    format!("{checkout}labctl run {quorums} -e {name} --config {RECIPE} --backend {backend} --seed {seed}")
+    let config = escape::shell(&report_dir.join(RECIPE).to_string_lossy());
+    let (name, backend, seed) = (&manifest.experiment, escape::shell(&manifest.backend.name), manifest.seed);
+    let rounds = if report.rounds.is_empty() { String::new() } else { format!(" --rounds {}", report.round_count()) };
+    let output = "--data rerun/data --report rerun/report";
+    format!("labctl run {quorums} -e {name} --config {config} --backend {backend} --seed {seed}{rounds} {output}")
 }
 
 /// What comes out the same again, what does not, and how that was checked here.
@@ -149,112 +153,5 @@ fn to_the_second(time: &str) -> String {
     match time.split_once('.') {
         Some((whole, _)) => format!("{whole}Z"),
         None => time.to_owned(),
-    }
-}
-
-/// An experiment that names its system, where the manifest holds all of it.
-#[derive(Serialize)]
-struct RecipeExperiment<'a> {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    system: Option<&'a str>,
-    #[serde(flatten)]
-    config: Experiment,
-}
-
-/// `[system.NAME]`.
-#[derive(Serialize)]
-struct SystemTable<'a> {
-    kind: &'a SystemName,
-    #[serde(flatten)]
-    settings: &'a SystemSettings,
-}
-
-/// The file that the commands name: the experiment as it was resolved, whatever other files say.
-fn recipe(manifest: &Manifest) -> Result<String, toml::ser::Error> {
-    #[derive(Serialize)]
-    struct File<'a> {
-        schema: i64,
-        default: &'a str,
-        experiment: BTreeMap<&'a str, RecipeExperiment<'a>>,
-        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-        system: BTreeMap<&'a str, SystemTable<'a>>,
-    }
-    let (name, system) = (manifest.experiment.as_str(), &manifest.config.system);
-    let table = (*system != SystemConfig::default()).then_some(system);
-    let Experiment { followers, followers_by_quorum, .. } = manifest.config;
-    let config = Experiment {
-        system: SystemConfig::default(),
-        followers_by_quorum: FollowersByQuorum::default(),
-        ..manifest.config.clone()
-    };
-    let experiment = RecipeExperiment { system: table.map(|system| system.name.as_str()), config };
-    let table =
-        table.map(|system| (system.name.as_str(), SystemTable { kind: &system.kind, settings: &system.settings }));
-    let file = File {
-        schema: SCHEMA,
-        default: name,
-        experiment: [(name, experiment)].into(),
-        system: table.into_iter().collect(),
-    };
-    let mut text = toml::to_string(&file)?;
-    if followers_by_quorum.0 {
-        // They follow from each quorum only where the file leaves them out.
-        text = text.replacen(&format!("\nfollowers = {followers}"), "", 1);
-    }
-    if manifest.capabilities().ordered_log {
-        // A log brings followers no older writes, and the key would be read as if it meant something.
-        text = text.replacen("\norder = \"arrival\"", "", 1);
-    }
-    // The file says `fault`, of each one; the manifest `faults`, of them all.
-    Ok(text.trim_end().replace(".faults]]", ".fault]]"))
-}
-
-#[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
-mod tests {
-
-    use tokio_util::sync::CancellationToken;
-
-    use super::*;
-    use labctl_core::config::Config;
-    use labctl_core::model::{Capabilities, Quorum, SystemFacts};
-    use labctl_run::sim::simulate;
-    use labctl_run::systems::KINDS;
-    use labctl_run::systems::fake::FAKES;
-
-    #[test]
-    fn a_recipe_is_a_configuration_file_that_gives_the_same_experiment() {
-        let lab = labctl_run::catalog::config().unwrap();
-        let mut one = Experiment::default();
-        one.workload.writes = 1.try_into().unwrap();
-        let quorum = Quorum::try_from(1).unwrap();
-        let name = "mine".parse().unwrap();
-        let manifest = simulate(&name, &one, quorum, &CancellationToken::new()).unwrap().manifest;
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join(RECIPE);
-        for (lab_name, experiment) in &lab.experiments {
-            let manifest = Manifest { config: experiment.clone(), ..manifest.clone() };
-            std::fs::write(&path, recipe(&manifest).unwrap()).unwrap();
-            let read = Config::read(&path, &KINDS).unwrap();
-            assert_eq!((read.default.as_str(), &read.experiments[&name]), ("mine", experiment), "{lab_name}");
-        }
-        // A system with a log has no order of its own to say.
-        let capabilities = Capabilities { ordered_log: true, ..Capabilities::LABNODE };
-        let system =
-            Some(SystemFacts { name: "redis".to_owned(), version: String::new(), capabilities, remarks: Vec::new() });
-        let config = lab.experiments[&"redis".parse().unwrap()].clone();
-        let text = recipe(&Manifest { config: config.clone(), system, ..manifest.clone() }).unwrap();
-        std::fs::write(&path, &text).unwrap();
-        assert!(!text.contains("order"), "{text}");
-        assert_eq!(Config::read(&path, &KINDS).unwrap().experiments[&name], config);
-        let table = "[system.long]\nkind = \"chain\"\nmost_followers = 50\n";
-        let text = format!("default = \"mine\"\n[experiment.mine]\nsystem = \"long\"\n{table}");
-        std::fs::write(&path, text).unwrap();
-        let config = Config::read(&path, &FAKES).unwrap().experiments.remove(&name).unwrap();
-        let text = recipe(&Manifest { config: config.clone(), ..manifest.clone() }).unwrap();
-        std::fs::write(&path, &text).unwrap();
-        assert_eq!(Config::read(&path, &FAKES).unwrap().experiments[&name], config, "{text}");
-        assert!(text.contains("[experiment.mine]\nsystem = \"long\"\n"), "{text}");
-        assert!(text.contains("[system.long]\nkind = \"chain\"\nmajority = false\n"), "{text}");
     }
 }

@@ -8,7 +8,7 @@ use crate::document::{Block, Table};
 use crate::model::{Report, RunReport};
 use crate::number::{bounds, count, fixed, grouped, interval, maybe, share};
 use crate::several_runs::{evenly, first_and_last};
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{
     Basis, Bounds, Chance, CurvePoint, ModelLatency, Need, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness,
     Visibility, VisibleAfter, can_be_replaced,
@@ -22,7 +22,7 @@ pub(super) const TOPIC: Topic = Topic {
     needs: &[Need::Arrivals],
     finding: Finding::Always(|report| finding(&report.runs)),
     answer: |report| answer(&report.runs),
-    ..Topic::new("staleness", "How stale reads from followers are", ReaderQuestion::Reads, blocks)
+    ..Topic::new("staleness", "How stale reads from followers are", Chapter::Reads, blocks)
 };
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {

@@ -5,8 +5,9 @@ use crate::charts::against_quorum::{Chart, Line, Measured};
 use crate::document::Table;
 use crate::figures::whiskers;
 use crate::metrics::{MEAN, MEDIAN, P95, P99};
-use crate::model::RunReport;
+use crate::model::{Report, RunReport};
 use crate::number::{count, fixed, grouped, interval, listed, maybe, ms};
+use crate::summary::SummaryRow;
 use labctl_metrics::{Interval, Mean, MonteCarlo, PredictedFigures, Quantile, RunSpread};
 
 /// What the predictions rest on.
@@ -155,6 +156,22 @@ pub(super) fn method_sentence(all: &[Statistics]) -> String {
         format!("; their means are exact to a standard error of {} ms", fixed((error * 1000.0).ceil() / 1000.0, 3))
     });
     format!(" Predicted from {BASIS}, {method}{error}.")
+}
+
+/// Plots the latencies of the summary table, with the limits as horizontal lines. Also returns whether the values
+/// differ from those of the complete first round, in which case the plot has no confidence intervals.
+pub(super) fn summary_chart(report: &Report, summary: &[SummaryRow]) -> (Chart, bool) {
+    let differs =
+        summary.iter().any(|row| row.rounds > 1 || row.latency.value().is_some_and(|latency| latency.is_before_fault));
+    let mut all: Vec<Statistics> = report.runs.iter().map(Statistics::from_latency).collect();
+    for (statistics, row) in all.iter_mut().zip(summary).filter(|_| differs) {
+        let without_interval = |ms| Some((ms, Interval { lower: None, upper: None }));
+        statistics.measured =
+            row.latency.value().map_or([None; 4], |latency| latency.statistics().map(without_interval));
+    }
+    let limits = [(report.limits.p99_ms, Hue::Vermillion), (report.limits.median_ms, Hue::Blue)];
+    let limits = limits.into_iter().filter_map(|(limit, hue)| Some((limit?, hue))).collect();
+    (Chart { limits, ..chart(&all, "Write latency (ms)") }, differs)
 }
 
 /// One line a statistic.

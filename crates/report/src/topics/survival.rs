@@ -6,7 +6,7 @@ use crate::document::{Block, Table};
 use crate::model::{Report, RunReport};
 use crate::number::{bounds, count, fixed, grouped, listed, maybe, ms};
 use crate::several_runs::quorums_where;
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::model::{FailoverKind, NodeId, WriteId};
 use labctl_metrics::{Bounds, FailoverFigures, Need, Survival};
 
@@ -22,14 +22,14 @@ const MAX_NODES: usize = 8;
 pub(super) const FAILOVER: Topic = Topic {
     finding: Finding::IfAny(|report| failover_finding(&failovers(&report.runs))),
     answer: |report| failover_finding(&failovers(&report.runs)).map(|finding| format!("{finding}.")),
-    ..Topic::new("failover", "The leader died, and a follower took its place", ReaderQuestion::Faults, failover_blocks)
+    ..Topic::new("failover", "The leader died, and a follower took its place", Chapter::Faults, failover_blocks)
 };
 
 pub(super) const SURVIVAL: Topic = Topic {
     needs: &[Need::Stores],
     finding: Finding::IfAny(|report| is_told(&report.runs).then(|| survival_finding(&report.runs))),
     answer: |report| survival_answer(&report.runs),
-    ..Topic::new("survival", "Acknowledged writes that were lost", ReaderQuestion::Loss, survival_blocks)
+    ..Topic::new("survival", "Acknowledged writes that were lost", Chapter::Durability, survival_blocks)
 };
 
 fn failovers(runs: &[RunReport]) -> Vec<&FailoverFigures> {

@@ -10,7 +10,7 @@ use crate::document::{Block, Table};
 use crate::model::{DistributionPoint, PlottedWrite, Report, RunReport};
 use crate::number::{NONE, grouped, maybe, ms, percent};
 use crate::several_runs::{evenly, first_and_last};
-use crate::topic::{Blocks, Finding, Page, ReaderQuestion, Topic};
+use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::data::WriteOutcome;
 use labctl_metrics::{Exemplar, FollowerLeg, Need, WriteLife};
 
@@ -26,20 +26,20 @@ const MAX_FOLLOWERS: usize = 9;
 pub(super) const DISTRIBUTION: Topic = Topic {
     file: Some("latency_distributions.png"),
     finding: Finding::Always(|report| fastest_and_slowest(&report.runs)),
-    ..Topic::new("distribution", "Latency distributions", ReaderQuestion::Cost, distribution)
+    ..Topic::new("distribution", "Latency distributions", Chapter::Latency, distribution)
 };
 
 pub(super) const COURSE: Topic = Topic {
     file: Some("latency_over_time.png"),
     finding: Finding::IfAny(|report| halves(&report.runs)),
-    ..Topic::new("course", "Latency over the course of the run", ReaderQuestion::Cost, course)
+    ..Topic::new("course", "Latency over the course of the run", Chapter::Latency, course)
 };
 
 pub(super) const TIMELINES: Topic = Topic {
     file: Some("timelines.png"),
     needs: &[Need::Trace],
     finding: Finding::Always(slowest),
-    ..Topic::new("timelines", "Single writes, step by step", ReaderQuestion::Cost, timelines)
+    ..Topic::new("timelines", "Single writes, step by step", Chapter::Latency, timelines)
 };
 
 fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 use serde_json::ser::{Formatter, PrettyFormatter, Serializer};
 
-use super::headline::Headline;
+use super::digest::Digest;
 use super::model::Report;
 #[cfg(test)]
 use super::schema;
@@ -39,8 +39,8 @@ pub(super) struct SummaryFile<'a> {
 }
 
 /// The text of `summary.json`, fields in the order in which they are declared.
-pub(super) fn json(headline: &Headline, report: &Report) -> Result<String, serde_json::Error> {
-    let Headline { answer, method, warnings, findings } = headline;
+pub(super) fn json(digest: &Digest, report: &Report) -> Result<String, serde_json::Error> {
+    let Digest { answer, method, warnings, findings } = digest;
     to_json(&SummaryFile { schema: SCHEMA, answer: answer.join(" "), method, warnings, findings, report })
 }
 

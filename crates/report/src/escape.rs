@@ -1,0 +1,96 @@
+//! Escapes text for HTML, Markdown, URLs and the shell. In prose, a pair of backticks is the only markup.
+
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::Path;
+
+/// Converts prose to HTML. Non-breaking spaces keep numbers with their units, and W with its value.
+pub(crate) fn html(prose: &str) -> String {
+    let escaped = prose.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;");
+    let text = |text: &str| text.replace("W = ", "W\u{a0}=\u{a0}").replace(" ms", "\u{a0}ms");
+    convert(&escaped, text, |code| format!("<code>{code}</code>"))
+}
+
+/// Converts prose to one line of Markdown.
+pub(crate) fn markdown(prose: &str) -> String {
+    convert(prose, markdown_literal, |code| format!("`{}`", code.replace(char::is_control, " ")))
+}
+
+/// Converts prose to a Markdown table cell, where a pipe must be escaped even within code.
+pub(crate) fn markdown_cell(prose: &str) -> String {
+    convert(prose, markdown_literal, |code| format!("`{}`", code.replace(char::is_control, " ").replace('|', "\\|")))
+}
+
+/// Escapes all inline Markdown syntax. Punctuation that cannot be syntax is left alone to keep the source readable.
+pub(crate) fn markdown_literal(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    let mut previous = ' ';
+    for (current, next) in text.chars().zip(text.chars().skip(1).chain(['\n'])) {
+        match current {
+            '<' if next != ' ' => escaped.push_str("&lt;"),
+            '&' if next != ' ' => escaped.push_str("&amp;"),
+            '\\' | '`' | '*' | '|' | '~' | '#' | '$' => escaped.extend(['\\', current]),
+            '_' if !(previous.is_alphanumeric() && next.is_alphanumeric()) => escaped.push_str("\\_"),
+            '(' | ':' if previous == ']' => escaped.extend(['\\', current]),
+            _ if current.is_control() => escaped.push(' '),
+            _ => escaped.push(current),
+        }
+        previous = current;
+    }
+    escaped
+}
+
+/// Applies `code` to the contents of each pair of backticks, and `text` to everything else.
+fn convert(prose: &str, text: impl Fn(&str) -> String, code: impl Fn(&str) -> String) -> String {
+    // Markdown pairs runs of backticks differently, which could expose the unescaped contents of a span.
+    if prose.contains("``") {
+        return text(prose);
+    }
+    let (mut converted, mut rest) = (String::new(), prose);
+    while let Some((before, opened)) = rest.split_once('`')
+        && let Some((span, after)) = opened.split_once('`')
+    {
+        converted.extend([text(before), code(span)]);
+        rest = after;
+    }
+    converted + &text(rest)
+}
+
+const fn is_plain(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || matches!(byte, b'/' | b'.' | b'-' | b'_')
+}
+
+/// Percent-encodes a relative path.
+pub(crate) fn url(path: &Path) -> String {
+    let encode = |byte: &u8| if is_plain(*byte) { char::from(*byte).to_string() } else { format!("%{byte:02X}") };
+    path.as_os_str().as_bytes().iter().map(encode).collect()
+}
+
+/// Quotes a word for a POSIX shell if necessary.
+pub(crate) fn shell(word: &str) -> String {
+    if word.bytes().all(is_plain) { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pairs_of_backticks_become_code() {
+        assert_eq!(html("run `quorum` or `<b>`."), "run <code>quorum</code> or <code>&lt;b&gt;</code>.");
+        assert_eq!(html("`a` and `b"), "<code>a</code> and `b");
+        assert_eq!(html(""), "");
+    }
+
+    #[test]
+    fn markup_stays_text_in_markdown() {
+        assert_eq!(markdown("<b>*a* [b](c)\n# p99_ms < 1 `<i>`"), r"&lt;b>\*a\* [b]\(c) \# p99_ms < 1 `<i>`");
+        assert_eq!(markdown("```<b>`"), r"\`\`\`&lt;b>\`");
+        assert_eq!(markdown_cell("a|`b|c`"), r"a\|`b\|c`");
+    }
+
+    #[test]
+    fn paths_stay_one_word() {
+        assert_eq!(url(Path::new("../my data (2)/f1.json")), "../my%20data%20%282%29/f1.json");
+        assert_eq!(shell("it's $HOME"), r"'it'\''s $HOME'");
+    }
+}

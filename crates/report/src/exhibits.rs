@@ -1,0 +1,70 @@
+//! The generated figures, tables and paragraphs of each topic, which the prose templates place with directives.
+
+use tera::{Error, TeraResult};
+
+use crate::ReportError;
+use crate::document::Block;
+use crate::figures::Figures;
+use crate::model::Report;
+use crate::number::list_of_choices;
+use crate::topic::{Chapter, Inputs, Topic};
+use crate::topics::TOPICS;
+
+/// The blocks that have not been placed yet. Each block is placed at most once, so an appendix receives whatever the
+/// main sections did not use.
+pub(crate) struct Exhibits(Vec<(&'static Topic, Vec<Block>)>);
+
+impl Exhibits {
+    pub(crate) fn new(report: &Report, inputs: Inputs<'_>, figures: &mut Figures) -> Result<Self, ReportError> {
+        let mut exhibits = Vec::new();
+        for topic in TOPICS {
+            exhibits.push((topic, topic.render(report, inputs, figures)?.into_iter().flat_map(unfold).collect()));
+        }
+        Ok(Self(exhibits))
+    }
+
+    /// Removes and returns the blocks that a directive selects. A topic that does not apply to the experiment has none.
+    pub(crate) fn take(&mut self, directive: &str) -> TeraResult<Vec<Block>> {
+        let invalid =
+            |expected: String| Error::message(format!("invalid directive `:: {directive:.60}`: expected {expected}"));
+        let (kind, name) = directive.split_once(' ').map_or((directive, ""), |(kind, name)| (kind, name.trim()));
+        let (is_selected, limit): (fn(&Block) -> bool, usize) = match kind {
+            "figure" => (Block::is_picture, 1),
+            "table" => (|block| matches!(block, Block::Table(_)), 1),
+            "text" => (|block| matches!(block, Block::Paragraph { .. }), usize::MAX),
+            "all" => (|_| true, usize::MAX),
+            "rest" => {
+                let chapter = Chapter::NAMED.iter().find(|(known, _)| *known == name);
+                let expected = || invalid(list_of_choices(Chapter::NAMED.map(|(name, _)| name)));
+                return Ok(self.take_chapter(chapter.ok_or_else(expected)?.1));
+            }
+            _ => return Err(invalid("figure, table, text, all or rest, followed by a name".to_owned())),
+        };
+        let topic = self.0.iter_mut().find(|(topic, _)| topic.id == name);
+        let (_, blocks) = topic.ok_or_else(|| invalid(list_of_choices(TOPICS.iter().map(|topic| topic.id))))?;
+        Ok(blocks.extract_if(.., |block| is_selected(block)).take(limit).collect())
+    }
+
+    fn take_chapter(&mut self, chapter: Chapter) -> Vec<Block> {
+        let mut taken = Vec::new();
+        for (topic, blocks) in
+            self.0.iter_mut().filter(|(topic, blocks)| topic.chapter == chapter && !blocks.is_empty())
+        {
+            taken.push(Block::Heading { id: Some(topic.id), text: topic.heading.to_owned() });
+            taken.append(blocks);
+        }
+        taken
+    }
+}
+
+/// Turns a collapsed table into a separate block, because only whole appendices collapse in the lab report.
+fn unfold(block: Block) -> Vec<Block> {
+    match block {
+        Block::Figure(mut figure) if !figure.table.rows.is_empty() => {
+            let table = std::mem::take(&mut figure.table);
+            vec![Block::Figure(figure), Block::Table(table)]
+        }
+        Block::Details { table, .. } => vec![Block::Table(table)],
+        block => vec![block],
+    }
+}

@@ -1,0 +1,53 @@
+//! The variables available to the prose templates.
+//!
+//! Every condition is decided here from typed results, so that a template only chooses its wording. Numbers and lists
+//! are already formatted, and a list with no items is an empty string.
+
+mod checks;
+mod results;
+mod setup;
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::digest::Digest;
+use crate::model::Report;
+use crate::summary::SummaryRow;
+use crate::topics::TOPICS;
+use crate::verdicts::limits_sentence;
+
+#[derive(Serialize)]
+pub(crate) struct Facts<'a> {
+    /// The unformatted summary, for custom templates.
+    rows: &'a [SummaryRow],
+    setup: setup::Setup,
+    latency: Option<results::Latency>,
+    availability: results::Availability,
+    consistency: results::Consistency,
+    durability: results::Durability,
+    checks: checks::Checks,
+    /// The recommended W, if the experiment has limits.
+    recommendation: Option<String>,
+    /// Each topic's detailed results for the first round, by topic ID.
+    details: BTreeMap<&'static str, String>,
+    method: &'a str,
+}
+
+impl<'a> Facts<'a> {
+    /// Returns `None` if the report has no runs.
+    pub(crate) fn new(report: &Report, rows: &'a [SummaryRow], digest: &'a Digest) -> Option<Self> {
+        Some(Self {
+            rows,
+            setup: setup::Setup::new(report, report.runs.first()?),
+            latency: results::Latency::new(report, rows),
+            availability: results::Availability::new(rows),
+            consistency: results::Consistency::new(report, rows),
+            durability: results::Durability::new(rows),
+            checks: checks::Checks::new(report),
+            recommendation: limits_sentence(&report.limits),
+            details: TOPICS.iter().map(|topic| (topic.id, topic.answer(report).unwrap_or_default())).collect(),
+            method: &digest.method,
+        })
+    }
+}

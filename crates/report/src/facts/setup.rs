@@ -1,0 +1,94 @@
+//! Template variables that describe the system, the network and the workload.
+
+use labctl_core::config::Pacing;
+use labctl_core::model::{Capabilities, LinkOrder, ReplicationOrder, StoreWords, SystemName, as_uniform_ms};
+use serde::Serialize;
+
+use crate::model::{Report, RunReport};
+use crate::number::{compact_ms, count, listed};
+use crate::{labels, method};
+
+#[derive(Serialize)]
+pub(super) struct Setup {
+    /// The system's name and version.
+    system: String,
+    /// The kind of system, such as `labnode`, `redis` or `http`.
+    kind: String,
+    capabilities: Capabilities,
+    has_leader: bool,
+    backend: String,
+    seed: String,
+    /// For example, `5 followers`.
+    followers: String,
+    quorums: String,
+    includes_asynchronous: bool,
+    rounds: usize,
+    writes: String,
+    keys: String,
+    concurrency: u32,
+    pacing: Pacing,
+    /// The arrival process of an open-loop workload.
+    arrivals: String,
+    /// The injected delay, if any.
+    delay: Option<String>,
+    /// The expected latency per acknowledgement, if all messages have independent delays from one uniform distribution.
+    uniform_step_ms: Option<String>,
+    ordered_links: bool,
+    checks_versions: bool,
+    /// Whether arrival times were measured by polling instead of a trace.
+    is_polled: bool,
+    /// The configured faults, or an empty string if none took effect.
+    faults: String,
+    has_follower_faults: bool,
+    /// Paragraphs for the appendix on the method.
+    conditions: String,
+    system_notes: String,
+}
+
+impl Setup {
+    pub(super) fn new(report: &Report, run: &RunReport) -> Self {
+        let (manifest, config) = (&run.manifest, &run.manifest.config);
+        let version = manifest.system.as_ref().map_or("", |system| &system.version);
+        let kind = config.system.kind.as_str();
+        let kind = if kind == SystemName::LABNODE { manifest.system_name() } else { kind };
+        let spells =
+            || report.all_rounds().filter_map(|run| run.faults.as_ref()).flat_map(|faults| &faults.figures.spells);
+        Self {
+            system: labels::system(manifest.system_name(), version),
+            kind: kind.to_owned(),
+            capabilities: manifest.capabilities(),
+            has_leader: StoreWords::named(kind).is_none_or(|store| store.has_leader),
+            backend: manifest.backend.name.clone(),
+            seed: manifest.seed.to_string(),
+            followers: method::followers(&report.runs),
+            quorums: listed(report.runs.iter().map(|run| run.quorum)),
+            includes_asynchronous: run.quorum == 0,
+            rounds: report.round_count(),
+            writes: count(config.workload.writes.get().into(), "write"),
+            keys: labels::keys(&config.workload),
+            concurrency: config.workload.concurrency.get(),
+            pacing: config.workload.pacing,
+            arrivals: labels::arrivals(&config.workload),
+            delay: run.has_delays().then(|| config.network.delays_in_words(config.followers)),
+            uniform_step_ms: uniform_step_ms(run).map(compact_ms),
+            ordered_links: config.link_order() == LinkOrder::Ordered,
+            checks_versions: config.network.order == ReplicationOrder::Version,
+            is_polled: report.runs.iter().any(|run| run.is_outside),
+            faults: if spells().next().is_some() { listed(&config.faults) } else { String::new() },
+            has_follower_faults: spells().any(|spell| !spell.node.is_leader()),
+            conditions: method::conditions(report),
+            system_notes: method::system(&report.runs).unwrap_or_default(),
+        }
+    }
+}
+
+fn uniform_step_ms(run: &RunReport) -> Option<f64> {
+    let (config, followers) = (&run.manifest.config, run.followers());
+    let (min, max) = as_uniform_ms(&config.network.delay)?;
+    let applies = min < max
+        && run.latency.predicted.is_some()
+        && config.link_order() != LinkOrder::Ordered
+        && config.network.has_instant_acks(followers)
+        && config.network.links(followers).iter().all(|link| as_uniform_ms(&link.write) == Some((min, max)));
+    applies.then(|| f64::from(max - min) / f64::from(followers + 1))
+}

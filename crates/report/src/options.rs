@@ -1,0 +1,45 @@
+//! Settings that affect how a report is presented, but not its results.
+
+use std::path::{Component, Path, PathBuf};
+
+use crate::templates::Templates;
+
+/// Presentation settings. By default, the report has the built-in title and templates, and no links.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Presentation {
+    /// Replaces the default title. Markup in it is escaped.
+    pub title: Option<String>,
+    pub author: Option<String>,
+    pub templates: Templates,
+    /// The directory that contains `W1`, `W2` and so on, relative to the report. Enables links to the node dumps.
+    pub data_dir: Option<PathBuf>,
+    /// The report's directory, relative to the working directory. If this is `None`, the command that reproduces the
+    /// experiment must be run in the report's directory.
+    pub report_dir: Option<PathBuf>,
+}
+
+impl Presentation {
+    /// Sets both directories from the locations of the report and its data. The report never contains an absolute path.
+    pub fn locate(&mut self, report: &Path, data: &Path) {
+        self.report_dir = report.is_relative().then(|| report.to_owned());
+        self.data_dir = normalize(report).zip(normalize(data)).map(|(report, data)| {
+            let shared = report.iter().zip(&data).take_while(|(a, b)| a == b).count();
+            let up = report.components().skip(shared).map(|_| Component::ParentDir);
+            up.chain(data.components().skip(shared)).collect()
+        });
+    }
+}
+
+/// Makes a path absolute and resolves `..` without following symbolic links, as a browser does.
+fn normalize(path: &Path) -> Option<PathBuf> {
+    let mut normalized = PathBuf::new();
+    for component in std::path::absolute(path).ok()?.components() {
+        if component == Component::ParentDir {
+            normalized.pop();
+        } else {
+            normalized.push(component);
+        }
+    }
+    Some(normalized)
+}

@@ -1,0 +1,117 @@
+//! Generates `recipe.toml`, a configuration file that reproduces a saved run.
+
+use std::collections::BTreeMap;
+
+use labctl_core::config::{Experiment, FollowersByQuorum, SCHEMA, SystemConfig, SystemSettings};
+use labctl_core::data::Manifest;
+use labctl_core::model::SystemName;
+use serde::Serialize;
+
+pub(crate) const RECIPE: &str = "recipe.toml";
+
+/// An experiment that names its system, where the manifest holds all of it.
+#[derive(Serialize)]
+struct RecipeExperiment<'a> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    system: Option<&'a str>,
+    #[serde(flatten)]
+    config: Experiment,
+}
+
+/// `[system.NAME]`.
+#[derive(Serialize)]
+struct SystemTable<'a> {
+    kind: &'a SystemName,
+    #[serde(flatten)]
+    settings: &'a SystemSettings,
+}
+
+/// The file that the commands name: the experiment as it was resolved, whatever other files say.
+pub(crate) fn recipe(manifest: &Manifest) -> Result<String, toml::ser::Error> {
+    #[derive(Serialize)]
+    struct File<'a> {
+        schema: i64,
+        default: &'a str,
+        experiment: BTreeMap<&'a str, RecipeExperiment<'a>>,
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        system: BTreeMap<&'a str, SystemTable<'a>>,
+    }
+    let (name, system) = (manifest.experiment.as_str(), &manifest.config.system);
+    let table = (*system != SystemConfig::default()).then_some(system);
+    let Experiment { followers, followers_by_quorum, .. } = manifest.config;
+    let config = Experiment {
+        system: SystemConfig::default(),
+        followers_by_quorum: FollowersByQuorum::default(),
+        ..manifest.config.clone()
+    };
+    let experiment = RecipeExperiment { system: table.map(|system| system.name.as_str()), config };
+    let table =
+        table.map(|system| (system.name.as_str(), SystemTable { kind: &system.kind, settings: &system.settings }));
+    let file = File {
+        schema: SCHEMA,
+        default: name,
+        experiment: [(name, experiment)].into(),
+        system: table.into_iter().collect(),
+    };
+    let mut text = toml::to_string(&file)?;
+    if followers_by_quorum.0 {
+        // They follow from each quorum only where the file leaves them out.
+        text = text.replacen(&format!("\nfollowers = {followers}"), "", 1);
+    }
+    if manifest.capabilities().ordered_log {
+        // A log brings followers no older writes, and the key would be read as if it meant something.
+        text = text.replacen("\norder = \"arrival\"", "", 1);
+    }
+    // The file says `fault`, of each one; the manifest `faults`, of them all.
+    Ok(text.trim_end().replace(".faults]]", ".fault]]"))
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use labctl_core::config::Config;
+    use labctl_core::model::{Capabilities, Quorum, SystemFacts};
+    use labctl_run::sim::simulate;
+    use labctl_run::systems::KINDS;
+    use labctl_run::systems::fake::FAKES;
+
+    #[test]
+    fn a_recipe_is_a_configuration_file_that_gives_the_same_experiment() {
+        let lab = labctl_run::catalog::config().unwrap();
+        let mut one = Experiment::default();
+        one.workload.writes = 1.try_into().unwrap();
+        let quorum = Quorum::try_from(1).unwrap();
+        let name = "mine".parse().unwrap();
+        let manifest = simulate(&name, &one, quorum, &CancellationToken::new()).unwrap().manifest;
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join(RECIPE);
+        for (lab_name, experiment) in &lab.experiments {
+            let manifest = Manifest { config: experiment.clone(), ..manifest.clone() };
+            std::fs::write(&path, recipe(&manifest).unwrap()).unwrap();
+            let read = Config::read(&path, &KINDS).unwrap();
+            assert_eq!((read.default.as_str(), &read.experiments[&name]), ("mine", experiment), "{lab_name}");
+        }
+        // A system with a log has no order of its own to say.
+        let capabilities = Capabilities { ordered_log: true, ..Capabilities::LABNODE };
+        let system =
+            Some(SystemFacts { name: "redis".to_owned(), version: String::new(), capabilities, remarks: Vec::new() });
+        let config = lab.experiments[&"redis".parse().unwrap()].clone();
+        let text = recipe(&Manifest { config: config.clone(), system, ..manifest.clone() }).unwrap();
+        std::fs::write(&path, &text).unwrap();
+        assert!(!text.contains("order"), "{text}");
+        assert_eq!(Config::read(&path, &KINDS).unwrap().experiments[&name], config);
+        let table = "[system.long]\nkind = \"chain\"\nmost_followers = 50\n";
+        let text = format!("default = \"mine\"\n[experiment.mine]\nsystem = \"long\"\n{table}");
+        std::fs::write(&path, text).unwrap();
+        let config = Config::read(&path, &FAKES).unwrap().experiments.remove(&name).unwrap();
+        let text = recipe(&Manifest { config: config.clone(), ..manifest.clone() }).unwrap();
+        std::fs::write(&path, &text).unwrap();
+        assert_eq!(Config::read(&path, &FAKES).unwrap().experiments[&name], config, "{text}");
+        assert!(text.contains("[experiment.mine]\nsystem = \"long\"\n"), "{text}");
+        assert!(text.contains("[system.long]\nkind = \"chain\"\nmajority = false\n"), "{text}");
+    }
+}

@@ -1,0 +1,54 @@
+//! Formats the summary as `answer.csv`.
+
+use labctl_metrics::JudgedQuorums;
+
+use super::loss::LostWrites;
+use super::row::{LatencySummary, SummaryRow};
+use super::sourced::Sourced;
+use crate::metrics::midpoint_if_narrow;
+use crate::number::fixed;
+use crate::verdicts::verdict_at;
+
+/// Returns the contents of `answer.csv`. An unavailable value is an empty field.
+pub(crate) fn answer_csv(summary: &[SummaryRow], limits: &JudgedQuorums) -> String {
+    let records: Vec<_> = summary.iter().map(|row| record(row, limits)).collect();
+    let header = records.first().map(|record| record.each_ref().map(|(name, _)| *name).join(","));
+    let lines = records.into_iter().map(|record| record.map(|(_, field)| field.unwrap_or_default()).join(","));
+    header.into_iter().chain(lines).map(|line| line + "\n").collect()
+}
+
+/// The column names and their order are public interface. Add new columns at the end.
+fn record(row: &SummaryRow, limits: &JudgedQuorums) -> [(&'static str, Option<String>); 18] {
+    let (latency, divergence) = (row.latency.value(), row.divergence.value());
+    let ms = |statistic: fn(&LatencySummary) -> f64| latency.map(|latency| fixed(statistic(latency), 5));
+    [
+        ("quorum", Some(row.quorum.to_string())),
+        ("median_ms", ms(|latency| latency.median_ms)),
+        ("p99_ms", ms(|latency| latency.p99_ms)),
+        // Despite its name, this column means that p99 is approximate, not that it is a lower bound.
+        ("p99_is_least", Some(latency.is_some_and(LatencySummary::is_p99_approximate).to_string())),
+        ("lost_if_leader_dies", loss(&row.lost_writes)),
+        ("followers_that_may_be_down", row.failures_tolerated.value().map(u32::to_string)),
+        ("lost_if_a_random_follower_takes_over", loss(&row.lost_with_random_successor)),
+        ("limits", verdict_at(limits, row.quorum).map(str::to_owned)),
+        ("mean_ms", ms(|latency| latency.mean_ms)),
+        ("p95_ms", ms(|latency| latency.p95_ms)),
+        ("latency_before_fault", latency.map(|latency| latency.is_before_fault.to_string())),
+        ("rounds", Some(row.rounds.to_string())),
+        ("writes", Some(row.writes.to_string())),
+        ("failed_writes", Some(row.failed_writes.to_string())),
+        ("divergent_values", divergence.map(|values| values.divergent.to_string())),
+        ("compared_values", divergence.map(|values| values.compared.to_string())),
+        ("lost_source", Some(row.lost_writes.source().to_owned())),
+        ("lost_at_most", row.lost_writes.measured().map(|lost| fixed(lost.writes.upper, 0))),
+    ]
+}
+
+fn loss(lost: &Sourced<LostWrites>) -> Option<String> {
+    let writes = lost.value()?.writes;
+    match lost {
+        Sourced::Estimated(_) => midpoint_if_narrow(writes).map(|mean| fixed(mean, 1)),
+        // A possible loss must not be reported as zero.
+        _ => (writes.lower > 0.0 || writes.upper == 0.0).then(|| fixed(writes.lower, 0)),
+    }
+}

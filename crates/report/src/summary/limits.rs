@@ -1,0 +1,66 @@
+//! Checks the measurements of each W against the experiment's limits.
+
+use labctl_core::config::Experiment;
+use labctl_metrics::{JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge};
+
+use super::row::SummaryRow;
+use crate::metrics::{MEDIAN, Metric, P99};
+use crate::model::{Report, RunReport};
+
+/// Applies the limits of `current`, the experiment as it is configured now, so that changing a limit needs no new run.
+pub(crate) fn check_limits(report: &Report, summary: &[SummaryRow], current: &Experiment) -> JudgedQuorums {
+    let limits = &current.expect;
+    let runs = report.runs.iter().zip(summary).filter(|_| limits.has_limits());
+    JudgedQuorums {
+        rows: runs.map(|(run, row)| (run.quorum, judge(limits, &facts(report, run, row, current)))).collect(),
+        median_ms: limits.median_ms.map(|limit| limit.get()),
+        p99_ms: limits.p99_ms.map(|limit| limit.get()),
+    }
+}
+
+fn facts(report: &Report, run: &RunReport, row: &SummaryRow, current: &Experiment) -> LimitFacts {
+    let lost = row.lost_writes.value().map(|lost| lost.writes);
+    let mut rounds = report.all_rounds().filter(|round| round.quorum == run.quorum);
+    let is_unverified = row.leader_failed && lost.is_none();
+    let is_contradicted = row.has_measured_loss() || rounds.any(RunReport::has_evidence_of_loss);
+    let guarantee_is_void = row.has_durability_guarantee && (is_contradicted || is_unverified);
+    LimitFacts {
+        quorum: run.quorum,
+        followers: run.followers(),
+        median: quantile_per_round(report, run, MEDIAN, 0.5),
+        p99: quantile_per_round(report, run, P99, 0.99),
+        unanswered: if run.faults.is_some() { 0.0 } else { row.failed_writes as f64 / row.writes.max(1) as f64 },
+        none_lost_from: report.none_lost_from(run).filter(|_| !guarantee_is_void),
+        lost: lost.filter(|lost| lost.lower > 0.0 || lost.upper == 0.0).map(|lost| lost.lower),
+        beside_leader: current.network.zones.followers_beside_leader(),
+        leader: leader_verdict(report),
+    }
+}
+
+fn quantile_per_round(report: &Report, first: &RunReport, metric: Metric, p: f64) -> Result<Vec<RoundTime>, String> {
+    let quantile = |run: &RunReport| {
+        let result = metric.measure(run);
+        let (value_ms, interval_ms) = result.estimate().ok_or(result.why_not.unwrap_or_default())?;
+        Ok::<_, String>(RoundTime { quantile: Quantile { p, value_ms, interval_ms }, writes: result.samples })
+    };
+    // A round with the same seed repeats the random delays of the first round, so it is not an independent sample.
+    let has_constant_delays = first.manifest.config.network.has_constant_delays(first.followers());
+    let is_independent = |round: &RunReport| round.manifest.seed != first.manifest.seed || has_constant_delays;
+    let later = report.rounds.iter().filter(|round| round.quorum == first.quorum && is_independent(round));
+    Ok(std::iter::once(quantile(first)?).chain(later.flat_map(quantile)).collect())
+}
+
+/// Combines the checks of the leader's behaviour over all quorums.
+fn leader_verdict(report: &Report) -> LimitVerdict {
+    let breach = report.all_rounds().find_map(|run| run.durability()?.breach.as_ref().map(ToString::to_string));
+    if let Some(defect) = report.diagnoses.first().map(|diagnosis| diagnosis.sentence.clone()).or(breach) {
+        return LimitVerdict::Fails(defect.trim_end_matches('.').to_owned());
+    }
+    if let Some(reason) = report.runs.iter().find_map(|run| run.withheld(&[Need::IndependentWrites])) {
+        return LimitVerdict::NotJudged(reason.to_string());
+    }
+    if report.runs.iter().any(RunReport::was_machine_busy) {
+        return LimitVerdict::NotJudged("this machine was too busy to attribute high latency to the leader".to_owned());
+    }
+    LimitVerdict::Passes
+}

@@ -1,0 +1,90 @@
+//! Chooses the best available evidence for the number of lost writes.
+
+use labctl_metrics::Bounds;
+use serde::Serialize;
+
+use super::sourced::Sourced;
+use crate::metrics::{LOST, Metric};
+use crate::model::RunReport;
+
+/// Acknowledged writes that were lost, or that a leader failure would have lost.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+pub struct LostWrites {
+    /// A total over all rounds if measured, and a mean per leader failure if estimated.
+    pub writes: Bounds<f64>,
+    /// The number of acknowledged writes that were examined.
+    pub acknowledged: u64,
+    pub scope: LossScope,
+}
+
+/// The nodes that must lack a write for it to count as lost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LossScope {
+    /// The follower that replaced the leader, or that would replace it.
+    Successor,
+    /// Every node that could be read at the end of the run.
+    AllNodes,
+}
+
+/// Returns the loss over all rounds of one W. An estimate or a guarantee is used only if the leader never failed.
+pub(super) fn lost_writes(rounds: &[&RunReport]) -> Sourced<LostWrites> {
+    let add = |total: LostWrites, round: LostWrites| LostWrites {
+        writes: sum(total.writes, round.writes),
+        acknowledged: total.acknowledged + round.acknowledged,
+        ..total
+    };
+    let total = rounds.iter().filter_map(|run| measured(run)).reduce(add);
+    let is_incomplete = rounds.iter().any(|run| run.leader_failed() && measured(run).is_none());
+    match total {
+        Some(total) if !is_incomplete || total.writes.lower > 0.0 => Sourced::Measured(total),
+        _ if is_incomplete => Sourced::Unavailable("the leader failed and no successor could be read".to_owned()),
+        _ => hypothetical(rounds, &LOST),
+    }
+}
+
+fn measured(run: &RunReport) -> Option<LostWrites> {
+    let counted = |writes: Bounds<u64>, acknowledged, scope| LostWrites {
+        writes: writes.map(|count| count as f64),
+        acknowledged,
+        scope,
+    };
+    let on_no_node = run.survival.lost.map(|lost| counted(lost, run.survival.acknowledged, LossScope::AllNodes));
+    let certain_loss = on_no_node.filter(|_| run.lost_acknowledged_writes());
+    let at_failure = match (&run.failover, run.faults.as_ref().and_then(|faults| faults.figures.leader_loss.as_ref())) {
+        (Some(failover), _) => {
+            let scope = if failover.missed.is_some() { LossScope::AllNodes } else { LossScope::Successor };
+            failover.lost.map(|lost| counted(lost, failover.acknowledged, scope))
+        }
+        (None, Some(loss)) => (!loss.survivors.is_empty()).then_some(LostWrites {
+            writes: loss.most_advanced,
+            acknowledged: loss.acknowledged,
+            scope: LossScope::Successor,
+        }),
+        (None, None) => on_no_node.filter(|_| run.leader_failed()),
+    };
+    // A later fault can destroy writes that survived the leader failure itself.
+    certain_loss.filter(|later| at_failure.is_none_or(|first| later.writes.lower > first.writes.lower)).or(at_failure)
+}
+
+/// Returns the mean loss if the leader had failed at a random instant. `metric` selects the follower that is promoted.
+pub(super) fn hypothetical(rounds: &[&RunReport], metric: &Metric) -> Sourced<LostWrites> {
+    let (mut total, mut is_estimate) = (Bounds::exactly(0.0), false);
+    for run in rounds {
+        let loss = metric.measure(run);
+        let Some(bounds) = loss.bounds() else { return Sourced::Unavailable(loss.why_not.unwrap_or_default()) };
+        total = sum(total, bounds);
+        // Only a value taken from a guarantee has no range.
+        is_estimate |= loss.range.is_some();
+    }
+    let lost = LostWrites {
+        writes: total.map(|total| total / rounds.len() as f64),
+        acknowledged: rounds.iter().map(|run| run.latency.n).sum(),
+        scope: LossScope::Successor,
+    };
+    if is_estimate { Sourced::Estimated(lost) } else { Sourced::Documented(lost) }
+}
+
+pub(super) fn sum(a: Bounds<f64>, b: Bounds<f64>) -> Bounds<f64> {
+    Bounds { lower: a.lower + b.lower, upper: a.upper + b.upper }
+}

@@ -1,0 +1,20 @@
+//! The summary: one row of typed results per W, covering all rounds.
+//!
+//! `row` and `loss` compute the results and record the source of each. `table`, `terminal` and `csv` only format them.
+
+mod csv;
+mod limits;
+mod loss;
+mod row;
+mod sourced;
+mod table;
+mod terminal;
+
+pub(crate) use csv::answer_csv;
+pub(crate) use limits::check_limits;
+pub use loss::{LossScope, LostWrites};
+pub(crate) use row::summarize;
+pub use row::{Divergence, LatencySummary, SummaryRow};
+pub use sourced::Sourced;
+pub(crate) use table::SummaryTable;
+pub(crate) use terminal::terminal_text;

@@ -1,0 +1,170 @@
+//! Computes the results of each W from all of its rounds.
+
+use std::collections::BTreeSet;
+
+use labctl_metrics::{Bounds, FailoverFigures, Mechanism, Need, Sample, Verdict, quantile_ranks};
+use serde::Serialize;
+
+use super::loss::{LostWrites, hypothetical, lost_writes, sum};
+use super::sourced::Sourced;
+use crate::metrics::{LOST_RANDOM, without};
+use crate::model::{Report, RunDetails, RunReport};
+
+/// The results of one write quorum over all rounds.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct SummaryRow {
+    pub quorum: u32,
+    pub rounds: usize,
+    /// The number of writes sent.
+    pub writes: u64,
+    /// Writes that were rejected or received no response.
+    pub failed_writes: u64,
+    pub latency: Sourced<LatencySummary>,
+    /// Acknowledged writes per second, averaged over the rounds.
+    pub writes_per_s: Option<f64>,
+    pub divergence: Sourced<Divergence>,
+    /// Why followers had to converge. `None` if nothing forces them to, or if a round did not end consistent.
+    pub convergence: Option<Mechanism>,
+    /// The number of followers that can fail while writes still reach their quorum.
+    pub failures_tolerated: Sourced<u32>,
+    /// Whether the leader was killed or stopped in any round.
+    pub leader_failed: bool,
+    /// The measured loss, or else the expected loss if the most up-to-date follower is promoted.
+    pub lost_writes: Sourced<LostWrites>,
+    /// The expected loss if a random follower is promoted.
+    pub lost_with_random_successor: Sourced<LostWrites>,
+    /// Whether the system is documented to lose no acknowledged write at this W, whatever was measured.
+    pub has_durability_guarantee: bool,
+    /// The probability that a read from a random follower is stale at the moment a write is acknowledged.
+    pub stale_reads: Sourced<Bounds<f64>>,
+}
+
+/// The latency of acknowledged writes.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+pub struct LatencySummary {
+    pub mean_ms: f64,
+    pub median_ms: f64,
+    pub p95_ms: f64,
+    pub p99_ms: f64,
+    pub samples: usize,
+    /// Whether a fault interrupted writes, so that only the writes acknowledged before the first fault are included.
+    pub is_before_fault: bool,
+}
+
+/// Follower values that differ from the leader's after replication has finished.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct Divergence {
+    pub divergent: u64,
+    /// The number of follower-key pairs compared.
+    pub compared: u64,
+}
+
+impl LatencySummary {
+    /// Returns the mean, median, p95 and p99.
+    pub(crate) const fn statistics(&self) -> [f64; 4] {
+        [self.mean_ms, self.median_ms, self.p95_ms, self.p99_ms]
+    }
+
+    /// Returns whether there are too few samples for the confidence interval of p99 to have an upper bound.
+    pub(crate) fn is_p99_approximate(&self) -> bool {
+        quantile_ranks(self.samples, 0.99).1.is_none()
+    }
+}
+
+impl SummaryRow {
+    /// Returns whether acknowledged writes were certainly lost.
+    pub(crate) fn has_measured_loss(&self) -> bool {
+        self.lost_writes.measured().is_some_and(|lost| lost.writes.lower > 0.0)
+    }
+}
+
+/// Returns one row per W. `details` has one entry per run, in the order of [`Report::all_rounds`].
+pub(crate) fn summarize(report: &Report, details: &[RunDetails]) -> Vec<SummaryRow> {
+    let row = |first: &RunReport| {
+        let (rounds, details): (Vec<_>, Vec<_>) =
+            report.all_rounds().zip(details).filter(|(run, _)| run.quorum == first.quorum).unzip();
+        let is_consistent = rounds.iter().all(|run| run.consistency.verdict == Verdict::Consistent);
+        SummaryRow {
+            quorum: first.quorum,
+            rounds: rounds.len(),
+            writes: rounds.iter().map(|run| run.course.writes).sum(),
+            failed_writes: rounds.iter().map(|run| run.latency.failed + run.latency.unknown).sum(),
+            latency: latency(&rounds, &details),
+            writes_per_s: rounds.iter().map(|run| Some(run.load?.rate_per_s / rounds.len() as f64)).sum(),
+            divergence: divergence(&rounds),
+            convergence: details.first().and_then(|run| run.mechanism).filter(|_| is_consistent),
+            failures_tolerated: failures_tolerated(first, &rounds),
+            leader_failed: rounds.iter().any(|run| run.leader_failed()),
+            lost_writes: lost_writes(&rounds),
+            lost_with_random_successor: hypothetical(&rounds, &LOST_RANDOM),
+            has_durability_guarantee: report.none_lost_from(first).is_some_and(|minimum| first.quorum >= minimum)
+                || first.failover.as_ref().is_some_and(FailoverFigures::promises_none_lost),
+            stale_reads: stale_reads(&rounds),
+        }
+    };
+    report.runs.iter().map(row).collect()
+}
+
+fn latency(rounds: &[&RunReport], details: &[&RunDetails]) -> Sourced<LatencySummary> {
+    let is_before_fault = rounds.iter().any(|run| run.latency.cut_off > 0);
+    let before = details.iter().flat_map(|run| &run.before_fault);
+    let after = details.iter().filter(|_| !is_before_fault).flat_map(|run| &run.after_fault);
+    let sample: Sample = before.chain(after).copied().collect();
+    match (sample.mean_ms(), [0.5, 0.95, 0.99].map(|p| sample.quantile_ms(p))) {
+        (Some(mean_ms), [Some(median_ms), Some(p95_ms), Some(p99_ms)]) => {
+            let samples = sample.len();
+            Sourced::Measured(LatencySummary { mean_ms, median_ms, p95_ms, p99_ms, samples, is_before_fault })
+        }
+        _ if is_before_fault => Sourced::Unavailable("no write was acknowledged before the fault".to_owned()),
+        _ => Sourced::Unavailable("no write was acknowledged".to_owned()),
+    }
+}
+
+fn divergence(rounds: &[&RunReport]) -> Sourced<Divergence> {
+    let conclusive = || rounds.iter().filter(|run| run.summary.diverged.is_some());
+    let divergent = conclusive().filter_map(|run| run.summary.diverged).sum();
+    let compared = conclusive().map(|run| run.consistency.settled.total.pairs()).sum();
+    // A count of zero proves nothing unless every node was compared in every round.
+    let Some(run) = rounds.iter().find(|run| divergent == 0 && run.consistency.verdict == Verdict::Unknown) else {
+        return Sourced::Measured(Divergence { divergent, compared });
+    };
+    let reason = if run.consistency.settled.absent.iter().any(|node| node.is_leader()) {
+        "the leader's final values could not be read"
+    } else if !run.manifest.settled {
+        "replication had not finished at the deadline"
+    } else {
+        "not every follower could be compared with the leader"
+    };
+    Sourced::Unavailable(reason.to_owned())
+}
+
+fn failures_tolerated(first: &RunReport, rounds: &[&RunReport]) -> Sourced<u32> {
+    let required = if first.manifest.capabilities().ignores_quorum { 0 } else { first.quorum };
+    let Some(spare) = first.followers().checked_sub(required) else {
+        return Sourced::Unavailable("W exceeds the number of followers".to_owned());
+    };
+    if rounds.iter().all(|run| run.latency.n == 0) {
+        return Sourced::Unavailable("no write was acknowledged".to_owned());
+    }
+    let is_contradicted = rounds.iter().filter_map(|run| run.faults.as_ref()).any(|faults| {
+        let faulty: BTreeSet<_> = faults.figures.spells.iter().map(|spell| spell.node).collect();
+        faults.figures.missed > 0 && faulty.len() <= spare as usize && !faulty.iter().any(|node| node.is_leader())
+    });
+    if is_contradicted {
+        return Sourced::Unavailable("writes failed during a fault that this quorum should tolerate".to_owned());
+    }
+    Sourced::Documented(spare)
+}
+
+fn stale_reads(rounds: &[&RunReport]) -> Sourced<Bounds<f64>> {
+    let mut total = Bounds::exactly(0.0);
+    for run in rounds {
+        let at_ack = run.staleness().and_then(|staleness| staleness.at_ack.first());
+        match at_ack.and_then(|read| read.returns_older.or(read.misses_write)) {
+            Some(probability) => total = sum(total, probability),
+            None => return Sourced::Unavailable(without(run, &[Need::Arrivals]).why_not.unwrap_or_default()),
+        }
+    }
+    Sourced::Estimated(total.map(|total| total / rounds.len() as f64))
+}

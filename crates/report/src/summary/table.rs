@@ -1,0 +1,143 @@
+//! Formats the summary as the table that the terminal and both reports share.
+
+use super::loss::{LossScope, LostWrites};
+use super::row::SummaryRow;
+use super::sourced::Sourced;
+use crate::model::Report;
+use crate::number::{NONE, bounds, compact_ms, fixed, grouped, listed, maybe, range, share};
+use crate::several_runs::said_once;
+use crate::verdicts::{limits_notes, verdict_at};
+
+/// The formatted summary.
+pub(crate) struct SummaryTable {
+    /// W, the four latency statistics, then the other results. A newline marks where the terminal breaks a heading.
+    pub(crate) headings: Vec<&'static str>,
+    pub(crate) rows: Vec<Vec<String>>,
+    pub(crate) notes: Vec<String>,
+}
+
+impl SummaryTable {
+    pub(crate) const LATENCY_HEADING: &str = "Write latency (ms)";
+    pub(crate) const STATISTICS: [&str; 4] = ["mean", "median", "p95", "p99"];
+
+    pub(crate) fn new(report: &Report, summary: &[SummaryRow]) -> Self {
+        let mut table =
+            Self { headings: Vec::new(), rows: vec![Vec::new(); summary.len()], notes: latency_notes(summary) };
+        table.column("W", summary, |row| row.quorum.to_string());
+        for (index, name) in Self::STATISTICS.into_iter().enumerate() {
+            table.column(name, summary, |row| {
+                maybe(row.latency.value(), |latency| compact_ms(latency.statistics()[index]))
+            });
+        }
+        table.explain_gaps("Latency", summary, |row| row.latency.reason());
+        table.column("Failed\nwrites", summary, |row| grouped(row.failed_writes));
+        table.add_divergence(summary);
+        table.column("Follower failures\ntolerated", summary, |row| {
+            maybe(row.failures_tolerated.value(), u32::to_string)
+        });
+        table.notes.push("Follower failures tolerated: derived from the quorum size, not measured.".to_owned());
+        table.explain_gaps("Failure tolerance", summary, |row| row.failures_tolerated.reason());
+        if summary.iter().any(|row| row.leader_failed || row.lost_writes.measured().is_some()) {
+            table.add_loss(summary);
+        }
+        if studies_reads(report) {
+            table.add_stale_reads(summary);
+        }
+        if report.limits.choice().is_some() {
+            table.column("Your\nlimits", summary, |row| maybe(verdict_at(&report.limits, row.quorum), str::to_owned));
+            table.notes.extend(limits_notes(&report.limits));
+        }
+        table
+    }
+
+    fn column(&mut self, heading: &'static str, summary: &[SummaryRow], cell: impl Fn(&SummaryRow) -> String) {
+        self.headings.push(heading);
+        self.rows.iter_mut().zip(summary).for_each(|(cells, row)| cells.push(cell(row)));
+    }
+
+    fn explain_gaps(&mut self, subject: &str, summary: &[SummaryRow], reason: fn(&SummaryRow) -> Option<&str>) {
+        for (reason, quorums) in said_once(summary.iter().filter_map(|row| Some((row.quorum, reason(row)?)))) {
+            self.notes.push(format!("{subject} is unknown at W = {}: {reason}.", listed(quorums)));
+        }
+    }
+
+    fn add_divergence(&mut self, summary: &[SummaryRow]) {
+        self.column("Divergent\nvalues", summary, |row| {
+            maybe(row.divergence.value(), |values| {
+                format!("{}/{}", grouped(values.divergent), grouped(values.compared))
+            })
+        });
+        if summary.iter().any(|row| row.divergence.value().is_some()) {
+            let note =
+                "Divergent values: follower values that differ from the leader's after replication has finished.";
+            self.notes.push(note.to_owned());
+        }
+        self.explain_gaps("Divergence", summary, |row| row.divergence.reason());
+    }
+
+    fn add_loss(&mut self, summary: &[SummaryRow]) {
+        let cell = |lost: &LostWrites| format!("{}/{}", lost.count(), grouped(lost.acknowledged));
+        self.column("Lost\nwrites", summary, |row| maybe(row.lost_writes.measured(), cell));
+        let scopes = said_once(summary.iter().filter_map(|row| Some((row.quorum, row.lost_writes.measured()?.scope))));
+        for (scope, quorums) in &scopes {
+            let nodes = match scope {
+                LossScope::Successor => "the follower that replaces the leader",
+                LossScope::AllNodes => "every surviving node",
+            };
+            let at = if scopes.len() > 1 { format!(" at W = {}", listed(quorums)) } else { String::new() };
+            self.notes.push(format!("Lost writes{at} (measured): acknowledged writes missing from {nodes}."));
+        }
+        self.explain_gaps("Loss", summary, |row| match row.lost_writes.measured() {
+            None if !row.leader_failed => Some("the leader did not fail during the workload"),
+            _ => row.lost_writes.reason(),
+        });
+    }
+
+    fn add_stale_reads(&mut self, summary: &[SummaryRow]) {
+        self.column("Stale\nreads", summary, |row| maybe(row.stale_reads.value(), |stale| bounds(*stale, share)));
+        let note = "Stale reads (estimated): for a read from a random follower at the moment of acknowledgement.";
+        self.notes.push(note.to_owned());
+        self.explain_gaps("Staleness", summary, |row| row.stale_reads.reason());
+    }
+}
+
+impl LostWrites {
+    /// Formats a measured loss: `41`, or `39 to 41`.
+    pub(crate) fn count(&self) -> String {
+        bounds(self.writes, |writes| grouped(writes as u64))
+    }
+}
+
+impl Sourced<LostWrites> {
+    /// Formats a loss with its source: `41 of 41 (measured)` or `14.5 (estimated)`.
+    pub(crate) fn labelled(&self) -> String {
+        let amount = match self {
+            Self::Measured(lost) => format!("{} of {}", lost.count(), grouped(lost.acknowledged)),
+            Self::Estimated(lost) => bounds(lost.writes, |mean| fixed(mean, 1)),
+            Self::Documented(lost) => lost.count(),
+            Self::Unavailable(_) => return NONE.to_owned(),
+        };
+        format!("{amount} ({})", self.source())
+    }
+}
+
+/// Returns whether the experiment configures several kinds of read, or reads at specific times.
+fn studies_reads(report: &Report) -> bool {
+    let mut staleness = report.runs.iter().filter_map(|run| run.staleness());
+    staleness.any(|staleness| staleness.reads.len() > 1 || staleness.reads.iter().any(|read| !read.at.is_empty()))
+}
+
+fn latency_notes(summary: &[SummaryRow]) -> Vec<String> {
+    let latencies = || summary.iter().filter_map(|row| Some((row.quorum, row.latency.value()?)));
+    let integer = |value: f64| grouped(value as u64);
+    let rounds = range(summary.iter().map(|row| row.rounds as f64), integer)
+        .filter(|_| summary.iter().any(|row| row.rounds > 1))
+        .map(|rounds| format!("Each row combines all writes of {rounds} rounds."));
+    let interrupted = listed(latencies().filter(|(_, latency)| latency.is_before_fault).map(|(quorum, _)| quorum));
+    let before_fault = (!interrupted.is_empty())
+        .then(|| format!("Latency at W = {interrupted} covers only the writes acknowledged before the first fault."));
+    let small_samples = latencies().filter(|(_, latency)| latency.is_p99_approximate());
+    let approximate = range(small_samples.map(|(_, latency)| latency.samples as f64), integer)
+        .map(|samples| format!("p99 is approximate with a sample size of {samples}."));
+    [rounds, before_fault, approximate].into_iter().flatten().collect()
+}

@@ -1,0 +1,80 @@
+//! Lays out the summary for a terminal.
+
+use super::table::SummaryTable;
+
+const WIDTH: usize = 100;
+const GAP: usize = 3;
+
+/// Returns the headline, the table with its notes, and further findings, within 100 columns.
+pub(crate) fn terminal_text(headline: &str, table: &SummaryTable, findings: &[String]) -> String {
+    let paragraphs = |texts: &[String]| texts.iter().map(|text| wrap(text)).collect::<Vec<_>>().join("\n");
+    let parts = [wrap(headline), grid(table), paragraphs(&table.notes), paragraphs(findings)];
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n\n")
+}
+
+/// Aligns the columns. Columns that do not fit continue in a second table, which repeats W.
+fn grid(table: &SummaryTable) -> String {
+    let quorums = column(table, 0, 1);
+    let (mut finished, mut lines) = (String::new(), quorums.clone());
+    for index in 1..table.headings.len() {
+        let cells = column(table, index, GAP);
+        if lines[0].len() + cells[0].len() > WIDTH {
+            finished += &(lines.join("\n") + "\n\n");
+            lines.clone_from(&quorums);
+        }
+        lines.iter_mut().zip(&cells).for_each(|(line, cell)| line.push_str(cell));
+        if index == SummaryTable::STATISTICS.len() {
+            let indent = quorums[0].len() + GAP;
+            let span = lines[0].len() - indent;
+            lines[0] = format!("{:indent$}{:^span$}", "", SummaryTable::LATENCY_HEADING);
+        }
+    }
+    finished + &lines.join("\n")
+}
+
+/// Returns the two heading lines and the cells of a column, right-aligned to one width.
+fn column(table: &SummaryTable, index: usize, gap: usize) -> Vec<String> {
+    let heading = table.headings[index];
+    let (upper, lower) = heading.split_once('\n').unwrap_or(("", heading));
+    let cells = [upper, lower].into_iter().chain(table.rows.iter().map(|row| row[index].as_str()));
+    let width = gap + cells.clone().map(str::len).max().unwrap_or(0);
+    cells.map(|cell| format!("{cell:>width$}")).collect()
+}
+
+/// Wraps a paragraph. A sentence that does not fit on the current line starts a new one.
+fn wrap(paragraph: &str) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    for sentence in paragraph.split_inclusive(". ").map(str::trim_end) {
+        let pieces = if sentence.len() <= WIDTH { vec![sentence] } else { words(sentence) };
+        for piece in pieces {
+            match lines.last_mut() {
+                Some(line) if line.len() + 1 + piece.len() <= WIDTH => *line += &format!(" {piece}"),
+                _ => lines.push(piece.to_owned()),
+            }
+        }
+    }
+    lines.join("\n")
+}
+
+/// Splits text at spaces, except those within an expression such as `W = 1`.
+fn words(text: &str) -> Vec<&str> {
+    let spaces = text.match_indices(' ').map(|(at, _)| at);
+    let breaks = spaces.filter(|at| !text[..*at].ends_with('=') && !text[at + 1..].starts_with('='));
+    let mut start = 0;
+    breaks.chain([text.len()]).map(|end| &text[std::mem::replace(&mut start, end + 1)..end]).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wide_tables_and_long_sentences_fit_without_losing_text() {
+        let mut headings = vec!["W"];
+        headings.extend(SummaryTable::STATISTICS.into_iter().chain(["Lost\nwrites"; 6]));
+        let table = SummaryTable { headings, rows: vec![vec!["1,000,000".to_owned(); 11]], notes: Vec::new() };
+        let text = terminal_text(&"lost at W = 12, ".repeat(30), &table, &[]);
+        assert!(text.lines().all(|line| line.len() <= WIDTH), "{text}");
+        assert_eq!((text.matches("W = 12").count(), text.matches("Lost").count()), (30, 6), "{text}");
+    }
+}

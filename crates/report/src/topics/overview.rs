@@ -1,0 +1,103 @@
+//! The summary table, the topology diagram and the tables of final values.
+
+use std::path::Path;
+
+use labctl_core::model::{NodeId, StoreWords};
+
+use super::statistics::summary_chart;
+use crate::charts::against_quorum::NARROW;
+use crate::charts::topology;
+use crate::document::{Block, ColumnGroup, Link, Table, ValueCell, ValueRow, ValueTable};
+use crate::escape;
+use crate::model::{FinalValues, Report, RunReport};
+use crate::number::{grouped, listed};
+use crate::several_runs::evenly;
+use crate::summary::SummaryTable;
+use crate::topic::{Blocks, Chapter, Page, Topic};
+
+const MAX_DRAWN_FOLLOWERS: usize = 6;
+const MAX_VALUE_TABLES: usize = 9;
+
+pub(super) const SUMMARY: Topic =
+    Topic { file: Some("answer.png"), ..Topic::new("results", "Results", Chapter::Overview, summary) };
+
+pub(super) const TOPOLOGY: Topic =
+    Topic { file: Some("topology.png"), ..Topic::new("topology", "Topology", Chapter::Overview, topology) };
+
+pub(super) const VALUES: Topic = Topic::new("values", "Final values", Chapter::Overview, values);
+
+fn summary(report: &Report, page: &mut Page<'_>) -> Blocks {
+    // answer.png is a compact version of the latency plot, for slides and READMEs.
+    let (chart, _) = summary_chart(report, page.inputs.summary);
+    page.set_caption("Write latency by quorum");
+    page.picture("Solid lines are measured; dashed lines, if any, are predicted.", |title, subtitle| {
+        chart.scene_of_width(NARROW, Some((title, subtitle)))
+    });
+
+    let SummaryTable { headings, rows, notes } = SummaryTable::new(report, page.inputs.summary);
+    let headings: Vec<String> = headings.iter().map(|heading| heading.replace('\n', " ")).collect();
+    let group = ColumnGroup { name: SummaryTable::LATENCY_HEADING, unit: "ms", span: SummaryTable::STATISTICS.len() };
+    Ok(vec![Block::Table(Table { group: Some(group), notes, ..Table::new("").numbers(&headings).rows(rows) })])
+}
+
+fn topology(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let Some(run) = report.runs.last() else { return Ok(Vec::new()) };
+    let mut followers: Vec<String> = (1..=run.followers()).map(|number| format!("f{number}")).collect();
+    if followers.len() > MAX_DRAWN_FOLLOWERS {
+        followers.splice(MAX_DRAWN_FOLLOWERS - 2..followers.len() - 1, ["…".to_owned()]);
+    }
+    let has_leader = StoreWords::named(run.manifest.config.system.kind.as_str()).is_none_or(|store| store.has_leader);
+    let leader = if has_leader { "leader" } else { "coordinator" };
+    let size_varies = report.runs.iter().any(|other| other.followers() != run.followers());
+    let at = if size_varies { format!(" at W = {}", run.quorum) } else { String::new() };
+    page.set_caption(format!("The cluster{at} and the path of one write"));
+    Ok(vec![page.figure("", "", Table::default(), |_| topology::scene(leader, &followers))?])
+}
+
+fn values(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let runs = report.runs.iter().zip(page.inputs.details);
+    let runs: Vec<_> = runs.filter(|(_, details)| !details.values.rows.is_empty()).collect();
+    let data_dir = page.inputs.presentation.data_dir.as_deref();
+    let shown = evenly(&runs, MAX_VALUE_TABLES).into_iter();
+    let tables: Vec<_> = shown.map(|(run, details)| value_table(run, &details.values, data_dir)).collect();
+    let excerpt = (tables.len() < runs.len())
+        .then(|| Block::paragraph(format!("Only {} of the {} quorums are shown.", tables.len(), runs.len())));
+    Ok((!tables.is_empty()).then_some(Block::Values { tables }).into_iter().chain(excerpt).collect())
+}
+
+fn value_table(run: &RunReport, values: &FinalValues, data_dir: Option<&Path>) -> ValueTable {
+    let link = |node: &NodeId| Link {
+        text: node.to_string(),
+        href: data_dir.map(|dir| escape::url(&dir.join(format!("W{}/{node}.json", run.quorum)))),
+    };
+    let rows = values.rows.iter().map(|(key, values)| {
+        let cells = values.iter().map(|cell| ValueCell {
+            text: cell.value.clone().unwrap_or_else(|| "(none)".to_owned()),
+            is_divergent: cell.is_divergent,
+        });
+        ValueRow { key: key.clone(), cells: cells.collect() }
+    });
+    ValueTable {
+        caption: value_caption(run, values),
+        nodes: values.nodes.iter().map(link).collect(),
+        rows: rows.collect(),
+    }
+}
+
+fn value_caption(run: &RunReport, values: &FinalValues) -> String {
+    let settled = &run.consistency.settled;
+    let mut caption = match settled.total.pairs() {
+        0 => format!("W = {}: not compared.", run.quorum),
+        pairs => format!("W = {}: {} of {} divergent.", run.quorum, grouped(settled.total.differing()), grouped(pairs)),
+    };
+    if values.rows.len() < values.total_keys {
+        caption += &format!(" Excerpt: {} of {} keys.", values.rows.len(), grouped(values.total_keys as u64));
+    }
+    if values.nodes.len() < values.total_nodes {
+        caption += &format!(" The first {} of {} nodes are shown.", values.nodes.len(), values.total_nodes);
+    }
+    if !settled.absent.is_empty() {
+        caption += &format!(" No dump: {}.", listed(&settled.absent));
+    }
+    caption
+}
