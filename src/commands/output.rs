@@ -15,7 +15,7 @@ use super::wrap::{WIDTH, wrap};
 use crate::commands::cli::{CompareFormat, Exit, Paths};
 use crate::config::Warning;
 use crate::report::charts::Scene;
-use crate::report::{Answer, document, files};
+use crate::report::{document, files};
 
 /// The bars at the bottom of the terminal, on stderr. What is printed appears above them.
 pub(super) fn bars() -> &'static MultiProgress {
@@ -143,13 +143,6 @@ pub(super) fn table_of_figures(
         column.set_cell_alignment(CellAlignment::Right);
     });
     table
-}
-
-/// The table of a report's answer and what goes with it.
-pub(super) fn answer_table(answer: &Answer) -> String {
-    let table = table_of_words(answer.columns.iter().copied(), answer.rows.iter().cloned());
-    let notes: String = answer.notes.iter().map(|note| format!("\n{note}")).collect();
-    format!("{table}{notes}")
 }
 
 /// How a comparison is laid out: for a terminal, or as Markdown.

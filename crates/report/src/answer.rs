@@ -2,8 +2,6 @@
 
 use labctl_metrics::{AskedNetwork, JudgedQuorums, PredictedQuorum, QuorumChoice, in_three_digits};
 
-use super::charts::against_quorum::{Chart, Line};
-use super::charts::{Hue, Scene};
 use super::number::{NONE, fixed, listed, maybe};
 use super::several_runs::said_once;
 use super::verdicts::{limits_notes, limits_sentence, verdict_at};
@@ -69,23 +67,4 @@ fn prediction_notes(rows: &[PredictedQuorum], network: &AskedNetwork) -> impl It
         .into_iter()
         .map(|(reason, quorums)| format!("Unknown at W = {}: {reason}.", listed(quorums)))
         .chain(unordered)
-}
-
-/// Latency against W in a network where nothing has run yet, with the limits as lines.
-pub fn predicted_figure(rows: &[PredictedQuorum], judged: &JudgedQuorums, answer: &Answer) -> Scene {
-    let line = |name: &str, hue, ms: fn(&PredictedQuorum) -> &Result<f64, String>| {
-        let point = |row: &PredictedQuorum| Some((row.quorum, *ms(row).as_ref().ok().filter(|ms| ms.is_finite())?));
-        let predicted = rows.iter().filter_map(point).collect();
-        Line { name: name.to_owned(), hue: Some(hue), measured: Vec::new(), predicted }
-    };
-    let series =
-        vec![line("99 of 100", Hue::Vermillion, |row| &row.p99_ms), line("median", Hue::Blue, |row| &row.median_ms)];
-    Chart { limits: limit_lines(judged), ..Chart::new("Write latency, ms", "ms", series) }
-        .scene(Some((&answer.sentence, "Predicted from the delays alone; thin lines are your limits.")))
-}
-
-/// The limits of latency, each in the colour of its line.
-pub(super) fn limit_lines(judged: &JudgedQuorums) -> Vec<(f64, Hue)> {
-    let limits = [(judged.p99_ms, Hue::Vermillion), (judged.median_ms, Hue::Blue)];
-    limits.into_iter().filter_map(|(limit, hue)| Some((limit?, hue))).collect()
 }

@@ -43,7 +43,6 @@ use std::path::PathBuf;
 use labctl_core::data::DataError;
 
 pub use answer::Answer;
-pub use answer::predicted_figure;
 pub use model::{
     AnalysedRun, ComparedExperiment, ComparedRun, ConsistencyReport, Course, DistributionCurves, DistributionPoint,
     FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, ReportedRuns, RunReport,

@@ -1,7 +1,8 @@
 //! Checks the measurements of each W against the experiment's limits.
 
 use labctl_core::config::Experiment;
-use labctl_metrics::{JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge};
+use labctl_core::model::store::Rules;
+use labctl_metrics::{FailureContext, JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge_for};
 
 use super::row::SummaryRow;
 use crate::metrics::{MEDIAN, Metric, P99};
@@ -11,8 +12,16 @@ use crate::model::{Report, RunReport};
 pub(crate) fn check_limits(report: &Report, summary: &[SummaryRow], current: &Experiment) -> JudgedQuorums {
     let limits = &current.expect;
     let runs = report.runs.iter().zip(summary).filter(|_| limits.has_limits());
+    let check = |(run, row): (&RunReport, &SummaryRow)| {
+        let context = FailureContext {
+            rules: Rules::of(run.manifest.config.system.kind.as_str()),
+            zones: &current.network.zones,
+            measured_loss: row.lost_writes.measured().map(|lost| lost.writes.lower as u64),
+        };
+        (run.quorum, judge_for(limits, &facts(report, run, row, current), &context))
+    };
     JudgedQuorums {
-        rows: runs.map(|(run, row)| (run.quorum, judge(limits, &facts(report, run, row, current)))).collect(),
+        rows: runs.map(check).collect(),
         median_ms: limits.median_ms.map(|limit| limit.get()),
         p99_ms: limits.p99_ms.map(|limit| limit.get()),
     }
@@ -21,6 +30,7 @@ pub(crate) fn check_limits(report: &Report, summary: &[SummaryRow], current: &Ex
 fn facts(report: &Report, run: &RunReport, row: &SummaryRow, current: &Experiment) -> LimitFacts {
     let lost = row.lost_writes.value().map(|lost| lost.writes);
     let mut rounds = report.all_rounds().filter(|round| round.quorum == run.quorum);
+    let mut spells = run.faults.iter().flat_map(|faults| &faults.figures.spells);
     let is_unverified = row.leader_failed && lost.is_none();
     let is_contradicted = row.has_measured_loss() || rounds.any(RunReport::has_evidence_of_loss);
     let guarantee_is_void = row.has_durability_guarantee && (is_contradicted || is_unverified);
@@ -29,7 +39,12 @@ fn facts(report: &Report, run: &RunReport, row: &SummaryRow, current: &Experimen
         followers: run.followers(),
         median: quantile_per_round(report, run, MEDIAN, 0.5),
         p99: quantile_per_round(report, run, P99, 0.99),
-        unanswered: if run.faults.is_some() { 0.0 } else { row.failed_writes as f64 / row.writes.max(1) as f64 },
+        // No quorum can keep writes available while the leader itself is faulty.
+        unanswered: if spells.any(|spell| spell.node.is_leader()) {
+            0.0
+        } else {
+            row.failed_writes as f64 / row.writes.max(1) as f64
+        },
         none_lost_from: report.none_lost_from(run).filter(|_| !guarantee_is_void),
         lost: lost.filter(|lost| lost.lower > 0.0 || lost.upper == 0.0).map(|lost| lost.lower),
         beside_leader: current.network.zones.followers_beside_leader(),

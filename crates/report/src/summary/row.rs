@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use labctl_core::model::store::Rules;
 use labctl_metrics::{Bounds, FailoverFigures, Mechanism, Need, Sample, Verdict, quantile_ranks};
 use serde::Serialize;
 
@@ -141,9 +142,11 @@ fn divergence(rounds: &[&RunReport]) -> Sourced<Divergence> {
 
 fn failures_tolerated(first: &RunReport, rounds: &[&RunReport]) -> Sourced<u32> {
     let required = if first.manifest.capabilities().ignores_quorum { 0 } else { first.quorum };
-    let Some(spare) = first.followers().checked_sub(required) else {
+    if required > first.followers() {
         return Sourced::Unavailable("W exceeds the number of followers".to_owned());
-    };
+    }
+    let rules = Rules::of(first.manifest.config.system.kind.as_str());
+    let spare = rules.follower_failures_tolerated(required, first.followers());
     if rounds.iter().all(|run| run.latency.n == 0) {
         return Sourced::Unavailable("no write was acknowledged".to_owned());
     }
