@@ -40,7 +40,7 @@ pub(super) fn write_report(
     for path in absent.iter().map(|name| folder.join(name)) {
         match fs::remove_file(&path) {
             Err(error) if error.kind() != ErrorKind::NotFound => {
-                return Err(failed(&path, "remove the earlier")(error));
+                return Err(failed(&path, "remove the obsolete file")(error));
             }
             _ => {}
         }
@@ -56,7 +56,7 @@ fn failed(path: &Path, action: &'static str) -> impl FnOnce(io::Error) -> Report
 
 /// Writes what are to be files of these names beside their places.
 fn stage(folder: &Path, files: &[(&str, &[u8])]) -> Result<Vec<(NamedTempFile, PathBuf)>, ReportError> {
-    fs::create_dir_all(folder).map_err(failed(folder, "make the folder"))?;
+    fs::create_dir_all(folder).map_err(failed(folder, "create the directory"))?;
     let write = |name: &str, content: &[u8]| {
         let mut file = tempfile::Builder::new()
             .prefix(&format!(".{name}-"))
@@ -77,7 +77,7 @@ fn put_in_place(folder: &Path, staged: Vec<(NamedTempFile, PathBuf)>) -> Result<
     for (file, path) in staged {
         file.persist(&path).map_err(|error| failed(&path, "write")(error.error))?;
     }
-    sync_folder(folder).map_err(failed(folder, "sync the folder"))
+    sync_folder(folder).map_err(failed(folder, "sync the directory"))
 }
 
 /// What `summary.json` says of the runs of its report.
@@ -107,7 +107,7 @@ impl Reported {
         }
         match (self.conditions(), other.conditions()) {
             (Some(ours), Some(others)) => Some(ours.difference(&others)).filter(|difference| !difference.is_empty()),
-            _ => Some("of another labctl".to_owned()),
+            _ => Some("written by another labctl version".to_owned()),
         }
     }
 }
@@ -124,7 +124,7 @@ fn set_aside(folder: &Path, names: &[PathBuf], summary: &str) -> Result<Option<P
             Some(difference) => format!("report on {}: {difference}", earlier.experiment),
             None => return Ok(None),
         },
-        None => "files that no labctl wrote".to_owned(),
+        None => "files not written by labctl".to_owned(),
     };
     Earlier { folder, names, is_own: earlier.is_some(), what: &what }.set_aside().map(Some)
 }

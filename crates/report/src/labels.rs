@@ -28,9 +28,9 @@ pub(super) fn keys(workload: &Workload) -> String {
     let keys = count(u64::from(workload.keys.get()), "key");
     match workload.key_order {
         KeyOrder::Rotation => keys,
-        KeyOrder::Random => format!("{keys} drawn at random"),
+        KeyOrder::Random => format!("{keys} chosen at random"),
         KeyOrder::Zipf => {
-            format!("{keys} drawn by Zipf's law (exponent {})", workload.zipf_exponent.unwrap_or_default())
+            format!("{keys} chosen from a Zipf distribution (exponent {})", workload.zipf_exponent.unwrap_or_default())
         }
     }
 }
@@ -39,19 +39,21 @@ pub(super) fn keys(workload: &Workload) -> String {
 pub(super) fn arrivals(workload: &Workload) -> String {
     let rate = grouped(workload.rate_per_s.map_or(0, |rate| u64::from(rate.get())));
     match workload.arrivals.unwrap_or_default() {
-        Arrivals::Poisson => format!("writes start at random moments (a Poisson process), {rate} a second on average"),
-        Arrivals::Constant => format!("writes start at equal distances, {rate} a second"),
+        Arrivals::Poisson => {
+            format!("writes start at random times (a Poisson process), at an average of {rate} writes/s")
+        }
+        Arrivals::Constant => format!("writes start at regular intervals, at {rate} writes/s"),
     }
 }
 
 /// What the letters in a map stand for, with the letters.
 pub(super) const LETTERS: [(&str, &str); 6] = [
-    ("L", "lagging: the leader's version is still on its way"),
-    ("O", "overtaken: an older write arrived after a newer one"),
-    ("X", "lost: the leader's version timed out or failed"),
+    ("L", "lagging: the leader's version is still in transit"),
+    ("O", "out of order: an older write arrived after a newer one"),
+    ("X", "lost: replication of the leader's version timed out or failed"),
     ("E", "erased: the follower had the leader's version and was restarted empty"),
     ("F", "foreign: a value the leader never had"),
-    ("?", "unexplained: no trace says why"),
+    ("?", "unexplained: the recorded data do not show the cause"),
 ];
 
 /// The letter of a differing pair, by its cause.
@@ -70,9 +72,9 @@ pub(super) const fn letter(cell: &Cell) -> &'static str {
 /// How a run's copies ended.
 pub const fn verdict(verdict: Verdict) -> &'static str {
     match verdict {
-        Verdict::Consistent => "all equal",
-        Verdict::Inconsistent => "some wrong",
-        Verdict::Unknown => "not known",
+        Verdict::Consistent => "consistent",
+        Verdict::Inconsistent => "divergent",
+        Verdict::Unknown => "unknown",
     }
 }
 
@@ -89,7 +91,7 @@ pub(super) const fn state(state: CellState) -> &'static str {
 /// The cause's name.
 pub(super) const fn cause(cause: Cause) -> &'static str {
     match cause {
-        Cause::Overtaken { .. } => "overtaken",
+        Cause::Overtaken { .. } => "out of order",
         Cause::Lost { .. } => "lost",
         Cause::Erased { .. } => "erased",
         Cause::Lagging { .. } => "lagging",
@@ -104,9 +106,9 @@ pub(super) fn explain(cause: Cause) -> String {
             let older = version_or(older_version, "an older write");
             let (newer, gap) = (version_or(newer_version, "the newest"), ms(gap_us.as_ms()));
             if seen_from_outside {
-                format!("seen from outside: {older} was seen {gap} ms after {newer}, which it had replaced")
+                format!("based on polling: {older} was seen {gap} ms after {newer}, and had overwritten it")
             } else {
-                format!("{older} arrived {gap} ms after {newer} and replaced it")
+                format!("{older} arrived {gap} ms after {newer} and overwrote it")
             }
         }
         Cause::Lost { version, outcome } => {
@@ -120,20 +122,20 @@ pub(super) fn explain(cause: Cause) -> String {
         Cause::Erased { version, acked_us, restarted_us, seen_from_outside } => {
             let (newest, at) = (version_or(version, "the newest write"), ms(acked_us.as_ms()));
             let had = if seen_from_outside {
-                format!("seen from outside: {newest} was there {at} ms into the run")
+                format!("based on polling: {newest} was present {at} ms into the run")
             } else {
                 format!("{newest} was acknowledged {at} ms into the run")
             };
-            format!("{had}, and the follower was back empty at {} ms", ms(restarted_us.as_ms()))
+            format!("{had}, and the follower restarted empty at {} ms", ms(restarted_us.as_ms()))
         }
         Cause::Lagging { version, arrived_us } => {
             let what = version_or(version, "the leader's value");
             match arrived_us {
                 Some(at_us) => format!("{what} arrived later, {} ms into the run", ms(at_us.as_ms())),
-                None => format!("{what} was still on its way"),
+                None => format!("{what} was still in transit"),
             }
         }
-        Cause::Unknown => "no trace says why".to_owned(),
+        Cause::Unknown => "the recorded data do not show the cause".to_owned(),
     }
 }
 
@@ -152,7 +154,7 @@ pub(super) fn held(cell: &Cell) -> String {
     match cell.state {
         CellState::Foreign => "a value that the leader never had".to_owned(),
         _ => format!(
-            "{}, the leader {}",
+            "{} (leader: {})",
             one(cell.follower_version, cell.follower_write),
             one(cell.leader_version, cell.leader_write)
         ),
@@ -162,7 +164,7 @@ pub(super) fn held(cell: &Cell) -> String {
 /// The whole of it, in a sentence.
 pub(super) fn describe(cell: &Cell) -> String {
     let cause = cell.cause.map(|cause| format!(": {}", explain(cause))).unwrap_or_default();
-    format!("{} holds for {} {}{cause}", cell.follower, cell.key, held(cell))
+    format!("{}, key {}: {}{cause}", cell.follower, cell.key, held(cell))
 }
 
 #[cfg(test)]
@@ -204,8 +206,8 @@ mod tests {
         assert_eq!(letter(&cell), "O");
         assert_eq!(
             describe(&cell),
-            "f2 holds for k3 version 73, the leader version 83: \
-             version 73 arrived 412.3 ms after version 83 and replaced it"
+            "f2, key k3: version 73 (leader: version 83): \
+             version 73 arrived 412.3 ms after version 83 and overwrote it"
         );
     }
 
@@ -221,13 +223,13 @@ mod tests {
         };
         assert_eq!(
             explain(seen),
-            "seen from outside: an older write was seen 412.3 ms after the newest, which it had replaced"
+            "based on polling: an older write was seen 412.3 ms after the newest, and had overwritten it"
         );
         let (acked_us, restarted_us) = (Micros::new(1_000), Micros::new(2_000));
         let erased = Cause::Erased { version: None, acked_us, restarted_us, seen_from_outside: true };
         assert_eq!(
             explain(erased),
-            "seen from outside: the newest write was there 1.0 ms into the run, and the follower was back empty at 2.0 ms"
+            "based on polling: the newest write was present 1.0 ms into the run, and the follower restarted empty at 2.0 ms"
         );
     }
 
@@ -235,10 +237,10 @@ mod tests {
     fn without_versions_writes_are_named_by_their_numbers() {
         let cell =
             Cell { follower_version: None, leader_version: None, ..cell(CellState::Stale, Some(Cause::Unknown)) };
-        assert_eq!(describe(&cell), "f2 holds for k3 write 72, the leader write 82: no trace says why");
+        assert_eq!(describe(&cell), "f2, key k3: write 72 (leader: write 82): the recorded data do not show the cause");
         let lagging = Cause::Lagging { version: None, arrived_us: None };
         let missing = Cell { state: CellState::Missing, follower_write: None, cause: Some(lagging), ..cell };
-        let expected = "f2 holds for k3 nothing, the leader write 82: the leader's value was still on its way";
+        let expected = "f2, key k3: nothing (leader: write 82): the leader's value was still in transit";
         assert_eq!(describe(&missing), expected);
     }
 

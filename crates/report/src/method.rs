@@ -31,20 +31,20 @@ pub(super) fn conditions(report: &Report) -> String {
     let order = (manifest.system_name() == SystemName::LABNODE).then(|| {
         let catch_up = match config.network.catch_up {
             CatchUp::Off => "",
-            CatchUp::Snapshot => ", and one that answers again is brought up to date",
+            CatchUp::Snapshot => " and catch up from a snapshot after an outage",
         };
-        format!("; followers apply in {} order{catch_up}", config.network.order)
+        format!("; followers apply writes in {} order{catch_up}", config.network.order)
     });
     format!(
-        "Experiment {}: one leader, {}; {} a quorum over {}, {}; {delay}{}.{} {run_on}.",
+        "Experiment {}: one leader, {}; {} per quorum to {}, {}; {delay}{}.{} {run_on}.",
         report.experiment,
         followers(&report.runs),
         count(u64::from(workload.writes.get()), "write"),
         labels::keys(workload),
         match workload.pacing {
             Pacing::Open =>
-                format!("at {} a second (open loop)", grouped(workload.rate_per_s.map_or(0, |rate| rate.get().into()))),
-            closed => format!("{} at a time ({closed} pacing)", grouped(u64::from(workload.concurrency.get()))),
+                format!("at {} writes/s (open loop)", grouped(workload.rate_per_s.map_or(0, |rate| rate.get().into()))),
+            closed => format!("concurrency {} ({closed} pacing)", grouped(u64::from(workload.concurrency.get()))),
         },
         order.unwrap_or_default(),
         planned(&report.runs),
@@ -74,7 +74,7 @@ fn run_on(manifest: &Manifest) -> Option<String> {
 pub(super) fn followers(runs: &[RunReport]) -> String {
     let numbers: BTreeSet<u32> = runs.iter().map(RunReport::followers).collect();
     match (numbers.first(), numbers.last()) {
-        (Some(fewest), Some(most)) if fewest < most => format!("{fewest} to {most} followers (2 W at each W)"),
+        (Some(fewest), Some(most)) if fewest < most => format!("{fewest} to {most} followers (twice W)"),
         (Some(number), _) => count(u64::from(*number), "follower"),
         (None, _) => String::new(),
     }
@@ -86,7 +86,11 @@ fn planned(runs: &[RunReport]) -> String {
     if faults.is_empty() {
         return String::new();
     }
-    let none = if runs.iter().all(|run| run.faults.is_none()) { "; none came up before the load was over" } else { "" };
+    let none = if runs.iter().all(|run| run.faults.is_none()) {
+        "; the workload finished before any of them took effect"
+    } else {
+        ""
+    };
     format!(" Planned faults: {}{none}.", listed(faults))
 }
 
@@ -97,20 +101,20 @@ pub(super) fn system(runs: &[RunReport]) -> Option<String> {
     let facts = manifest.system.as_ref()?;
     let capabilities = &facts.capabilities;
     let (name, control) = (labels::system(&format!("`{}`", facts.name), &facts.version), capabilities.quorum);
-    let mut sentences = vec![format!("Measured: {name}. {}", quorum_control(control))];
+    let mut sentences = vec![format!("System under test: {name}. {}", quorum_control(control))];
     sentences.extend(facts.remarks.iter().cloned());
     let peculiar = [
-        (capabilities.ordered_log, "It replicates one ordered log, in which no write overtakes another."),
+        (capabilities.ordered_log, "It replicates one ordered log, so writes cannot arrive out of order."),
         (
             capabilities.append_log,
-            "Its state is one list of messages: what is compared for each key elsewhere is compared here for each place in \
-             the list, so one lost message moves all behind it.",
+            "Its state is a list of messages, so nodes are compared by list position instead of by key. One lost \
+             message shifts all later messages.",
         ),
-        (capabilities.counts_leader, "Its own number counts the leader; W here never does."),
+        (capabilities.counts_leader, "Its quorum setting counts the leader, whereas W in this report does not."),
         (
             capabilities.acks_unseen,
-            "A follower acknowledges a write before it shows it to readers: these see what clients see, and not what the \
-             follower has received.",
+            "A follower acknowledges a write before making it visible, so polling measures when a write becomes \
+             readable, not when it is received.",
         ),
     ];
     sentences.extend(peculiar.into_iter().filter(|(is, _)| *is).map(|(_, what)| what.to_owned()));
@@ -119,8 +123,7 @@ pub(super) fn system(runs: &[RunReport]) -> Option<String> {
         sentences.push(restart(capabilities.restart).to_owned());
     }
     if !capabilities.reads {
-        let unread =
-            "It cannot be read while writes are under way, so no reader asked the followers which writes they had.";
+        let unread = "It cannot be read while writes are in flight, so the followers were not polled.";
         sentences.push(unread.to_owned());
     }
     sentences.extend(untold(capabilities, runs.iter().any(|run| run.is_outside)));
@@ -130,15 +133,16 @@ pub(super) fn system(runs: &[RunReport]) -> Option<String> {
 const fn quorum_control(control: QuorumControl) -> &'static str {
     match control {
         QuorumControl::PerStart => "W is set when its nodes start.",
-        QuorumControl::ByRequest => "W is set by a request once its nodes run.",
+        QuorumControl::ByRequest => "W is set by a request after its nodes have started.",
         QuorumControl::PerWrite => "W is sent with each write.",
-        QuorumControl::Majority => "W cannot be set: it is a majority.",
+        QuorumControl::Majority => "W is not configurable: writes always wait for a majority.",
     }
 }
 
 /// How it is known that nothing is in flight, if that is only concluded.
 fn settling(settling: Settling, quiet: Option<TimeSpan>) -> Option<String> {
-    let untold = "It does not tell what is in flight: a run counts as settled once its databases stay the same for";
+    let untold = "It does not report messages in flight, so replication is considered finished once the dumps have \
+        not changed for";
     match settling {
         Settling::Reported => None,
         Settling::Quiet => {
@@ -150,11 +154,11 @@ fn settling(settling: Settling, quiet: Option<TimeSpan>) -> Option<String> {
 
 const fn restart(restart: RestartState) -> &'static str {
     match restart {
-        RestartState::Empty => "A node that was killed comes back empty.",
-        RestartState::Durable => "A node that was killed comes back with its data.",
+        RestartState::Empty => "A killed node restarts empty.",
+        RestartState::Durable => "A killed node keeps its data when it restarts.",
         RestartState::Resync => {
-            "A follower that was killed comes back with what it copies from the leader; a leader comes back empty, and \
-             its followers then copy that."
+            "A killed follower resynchronizes from the leader. A killed leader restarts empty, and its followers \
+             then copy the empty state."
         }
     }
 }
@@ -162,15 +166,14 @@ const fn restart(restart: RestartState) -> &'static str {
 /// What it does not tell; `None` if it tells everything. Readers may have seen some of it from outside.
 fn untold(capabilities: &Capabilities, is_outside: bool) -> Option<String> {
     let parts = [
-        (capabilities.trace, "when a copy was sent, arrived or was acknowledged"),
-        (capabilities.versions, "the order in which it numbered the writes"),
-        (capabilities.trace && capabilities.own_delays, "which delays a write met"),
+        (capabilities.trace, "replication times"),
+        (capabilities.versions, "write versions"),
+        (capabilities.trace && capabilities.own_delays, "per-write delays"),
     ];
     let parts = list_of_choices(parts.into_iter().filter(|(is_told, _)| !is_told).map(|(_, what)| what));
-    let or_seen = if is_outside { " or seen from outside" } else { "" };
-    (!parts.is_empty()).then(|| {
-        format!("It does not tell {parts}. What rests on that is left out{or_seen}, and each section says so.")
-    })
+    let or_seen = if is_outside { " or obtained by polling" } else { "" };
+    (!parts.is_empty())
+        .then(|| format!("It does not report {parts}. Results that depend on them are omitted{or_seen}."))
 }
 
 /// One paragraph: what intervals cover, what the load is, which clock is read.
@@ -181,8 +184,7 @@ pub(super) fn method(runs: &[RunReport]) -> String {
 
 fn intervals(runs: &[RunReport]) -> String {
     if runs.iter().all(|run| run.latency.dependence.is_dependent) {
-        return "Latencies of one run depend on each other: one run of each W does not tell how far such runs differ, and there are \
-                no 95 % intervals."
+        return "Latencies within a run are correlated, so a single run cannot provide confidence intervals."
             .to_owned();
     }
     let seeds = runs.iter().map(|run| run.manifest.seed);
@@ -195,28 +197,32 @@ fn intervals(runs: &[RunReport]) -> String {
             String::new()
         }
         (Some(low), Some(high)) if low == high && runs.len() > 1 && is_ordered(runs) => format!(
-            " Every W met the same links (seed {low}), whose delays change in the same slots of time; which of them a write \
-             met depends on when it began."
+            " Every W used the same schedule of link delays (seed {low}). A write's delay depends on when it \
+             started."
         ),
         _ if !is_drawn_by_write => String::new(),
         (Some(low), Some(high)) if low == high && runs.len() > 1 => {
             format!(
-                " Every W drew the same delays (seed {low}), and so does any other experiment with this seed and network: they are not replicates."
+                " Every W used the same delays (seed {low}), as does any experiment with this seed and network, so \
+                 the runs are not independent replicates."
             )
         }
-        _ => " Experiments that share a seed and a network share their delays: they are not replicates.".to_owned(),
+        _ => " Experiments with the same seed and network use the same delays, so they are not independent \
+            replicates."
+            .to_owned(),
     };
     let dependent = quorums_where(runs, |run| run.latency.dependence.is_dependent);
     let withheld = if dependent.is_empty() {
         String::new()
     } else {
         format!(
-            " At {dependent} latencies of neighbouring writes depend on each other: such runs differ by more than one of them shows, \
-             so latency has no interval there; several runs (`--rounds`) tell."
+            " At {dependent} the latencies of consecutive writes are correlated, so no interval is given. Use \
+             `--rounds` to measure the variation between runs."
         )
     };
     format!(
-        "95 % intervals say where the figure of endlessly many such writes lies, not how much runs differ.{withheld}{shared}"
+        "The 95% confidence intervals describe sampling error within a run, not variation between \
+         runs.{withheld}{shared}"
     )
 }
 
@@ -231,10 +237,10 @@ fn saturation(runs: &[RunReport]) -> Option<String> {
         run.overhead.figures.share_of_latency.filter(|_| is_saturated)
     };
     let least = runs.iter().filter_map(share).reduce(f64::min)?;
-    let most = if least < 0.995 { format!("{} or more", percent(least)) } else { "all".to_owned() };
+    let most = if least < 0.995 { format!("at least {}", percent(least)) } else { "all".to_owned() };
     Some(format!(
-        "At {} the cluster was saturated: {most} of the latency was beyond the injected delays, most of it \
-         waiting for other writes, so latency there says more about the load than about the quorum.",
+        "At {} the cluster was saturated: {most} of the latency was overhead, mostly queueing behind other writes. \
+         Latency there reflects the load more than the quorum.",
         quorums_where(runs, |run| share(run).is_some())
     ))
 }
@@ -243,45 +249,41 @@ fn load(runs: &[RunReport]) -> Option<String> {
     let config = &runs.first()?.manifest.config;
     let workload = &config.workload;
     let writes = count(u64::from(workload.concurrency.get()), "write");
-    let closed = |next: &str| format!("The load is closed loop: at most {writes} at a time, {next}");
+    let closed = |next: &str| format!("The workload is closed-loop, with at most {writes} in flight: {next}");
     let load = match workload.pacing {
-        Pacing::Window => closed("a new one starts when another is answered"),
-        Pacing::Batch => closed("the next ones start when all of them are answered"),
+        Pacing::Window => closed("a new write starts when another completes"),
+        Pacing::Batch => closed("a batch starts when the previous batch has completed"),
         Pacing::Open => format!(
-            "The load is open loop: {}, whether or not earlier ones are answered. Latency counts from when a write was to \
-             start, so that a slow system cannot slow its own measurement. At most {writes} are in flight",
+            "The workload is open-loop: {}, whether or not earlier writes have completed. Latency is measured from \
+             the scheduled start to avoid coordinated omission. At most {writes} can be in flight",
             labels::arrivals(workload)
         ),
     };
-    let machine = match (is_virtual(runs), workload.pacing) {
-        (true, _) => "",
-        _ if config.backend.spans_machines() => "",
-        (false, Pacing::Window | Pacing::Batch) => ", and comes from the machine the nodes run on",
-        (false, Pacing::Open) => ", and they come from the machine the nodes run on",
-    };
-    Some(format!("{load}{machine}."))
+    let is_local = !is_virtual(runs) && !config.backend.spans_machines();
+    let machine = if is_local { " The client runs on the same machine as the nodes." } else { "" };
+    Some(format!("{load}.{machine}"))
 }
 
 fn clock(runs: &[RunReport]) -> String {
     if is_virtual(runs) {
         return "Times are virtual and exact to the microsecond.".to_owned();
     }
-    let own = "Latencies are differences of labctl's monotonic clock, in whole microseconds, and include labctl's own \
-               scheduling.";
+    let own = "Latencies are measured in microseconds with labctl's monotonic clock and include labctl's scheduling \
+        delays.";
     if runs.iter().any(|run| run.withheld(&[Need::Trace]).is_some()) {
         return own.to_owned();
     }
     if let Some(error) = runs.iter().filter_map(|run| run.manifest.greatest_clock_error()).max() {
         return format!(
-            "{own} Each node has the clock of its own machine, which was compared with labctl's throughout the run: its times are \
-             off by at most {} ms. Lag, stale reads and losses are given from the least to the greatest that this allows.",
+            "{own} Each machine's clock was compared with labctl's throughout the run, so node timestamps are off \
+             by at most {} ms. Lag, stale reads and losses are given as ranges that allow for this error.",
             fixed(error.as_ms(), 3)
         );
     }
     format!(
-        "{own} A node's times are taken as they are if its clock reads between two readings of labctl's around one \
-         request, and are shifted by the middle of that request otherwise: their error is at most the time that request \
-         took."
+        "{own} Each node's clock is checked with one request. If its reading falls outside the duration of that \
+         request, its timestamps are aligned to the request's midpoint. The error is at most one round-trip \
+         time."
     )
 }
 
@@ -298,8 +300,8 @@ pub(super) fn queueing(runs: &[RunReport]) -> Option<String> {
     let (quorum, load) = measured.max_by(|(_, a), (_, b)| a.rate_per_s.total_cmp(&b.rate_per_s))?;
     let rate = load.rate_per_s.round();
     Some(format!(
-        "No delay was injected. Up to {} were under way at a time, and a write's latency is mostly waiting for the \
-         others: at W = {quorum} the cluster answered {} a second, one every {} ms.",
+        "No delay was injected. With up to {} in flight, latency is mostly queueing time: at W = {quorum} the \
+         cluster completed {} writes/s, or one every {} ms.",
         count(u64::from(load.concurrency), "write"),
         // A rate of writes is a small positive number.
         grouped(rate as u64),
@@ -315,12 +317,10 @@ mod tests {
     fn what_is_not_told_is_named_once() {
         let lab = Capabilities::LABNODE;
         assert_eq!(untold(&lab, false), None);
-        let expected =
-            "It does not tell which delays a write met. What rests on that is left out, and each section says so.";
+        let expected = "It does not report per-write delays. Results that depend on them are omitted.";
         assert_eq!(untold(&Capabilities { own_delays: false, ..lab }, false).as_deref(), Some(expected));
         let text = untold(&Capabilities { trace: false, versions: false, ..lab }, false).unwrap_or_default();
-        let expected = "It does not tell when a copy was sent, arrived or was acknowledged, the order in which it numbered \
-                        the writes or which delays a write met.";
+        let expected = "It does not report replication times, write versions or per-write delays.";
         assert!(text.starts_with(expected), "{text}");
     }
 }

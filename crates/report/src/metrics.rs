@@ -228,7 +228,7 @@ fn count(number: u64) -> MetricValue {
 fn counted(number: Option<Bounds<u64>>, all: u64) -> MetricValue {
     match number {
         Some(number) => between(number.map(|writes| writes as f64), all),
-        None => MetricValue { why_not: Some("no node could be asked".to_owned()), ..MetricValue::default() },
+        None => MetricValue { why_not: Some("no node could be read".to_owned()), ..MetricValue::default() },
     }
 }
 
@@ -239,7 +239,7 @@ fn between(ends: Bounds<f64>, samples: u64) -> MetricValue {
         value,
         range: value.is_none().then_some(Range::Bounds(ends)),
         samples: Some(samples),
-        why_not: value.is_none().then(|| "the record of the copies only says between what it lies".to_owned()),
+        why_not: value.is_none().then(|| "the recorded data give only a lower and an upper bound".to_owned()),
         predicted: None,
     }
 }
@@ -247,7 +247,7 @@ fn between(ends: Bounds<f64>, samples: u64) -> MetricValue {
 /// Why a figure is missing that rests on this.
 pub(super) fn without(run: &RunReport, needs: &[Need]) -> MetricValue {
     let why = run.withheld(needs).map(ToString::to_string);
-    let why = why.unwrap_or_else(|| "the run has no usable record of its copies".to_owned());
+    let why = why.unwrap_or_else(|| "the run has no usable record of arrival times".to_owned());
     MetricValue { why_not: Some(why), ..MetricValue::default() }
 }
 
@@ -301,7 +301,7 @@ fn quantile(run: &RunReport, of: Option<Quantile>, by_theory: fn(&PredictedFigur
 fn latency(run: &RunReport, value: Option<(f64, Interval)>, by_theory: fn(&PredictedFigures) -> f64) -> MetricValue {
     let why = match run.latency.cut_off {
         0 => "no write was acknowledged".to_owned(),
-        _ => "a fault cut off slow writes, and the latency of the others would be too low".to_owned(),
+        _ => "a fault interrupted slow writes, so the remaining writes would understate latency".to_owned(),
     };
     MetricValue {
         value: value.map(|(value, _)| value),
@@ -321,7 +321,7 @@ fn lost(run: &RunReport, is_none: bool, successor: fn(&LossAtDeath) -> Loss) -> 
         return without(run, &[Need::Arrivals, Need::Received]);
     };
     let bounds = successor(&durability.loss).mean_writes;
-    let who = if run.is_outside { "readers" } else { "the traces" };
+    let who = if run.is_outside { "the polls" } else { "the traces" };
     // To one decimal: readers cannot tell more.
     let is_known = format!("{:.1}", bounds.lower) == format!("{:.1}", bounds.upper);
     MetricValue {
@@ -329,7 +329,7 @@ fn lost(run: &RunReport, is_none: bool, successor: fn(&LossAtDeath) -> Loss) -> 
         range: Some(Range::Bounds(bounds)),
         predicted: None,
         samples: Some(durability.acknowledged),
-        why_not: (!is_known).then(|| format!("{who} only tell that it is {:.1} to {:.1}", bounds.lower, bounds.upper)),
+        why_not: (!is_known).then(|| format!("{who} give only a range of {:.1} to {:.1}", bounds.lower, bounds.upper)),
     }
 }
 
@@ -340,6 +340,6 @@ fn copies(run: &RunReport, number: Option<u64>, predicted: Option<f64>) -> Metri
         range: None,
         predicted,
         samples: Some(run.consistency.settled.total.pairs()),
-        why_not: (number.is_none() || is_unknown).then(|| "not every copy could be compared".to_owned()),
+        why_not: (number.is_none() || is_unknown).then(|| "not every follower value could be compared".to_owned()),
     }
 }

@@ -42,7 +42,7 @@ pub fn interval(interval: Interval, format: impl Fn(f64) -> String) -> String {
         (Some(lower), Some(upper)) => format!("{} to {}", format(lower), format(upper)),
         (Some(lower), None) => format!("from {}, no upper bound", format(lower)),
         (None, Some(upper)) => format!("up to {}, no lower bound", format(upper)),
-        (None, None) => "interval not known from one run".to_owned(),
+        (None, None) => "unavailable from one run".to_owned(),
     }
 }
 
@@ -68,7 +68,7 @@ pub fn grouped(number: u64) -> String {
 /// A share, 0 to 1, as a percentage.
 pub fn percent(share: f64) -> String {
     let decimals = usize::from(share > 0.0 && share < 0.0995);
-    format!("{} %", fixed(share * 100.0, decimals))
+    format!("{}%", fixed(share * 100.0, decimals))
 }
 
 /// A share, 0 to 1, as a percentage with one decimal where that says more.
@@ -76,11 +76,11 @@ pub fn share(value: f64) -> String {
     /// What sums of fractions miss 0 or 1 by.
     const ROUNDING: f64 = 1e-9;
     match value {
-        value if value > ROUNDING && value < 0.0005 => "< 0.1 %".to_owned(),
-        value if value < 1.0 - ROUNDING && value > 0.9995 => "> 99.9 %".to_owned(),
+        value if value > ROUNDING && value < 0.0005 => "< 0.1%".to_owned(),
+        value if value < 1.0 - ROUNDING && value > 0.9995 => "> 99.9%".to_owned(),
         value => {
             let text = fixed(value * 100.0, 1);
-            format!("{} %", text.strip_suffix(".0").unwrap_or(&text))
+            format!("{}%", text.strip_suffix(".0").unwrap_or(&text))
         }
     }
 }
@@ -152,21 +152,21 @@ mod tests {
         assert_eq!(ends(Some(1.0), Some(2.0)), "1.0 to 2.0");
         assert_eq!(ends(Some(1.0), None), "from 1.0, no upper bound");
         assert_eq!(ends(None, Some(2.0)), "up to 2.0, no lower bound");
-        assert_eq!(ends(None, None), "interval not known from one run");
+        assert_eq!(ends(None, None), "unavailable from one run");
     }
 
     #[test]
     fn shares_have_the_digits_that_tell_them_apart() {
-        assert_eq!(percent(0.0), "0 %");
-        assert_eq!(percent(0.046), "4.6 %");
-        assert_eq!(percent(0.46), "46 %");
-        assert_eq!(percent(1.0), "100 %");
+        assert_eq!(percent(0.0), "0%");
+        assert_eq!(percent(0.046), "4.6%");
+        assert_eq!(percent(0.46), "46%");
+        assert_eq!(percent(1.0), "100%");
     }
 
     #[test]
     fn a_share_is_written_in_one_way_and_never_rounded_to_none_or_all() {
         let all = [1e-16, 0.0004, 0.0005, 0.012, 0.768, 0.8, 0.9996, 1.0].map(share);
-        assert_eq!(all, ["0 %", "< 0.1 %", "0.1 %", "1.2 %", "76.8 %", "80 %", "> 99.9 %", "100 %"]);
+        assert_eq!(all, ["0%", "< 0.1%", "0.1%", "1.2%", "76.8%", "80%", "> 99.9%", "100%"]);
     }
 
     #[test]

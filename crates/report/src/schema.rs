@@ -43,7 +43,7 @@ fn the_committed_schema_is_that_of_the_types() {
     }
     assert!(
         fs::read_to_string(&path).unwrap() == generated,
-        "schema/summary.schema.json is stale: run this with UPDATE_SCHEMA=1 and read the difference"
+        "schema/summary.schema.json is stale: rerun this test with UPDATE_SCHEMA=1 and review the diff"
     );
 }
 
@@ -52,7 +52,7 @@ fn generated() -> String {
     let settings = SchemaSettings::draft2020_12().for_serialize();
     let mut schema = settings.into_generator().into_root_schema_for::<SummaryFile<'static>>().to_value();
     schema["title"] = json!("labctl summary.json");
-    schema["description"] = json!("What a run of `labctl report` says, as numbers and sentences.");
+    schema["description"] = json!("The results of `labctl report`, as numbers and sentences.");
     tidy(&mut schema, false);
     serde_json::to_string_pretty(&schema).unwrap() + "\n"
 }

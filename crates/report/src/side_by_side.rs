@@ -87,7 +87,9 @@ impl<'a> NamedSystems<'a> {
             let values = one.values.iter().map(|value| labels::condition(value.as_deref()));
             std::iter::once(one.path.clone()).chain(values).collect()
         });
-        let table = Table::new("What differs, by its place in manifest.json.").text(&["condition"]).text(&self.names);
+        let table = Table::new("Conditions that differ, by their path in manifest.json.")
+            .text(&["condition"])
+            .text(&self.names);
         let table = table.rows(rows);
         (!table.rows.is_empty()).then_some(table)
     }
@@ -100,7 +102,7 @@ impl<'a> NamedSystems<'a> {
             let copies = |count: u64| format!("{} of {}", grouped(count), grouped(run.pairs));
             let writes = |of: Bounds<u64>| bounds(of, grouped);
             bases.extend(run.own_cost.value().map(|cost| cost.basis));
-            let unsettled = "the nodes had not settled, or the leader could not be asked";
+            let unsettled = "replication had not finished, or the leader could not be read";
             let cells = [
                 (reasons.cell(&run.latency, |of| ms(of.median.value_ms)), LATENCY),
                 (reasons.cell(&run.latency, |of| ms(of.p99.value_ms)), LATENCY),
@@ -109,7 +111,7 @@ impl<'a> NamedSystems<'a> {
                 (reasons.cell(&run.stale_at_ack, |chance| bounds(*chance, share)), LATENCY),
                 (reasons.cell(&run.behind_at_last_ack, |count| copies(*count)), LATENCY),
                 (reasons.optional(run.diverged, copies, unsettled), OUTCOME),
-                (reasons.optional(run.lost, writes, "no node could be asked in the end"), OUTCOME),
+                (reasons.optional(run.lost, writes, "no node could be read at the end"), OUTCOME),
                 (reasons.cell(&run.would_be_lost, |most| bounds(*most, |writes| fixed(writes, 0))), LATENCY),
                 (
                     reasons.cell(&run.lost_with_leader, |loss| {
@@ -121,21 +123,28 @@ impl<'a> NamedSystems<'a> {
             cells.into_iter().map(|(cell, concerns)| marked(cell, of, concerns)).collect()
         });
         let added: Vec<&str> = bases.into_iter().map(basis_in_words).collect();
-        let added =
-            if added.is_empty() { String::new() } else { format!(" Added by the software: {}.", added.join("; ")) };
+        let added = if added.is_empty() { String::new() } else { format!(" Overhead: {}.", added.join("; ")) };
         let table = Table::new(format!(
-            "Times in ms.{added} Writes/s: the median of the rounds without delays, see below. Stale at ack: the chance that a read from one \
-             random follower at the acknowledgement misses the write. Behind at last ack, wrong in the end: copies (one \
-             follower's value for one key) that differed from the leader's when the last write was answered, and in the \
-             end. Lost: acknowledged writes that no node held in the end, nor a newer one of the key. \
-             Exposed: the most that would have been lost at any instant, had the leader died. Lost with the leader: what was \
-             lost where it did, of all acknowledged writes of that run.",
+            "Times are in ms.{added} Writes/s: median throughput of the rounds without delay. Stale at ack: the \
+             probability that a random follower lacks a write when it is acknowledged. Behind at last ack and \
+             divergent: follower values that differed from the leader's when the last write completed and at \
+             the end, respectively. Lost: acknowledged writes that no node retained. Exposed: the largest loss \
+             that a leader failure at any instant would have caused. Lost in failover: the loss measured in a \
+             run where the leader failed.",
         ))
         .numbers(&["W"])
         .text(&["system"])
         .numbers(&[
-            "median", "p99", "added by the software", "writes/s, no delay", "stale at ack",
-            "behind at last ack", "wrong in the end", "lost", "exposed", "lost with the leader",
+            "median",
+            "p99",
+            "overhead",
+            "writes/s, no delay",
+            "stale at ack",
+            "behind at last ack",
+            "divergent",
+            "lost",
+            "exposed",
+            "lost in failover",
         ])
         .rows(rows);
         Noted { table, notes: self.notes(reasons) }
@@ -159,13 +168,13 @@ impl<'a> NamedSystems<'a> {
             };
             let cells = DRAWN.each_ref().map(|drawn| marked(figure(drawn.measured), of, LATENCY));
             let predicted =
-                reasons.optional(run.predicted.map(|of| of.mean_ms), ms, "nothing is predicted of such a run");
+                reasons.optional(run.predicted.map(|of| of.mean_ms), ms, "no prediction is available for this run");
             let counts = [grouped(u64::from(run.followers)), grouped(run.n)];
             counts.into_iter().chain(cells).chain([predicted]).collect()
         });
         let table = Table::new(
-            "Write latency in ms with 95 % intervals, and the mean that is predicted of the system's own network, for software that \
-             takes no time. The intervals cover chance within a run, not the spread from run to run.",
+            "Write latency in ms with 95% confidence intervals, and the mean predicted from each system's network \
+             delays. The intervals cover sampling error within a run, not variation between runs.",
         )
         .numbers(&["W"])
         .text(&["system"])
@@ -177,8 +186,7 @@ impl<'a> NamedSystems<'a> {
     fn notes(&self, reasons: Reasons) -> Vec<String> {
         let is_marked = |of: &ComparedSystem| LATENCY.iter().any(|concern| of.differs_in.contains(concern));
         let first = self.names.first().filter(|_| self.of.systems.iter().any(is_marked));
-        let star = first
-            .map(|first| format!("[*] not comparable with {first}, since it was measured under other conditions."));
+        let star = first.map(|first| format!("[*] not comparable with {first}, because the conditions differ."));
         let reasons = (1..).zip(reasons.0).map(|(number, why)| format!("[{number}] {why}."));
         reasons.chain(star).collect()
     }
@@ -209,10 +217,10 @@ impl<'a> NamedSystems<'a> {
                     predicted: if is_drawn { Vec::new() } else { foreseen },
                 });
             }
-            Panel { title: format!("{}, ms", drawn.name), series: lines }
+            Panel { title: format!("{} (ms)", drawn.name), series: lines }
         };
         let panels = DRAWN.iter().map(panel).collect();
-        Multiples { axis: "Write latency, ms", one_scale: true, panels }.scene(title)
+        Multiples { axis: "Write latency (ms)", one_scale: true, panels }.scene(title)
     }
 }
 
@@ -234,37 +242,34 @@ const DRAWN: [Drawn; 4] = [
 const DIFFERENCES: [(Concern, &str); 5] = [
     (
         Concern::Network,
-        "Another network than that of {first}: {these}. Latency, staleness, wrong copies and losses are not comparable with those of \
-         {first}; the time that the software added is, since it is held against the delays of the system's own network.",
+        "The network differs from that of {first} for {these}. Latency, staleness, divergence and losses are not \
+         comparable with {first}. Overhead is comparable, because it excludes network delay.",
     ),
     (
         Concern::Load,
-        "Another load or other faults than those of {first}: {these}. No figure is comparable with that of {first}.",
+        "The workload or faults differ from those of {first} for {these}. No result is comparable with {first}.",
     ),
     (
         Concern::Machine,
-        "Another machine or backend than that of {first}: {these}. No time is comparable with that of {first}.",
+        "The machine or backend differs from that of {first} for {these}. Timings are not comparable with {first}.",
     ),
     (
         Concern::Seed,
-        "Another seed than that of {first}: {these}. Where delays are drawn, other delays were drawn, and figures differ by that \
-         chance too.",
+        "The seed differs from that of {first} for {these}. Different random delays add sampling noise to the \
+         comparison.",
     ),
     (
         Concern::Labctl,
-        "Measured by another labctl than {first}: {these}. What it measures may have changed in between.",
+        "The labctl version differs from that of {first} for {these}. The measurement method may have changed.",
     ),
 ];
 
 const fn basis_in_words(basis: OwnCostBasis) -> &'static str {
     match basis {
-        OwnCostBasis::ConstantDelay => {
-            "behind links that never change, the median latency less the W-th smallest delay"
-        }
-        OwnCostBasis::WriteByWrite => "the median of each write's latency less the W-th smallest of its own delays",
+        OwnCostBasis::ConstantDelay => "with constant delays, the median latency minus the W-th smallest delay",
+        OwnCostBasis::WriteByWrite => "the median of each write's latency minus its W-th smallest delay",
         OwnCostBasis::SimulatedRuns => {
-            "behind ordered links that change, the mean latency less the middle 95 % of the means of simulated runs, whose software \
-             takes no time"
+            "with ordered links of varying delay, the mean latency minus the central 95% of simulated means"
         }
     }
 }
@@ -294,15 +299,15 @@ pub(super) fn throughput(all: &[Throughput]) -> Option<Noted> {
         row
     };
     let table = Table::new(
-        "Acknowledged writes a second without delays, each round and their median, what that is of the fastest system at the \
-         same W under the same load, and the median latency in ms. A system that injects no delays itself replicates through \
-         labctl's proxies even here, which slows it; the lab's node does not.",
+        "Throughput without injected delay, in acknowledged writes/s. The median of the rounds is compared with the \
+         fastest system at the same W and workload. Latency is the median in ms. Systems that cannot inject \
+         delays still replicate through labctl's proxies, which slows them down; labnode does not.",
     )
     .numbers(&["W"])
     .text(&["system"])
-    .numbers(&["followers", "at a time", "keys", "writes"])
+    .numbers(&["followers", "concurrency", "keys", "writes"])
     .numbers(&(1..=rounds).map(|round| format!("round {round}")).collect::<Vec<_>>())
-    .numbers(&["median", "of the fastest", "latency"])
+    .numbers(&["median", "relative to fastest", "latency"])
     .rows(all.iter().map(row));
     Some(Noted { table, notes: remarks(all) })
 }
@@ -315,20 +320,20 @@ fn remarks(all: &[Throughput]) -> Vec<String> {
         (!meant.is_empty()).then(|| format!("{text}: {meant}."))
     };
     let all_rounds = |_: &Throughput| String::new();
-    let lone = "One round only, which does not show how far rounds differ";
-    let apart = "The rounds did not take turns, so what changed on the machine meanwhile met the systems unequally";
+    let lone = "Only one round was run, so the variation between rounds is unknown";
+    let apart = "The rounds were not interleaved, so changes in machine load may have affected the systems unequally";
     let in_turn = || {
-        let in_turn = "The systems ran in turn: each round of one began after the round before it of all others.";
+        let in_turn = "The rounds were interleaved: every system finished a round before any system started the next.";
         all.iter().any(|of| of.in_turn == Some(true)).then(|| in_turn.to_owned())
     };
-    let with_gaps = "Rounds during which labctl or the machine stood still, and which may be slow for that";
-    let of_rounds = |of: &Throughput| format!("{} of {} of ", of.rounds_with_gaps, of.rounds_per_s.len());
-    let failed = "Writes that were not acknowledged, and count for nothing";
+    let with_gaps = "These rounds may be slow because labctl or the machine stalled";
+    let of_rounds = |of: &Throughput| format!("{} of {} for ", of.rounds_with_gaps, of.rounds_per_s.len());
+    let failed = "Unacknowledged writes are excluded";
     let remarks = [
         remark(lone, |of| of.rounds_per_s.len() == 1, all_rounds),
         remark(apart, |of| of.in_turn == Some(false), all_rounds).or_else(in_turn),
         remark(with_gaps, |of| of.rounds_with_gaps > 0, of_rounds),
-        remark(failed, |of| of.not_acknowledged > 0, |of| format!("{} of ", grouped(of.not_acknowledged))),
+        remark(failed, |of| of.not_acknowledged > 0, |of| format!("{} for ", grouped(of.not_acknowledged))),
     ];
     remarks.into_iter().flatten().collect()
 }

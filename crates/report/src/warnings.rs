@@ -35,33 +35,35 @@ fn of_run(run: &RunReport) -> Vec<String> {
     let mut warnings: Vec<String> = contradicted(run).into_iter().collect();
     if !manifest.settled && !on_purpose(&NodeId::Leader) {
         warnings.push(
-            "replications were still in flight when the deadline passed, so what the followers held in the end is not \
-             known."
+            "replication messages were still in flight at the deadline, so the followers' final values are unknown."
                 .to_owned(),
         );
     }
     if manifest.unreadable.values().any(|why| *why == Unreadable::NothingShown) {
         warnings.push(
-            "no follower ever showed any key, and the leader did: they may have no such path, or get no copies. Their reads are \
-             no evidence."
+            "the leader returned keys but no follower ever did. The followers may lack the read endpoint or receive \
+             no writes, so their reads are ignored."
                 .to_owned(),
         );
     }
     for step in &run.faults_left_out {
-        warnings.push(format!("the load was over before `{step}`, which was left out."));
+        warnings.push(format!("the workload finished before `{step}`, so that step was skipped."));
     }
     warnings.extend(gaps(run));
     warnings.extend(load_limits(run));
     warnings.extend(leader_changes(manifest));
     for early in run.outside.iter().flat_map(|outside| &outside.early) {
         warnings.push(format!(
-            "{} showed writes sooner than its link lets them arrive: it may answer from its leader. What it showed is in no \
-             figure.",
+            "{} returned writes sooner than its link delay allows, so it may be forwarding reads to the leader. Its \
+             reads are excluded from the results.",
             early.follower
         ));
     }
     if manifest.trace_dropped > 0 {
-        warnings.push(format!("the nodes forgot {} for want of room.", count(manifest.trace_dropped, "trace record")));
+        warnings.push(format!(
+            "the nodes dropped {} because their trace buffers were full.",
+            count(manifest.trace_dropped, "trace record")
+        ));
     }
     let withheld = |node: &NodeId| run.contradictions.iter().any(|one| one.file == RunFile::Settled(*node));
     let silent = run.consistency.settled.absent.iter().filter(|node| !on_purpose(node) && !withheld(node));
@@ -69,7 +71,7 @@ fn of_run(run: &RunReport) -> Vec<String> {
     let verb = if silent.clone().count() == 1 { "was" } else { "were" };
     let silent = listed(silent.map(named));
     if !silent.is_empty() {
-        warnings.push(format!("{silent} did not answer at the end and {verb} not compared."));
+        warnings.push(format!("{silent} did not respond at the end and {verb} not compared."));
     }
     warnings
 }
@@ -81,8 +83,8 @@ fn contradicted(run: &RunReport) -> Option<String> {
     let more = if more == 0 { String::new() } else { format!("; and {} more", grouped(more as u64)) };
     (!told.is_empty()).then(|| {
         format!(
-            "the files of the run contradict each other, so there is no verdict, and what rests on the files named \
-             here is withheld: {}{more}.",
+            "the files of the run contradict each other, so there is no verdict, and results that depend on these \
+             files are omitted: {}{more}.",
             told.join("; ")
         )
     })
@@ -97,14 +99,14 @@ fn gaps(run: &RunReport) -> Vec<String> {
         let touched = count(run.summary.writes_in_gaps, "write");
         (number > 0).then(|| {
             format!(
-                "{what} {times}, for {} ms in all. {touched} under way in these gaps may have measured it instead of \
-                 the cluster: the run's latencies, overhead and lag can be too long.",
+                "{what} {times}, for {} ms in total, with {touched} in flight. The run's latency, overhead and lag \
+                 may be inflated.",
                 ms(total_us.as_ms())
             )
         })
     };
-    let stalled = of_kind(GapKind::Stalled, "labctl stood still");
-    stalled.into_iter().chain(of_kind(GapKind::Suspended, "the machine slept")).collect()
+    let stalled = of_kind(GapKind::Stalled, "labctl stalled");
+    stalled.into_iter().chain(of_kind(GapKind::Suspended, "the machine was suspended")).collect()
 }
 
 /// That labctl or its machine, not the cluster, may be what was measured.
@@ -114,14 +116,14 @@ fn load_limits(run: &RunReport) -> Vec<String> {
         let held_up = match of.held_up {
             0 => String::new(),
             number => format!(
-                ", {} of them because {} were in flight, as many as `concurrency` allows",
+                ", {} of them because the `concurrency` limit of {} was reached",
                 grouped(number),
                 grouped(u64::from(run.manifest.config.workload.concurrency.get()))
             ),
         };
         format!(
-            "writes were sent late: {} of {} more than {LATE_MS} ms after they were to start (up to {} ms){held_up}. Their latency counts that \
-             wait: the cluster, or labctl, does not keep up with {} writes a second.",
+            "writes were sent late: {} of {} started more than {LATE_MS} ms behind schedule (up to {} ms){held_up}. \
+             Their latency includes this wait. The cluster or labctl cannot sustain {} writes/s.",
             grouped(of.late),
             count(run.course.writes, "write"),
             ms(of.late_max_ms),
@@ -131,8 +133,8 @@ fn load_limits(run: &RunReport) -> Vec<String> {
     let driver = load.driver;
     let bound = driver.filter(|of| of.is_bound).map(|of| {
         format!(
-            "labctl itself kept {} of one processor busy, and its load runs on one (the limit is {}): rate and latency may \
-             be those of the client.",
+            "labctl's single-threaded load generator used {} of one CPU core (the warning threshold is {}), so the \
+             client may have limited throughput and inflated latency.",
             percent(of.of_a_processor),
             percent(CLIENT_BOUND)
         )
@@ -144,8 +146,8 @@ fn load_limits(run: &RunReport) -> Vec<String> {
 fn saturated(run: &RunReport) -> Option<String> {
     let driver = run.load.and_then(|load| load.driver).filter(|of| of.is_machine_saturated == Some(true))?;
     Some(format!(
-        "the processors of this machine were busy {} of the time (the limit is {}): nodes and labctl waited for each \
-         other, so latencies may be too long and rates too low.",
+        "CPU utilization on this machine was {} (the warning threshold is {}). The nodes and labctl competed for \
+         CPU time, so latency may be too high and throughput too low.",
         percent(driver.machine_busy?),
         percent(MACHINE_SATURATED)
     ))
@@ -155,12 +157,12 @@ fn saturated(run: &RunReport) -> Option<String> {
 fn leader_changes(manifest: &Manifest) -> Option<String> {
     let changes = manifest.leader_changes.iter();
     let changes = listed(
-        changes.map(|change| format!("from {} ms on {} was the leader", ms(change.at_us.as_ms()), change.leader)),
+        changes.map(|change| format!("at {} ms, {} became the leader", ms(change.at_us.as_ms()), change.leader)),
     );
     (!changes.is_empty()).then(|| {
         format!(
-            "the nodes elected another leader than the one between which and its followers the delays of the network \
-             lie: {changes}. Writes since then did not meet these delays, and latencies and rates of the whole run mix both."
+            "the nodes elected a new leader: {changes}. Delays are injected only on the original leader's links, so \
+             the results mix delayed and undelayed writes."
         )
     })
 }
@@ -176,7 +178,7 @@ fn mixed(runs: &[RunReport]) -> Option<String> {
         ("version of the system", differs(|m| m.system.as_ref().map_or_else(String::new, |of| of.version.clone()))),
         ("node executable", differs(|m| m.node_sha256.clone().unwrap_or_default())),
         ("host", differs(|m| format!("{:?}", m.host))),
-        ("number of runs at a time", differs(|m| format!("{:?}", m.jobs))),
+        ("number of parallel runs", differs(|m| format!("{:?}", m.jobs))),
     ];
     let names = listed(conditions.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name));
     (!names.is_empty()).then(|| format!("The runs were not made with the same {names}: compare them with care."))

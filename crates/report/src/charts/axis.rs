@@ -88,7 +88,7 @@ pub(super) fn nothing(title: Option<(&str, &str)>) -> Scene {
         scene.text((12.0, 26.0), title, fitting(title, TITLE_SIZE, 876.0), Colour::Ink, Anchor::Start);
     }
     let middle = (450.0, f64::from(scene.height) - 30.0);
-    scene.text(middle, "There is nothing to draw.", TICK_SIZE, Colour::Muted, Anchor::Middle);
+    scene.text(middle, "No data to plot.", TICK_SIZE, Colour::Muted, Anchor::Middle);
     scene
 }
 
@@ -200,7 +200,7 @@ mod tests {
     #[test]
     fn a_long_title_is_set_smaller_until_it_fits() {
         assert_eq!(fitting("short", TITLE_SIZE, 876.0), TITLE_SIZE);
-        let long = "4 of 12 copies are wrong for good ".repeat(4);
+        let long = "4 of 12 follower values diverged ".repeat(4);
         let size = fitting(&long, TITLE_SIZE, 876.0);
         assert!(size < TITLE_SIZE && text_width(&long, size) <= 880.0, "{size}");
     }

@@ -79,7 +79,8 @@ impl Scene {
             let area = SVGBackend::with_string(&mut svg, size).into_drawing_area();
             self.draw_on(&area, SVG_TYPE).map_err(DrawError::of)?;
         }
-        let (_, body) = svg.split_once('>').ok_or_else(|| DrawError("no SVG element came out".to_owned()))?;
+        let (_, body) =
+            svg.split_once('>').ok_or_else(|| DrawError("the SVG backend produced no root element".to_owned()))?;
         let (width, height) = size;
         let label = escaped(label);
         Ok(themed(&format!(

@@ -87,7 +87,7 @@ fn draw(scene: &mut Scene, map: &Map, (left, top): (f64, f64), width: f64) {
         let y = body + ROW * i as f64;
         scene.text((left - 8.0, y + ROW / 2.0), &row.follower, SMALL, Colour::Muted, Anchor::End);
         if !row.has_answered {
-            scene.text((left, y + ROW / 2.0), "did not answer", SMALL, Colour::Muted, Anchor::Start);
+            scene.text((left, y + ROW / 2.0), "did not respond", SMALL, Colour::Muted, Anchor::Start);
         }
         for (i, cell) in row.cells.iter().enumerate() {
             let corner = (left + column * i as f64 + 1.0, y + 1.0);

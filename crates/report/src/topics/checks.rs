@@ -6,7 +6,7 @@ use crate::number::{bounds, count, fixed, grouped, listed, maybe, ms};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, Claim, ClaimFinding, Diagnosis, Durability, Evidence, LeaderDefect, Need};
 
-pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's claims", Chapter::Overview, claims);
+pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's hypotheses", Chapter::Overview, claims);
 
 pub(super) const MECHANISMS: Topic =
     Topic::new("mechanisms", "Convergence mechanisms", Chapter::Comparison, |report, _| {
@@ -15,22 +15,20 @@ pub(super) const MECHANISMS: Topic =
 
 pub(super) const DIAGNOSIS: Topic = Topic {
     needs: &[Need::IndependentWrites],
-    ..Topic::new("diagnosis", "Checks on the leader", Chapter::Checks, diagnosis)
+    ..Topic::new("diagnosis", "Leader behaviour", Chapter::Checks, diagnosis)
 };
 
 pub(super) const GUARANTEE: Topic = Topic {
     needs: &[Need::Arrivals, Need::Received],
     finding: Finding::Always(|report| guarantee(&report.runs)),
-    ..Topic::new("guarantee", "What an acknowledgement meant", Chapter::Checks, |_, page| {
-        Ok(vec![Block::paragraph(page.finding())])
-    })
+    ..Topic::new("guarantee", "Quorum guarantee", Chapter::Checks, |_, page| Ok(vec![Block::paragraph(page.finding())]))
 };
 
 /// What each rule on the leader looks for.
 const RULES: [(LeaderDefect, &str); 4] = [
     (LeaderDefect::WaitsForAll, "a leader that waits for all followers at every W"),
-    (LeaderDefect::WaitsForNone, "a leader that answers without waiting for any follower"),
-    (LeaderDefect::FewerThanW, "a leader that answers with fewer than W acknowledgements"),
+    (LeaderDefect::WaitsForNone, "a leader that responds without waiting for any follower"),
+    (LeaderDefect::FewerThanW, "a leader that responds with fewer than W acknowledgements"),
     (LeaderDefect::CancelsAtQuorum, "replication that is cancelled once W followers have acknowledged"),
 ];
 
@@ -60,8 +58,8 @@ fn guards(experiments: &[ComparedExperiment]) -> Option<Table> {
         let runs = &experiment.runs;
         let kept: Vec<&ComparedRun> = runs.iter().filter(|run| run.mechanism.is_some()).collect();
         let guard = match kept.first().and_then(|run| run.mechanism) {
-            None if runs.iter().any(|run| run.diverged.is_some_and(|copies| copies > 0)) => "nothing".to_owned(),
-            None => "nothing known".to_owned(),
+            None if runs.iter().any(|run| run.diverged.is_some_and(|copies| copies > 0)) => "none".to_owned(),
+            None => "unknown".to_owned(),
             Some(mechanism) if kept.len() == runs.len() => mechanism.reason().to_owned(),
             Some(mechanism) => {
                 format!("at W = {}: {}", listed(kept.iter().map(|run| run.quorum)), mechanism.reason())
@@ -79,10 +77,10 @@ fn guards(experiments: &[ComparedExperiment]) -> Option<Table> {
         ]
     };
     let table = Table::new(
-        "What keeps followers at what the leader holds, in each experiment that has data: copies wrong in the end in one run, \
-         and what a write took on average. A run without anything that does may match by luck.",
+        "The mechanism that makes followers converge in each experiment, with the results of one run. Without a \
+         mechanism, followers may still match by chance.",
     )
-    .text(&["experiment", "what keeps them together", "copies wrong in the end", "mean latency"]);
+    .text(&["experiment", "mechanism", "divergent values", "mean latency"]);
     Some(table.rows(experiments.iter().map(row)))
 }
 
@@ -116,16 +114,14 @@ fn diagnosis(report: &Report, _: &mut Page<'_>) -> Blocks {
 fn no_sign(report: &Report) -> String {
     let breaches = breaches(report.runs.iter().filter_map(|run| run.durability()));
     if breaches.is_empty() {
-        return "No check found anything. The checks look for".to_owned();
+        return "No leader defect was detected. The checks look for".to_owned();
     }
     let why = if report.runs.iter().any(|run| run.is_outside) {
-        "The leader answers too early"
+        "The leader responds too early"
     } else {
-        "Either the leader answers too early, or writes.csv is not of the same run as the trace"
+        "Either the leader responds too early, or writes.csv and the trace come from different runs"
     };
-    format!(
-        "Something is wrong: {breaches}. {why}. Besides that, no check of the figures by quorum found anything. The checks look for"
-    )
+    format!("The quorum was violated: {breaches}. {why}. The other checks detected no defect. They look for")
 }
 
 /// Broken promises, each with its W.
@@ -136,7 +132,7 @@ fn breaches<'a>(all: impl Iterator<Item = &'a Durability>) -> String {
 /// That the rules did not go by latencies at all, said first.
 fn busy(report: &Report) -> &'static str {
     let is_busy = report.runs.iter().any(RunReport::was_machine_busy);
-    if is_busy { "The processors of this machine were too busy to judge a leader by long latencies. " } else { "" }
+    if is_busy { "This machine was too busy to attribute high latency to the leader. " } else { "" }
 }
 
 /// Which writes the rules had to go by, where some met a fault.
@@ -145,16 +141,16 @@ fn judged(report: &Report) -> &'static str {
     if met().count() == 0 {
         ""
     } else if met().all(|run| run.overhead.figures.n == 0) {
-        " Every write met a fault, so nothing could be said of latency."
+        " Every write overlapped a fault, so latency could not be checked."
     } else {
-        " The checks of latency used the writes that met no fault."
+        " The latency checks used only writes that did not overlap a fault."
     }
 }
 
 fn readings(diagnosis: &Diagnosis) -> Table {
     let what = RULES.iter().find(|(fault, _)| *fault == diagnosis.fault).map_or("", |(_, what)| what);
     let (quantity, decimals) = match diagnosis.fault {
-        LeaderDefect::CancelsAtQuorum => ("shares of copies that never came", 2),
+        LeaderDefect::CancelsAtQuorum => ("fraction of replication messages that never arrived", 2),
         LeaderDefect::WaitsForAll | LeaderDefect::WaitsForNone | LeaderDefect::FewerThanW => {
             ("mean latencies in ms", 1)
         }
@@ -162,7 +158,7 @@ fn readings(diagnosis: &Diagnosis) -> Table {
     let readings = diagnosis.readings.iter().map(|reading| {
         vec![reading.quorum.to_string(), fixed(reading.measured, decimals), fixed(reading.expected, decimals)]
     });
-    Table::new(format!("What speaks for {what}: {quantity}.")).numbers(&["W", "measured", "expected"]).rows(readings)
+    Table::new(format!("Evidence of {what}: {quantity}.")).numbers(&["W", "measured", "expected"]).rows(readings)
 }
 
 /// Whether an acknowledgement meant W copies, and what older writes undid.
@@ -179,15 +175,15 @@ fn guarantee(runs: &[RunReport]) -> String {
     } else {
         let unknown =
             if unchecked > 0 { format!(" {} could not be checked.", grouped(unchecked)) } else { String::new() };
-        format!("The promise that an acknowledged write has reached W followers was broken: {breaches}.{unknown}")
+        format!("Some writes were acknowledged before they had reached W followers: {breaches}.{unknown}")
     };
     let fewer = Bounds { lower: sum(|of| of.held_by_fewer.lower), upper: sum(|of| of.held_by_fewer.upper) };
     // Readers do not tell when a follower held a write that it did not show.
     if !is_outside && fewer.upper > 0 {
-        let deaths = if runs.iter().any(|run| run.faults.is_some()) { ", or its follower had died" } else { "" };
+        let deaths = if runs.iter().any(|run| run.faults.is_some()) { " or a follower had failed" } else { "" };
         text += &format!(
-            " A follower may lose a write again: {} of these writes (or a newer one of the key) were by then on fewer than W \
-             followers, because an older write had replaced it{deaths}.",
+            " Receiving a write does not mean keeping it: when acknowledged, {} of these writes remained on fewer \
+             than W followers, because an older write had overwritten them{deaths}.",
             bounds(fewer, grouped)
         );
     }
@@ -195,8 +191,8 @@ fn guarantee(runs: &[RunReport]) -> String {
     let overwritten = listed(overwritten.map(|of| format!("{} at W = {}", grouped(of.overwritten_writes), of.quorum)));
     if !overwritten.is_empty() {
         text += &format!(
-            " Over the whole run, an older write replaced one on some follower that was acknowledged sooner or later: \
-             {overwritten}."
+            " Over the whole run, the number of acknowledged writes that an older write overwrote on some follower \
+             was {overwritten}."
         );
     }
     text
@@ -204,24 +200,28 @@ fn guarantee(runs: &[RunReport]) -> String {
 
 /// Of how many acknowledged writes it is known that they had reached W followers, if no other is known not to have.
 fn kept(checked: u64, unchecked: u64, is_outside: bool) -> String {
-    let against = if is_outside { "what readers saw" } else { "the trace" };
+    let against = if is_outside { "the polls" } else { "the trace" };
     let all = count(checked + unchecked, "acknowledged write");
     match (checked, unchecked) {
-        (0, _) => format!("Whether an acknowledged write had reached W followers does not follow from {against}."),
+        (0, _) => format!(
+            "It is not possible to determine from {against} whether acknowledged writes had reached W followers."
+        ),
         (_, 1..) if is_outside => format!(
-            "No acknowledged write is known to have been on fewer than W followers; readers, who look now and then, saw {} of {all} \
-             there in time.",
+            "No write is known to have been acknowledged before it reached W followers. Polling is too coarse to \
+             verify every write, but it confirmed {} of {all}.",
             grouped(checked)
         ),
         (1, 0) => format!(
-            "Checked against {against}, the one acknowledged write had reached at least W followers when its client heard of it."
+            "According to {against}, the only acknowledged write had reached at least W followers when the client \
+             received the response."
         ),
         (_, 0) => format!(
-            "Checked against {against}, each of {all} had reached at least W followers when its client heard of it."
+            "According to {against}, all {all} had reached at least W followers when the client received the \
+             response."
         ),
         _ => format!(
-            "Checked against {against}, {} of {all} had reached at least W followers when their clients heard of it. Of the \
-             other {} that is not known.",
+            "According to {against}, {} of {all} had reached at least W followers when the client received the \
+             response. The other {} could not be checked.",
             grouped(checked),
             grouped(unchecked)
         ),

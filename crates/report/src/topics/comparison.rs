@@ -15,12 +15,12 @@ use labctl_metrics::{ComparedSystem, Concern, SystemRun, Throughput};
 pub(super) const SYSTEMS: Topic = Topic {
     file: Some("systems.png"),
     finding: Finding::IfAny(|report| systems_finding(&report.side_by_side.systems)),
-    ..Topic::new("systems", "Systems side by side", Chapter::Comparison, systems)
+    ..Topic::new("systems", "Comparison of systems", Chapter::Comparison, systems)
 };
 
 pub(super) const THROUGHPUT: Topic = Topic {
     finding: Finding::IfAny(|report| throughput_finding(throughputs(report)?)),
-    ..Topic::new("throughput", "Writes a second without delays", Chapter::Comparison, |report, _| {
+    ..Topic::new("throughput", "Throughput without injected delay", Chapter::Comparison, |report, _| {
         Ok(throughputs(report).and_then(throughput).into_iter().flat_map(Noted::into_blocks).collect())
     })
 };
@@ -35,13 +35,14 @@ fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
     let systems = &report.side_by_side.systems;
     let named = NamedSystems::by_version(&report.side_by_side);
     let is_predicted = systems.iter().flat_map(|of| &of.runs).any(|run| run.predicted.is_some());
-    let dashed = if is_predicted { " Dashed lines of the same colour are predicted of the network alone." } else { "" };
+    let dashed =
+        if is_predicted { " Dashed lines of the same colour are predicted from the network delays." } else { "" };
     let reading = format!(
-        "The same writes to different systems. Solid lines are measured: one run at each W, without the spread from run to \
-         run.{dashed}{}",
+        "Each system received the same writes. Solid lines show one measured run per W and do not indicate \
+         variation between runs.{dashed}{}",
         diverged(systems)
     );
-    let subtitle = if is_predicted { "Solid: measured. Dashed: predicted of the network" } else { "Measured" };
+    let subtitle = if is_predicted { "Solid: measured. Dashed: predicted from the network delays" } else { "Measured" };
     let Noted { table, notes } = named.latency();
     let figure = page.figure(reading, subtitle, table, |title| named.figure(title))?;
     let mut blocks: Vec<Block> = Block::list(named.differences()).into_iter().chain([figure]).collect();
@@ -65,11 +66,11 @@ fn systems_finding(systems: &[ComparedSystem]) -> Option<String> {
     }
     let same = in_one_network(systems);
     let (beside, network) = match same.len() {
-        0 | 1 => (systems.iter().collect(), "in networks of their own"),
+        0 | 1 => (systems.iter().collect(), "in different networks"),
         _ => (same, "in the same network"),
     };
     let Some(quorum) = common(&beside).last().copied() else {
-        return Some("No W was run with each of these systems".to_owned());
+        return Some("These systems have no W in common".to_owned());
     };
     let latencies = each(&beside, quorum, |run| Some(format!("{} ms", ms(run.mean_ms?))));
     Some(if latencies.is_empty() {
@@ -84,7 +85,7 @@ fn diverged(systems: &[ComparedSystem]) -> String {
     let same = in_one_network(systems);
     let Some(quorum) = common(&same).first().copied() else { return String::new() };
     let wrong = each(&same, quorum, |run| Some(format!("{} of {}", grouped(run.diverged?), grouped(run.pairs))));
-    if wrong.is_empty() { String::new() } else { format!(" Copies wrong in the end at W = {quorum}: {wrong}.") }
+    if wrong.is_empty() { String::new() } else { format!(" Divergent values at W = {quorum}: {wrong}.") }
 }
 
 /// `24.1 ms with redis and 22.0 ms with the other system`.
@@ -114,7 +115,7 @@ fn throughput_finding(all: &[Throughput]) -> Option<String> {
     let quorum = all.iter().filter(|of| of.load() == load).map(|of| of.quorum).max()?;
     let at = all.iter().filter(|of| of.load() == load && of.quorum == quorum);
     let rates = listed(at.map(|of| format!("{} with {}", grouped(of.median_per_s.round() as u64), of.system)));
-    Some(format!("Writes a second without delays, {} at a time, at W = {quorum}: {rates}", load.0))
+    Some(format!("Writes/s without injected delay, at concurrency {} and W = {quorum}: {rates}", load.0))
 }
 
 fn experiments(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -122,24 +123,23 @@ fn experiments(report: &Report, page: &mut Page<'_>) -> Blocks {
     let drawn = drawn(experiments);
     let few = match experiments.len() - drawn.len() {
         0 => String::new(),
-        left_out => format!(
-            " Not drawn are {left_out} others, first of all those in which no copy was wrong; the table has them."
-        ),
+        left_out => {
+            format!(" The plot omits the {left_out} experiments with the least divergence; the table includes them.")
+        }
     };
     let reading = format!(
-        "The share of copies that were wrong in the end. Solid lines are measured; dashed lines of the same \
-         colour are what the model expects on average.{few}"
+        "The percentage of follower values that diverged. Solid lines are measured; dashed lines of the same colour \
+         are simulated means.{few}"
     );
-    let subtitle =
-        "Copies (one follower's value for one key) wrong in the end. Solid: measured. Dashed: expected by the model.";
+    let subtitle = "Follower values that differ from the leader's at the end. Solid: measured. Dashed: simulated mean.";
     let lines = drawn.into_iter().enumerate().map(|(i, experiment)| line(i, experiment));
-    let chart = Chart::new("Copies wrong in the end, %", "%", lines.collect());
-    let caption = "Copies wrong in the end of all copies, and in brackets how many the model expects on average.";
+    let chart = Chart::new("Divergent values (%)", "%", lines.collect());
+    let caption = "Divergent values out of all follower values, with the simulated mean in parentheses.";
     let wrong = by_quorum(caption, experiments, |run| {
         let (wrong, all) = (maybe(run.diverged, grouped), grouped(run.pairs));
         format!("{wrong} of {all} ({})", maybe(run.expected_diverged, |mean| fixed(mean, 1)))
     });
-    let caption = "Mean write latency in ms, and in brackets the number of acknowledged writes.";
+    let caption = "Mean write latency in ms, with the number of acknowledged writes in parentheses.";
     let latency = by_quorum(caption, experiments, |run| format!("{} ({})", maybe(run.mean_ms, ms), grouped(run.n)));
     let figure = page.figure(reading, subtitle, wrong, |title| chart.scene(title))?;
     Ok(vec![Block::Table(conditions(experiments)), figure, Block::Table(latency)])
@@ -165,15 +165,15 @@ fn experiments_finding(experiments: &[ComparedExperiment]) -> Option<String> {
         let apart = what_differs(this, experiment);
         Some(format!("{} of {} in {}{apart}", grouped(wrong), grouped(pairs), experiment.name))
     });
-    Some(format!("Copies wrong in the end at W = {quorum}, in one run each: {}", listed(told)))
+    Some(format!("Divergent values at W = {quorum}, in one run each: {}", listed(told)))
 }
 
 /// What sets an experiment apart from this one, in brackets.
 fn what_differs(this: &ComparedExperiment, other: &ComparedExperiment) -> String {
     let order = (this.order != other.order).then(|| match other.order {
         Some(ReplicationOrder::Version) => "followers keep the newest version".to_owned(),
-        Some(ReplicationOrder::Arrival) => "followers keep what came last".to_owned(),
-        None => "one log".to_owned(),
+        Some(ReplicationOrder::Arrival) => "followers apply writes in arrival order".to_owned(),
+        None => "ordered log".to_owned(),
     });
     let link = (this.link != other.link && other.order.is_some()).then(|| format!("{} links", other.link));
     let pacing = (this.pacing != other.pacing).then(|| format!("{} pacing", other.pacing));
@@ -220,9 +220,9 @@ fn conditions(experiments: &[ComparedExperiment]) -> Table {
             grouped(u64::from(e.writes)),
         ]
     };
-    Table::new("The experiments that have data.")
+    Table::new("Experiments in the data directory.")
         .text(&["experiment", "pacing", "order", "links", "delays"])
-        .numbers(&["writes a run"])
+        .numbers(&["writes per run"])
         .rows(experiments.iter().map(row))
 }
 

@@ -21,7 +21,7 @@ pub(super) const TOPIC: Topic = Topic {
     needs: &[Need::Stores],
     finding: Finding::Always(|report| finding(&report.runs)),
     answer: |report| Some(format!("{}.", finding(&report.runs))),
-    ..Topic::new("consistency", "What the followers held", Chapter::Consistency, blocks)
+    ..Topic::new("consistency", "Divergent values and their causes", Chapter::Consistency, blocks)
 };
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -30,7 +30,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let erased = if letters.iter().any(|(letter, _)| *letter == "E") { "E erased, " } else { "" };
     let subtitle = format!(
         "A cell is a follower's value for a key. Filled: older. Hollow: missing. \
-         L lagging, O overtaken, X lost, {erased}F foreign, ? unexplained."
+         L lagging, O out of order, X lost, {erased}F foreign, ? unexplained."
     );
     let quorums: Vec<QuorumMaps> = evenly(runs, MAX_QUORUMS).into_iter().map(quorum_maps).collect();
     let headings = ["When the last write was acknowledged", last_heading(is_over(runs))];
@@ -39,21 +39,21 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let maps = Maps { id, caption, reading: reading(runs), file, letters, quorums };
     let mut blocks = vec![Block::Table(totals(runs)), Block::Maps(maps)];
     blocks.extend(causes_sentence(runs).map(Block::paragraph));
-    blocks.extend(Block::details("Each wrong copy and its cause", causes(runs)));
+    blocks.extend(Block::details("Each divergent value and its cause", causes(runs)));
     Ok(blocks)
 }
 
 /// What the maps of the last dumps are called.
 const fn last_heading(is_over: bool) -> &'static str {
-    if is_over { "After every message had arrived" } else { "In the end" }
+    if is_over { "After replication had finished" } else { "At the end" }
 }
 
 /// What the followers ended with.
 fn finding(runs: &[RunReport]) -> String {
     let Some(outcome) = outcome(runs) else {
-        return "Whether followers ended with what the leader held is not known".to_owned();
+        return "It is unknown whether the followers converged".to_owned();
     };
-    format!("{}{outcome}", if is_over(runs) { "After every message had arrived, " } else { "In the end " })
+    format!("{}{outcome}", if is_over(runs) { "After replication had finished, " } else { "At the end, " })
 }
 
 /// How followers ended in the runs of which that is known. No W is told apart: it keeps no follower at what the leader holds.
@@ -64,11 +64,10 @@ fn outcome(runs: &[RunReport]) -> Option<String> {
     let quorums = listed(judged.iter().map(|run| run.quorum));
     let at = if judged.len() == runs.len() { String::new() } else { format!(" at W = {quorums}") };
     if most.differing() == 0 {
-        return Some(format!("every follower held what the leader held{at}{}", chance(runs)));
+        return Some(format!("every follower matched the leader{at}{}", chance(runs)));
     }
     let range = bounds(Bounds { lower: least, upper: most.differing() }, grouped);
-    let wrong = if is_over(runs) { "were wrong for good" } else { "differed from the leader's" };
-    Some(format!("{range} of {} copies (one follower's value for one key) {wrong}{at}", grouped(most.pairs())))
+    Some(format!("{range} of {} follower values differed from the leader's{at}", grouped(most.pairs())))
 }
 
 /// The runs of which it is known how their followers ended.
@@ -86,7 +85,7 @@ fn chance(runs: &[RunReport]) -> String {
     let lucky = |run: &&RunReport| run.consistency.verdict == Verdict::Consistent;
     let expected = runs.last().filter(lucky).and_then(|run| Some((run.quorum, run.expected.as_ref()?.chance_of_any)));
     expected.filter(|(_, chance)| *chance > 0.0).map_or_else(String::new, |(quorum, chance)| {
-        format!("; in the model some copy is wrong in {} of such runs at W = {quorum}", percent(chance))
+        format!("; in simulation, {} of runs diverge at W = {quorum}", percent(chance))
     })
 }
 
@@ -107,29 +106,29 @@ fn totals(runs: &[RunReport]) -> Table {
     };
     let trials = runs.iter().find_map(|run| run.expected.as_ref()).map(|expected| {
         format!(
-            " Expected: the mean over {} of the model, and in brackets where 95 % of them lie.",
+            " Expected values are means over {}, with the central 95% in parentheses.",
             count(u64::from(expected.trials), "simulated run")
         )
     });
-    let end = if is_over(runs) { "wrong for good after every message had arrived" } else { "in the end" };
+    let end = if is_over(runs) { "after replication had finished" } else { "at the end" };
     Table::new(format!(
-        "Copies (one follower's value for one key) that differ from the leader's: not up to date when the last write \
-         was acknowledged, and {end}.{}",
+        "Follower values that differed from the leader's when the last write was acknowledged (behind) and {end} \
+         (divergent).{}",
         trials.unwrap_or_default()
     ))
-    .numbers(&["W", "copies", "not up to date at last ack", "not up to date, expected"])
-    .numbers(&["wrong in the end", "wrong in the end, expected", "chance of any, expected"])
+    .numbers(&["W", "values", "behind", "behind, expected"])
+    .numbers(&["divergent", "divergent, expected", "runs that diverge, expected"])
     .text(&["verdict"])
     .rows(runs.iter().map(row))
 }
 
 fn reading(runs: &[RunReport]) -> String {
-    let text = "Each cell is one follower's value for one key; an empty cell holds what the leader holds. Filled \
-                cells are older, hollow ones missing, and the letter names the cause.";
+    let text = "Each cell is one follower's value for one key. Blank cells match the leader, filled cells are \
+        older, and outlined cells are missing. The letter gives the cause.";
     let partial =
         runs.iter().any(|run| run.consistency.settled.is_partial() || run.consistency.at_last_ack.is_partial());
     if partial {
-        format!("{text} Of the many keys, the maps show those on which a follower differs.")
+        format!("{text} The maps show only an excerpt of the keys on which a follower differs.")
     } else {
         text.to_owned()
     }
@@ -180,37 +179,33 @@ fn causes_sentence(runs: &[RunReport]) -> Option<String> {
     let diverged: Vec<_> = runs.iter().flat_map(|run| &run.consistency.settled.differing).collect();
     let is_unexplained = diverged.iter().all(|cell| cell.cause.is_none_or(|cause| cause == Cause::Unknown));
     if let Some(why) = runs.iter().find_map(|run| run.withheld(&[Need::Trace])).filter(|_| is_unexplained) {
-        let told = || format!("How {} came about is not known: {why}.", wrong_copies(diverged.len()));
+        let told = || format!("The cause of {} is unknown: {why}.", count(diverged.len() as u64, "divergent value"));
         return (!diverged.is_empty()).then(told);
     }
     let of = |name: &str| diverged.iter().filter(|cell| cell.cause.is_some_and(|c| labels::cause(c) == name)).count();
     let parts: Vec<(usize, String)> = [
-        ("overtaken", format!("an older write arrived after a newer one and replaced it{}", gaps(&diverged))),
+        ("out of order", format!("an older write arrived after a newer one and overwrote it{}", gaps(&diverged))),
         ("lost", "the replication of the newest write timed out or failed".to_owned()),
         ("erased", "the follower had acknowledged the newest write and was restarted empty".to_owned()),
         ("lagging", "the newest write had still not arrived".to_owned()),
-        ("unexplained", "no trace says why".to_owned()),
+        ("unexplained", "the recorded data do not show the cause".to_owned()),
     ]
     .into_iter()
     .map(|(name, why)| (of(name), why))
     .filter(|(number, _)| *number > 0)
     .collect();
     let is_seen = diverged.iter().any(|cell| cell.cause.is_some_and(Cause::is_seen_from_outside));
-    let (of_all, of_some) = if is_seen { ("Seen from outside: in", "Seen from outside: of") } else { ("In", "Of") };
+    let (of_all, of_some) =
+        if is_seen { ("Based on polling: for", "Based on polling: causes of") } else { ("For", "Causes of") };
     match parts.as_slice() {
         [] => None,
-        [(1, why)] => Some(format!("{of_all} the one wrong copy {why}.")),
-        [(number, why)] => Some(format!("{of_all} all {} wrong copies {why}.", grouped(*number as u64))),
+        [(1, why)] => Some(format!("{of_all} the only divergent value, {why}.")),
+        [(number, why)] => Some(format!("{of_all} all {} divergent values examined, {why}.", grouped(*number as u64))),
         parts => {
-            let parts = listed(parts.iter().map(|(n, why)| format!("in {} {why}", grouped(*n as u64))));
-            Some(format!("{of_some} {}: {parts}.", wrong_copies(diverged.len())))
+            let parts = listed(parts.iter().map(|(n, why)| format!("for {}, {why}", grouped(*n as u64))));
+            Some(format!("{of_some} {}: {parts}.", count(diverged.len() as u64, "divergent value")))
         }
     }
-}
-
-/// `1 wrong copy`, `4 wrong copies`.
-fn wrong_copies(number: usize) -> String {
-    format!("{} wrong {}", grouped(number as u64), if number == 1 { "copy" } else { "copies" })
 }
 
 /// How late the older writes came, where any did.
@@ -240,13 +235,13 @@ fn causes(runs: &[RunReport]) -> Table {
     let all: u64 = runs.iter().map(|run| run.consistency.settled.total.differing()).sum();
     let shown = runs.iter().map(|run| run.consistency.settled.differing.len()).sum::<usize>().min(MAX_CAUSES) as u64;
     let caption = if shown < all {
-        format!("The first {} of {} wrong copies, each with its cause.", grouped(shown), grouped(all))
+        format!("The first {} of {} divergent values and their causes.", grouped(shown), grouped(all))
     } else {
-        "Every wrong copy with its cause.".to_owned()
+        "All divergent values and their causes.".to_owned()
     };
     let rows = runs.iter().flat_map(|run| run.consistency.settled.differing.iter().map(|cell| row(run, cell)));
     Table::new(caption)
         .numbers(&["W"])
-        .text(&["follower", "key", "state", "it holds", "cause", "how it came about"])
+        .text(&["follower", "key", "state", "stored value", "cause", "explanation"])
         .rows(rows.take(MAX_CAUSES))
 }

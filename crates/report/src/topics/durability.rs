@@ -13,7 +13,7 @@ use labctl_metrics::{Bounds, Durability, Exposure, Interval, Loss, LossExpectati
 
 /// Who may take over: a name for the line, its colour, and what is lost then.
 const SUCCESSORS: [(&str, Hue, Metric); 2] =
-    [("a random one", Hue::Vermillion, LOST_RANDOM), ("the newest", Hue::Blue, LOST)];
+    [("random", Hue::Vermillion, LOST_RANDOM), ("most up-to-date", Hue::Blue, LOST)];
 
 /// Most numbers of copies that have a column of their own.
 const MAX_COPIES: usize = 8;
@@ -24,7 +24,7 @@ const VISIBLE: f64 = 0.05;
 pub(super) const LOSSES: Topic = Topic {
     file: Some("losses.png"),
     finding: Finding::IfAny(|report| lost_on_average(&report.runs)),
-    ..Topic::new("losses", "Lost writes by who takes over", Chapter::Durability, losses)
+    ..Topic::new("losses", "Estimated loss by choice of new leader", Chapter::Durability, losses)
 };
 
 pub(super) const DURABILITY: Topic = Topic {
@@ -32,7 +32,7 @@ pub(super) const DURABILITY: Topic = Topic {
     needs: &[Need::Arrivals, Need::Received],
     finding: Finding::Always(|report| unprotected(&report.runs)),
     answer: |report| answer(&report.runs),
-    ..Topic::new("durability", "What the leader's death would cost", Chapter::Durability, durability)
+    ..Topic::new("durability", "Writes at risk from a leader failure", Chapter::Durability, durability)
 };
 
 /// What is lost with the follower that loses least, or if that is nothing, with a random one. `None` if the leader did die: what that
@@ -42,10 +42,10 @@ fn lost_on_average(runs: &[RunReport]) -> Option<String> {
         return None;
     }
     let loses_nothing = runs.iter().all(|run| run.loses_nothing);
-    let (metric, who) = if loses_nothing { (LOST_RANDOM, " if a random follower takes over") } else { (LOST, "") };
+    let (metric, who) = if loses_nothing { (LOST_RANDOM, " if a random follower is promoted") } else { (LOST, "") };
     let told = |(quorum, writes): &(u32, String)| format!("{writes} at W = {quorum}");
     let told: Vec<String> = first_and_last(runs, |run| lost_in_words(run, &metric)).iter().map(told).collect();
-    (!told.is_empty()).then(|| format!("Acknowledged writes lost{who}, on average: {}", told.join(", ")))
+    (!told.is_empty()).then(|| format!("Estimated mean number of lost writes{who}: {}", told.join(", ")))
 }
 
 fn losses(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -56,17 +56,19 @@ fn losses(report: &Report, page: &mut Page<'_>) -> Blocks {
         predicted: Vec::new(),
     };
     let series = SUCCESSORS.iter().map(line).filter(|line| !line.measured.is_empty()).collect();
-    let chart = Chart::new("Acknowledged writes lost, on average", "", series);
-    let reading = "If the leader dies at a random moment of the load: acknowledged writes that are missing where a random follower \
-                   takes its place, or the one with the newest write.";
+    let chart = Chart::new("Acknowledged writes lost (estimated mean)", "", series);
+    let reading = "Acknowledged writes that the promoted follower would lack if the leader failed at a random \
+        instant of the workload.";
     let row = |run: &RunReport| {
         let lost = SUCCESSORS.iter().map(|(_, _, metric)| maybe(lost_in_words(run, metric), |writes| writes));
         std::iter::once(run.quorum.to_string()).chain(lost).collect()
     };
-    let table = Table::new("Acknowledged writes lost on average, by the follower that takes over.")
-        .numbers(&["W", "a random one", "the newest"])
+    let table = Table::new("Estimated mean number of lost writes, by the follower that is promoted.")
+        .numbers(&["W", "random", "most up-to-date"])
         .rows(report.runs.iter().map(row));
-    Ok(vec![page.figure(reading, "By the follower that takes over.", table, |title| chart.scene(title))?])
+    Ok(vec![page.figure(reading, "Each line is a different choice of follower to promote.", table, |title| {
+        chart.scene(title)
+    })?])
 }
 
 fn measured(run: &RunReport, metric: &Metric) -> Option<Measured> {
@@ -89,11 +91,12 @@ fn durability(report: &Report, page: &mut Page<'_>) -> Blocks {
         // Readers tell too little of when a copy arrived, and less than the system promises.
         return Ok(vec![losses]);
     }
-    let reading = "Acknowledged writes that were not on every follower, averaged over every instant of the load, by \
-                   the number of followers that held a copy, the write or a newer one of its key (the figure in each \
-                   segment). What is on no follower is lost with the leader; a follower that was killed holds nothing.";
-    let subtitle = "By the number of followers that held a copy. What is on no follower is lost with the leader.";
-    let axis = "Acknowledged writes not on every follower, mean over the load";
+    let reading = "Acknowledged writes that were not yet on every follower, averaged over the workload. Each \
+        segment is labelled with the number of followers that had the write or a newer one for its key. A write \
+        on no follower would be lost with the leader. A killed follower counts as empty.";
+    let subtitle = "Labels give the number of followers that had the write. A write on no follower would be lost \
+        with the leader.";
+    let axis = "Acknowledged writes not on every follower (mean over the workload)";
     let figure = page.figure(reading, subtitle, copies_table(&all), |title| rows::bars(&bars, axis, title))?;
     Ok(vec![figure, losses])
 }
@@ -106,7 +109,7 @@ fn bar(durability: &Durability) -> StackedBar {
         name: format!("W = {}", durability.quorum),
         hue: Hue::of_quorum(durability.quorum),
         segments: partly.iter().map(|of| (of.copies.to_string(), of.mean_writes.upper)).collect(),
-        instead: partly.iter().any(is_vague).then_some("not exactly known: see the table"),
+        instead: partly.iter().any(is_vague).then_some("known only as a range; see the table"),
     }
 }
 
@@ -114,7 +117,7 @@ fn bar(durability: &Durability) -> StackedBar {
 fn unprotected(runs: &[RunReport]) -> String {
     let most = |run: &RunReport| Some(run.durability().filter(|of| of.acknowledged > 0)?.exposure.first()?.max_writes);
     if runs.iter().all(|run| most(run).is_none()) {
-        return "No write was acknowledged, so none could be lost".to_owned();
+        return "No acknowledged write could be traced to the followers".to_owned();
     }
     let at_risk = |run: &RunReport| {
         let most = most(run).filter(|most| most.upper > 0 && !run.loses_nothing)?;
@@ -124,7 +127,7 @@ fn unprotected(runs: &[RunReport]) -> String {
     if at_risk.is_empty() {
         "Every acknowledged write was on some follower at every moment".to_owned()
     } else {
-        format!("At the worst moment so many acknowledged writes were on no follower at all: {at_risk}")
+        format!("Peak number of acknowledged writes that were on no follower: {at_risk}")
     }
 }
 
@@ -143,8 +146,8 @@ fn answer(runs: &[RunReport]) -> Option<String> {
     let mean = |of: Bounds<f64>| bounds(of, |writes| fixed(writes, 1));
     if run.loses_nothing {
         return Some(format!(
-            "If the leader had died at a random moment of the load at W = {}, no acknowledged write would have been lost with the \
-             most advanced follower in its place, and {} on average with a random one.",
+            "If the leader had failed at a random instant at W = {}, promoting the most up-to-date follower would \
+             have lost no acknowledged write, and promoting a random follower would have lost {} on average.",
             durability.quorum,
             mean(loss.random.mean_writes)
         ));
@@ -152,7 +155,7 @@ fn answer(runs: &[RunReport]) -> Option<String> {
     let expected = durability.expected_loss.map_or(String::new(), |expected| {
         let mean = |of: LossExpectation| fixed(of.mean_writes.mean, 1);
         format!(
-            "; the mean over {} is {}, {} and {}",
+            "; the corresponding means over {} are {}, {} and {}",
             count(u64::from(expected.trials), "simulated run"),
             mean(expected.most_advanced),
             mean(expected.random),
@@ -160,9 +163,9 @@ fn answer(runs: &[RunReport]) -> Option<String> {
         )
     });
     Some(format!(
-        "If the leader had died at a random moment of the load at W = {}, {} acknowledged writes would have been lost on \
-         average with the most advanced follower in its place, {} with a random one, and {} with what all followers \
-         held put together{expected}.",
+        "If the leader had failed at a random instant at W = {}, the mean loss would have been {} acknowledged \
+         writes with the most up-to-date follower promoted, {} with a random follower, and {} with all \
+         followers' data combined{expected}.",
         durability.quorum,
         mean(loss.most_advanced.mean_writes),
         mean(loss.random.mean_writes),
@@ -197,15 +200,14 @@ fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
         ]
     };
     Table::new(
-        "Acknowledged writes lost if the leader dies at an instant of the load and a follower takes its place as it \
-         is: the most advanced one (it has received the newest write), a random one (the mean over all), or what all \
-         followers hold put together. Mean over every instant, and in brackets the most at any; model: the mean over \
-         simulated runs that differ in their seed, and in brackets where 95 % of their greatest lie. Only followers that \
-         can be asked take over. Copies that wait at the leader for their injected delay die with it; on a real network \
-         what has been sent still arrives.",
+        "Estimated number of acknowledged writes lost if the leader fails and is replaced by the follower with the \
+         newest write, by a random follower, or by all followers' data combined. Each cell is the mean over \
+         the workload, with the peak in parentheses. Model columns give the mean over simulated runs, with the \
+         central 95% of their peaks. Only reachable followers are candidates. Messages still waiting out their \
+         injected delay are lost with the leader, whereas a real network would deliver messages already sent.",
     )
-    .numbers(&["W", "most advanced", "most advanced, model", "random", "random, model"])
-    .numbers(&["all together", "all together, model"])
+    .numbers(&["W", "most up-to-date", "most up-to-date, model", "random", "random, model"])
+    .numbers(&["combined", "combined, model"])
     .rows(all.iter().map(row))
 }
 
@@ -224,13 +226,13 @@ fn copies_table(all: &[(&RunReport, &Durability)]) -> Table {
         row
     };
     Table::new(
-        "Acknowledged writes by the number of followers that held a copy: mean over every instant of the load, and in \
-         brackets the most at any instant. Fewer than W: writes that W followers had acknowledged, one of which had lost it \
-         again by the time of the answer. Overwritten: writes, acknowledged sooner or later, that an older \
-         one replaced on some follower, and how many copies that cost.",
+        "Acknowledged writes by the number of followers that had them: the mean over the workload, with the peak in \
+         parentheses. Fewer than W: writes that a follower had acknowledged but lost again before the client's \
+         response. Overwritten: acknowledged writes that an older write replaced on some follower, and the \
+         number of follower values affected.",
     )
     .numbers(&["W", "acknowledged"])
     .numbers(&(0..copies).map(|n| format!("on {n}")).collect::<Vec<_>>())
-    .numbers(&["fewer than W", "overwritten", "copies"])
+    .numbers(&["fewer than W", "overwritten writes", "overwritten values"])
     .rows(all.iter().map(row))
 }

@@ -16,7 +16,7 @@ pub(super) const TOPIC: Topic = Topic {
     file: Some("faults.png"),
     finding: Finding::IfAny(|report| finding(&report.runs)),
     answer: |report| answer(&report.runs),
-    ..Topic::new("faults", "What was broken, and what came of it", Chapter::Faults, blocks)
+    ..Topic::new("faults", "Effects of the faults", Chapter::Faults, blocks)
 };
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -28,9 +28,9 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     };
     let panel = |of: &&FaultReport| panel(of.figures.quorum, &of.writes, of.figures.spells.iter().map(shade).collect());
     let scatter = scatter(evenly(&faults, MAX_PANELS).into_iter().map(panel).collect());
-    let reading = "Each mark is a write, at the time it began; its height is how long it took. A disc was \
-                   acknowledged, a cross refused, a ring had no answer. The ground is grey while a fault lasts.";
-    let subtitle = "Disc: acknowledged. Cross: refused. Ring: no answer. Grey: while a fault lasts.";
+    let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
+        rejected writes, and rings received no response. Shading marks the duration of a fault.";
+    let subtitle = "Dot: acknowledged. Cross: rejected. Ring: no response. Shading: fault in effect.";
     let all: Vec<(u32, &Spell)> =
         faults.iter().flat_map(|of| of.figures.spells.iter().map(|spell| (of.figures.quorum, spell))).collect();
     let figure = page.figure(reading, subtitle, spells(&all), |title| scatter.scene(title))?;
@@ -45,14 +45,14 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
 fn finding(runs: &[RunReport]) -> Option<String> {
     let faults = || runs.iter().filter_map(|run| run.faults.as_ref());
     if faults().next().is_some() && faults().all(|faults| faults.figures.met == 0) {
-        return Some("No write was under way during a fault".to_owned());
+        return Some("No write was in flight during a fault".to_owned());
     }
     let missed = |run: &RunReport| {
         let figures = &run.faults.as_ref()?.figures;
         Some(format!("{} of {} at W = {}", grouped(figures.missed), grouped(figures.met), run.quorum))
     };
     let missed: Vec<String> = first_and_last(runs, missed).into_iter().map(|(_, missed)| missed).collect();
-    (!missed.is_empty()).then(|| format!("Writes that met a fault and were not acknowledged: {}", missed.join(", ")))
+    (!missed.is_empty()).then(|| format!("Failed writes among those that overlapped a fault: {}", missed.join(", ")))
 }
 
 /// What the faults cost, for the answer; `None` where nothing was broken.
@@ -67,8 +67,8 @@ fn leader_loss(runs: &[RunReport]) -> Option<String> {
         let loss = run.faults.as_ref()?.figures.leader_loss.as_ref()?;
         let writes = |of: Bounds<f64>| bounds(of, |writes| fixed(writes, 1).trim_end_matches(".0").to_owned());
         Some(format!(
-            "at W = {} {} of {} with the most advanced survivor in its place, {} on average with a random one, {} if what all \
-             hold is put together",
+            "at W = {}, {} of {} with the most up-to-date survivor promoted, {} on average with a random survivor, \
+             and {} with all survivors' data combined",
             run.quorum,
             writes(loss.most_advanced),
             grouped(loss.acknowledged),
@@ -77,7 +77,7 @@ fn leader_loss(runs: &[RunReport]) -> Option<String> {
         ))
     };
     let losses: Vec<String> = first_and_last(runs, loss).into_iter().map(|(_, loss)| loss).collect();
-    (!losses.is_empty()).then(|| format!("The leader's death cost acknowledged writes: {}.", losses.join("; ")))
+    (!losses.is_empty()).then(|| format!("Acknowledged writes lost in the leader failure: {}.", losses.join("; ")))
 }
 
 /// Whether followers that came back made good what they missed. What an older write overtook is
@@ -91,9 +91,9 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
         if is(Some(false)) { Some(false) } else { (!is(None)).then_some(true) }
     };
     let sentences = [
-        (Some(true), "A follower that came back made good what it had missed"),
-        (Some(false), "A follower that came back did not make good what it had missed"),
-        (None, "Whether a follower that came back made good what it had missed is not known"),
+        (Some(true), "The recovered followers caught up on the writes they had missed"),
+        (Some(false), "A recovered follower did not catch up on the writes it had missed"),
+        (None, "It is unknown whether the recovered followers caught up"),
     ];
     let sentence = |(outcome, text): (Option<bool>, &str)| {
         let quorums: Vec<u32> =
@@ -103,7 +103,7 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
     };
     let mut told: Vec<String> = sentences.into_iter().filter_map(sentence).collect();
     if back.iter().flat_map(|(_, back)| back).any(|back| back.overtaken > 0) {
-        told.push("Where it differs because an older write arrived last, that is not the fault's doing.".to_owned());
+        told.push("Differences caused by out-of-order writes are not attributed to the fault.".to_owned());
     }
     (!told.is_empty()).then(|| told.join(" "))
 }
@@ -127,14 +127,17 @@ fn spells(all: &[(u32, &Spell)]) -> Table {
             copies(|lost| lost.timeout),
         ]
     };
-    let copies = if has_copies(all) { " Copies that were lost: refused at once, or timed out." } else { "" };
+    let copies = if has_copies(all) {
+        " The last two columns count replication messages that were refused or timed out."
+    } else {
+        ""
+    };
     Table::new(format!(
-        "Each fault, from when to when in seconds, and the writes that were under way meanwhile, by how they \
-         ended.{copies}"
+        "The start and end of each fault in seconds, and the outcomes of the writes that overlapped it.{copies}"
     ))
     .numbers(&["W"])
-    .text(&["fault", "how"])
-    .numbers(&["from", "to", "acknowledged", "refused", "no answer", "copies refused", "timed out"])
+    .text(&["fault", "detail"])
+    .numbers(&["from", "to", "acknowledged", "rejected", "no response", "messages refused", "timed out"])
     .rows(all.iter().map(row))
 }
 
@@ -158,18 +161,18 @@ fn missed(all: &[(u32, &Spell)]) -> Table {
         ]
     };
     let after_sending = if has_copies(all) {
-        ", and, of refused ones, from the sending of the copy that put the quorum out of reach. That is next to nothing \
-         where the loss is certain, and the replication timeout less the copy's delay where it is not."
+        ". After sending: the time from sending the replication message that made the quorum unreachable. It is \
+         near zero if the message was refused, and otherwise the replication timeout minus the message's delay."
     } else {
         "."
     };
     Table::new(format!(
-        "The writes that met each fault, and how soon those ended that were refused or had no answer, in ms (least, \
-         median, greatest): from the fault's beginning or their own{after_sending}"
+        "Time until writes failed, in ms (minimum, median, maximum), measured from the start of the fault or of the \
+         write, whichever was later{after_sending}"
     ))
     .numbers(&["W"])
     .text(&["fault"])
-    .numbers(&["writes", "refused", "after", "after sending", "no answer", "after"])
+    .numbers(&["writes", "rejected", "after", "after sending", "no response", "after"])
     .rows(all.iter().map(row))
 }
 
@@ -183,7 +186,7 @@ fn returned(faults: &[&FaultReport]) -> Option<Table> {
         let caught_up = match back.caught_up {
             Some(true) => "yes",
             Some(false) => "no",
-            None => "not known",
+            None => "unknown",
         };
         vec![
             quorum.to_string(),
@@ -199,13 +202,13 @@ fn returned(faults: &[&FaultReport]) -> Option<Table> {
     };
     let rows = faults.iter().flat_map(|of| of.figures.returned.iter().map(|back| row(of.figures.quorum, back)));
     let table = Table::new(
-        "Followers that came back, and what they held in the end: keys by state. Missed: the newest \
-         write was lost or erased and never made good. Overtaken: an older write arrived last, which needs no \
-         fault and does not count against catching up.",
+        "Final state of the keys on recovered followers. Missed: the newest write was lost or erased and never \
+         resent. Out of order: an older write arrived last, which also happens without faults and is not a \
+         failure to catch up.",
     )
     .numbers(&["W"])
     .text(&["follower"])
-    .numbers(&["keys", "older", "missing", "foreign", "missed", "overtaken"])
+    .numbers(&["keys", "older", "missing", "foreign", "missed", "out of order"])
     .text(&["caught up"])
     .rows(rows);
     (!table.rows.is_empty()).then_some(table)
@@ -221,8 +224,8 @@ fn untold_loss(runs: &[RunReport]) -> Option<Block> {
     let why =
         runs.iter().filter(|run| died(run) && !is_told_below(run)).find_map(|run| run.withheld(&[Need::Trace]))?;
     Some(Block::paragraph(format!(
-        "What the leader's death cost at that moment is not known here: {why}. Which acknowledged writes no node held in \
-         the end is told below."
+        "The loss at the moment of the leader failure is unknown: {why}. The section on durability counts the \
+         acknowledged writes that no node held at the end."
     )))
 }
 
@@ -234,13 +237,12 @@ fn losses(faults: &[&FaultReport]) -> Vec<Block> {
         return Vec::new();
     }
     let table = Table::new(
-        "What the leader's death cost: acknowledged writes that whoever takes its place does not hold, nor a newer one \
-         of the same key: the most advanced survivor (it has received the newest write), a random one (the mean over \
-         all), or what all hold put together. Copies that waited at the leader for their injected delay died with it; \
-         on a real network what has been sent still arrives. Turned up: writes without an answer that a survivor holds \
-         all the same.",
+        "Acknowledged writes lost in the leader failure if the leader is replaced by the survivor with the newest \
+         write, by a random survivor (mean), or by all survivors' data combined. Messages still waiting out \
+         their injected delay were lost with the leader, whereas a real network would deliver messages already \
+         sent. The last count is of writes that received no response but are stored on a survivor.",
     )
-    .numbers(&["W", "acknowledged", "most advanced", "random", "all together", "turned up"])
+    .numbers(&["W", "acknowledged", "most up-to-date", "random", "combined", "stored without response"])
     .text(&["survivors"])
     .rows(dead.iter().map(|(quorum, loss)| {
         vec![
@@ -265,11 +267,12 @@ fn losses(faults: &[&FaultReport]) -> Vec<Block> {
         ]
     });
     let lost = Table::new(
-        "Acknowledged writes that no follower holds, and on how many each had arrived before it was replaced there.",
+        "Acknowledged writes that no follower retained, and the number of followers that each had reached before it \
+         was overwritten.",
     )
     .numbers(&["W", "write"])
     .text(&["key"])
-    .numbers(&["version", "acknowledged at, ms", "had arrived on"])
+    .numbers(&["version", "acknowledged at (ms)", "followers reached"])
     .rows(rows);
     [Block::Table(table)].into_iter().chain(Block::details("Each lost write", lost)).collect()
 }

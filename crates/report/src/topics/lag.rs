@@ -30,13 +30,13 @@ pub(super) const LAG: Topic = Topic {
     file: Some("lag.png"),
     needs: &[Need::Arrivals],
     finding: Finding::Always(|report| lag_finding(&report.runs)),
-    ..Topic::new("lag", "How far followers lag", Chapter::Reads, lag_blocks)
+    ..Topic::new("lag", "Replication lag", Chapter::Reads, lag_blocks)
 };
 
 pub(super) const OUTSIDE: Topic = Topic {
     file: Some("outside.png"),
     finding: Finding::IfAny(|report| outside_finding(&report.runs)),
-    ..Topic::new("outside", "What readers saw of the followers", Chapter::Reads, outside_blocks)
+    ..Topic::new("outside", "Follower polling", Chapter::Reads, outside_blocks)
 };
 
 fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -46,21 +46,21 @@ fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let blur_ms = 2.0 * clock_error.unwrap_or_default().as_ms();
     let statistics: Vec<Statistics> = lags.iter().map(|lag| statistics(lag, is_outside, blur_ms)).collect();
     let reading = format!(
-        "Lag is the time from a write's acknowledgement until the last follower has received it. A write that some \
-         follower never received counts as later than all others; what cannot be said exactly is {} here and \
-         bounded in the table. {}",
+        "Lag is the time from a write's acknowledgement until the last follower receives it. A write that never \
+         reaches some follower has infinite lag. Values known only as a range are {}; the table gives the \
+         range. {}",
         if is_outside {
-            "drawn in the middle of the time in which readers saw it"
+            "plotted at the midpoint"
         } else if clock_error.is_some() {
-            "drawn in the middle of what the clocks allow, or left out,"
+            "plotted at the midpoint if clock error explains the range, and omitted otherwise"
         } else {
-            "left out"
+            "omitted"
         },
         reading(&statistics)
     );
     let subtitle =
         format!("Time from a write's acknowledgement until the last follower has it. {}", short_reading(&statistics));
-    let chart = chart(&statistics, "Lag of the last follower, ms");
+    let chart = chart(&statistics, "Lag of the last follower (ms)");
     let table = intervals(&statistics, "Lag of the last follower");
     let figure = page.figure(reading, &subtitle, table, |title| chart.scene(title))?;
     Ok(vec![figure, Block::Table(lag_table(&lags, &statistics, is_outside))])
@@ -84,12 +84,11 @@ fn lag_finding(runs: &[RunReport]) -> String {
     match first_and_last(runs, mean).as_slice() {
         [] => "No acknowledged write is known to have reached every follower".to_owned(),
         [(quorum, mean)] => {
-            format!("At W = {quorum} the last follower has a write {mean} ms after its acknowledgement on average")
+            format!("At W = {quorum} the mean lag of the last follower was {mean} ms")
         }
-        [(first, low), .., (last, high)] => format!(
-            "On average the last follower has a write {low} ms after its acknowledgement at W = {first}, {high} ms at \
-             W = {last}"
-        ),
+        [(first, low), .., (last, high)] => {
+            format!("The mean lag of the last follower was {low} ms at W = {first} and {high} ms at W = {last}")
+        }
     }
 }
 
@@ -129,14 +128,13 @@ fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_outside: bool) -> Tabl
         ]
     };
     let (from, bounded) = if is_outside {
-        ("as seen from outside", "A figure is given from its least to its greatest by what readers saw.")
+        ("from polling", "Ranges reflect the polling interval.")
     } else {
-        ("from the traces", "A figure that they only bound is given from its least to its greatest.")
+        ("from the traces", "Ranges appear where the traces give only bounds.")
     };
     Table::new(format!(
-        "Lag in ms of all acknowledged writes, {from} and predicted. Never: writes that some follower never \
-         received; they count as later than all others, and if there are any the mean is withheld, because it has \
-         no upper bound. {bounded}{}",
+        "Lag of all acknowledged writes in ms, {from} and predicted. The column \"never\" counts writes that some \
+         follower never received; any such write makes the mean unbounded. {bounded}{}",
         method_sentence(statistics)
     ))
     .numbers(&["W", "n", "never"])
@@ -146,12 +144,12 @@ fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_outside: bool) -> Tabl
 
 /// The mean lag, from its earliest to its latest.
 pub(super) fn mean(lag: &Lag) -> String {
-    time(lag, "withheld", |of| Some(of.mean?.value_ms))
+    time(lag, "unbounded", |of| Some(of.mean?.value_ms))
 }
 
 /// What theory says of the mean lag.
 pub(super) fn predicted_mean(lag: &Lag) -> String {
-    predicted_time(lag, "withheld", |of| of.mean_ms)
+    predicted_time(lag, "unbounded", |of| of.mean_ms)
 }
 
 /// What theory says of a lag, or `never` (or as the figure says it) where it is infinite.
@@ -173,19 +171,18 @@ fn outside_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let runs: Vec<(&RunReport, &Outside)> =
         report.runs.iter().filter_map(|run| Some((run, run.outside.as_ref()?))).collect();
     let is_traced = runs.iter().any(|(run, _)| !run.is_outside);
-    let dashed = if is_traced { " Dashed: by the system's own trace." } else { "" };
+    let dashed = if is_traced { " Dashed: from the system's trace." } else { "" };
     let chart = ShareChart {
-        x_title: "Time since the acknowledgement, ms",
-        y_title: "Acknowledged writes on every follower, %",
+        x_title: "Time since the acknowledgement (ms)",
+        y_title: "Acknowledged writes on every follower (%)",
         curves: evenly(&runs, MAX_CURVES).into_iter().map(|(run, outside)| curve(run.quorum, outside)).collect(),
     };
     let reading = format!(
-        "The share of acknowledged writes that every follower had, some time after the acknowledgement, seen from outside. \
-         During the run readers asked each follower for the keys of writes that it had not shown yet. A write arrived after \
-         the last answer without it was asked for, and before the first answer with it came. The share lies between \
-         the two solid lines of a W, whatever happened in between.{dashed}"
+        "The percentage of acknowledged writes present on every follower, by time since the acknowledgement. labctl \
+         polled each follower for the writes that it had not yet returned. Polling only brackets each arrival \
+         time, so the true value is between the two solid lines of each W.{dashed}"
     );
-    let subtitle = format!("Seen from outside: the share lies between the two lines of a W.{dashed}");
+    let subtitle = format!("Based on polling: the true value is between the two lines of each W.{dashed}");
     let figure = page.figure(reading, &subtitle, seen_lags(&runs), |title| chart.lines(title))?;
     Ok([figure, Block::Table(sightings(&runs))].into_iter().chain(early(&runs).map(Block::Table)).collect())
 }
@@ -195,18 +192,18 @@ fn outside_finding(runs: &[RunReport]) -> Option<String> {
     let early: BTreeSet<NodeId> = early.map(|of| of.follower).collect();
     if !early.is_empty() {
         let which = if early.len() == 1 { "its link allows" } else { "their links allow" };
-        return Some(format!("Seen from outside: {} answered sooner than {which}", listed(early)));
+        return Some(format!("Based on polling: {} returned writes sooner than {which}", listed(early)));
     }
     let seen = |run: &RunReport| {
         let of = run.outside.as_ref().filter(|of| of.copies > 0)?;
         let share = percent(of.resolved as f64 / of.copies as f64);
-        let width = of.median_width_ms.map(|width| format!(", half of them within {} ms", fixed(width, 1)));
-        Some(format!("{share} of the copies at W = {}{}", run.quorum, width.unwrap_or_default()))
+        let width = of.median_width_ms.map(|width| format!(" (median resolution {} ms)", fixed(width, 1)));
+        Some(format!("{share} of the arrivals at W = {}{}", run.quorum, width.unwrap_or_default()))
     };
     match first_and_last(runs, seen).as_slice() {
         [] => None,
-        [(_, one)] => Some(format!("Seen from outside: readers saw {one}")),
-        [(_, low), .., (_, high)] => Some(format!("Seen from outside: readers saw {low}, and {high}")),
+        [(_, one)] => Some(format!("Polling observed {one}")),
+        [(_, low), .., (_, high)] => Some(format!("Polling observed {low}, and {high}")),
     }
 }
 
@@ -242,21 +239,31 @@ fn sightings(runs: &[(&RunReport, &Outside)]) -> Table {
     let is_slower = |of: &Outside| of.asked_every_ms.is_some_and(|ms| ms > planned * SLOWER);
     let slower = if runs.iter().any(|(_, of)| is_slower(of)) {
         format!(
-            " They were to ask every {} ms. Readers make at most 4,000 requests a second together, and ask again once they \
-             have their answer.",
+            " The configured interval was {} ms, but polling is limited to 4,000 requests/s in total and each \
+             poller waits for its previous response.",
             fixed(planned, 1)
         )
     } else {
         String::new()
     };
     Table::new(format!(
-        "Seen from outside: copies of acknowledged writes, one for each follower. Seen: copies of which it is known between \
-         which times they arrived; width: how many ms lie between these times, the median. Hidden: copies that nobody \
-         saw, while a newer write of the key was seen. Such a copy may have arrived before or after that one, or never. Reads \
-         are those that asked followers what they have; their share is that of all requests of labctl. Every: after how many ms \
-         a follower was asked again for a key of which it had not shown every write, the median.{slower}",
+        "Polling statistics. One arrival is expected per acknowledged write and follower. Observed: arrivals whose \
+         time was bracketed by polls; the resolution is the median width of that bracket. Hidden: arrivals \
+         masked by a newer write to the key, which may have happened earlier, later or never. Share of \
+         requests: polls as a percentage of all requests that labctl sent. Interval: the median time between \
+         polls of a pending key.{slower}",
     ))
-    .numbers(&["W", "every, ms", "reads", "failed", "share of requests", "copies", "seen", "hidden", "width, ms"])
+    .numbers(&[
+        "W",
+        "interval (ms)",
+        "reads",
+        "failed",
+        "share of requests",
+        "arrivals",
+        "observed",
+        "hidden",
+        "resolution (ms)",
+    ])
     .rows(runs.iter().map(row))
 }
 
@@ -274,15 +281,15 @@ fn early(runs: &[(&RunReport, &Outside)]) -> Option<Table> {
         ]
     };
     let table = Table::new(
-        "Seen from outside: followers that showed writes sooner than their links let them arrive. Such a follower may answer \
-         from its leader, or its copies do not take the delays of the experiment. What it showed is in no figure. Shown \
-         after: within how many ms of being sent half of the writes were shown; link: how many ms the link alone delays half \
-         of all copies; chance: how likely such short delays are on that link (R. A. Fisher's method). Of an ordered link \
-         only writes far enough apart to have met different delays count.",
+        "Followers that returned writes sooner than their link delay allows. Such a follower may forward reads to \
+         the leader, or its replication may bypass the injected delay, so its reads are excluded from the \
+         results. Visible after: the median time from sending a write until the follower returned it. Link: \
+         the median link delay. The p-value is the probability of delays this short, by Fisher's method. On an \
+         ordered link, only writes far enough apart to have independent delays are counted.",
     )
     .numbers(&["W"])
     .text(&["follower"])
-    .numbers(&["writes", "shown after, ms", "link, ms", "chance"])
+    .numbers(&["writes", "visible after (ms)", "link (ms)", "p-value"])
     .rows(runs.iter().flat_map(|(run, of)| of.early.iter().map(|early| row(run.quorum, early))));
     (!table.rows.is_empty()).then_some(table)
 }
@@ -299,8 +306,9 @@ fn seen_lags(runs: &[(&RunReport, &Outside)]) -> Table {
         std::iter::once(run.quorum.to_string()).chain(lags).collect()
     };
     Table::new(
-        "Seen from outside: by how many ms after the acknowledgement half, 95 % and 99 % of the writes were on every follower.",
+        "Time in ms from the acknowledgement until 50%, 95% and 99% of the writes were on every follower, based on \
+         polling.",
     )
-    .numbers(&["W", "50 %", "95 %", "99 %"])
+    .numbers(&["W", "50%", "95%", "99%"])
     .rows(runs.iter().map(row))
 }

@@ -19,7 +19,7 @@ pub(super) const TOPIC: Topic = Topic {
     file: Some("quorum_vs_latency_full.png"),
     finding: Finding::Always(|report| finding(&report.runs)),
     answer,
-    ..Topic::new("latency", "Latency against the quorum", Chapter::Latency, blocks)
+    ..Topic::new("latency", "Latency by quorum", Chapter::Latency, blocks)
 };
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -27,9 +27,9 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let statistics: Vec<Statistics> = runs.iter().map(Statistics::from_latency).collect();
     let mut blocks = vec![figure(report, &statistics, page)?];
     blocks.extend([table(runs, &statistics), intervals(&statistics, "Write latency")].map(Block::Table));
-    blocks.extend(Block::details("The same writes, quorum by quorum", pairs(&report.paired)));
+    blocks.extend(Block::details("Paired comparison of quorums", pairs(&report.paired)));
     let withheld = runs.iter().find_map(|run| run.withheld(&[Need::Delays, Need::IndependentWrites]));
-    let not_paired = |why| Block::paragraph(format!("The same write is not compared from one W to the next: {why}."));
+    let not_paired = |why| Block::paragraph(format!("Individual writes cannot be compared across quorums: {why}."));
     blocks.extend(withheld.map(not_paired));
     Ok(blocks)
 }
@@ -56,7 +56,7 @@ fn figure(report: &Report, statistics: &[Statistics], page: &mut Page<'_>) -> Re
 fn finding(runs: &[RunReport]) -> String {
     match first_and_last(runs, |run| Some(ms(MEAN.measure(run).value?))).as_slice() {
         [] if runs.iter().any(|run| run.latency.cut_off > 0) => {
-            "A fault cut off writes under way, so there is no latency to show".to_owned()
+            "A fault interrupted writes in flight, so latency over the whole run is unknown".to_owned()
         }
         [] => "No write was acknowledged, so there is no latency to show".to_owned(),
         [(quorum, mean)] => format!("At W = {quorum} a write took {mean} ms on average"),
@@ -70,7 +70,8 @@ fn answer(report: &Report) -> Option<String> {
     let runs = &report.runs;
     let cost = report.cost_per_ack.as_ref().map(per_acknowledgement);
     let spared = quorums_where(runs, has_spared);
-    let spared = (!spared.is_empty()).then(|| format!("At {spared} these are the writes that the faults spared."));
+    let spared = (!spared.is_empty())
+        .then(|| format!("At {spared} the latency covers only the writes that succeeded despite the faults."));
     let parts = [means(runs), cost, cut_off(runs), spared, failures(runs)];
     let sentences: Vec<String> = parts.into_iter().flatten().collect();
     (!sentences.is_empty()).then(|| sentences.join(" "))
@@ -90,9 +91,10 @@ fn means(runs: &[RunReport]) -> Option<String> {
         }
         [(_, (first, low, low_predicted)), .., (_, (last, high, high_predicted))] => {
             let [low_predicted, high_predicted] = [low_predicted, high_predicted]
-                .map(|predicted| predicted.as_ref().map(|p| format!(", predicted {p}")).unwrap_or_default());
+                .map(|predicted| predicted.as_ref().map(|p| format!(" (predicted: {p} ms)")).unwrap_or_default());
             Some(format!(
-                "{}, a write took {low} ms on average{low_predicted}; {last}, {high} ms{high_predicted} ({} a quorum).",
+                "{}, a write took {low} ms on average{low_predicted}; {last}, it took {high} ms{high_predicted}, \
+                 based on {} per quorum.",
                 capitalized(first),
                 writes_a_quorum(runs),
             ))
@@ -122,14 +124,15 @@ fn writes_a_quorum(runs: &[RunReport]) -> String {
 /// What one more acknowledgement cost, and how much that differs from step to step.
 fn per_acknowledgement(cost: &CostPerAck) -> String {
     let steps = if cost.to - cost.from > 1 && ms(cost.least_ms) != ms(cost.most_ms) {
-        format!(", from {} to {} ms at single steps", ms(cost.least_ms), ms(cost.most_ms))
+        format!(", with individual steps of {} to {} ms", ms(cost.least_ms), ms(cost.most_ms))
     } else {
         String::new()
     };
     let predicted =
-        cost.predicted_ms.map(|p| format!("; the injected delays alone predict {}", ms(p))).unwrap_or_default();
+        cost.predicted_ms.map(|p| format!("; the injected delays alone predict {} ms", ms(p))).unwrap_or_default();
     format!(
-        "Each further acknowledgement cost the same writes {} ms on average (95 % interval {}){steps}{predicted}.",
+        "Each additional acknowledgement delayed the same writes by {} ms on average (95% confidence interval: \
+         {}){steps}{predicted}.",
         ms(cost.mean_ms),
         interval(cost.interval_ms, ms)
     )
@@ -138,22 +141,22 @@ fn per_acknowledgement(cost: &CostPerAck) -> String {
 /// Which latencies are withheld, and what is known of them.
 fn cut_off(runs: &[RunReport]) -> Option<String> {
     let told = |run: &RunReport| {
-        let with_them = |mean_ms| format!(" (with them the mean would be {} ms at least)", ms(mean_ms));
+        let with_them = |mean_ms| format!(" (including them, the mean would be at least {} ms)", ms(mean_ms));
         let at_least = run.latency.mean_at_least_ms.map(with_them).unwrap_or_default();
         (run.latency.cut_off > 0)
             .then(|| format!("{} at W = {}{at_least}", count(run.latency.cut_off, "write"), run.quorum))
     };
     let cut = listed(runs.iter().filter_map(told));
-    (!cut.is_empty()).then(|| {
-        format!("A fault cut off writes under way, and without these latency would be too low and is withheld: {cut}.")
-    })
+    (!cut.is_empty())
+        .then(|| format!("Latency over the whole run is unknown where a fault interrupted writes in flight: {cut}."))
 }
 
 fn failures(runs: &[RunReport]) -> Option<String> {
     let (failed, unknown) = runs.iter().fold((0, 0), |(f, u), run| (f + run.latency.failed, u + run.latency.unknown));
     let all = failed + unknown + runs.iter().map(|run| run.latency.n).sum::<u64>();
-    let parts =
-        [(failed, "missed the quorum"), (unknown, "got no answer")].into_iter().filter(|(number, _)| *number > 0);
+    let parts = [(failed, "missed the quorum"), (unknown, "received no response")]
+        .into_iter()
+        .filter(|(number, _)| *number > 0);
     let parts = listed(parts.map(|(number, what)| format!("{} {what}", grouped(number))));
     if parts.is_empty() {
         return None;
@@ -162,9 +165,9 @@ fn failures(runs: &[RunReport]) -> Option<String> {
     let why = if impossible.is_empty() {
         String::new()
     } else {
-        format!(" {impossible} is more than there are followers, so every write fails.")
+        format!(" {impossible} exceeds the number of followers, so every write fails.")
     };
-    Some(format!("Of {}, {parts}; no latency figure includes them.{why}", count(all, "write")))
+    Some(format!("Of {}, {parts}; they are excluded from the latency statistics.{why}", count(all, "write")))
 }
 
 /// Why runs with faults, whose writes were held up, or whose latencies depend on each other, have no prediction.
@@ -173,7 +176,7 @@ fn unpredicted(runs: &[RunReport]) -> String {
         let is_meant = |run: &RunReport| run.latency.not_predicted == Some(why);
         let these = quorums_where(runs, is_meant);
         let at = if runs.iter().all(is_meant) { String::new() } else { format!(" at {these}") };
-        (!these.is_empty()).then(|| format!(" Nothing is predicted{at}: {why}."))
+        (!these.is_empty()).then(|| format!(" There is no prediction{at}: {why}."))
     };
     [NotPredicted::Faults, NotPredicted::AnotherLeader, NotPredicted::HeldUp, NotPredicted::HangsTogether]
         .into_iter()
@@ -193,10 +196,7 @@ fn spared(runs: &[RunReport]) -> String {
     if missed.is_empty() {
         return String::new();
     }
-    format!(
-        " Writes that met a fault and were not acknowledged: {missed}. The figures there are of the writes that the faults \
-         spared, not of a random part of all."
-    )
+    format!(" Some writes failed during a fault: {missed}. The remaining writes are not a random sample.")
 }
 
 /// Measured and predicted figures.
@@ -207,12 +207,12 @@ fn table(runs: &[RunReport], statistics: &[Statistics]) -> Table {
         std::iter::once(l.quorum.to_string()).chain(counts).chain(beside_prediction(statistics)).collect()
     };
     Table::new(format!(
-        "Write latency in ms, measured and predicted. n: acknowledged writes. Cut off: writes that were under way \
-         when a fault began and were not acknowledged; if there are any, latency is withheld.{}{}",
+        "Write latency in ms over the whole run; n is the number of acknowledged writes. Latency is omitted if a \
+         fault interrupted writes in flight.{}{}",
         method_sentence(statistics),
         spared(runs)
     ))
-    .numbers(&["W", "n", "failed", "unknown", "cut off"])
+    .numbers(&["W", "n", "rejected", "no response", "interrupted"])
     .numbers(&BESIDE_PREDICTION)
     .rows(runs.iter().zip(statistics).map(row))
 }
@@ -231,15 +231,15 @@ fn pairs(paired: &[Paired]) -> Table {
         ]
     };
     let reason = if paired.iter().all(Paired::is_paired) {
-        "Write i met the same delays at every W, so the difference is the quorum's alone."
+        "Each write had the same delays at every W, so the difference is due to the quorum alone."
     } else {
-        "The figures are of writes that met the same delays at both, by the traces; n counts all that were \
+        "The statistics cover writes whose traced delays were the same at both quorums; n counts all writes \
          acknowledged at both."
     };
     Table::new(format!(
-        "How much later the same write was answered at the next quorum, in ms with 95 % intervals. {reason}"
+        "Increase in each write's latency from one quorum to the next, in ms with 95% confidence intervals. {reason}"
     ))
     .text(&["W"])
-    .numbers(&["n", "same delays", "mean difference", "predicted", "median", "sooner at the higher W"])
+    .numbers(&["n", "same delays", "mean difference", "predicted", "median", "faster at the higher W"])
     .rows(paired.iter().map(row))
 }

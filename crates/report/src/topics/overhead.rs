@@ -18,12 +18,12 @@ pub(super) const OVERHEAD: Topic = Topic {
     needs: &[Need::Delays],
     finding: Finding::Always(|report| added(&report.runs)),
     answer: |report| answer(&report.runs),
-    ..Topic::new("overhead", "Time the software added", Chapter::Latency, overhead)
+    ..Topic::new("overhead", "Overhead", Chapter::Latency, overhead)
 };
 
 pub(super) const LOAD: Topic = Topic {
     finding: Finding::IfAny(|report| driving(&report.runs)),
-    ..Topic::new("load", "The load, and what driving it took", Chapter::Latency, load)
+    ..Topic::new("load", "Load generation", Chapter::Latency, load)
 };
 
 fn overhead(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -33,13 +33,13 @@ fn overhead(report: &Report, page: &mut Page<'_>) -> Blocks {
     }
     let strips: Vec<Strip<'_>> = runs.iter().map(strip).collect();
     let reading = format!(
-        "The time the software added to a write is its latency less the W-th smallest of the delays drawn for \
-         it, so chance in the delays does not enter. Each tick is a write; the disc is the median, the ring p99.{}",
+        "A write's overhead is its latency minus its W-th smallest injected delay, which removes the randomness of \
+         the delays. Each tick is a write; the dot is the median and the ring is p99.{}",
         warm_up(runs)
     );
-    let subtitle = "Each tick is a write's latency less the W-th smallest of its own delays. Disc: median. Ring: p99.";
+    let subtitle = "Each tick is a write's latency minus its W-th smallest injected delay. Dot: median. Ring: p99.";
     let figure =
-        page.figure(reading, subtitle, overhead_table(runs), |title| rows::strips(&strips, "Overhead, ms", title))?;
+        page.figure(reading, subtitle, overhead_table(runs), |title| rows::strips(&strips, "Overhead (ms)", title))?;
     Ok(vec![figure])
 }
 
@@ -63,7 +63,7 @@ fn strip(run: &RunReport) -> Strip<'_> {
 
 /// Of which writes the software's cost is told, if not of all.
 fn spared(runs: &[RunReport]) -> &'static str {
-    if runs.iter().any(|run| run.faults.is_some()) { " that met no fault" } else { "" }
+    if runs.iter().any(|run| run.faults.is_some()) { " outside fault periods" } else { "" }
 }
 
 /// A quantile of the overhead at each W that has one.
@@ -77,30 +77,29 @@ fn added(runs: &[RunReport]) -> String {
         return "Processing takes no virtual time, so the simulation has no overhead".to_owned();
     }
     if quantiles(runs, OVERHEAD_MEDIAN).any(|median| median < -ROUNDING_MS) {
-        return "Writes were answered sooner than their own delays allow".to_owned();
+        return "Writes were acknowledged sooner than their injected delays allow".to_owned();
     }
     match (range(quantiles(runs, OVERHEAD_MEDIAN), short_ms), range(quantiles(runs, OVERHEAD_P99), short_ms)) {
-        (Some(p50), Some(p99)) => format!(
-            "Half of the writes{} took at most {p50} ms longer than their own delays, 99 % at most {p99} ms",
-            spared(runs)
-        ),
-        _ if runs.iter().all(|run| run.overhead.figures.without_trace == 0 && run.latency.n > 0) => {
-            "Every acknowledged write met a fault, so the software's cost is unknown".to_owned()
+        (Some(p50), Some(p99)) => {
+            format!("Overhead per write{} was {p50} ms at the median and {p99} ms at p99", spared(runs))
         }
-        _ => "No acknowledged write has all its delays in the trace, so the software's cost is unknown".to_owned(),
+        _ if runs.iter().all(|run| run.overhead.figures.without_trace == 0 && run.latency.n > 0) => {
+            "Every acknowledged write overlapped a fault, so the overhead is unknown".to_owned()
+        }
+        _ => "No acknowledged write has all its delays in the trace, so the overhead is unknown".to_owned(),
     }
 }
 
 fn answer(runs: &[RunReport]) -> Option<String> {
     if !runs.iter().any(RunReport::has_delays) {
-        let alone = || "No delay was injected, so all of the latency is the software's own cost.".to_owned();
+        let alone = || "No delay was injected, so all of the latency is overhead.".to_owned();
         return Some(queueing(runs).unwrap_or_else(alone));
     }
     let medians = quantiles(runs, OVERHEAD_MEDIAN);
     // Whoever answers sooner than its delays allow does not wait for them.
     let waits = medians.clone().all(|median| median > -ROUNDING_MS);
     let range = range(medians, short_ms).filter(|_| waits)?;
-    Some(format!("The software added {range} ms to a write{} (median at each W).", spared(runs)))
+    Some(format!("Beyond the injected delays, the median overhead was {range} ms per write{}.", spared(runs)))
 }
 
 /// What the first writes cost beside the others.
@@ -108,13 +107,16 @@ fn warm_up(runs: &[RunReport]) -> String {
     let warm_ups = || runs.iter().filter_map(|run| Some((run.quorum, run.overhead.figures.warm_up?)));
     let first = warm_ups().filter_map(|(quorum, warm_up)| {
         let [first, others] = [warm_up.p50_ms, warm_up.rest_p50_ms].map(short_ms);
-        (first != others).then(|| format!("{first} and {others} ms at W = {quorum}"))
+        (first != others).then(|| format!("{first} versus {others} ms at W = {quorum}"))
     });
     let first = listed(first);
     match warm_ups().map(|(_, warm_up)| warm_up.n).max().filter(|_| !first.is_empty()) {
         None => String::new(),
         Some(n) => {
-            format!(" The first {}, which also open connections, and all others (medians): {first}.", count(n, "write"))
+            format!(
+                " Median overhead of the first {}, including connection setup, versus the rest: {first}.",
+                count(n, "write")
+            )
         }
     }
 }
@@ -131,16 +133,16 @@ fn overhead_table(runs: &[RunReport]) -> Table {
         row
     };
     let dependent = if runs.iter().any(|run| run.overhead.figures.dependence.is_dependent) {
-        " Where writes depend on each other only several runs (`--rounds`) give an interval."
+        " Where latencies are correlated, an interval requires several runs (`--rounds`)."
     } else {
         ""
     };
-    let spared = if spared(runs).is_empty() { "" } else { " Writes that met a fault are left out." };
+    let spared = if spared(runs).is_empty() { "" } else { " Writes that overlapped a fault are excluded." };
     Table::new(format!(
-        "Overhead in ms with distribution-free 95 % intervals. They cover chance within the run, not the spread from run to \
-         run, which can be wider.{dependent}{spared}",
+        "Overhead in ms with distribution-free 95% confidence intervals. Variation between runs can be larger than \
+         these intervals.{dependent}{spared}",
     ))
-    .numbers(&["W", "n", "p50", "p95", "p99", "greatest"])
+    .numbers(&["W", "n", "p50", "p95", "p99", "maximum"])
     .rows(runs.iter().map(row))
 }
 
@@ -155,9 +157,9 @@ fn open_loops(runs: &[RunReport]) -> impl Iterator<Item = OpenLoop> + Clone {
 /// What driving took, and whether an open loop kept its times. `None` if the runs tell neither.
 fn driving(runs: &[RunReport]) -> Option<String> {
     let late = range(open_loops(runs).map(|of| of.late_p99_ms), short_ms)
-        .map(|range| format!("99 % of the writes were sent at most {range} ms later than intended"));
+        .map(|range| format!("99% of the writes were sent within {range} ms of their scheduled time"));
     let cost = range(drivers(runs).map(|driver| driver.cpu_us_per_write), |us| fixed(us, 0))
-        .map(|range| format!("driving a write took labctl {range} µs of processor time"));
+        .map(|range| format!("the load generator used {range} µs of CPU time per write"));
     let told = listed(late.into_iter().chain(cost));
     (!told.is_empty()).then(|| capitalized(&told))
 }
@@ -176,26 +178,26 @@ fn load(report: &Report, _: &mut Page<'_>) -> Blocks {
             maybe(driver.and_then(|driver| driver.machine_busy), percent),
         ]
     };
-    let rates = Table::new("Writes a second and in flight, and what labctl and the machine were busy with.")
-        .numbers(&["W", "acknowledged a second", "in flight, mean", "in flight, most"])
-        .numbers(&["labctl, µs a write", "labctl, % of a processor", "machine busy, %"])
+    let rates = Table::new("Throughput, writes in flight and CPU usage.")
+        .numbers(&["W", "acknowledged writes/s", "in flight, mean", "in flight, maximum"])
+        .numbers(&["labctl CPU (µs/write)", "labctl CPU (one core)", "machine CPU"])
         .rows(runs.iter().map(row));
     let mut blocks = vec![Block::Table(rates)];
     if open_loops(runs).next().is_some() {
         let caption = format!(
-            "How much later than intended writes were sent, in ms. Late: by more than {LATE_MS} ms. Held up: late, and as \
-             many were in flight as `concurrency` allows."
+            "Time in ms by which writes were sent behind schedule. Late: by more than {LATE_MS} ms. Blocked: late \
+             because the `concurrency` limit was reached."
         );
         let late = Table::new(caption)
-            .numbers(&["W", "intended a second", "median", "p99", "greatest", "late", "held up"])
+            .numbers(&["W", "target writes/s", "median", "p99", "maximum", "late", "blocked"])
             .rows(runs.iter().filter_map(punctuality));
         blocks.push(Block::Table(late));
     }
     if drivers(runs).next().is_some() {
         blocks.push(Block::paragraph(
-            "The processor time of labctl is that of its whole process, from the first write to the last answer: the \
-             load, which runs on one processor, readers that ask followers, and the display. The share of the machine counts \
-             whatever ran there, the nodes too.",
+            "labctl's CPU time covers its whole process from the first write to the last response: the \
+             single-threaded load generator, the pollers and the progress display. Machine CPU utilization \
+             includes the nodes and all other processes.",
         ));
     }
     Ok(blocks)

@@ -17,9 +17,9 @@ pub(super) const OVERTAKING: Topic = Topic {
     needs: &[Need::Trace],
     finding: Finding::IfAny(|report| {
         let (quorum, Overtaking { follower, key, .. }) = shown(report)?;
-        Some(format!("The older write of {key} reached {follower} last, and stayed (W = {quorum})"))
+        Some(format!("The older write to {key} reached {follower} last and overwrote the newer one (W = {quorum})"))
     }),
-    ..Topic::new("overtaking", "One key, two writes", Chapter::Consistency, overtaking)
+    ..Topic::new("overtaking", "A race between two writes", Chapter::Consistency, overtaking)
 };
 
 pub(super) const CONSTANT_RATE: Topic = Topic {
@@ -27,11 +27,9 @@ pub(super) const CONSTANT_RATE: Topic = Topic {
     finding: Finding::IfAny(|report| {
         let SteadyLoad { rate_per_s, wrong } = report.steady?;
         let (rate, wrong) = (grouped(rate_per_s.into()), fixed(wrong, 0));
-        Some(format!(
-            "At a constant rate of {rate} writes a second as many copies would end wrong at every W: about {wrong}"
-        ))
+        Some(format!("At a constant {rate} writes/s, about {wrong} values would diverge at every W"))
     }),
-    ..Topic::new("constant-rate", "The same writes at a constant rate", Chapter::Consistency, constant_rate)
+    ..Topic::new("constant-rate", "Divergence at a constant write rate", Chapter::Consistency, constant_rate)
 };
 
 /// That of the least W that has one.
@@ -43,7 +41,7 @@ fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
     let Some((_, seen)) = shown(report) else { return Ok(Vec::new()) };
     let copy = |name, hue, copy: RacingCopy| CrossingCopy { name, hue, times: [copy.written_ms, copy.arrived_ms] };
     let crossing = Crossing {
-        x_title: "ms since the older write",
+        x_title: "Time since the first write was sent (ms)",
         places: ["leader".to_owned(), seen.follower.to_string()],
         copies: [copy("older write", Hue::Vermillion, seen.older), copy("newer write", Hue::Blue, seen.newer)],
     };
@@ -51,11 +49,11 @@ fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
     let row = |name: &str, copy: RacingCopy| {
         vec![name.to_owned(), copy.write.to_string(), ms(copy.written_ms), ms(copy.arrived_ms)]
     };
-    let table = Table::new(format!("Times in ms from the run's start; key {}.", seen.key))
-        .text(&["copy"])
+    let table = Table::new(format!("Writes to key {}. Times are in ms from the start of the run.", seen.key))
+        .text(&["order"])
         .numbers(&["write", "sent by the client", "arrived"])
         .rows([row("older", seen.older), row("newer", seen.newer)]);
-    let subtitle = "A thick line has the colour of the write that a node holds; thin lines are copies on their way.";
+    let subtitle = "Thick lines show which write each node holds. Thin lines are replication messages in transit.";
     let figure = page.figure(subtitle, subtitle, table, |title| crossing.scene(WIDE, title))?;
     Ok(vec![with_phone_version(figure, &crossing.scene(PHONE, None))?])
 }
@@ -67,18 +65,16 @@ fn constant_rate(report: &Report, page: &mut Page<'_>) -> Blocks {
     let line =
         |name: &str, hue, measured, predicted| Line { name: name.to_owned(), hue: Some(hue), measured, predicted };
     let series = vec![
-        line("this load", Hue::Blue, report.runs.iter().filter_map(measured).collect(), Vec::new()),
+        line("measured", Hue::Blue, report.runs.iter().filter_map(measured).collect(), Vec::new()),
         line("constant rate", Hue::Vermillion, Vec::new(), report.runs.iter().map(|run| (run.quorum, wrong)).collect()),
     ];
-    let chart = Chart::new("Copies wrong in the end", "", series);
-    let reading = "Here a client waits for its answer before it writes again, so that a larger W makes writes rarer and fewer cross \
-                   on their way (solid). At a constant rate, simulated 200 times, W changes nothing (dashed): `labctl run all -e \
-                   constant-rate --backend sim` shows it.";
-    let subtitle =
-        "Solid: this load, which a larger W slows down. Dashed: the same writes at a constant rate, simulated.";
+    let chart = Chart::new("Divergent values", "", series);
+    let reading = "In a closed-loop workload, a larger W lowers the write rate, so fewer writes overlap. At a \
+        constant rate, W has no effect (dashed; the mean of 200 simulated runs). The experiment `constant-rate` \
+        demonstrates this.";
+    let subtitle = "Solid: measured with this workload. Dashed: the same writes simulated at a constant rate.";
     let row = |run: &RunReport| vec![run.quorum.to_string(), maybe(run.summary.diverged, grouped), fixed(wrong, 1)];
-    let table = Table::new("Copies wrong in the end.")
-        .numbers(&["W", "this load", "constant rate"])
-        .rows(report.runs.iter().map(row));
+    let table =
+        Table::new("Divergent values.").numbers(&["W", "measured", "constant rate"]).rows(report.runs.iter().map(row));
     Ok(vec![page.figure(reading, subtitle, table, |title| chart.scene(title))?])
 }

@@ -13,7 +13,7 @@ use labctl_core::data::{HostFacts, Manifest};
 use labctl_core::model::TimeSpan;
 use labctl_metrics::Need;
 
-pub(super) const TOPIC: Topic = Topic::new("reproduce", "How to reproduce it", Chapter::Reproduction, blocks);
+pub(super) const TOPIC: Topic = Topic::new("reproduce", "Reproduction", Chapter::Reproduction, blocks);
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let Some(RunReport { manifest, .. }) = report.runs.first() else { return Ok(Vec::new()) };
@@ -51,15 +51,21 @@ fn command(report: &Report, manifest: &Manifest, report_dir: &Path) -> String {
 fn reproduces(report: &Report, manifest: &Manifest) -> Vec<String> {
     let is_drawn_by_write = report.runs.iter().all(|run| run.withheld(&[Need::OwnDelays]).is_none());
     let delays = if is_drawn_by_write {
-        format!("keys, values and every injected delay follow from the seed.{}", same_delays(report))
+        format!("the seed determines the keys, the values and every injected delay.{}", same_delays(report))
     } else {
-        "keys and values follow from the seed, and so do the delays of each link; which write meets which does not."
+        "the seed determines the keys, the values and each link's delays, but not which delay a given write \
+         receives."
             .to_owned()
     };
-    let mut items = vec![format!("The plan reproduces: {delays}")];
-    items.push("This report reproduces: the same data give the same files, byte for byte, on any machine.".to_owned());
+    let mut items = vec![format!("The workload is reproducible: {delays}")];
+    items.push(
+        "The report is reproducible: the same data, paths and options produce identical files on any machine."
+            .to_owned(),
+    );
     if manifest.backend.is_virtual_time() {
-        items.push("Everything else reproduces too, since this run was simulated in virtual time.".to_owned());
+        items.push(
+            "The measurements are exactly reproducible, because the run was simulated in virtual time.".to_owned(),
+        );
         return items;
     }
     let distance = |run: &RunReport| {
@@ -69,12 +75,12 @@ fn reproduces(report: &Report, manifest: &Manifest) -> Vec<String> {
     let distances = listed(report.runs.iter().filter_map(distance));
     if !distances.is_empty() {
         items.push(format!(
-            "The distance from theory reproduces within the noise of the machine: median overhead {distances}."
+            "The overhead is reproducible within the machine's timing noise. Its median was {distances}."
         ));
     }
     items.push(
-        "Latencies to the microsecond do not reproduce, nor which of two copies that arrive within that noise comes \
-         first; a copy may be wrong in one run and right in the next for that reason alone."
+        "Exact latencies are not reproducible, nor is the order of two messages that arrive almost simultaneously. \
+         A value may therefore diverge in one run and match in the next."
             .to_owned(),
     );
     items
@@ -87,9 +93,13 @@ fn same_delays(report: &Report) -> String {
     if compared == 0 {
         String::new()
     } else if same == compared {
-        " Here every write met the same delays at every W.".to_owned()
+        " In this experiment, every write had the same delays at every W.".to_owned()
     } else {
-        format!(" Here {} of {} met other delays at the next W.", grouped(compared - same), count(compared, "write"))
+        format!(
+            " In this experiment, {} of {} had different delays at the next W.",
+            grouped(compared - same),
+            count(compared, "write")
+        )
     }
 }
 
@@ -101,7 +111,7 @@ fn conditions(manifest: &Manifest) -> Table {
         ("experiment", Some(manifest.experiment.to_string())),
         ("seed", Some(manifest.seed.to_string())),
         ("backend", Some(backend.name.clone())),
-        ("why this backend", backend.reason.clone()),
+        ("reason for the backend", backend.reason.clone()),
         ("Docker Engine", backend.engine.clone()),
         ("Docker Compose", backend.compose.clone()),
         ("machines", Some(machines.join(", ")).filter(|text| !text.is_empty())),
@@ -112,7 +122,7 @@ fn conditions(manifest: &Manifest) -> Table {
         ("labctl", Some(manifest.labctl_version.clone())),
         ("commit", git.map(|git| format!("{}{}", git.commit, if git.dirty { ", with local changes" } else { "" }))),
         ("host", manifest.host.as_ref().map(host)),
-        ("runs at a time", manifest.jobs.map(|jobs| jobs.to_string())),
+        ("parallel runs", manifest.jobs.map(|jobs| jobs.to_string())),
         ("command line", Some(manifest.argv.join(" ")).filter(|argv| !argv.is_empty())),
     ];
     Table::new("The conditions of the first run.")
@@ -123,7 +133,7 @@ fn conditions(manifest: &Manifest) -> Table {
 fn host(host: &HostFacts) -> String {
     let kernel = host.kernel.as_ref().map(|kernel| format!(", kernel {kernel}")).unwrap_or_default();
     let memory = maybe(host.memory_mib, |mib| format!("{} MiB of memory", grouped(mib)));
-    format!("{}{kernel}, {}, {memory}", host.os, count(u64::from(host.cpus), "processor"))
+    format!("{}{kernel}, {}, {memory}", host.os, count(u64::from(host.cpus), "CPU"))
 }
 
 fn runs(runs: &[RunReport]) -> Table {
@@ -140,11 +150,12 @@ fn runs(runs: &[RunReport]) -> Table {
         ]
     };
     Table::new(
-        "Each run in seconds: the load, then until the run had settled, and all with the cluster's start and end.",
+        "Duration of each run in seconds: the workload, the wait for replication to finish, and the total including \
+         cluster startup and shutdown.",
     )
     .numbers(&["W"])
     .text(&["started"])
-    .numbers(&["load", "settling", "wall", "load expected"])
+    .numbers(&["workload", "wait", "total", "workload, expected"])
     .rows(runs.iter().map(row))
 }
 

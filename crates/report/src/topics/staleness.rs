@@ -22,7 +22,7 @@ pub(super) const TOPIC: Topic = Topic {
     needs: &[Need::Arrivals],
     finding: Finding::Always(|report| finding(&report.runs)),
     answer: |report| answer(&report.runs),
-    ..Topic::new("staleness", "How stale reads from followers are", Chapter::Reads, blocks)
+    ..Topic::new("staleness", "Stale reads", Chapter::Reads, blocks)
 };
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -31,12 +31,12 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     blocks.extend(named_times(runs).map(Block::Table));
     blocks.push(Block::Table(replicas(runs)));
     // What R + W > N does and does not promise.
-    let promise = "With R + W > N every read asks at least one follower that has received the write.";
-    let limit =
-        " But these followers keep what came last, so an older write may have replaced it there, and then no R helps.";
+    let promise = "If a read queries R followers and R + W > N, at least one of them has received the write.";
+    let limit = " However, these followers apply writes in arrival order, so an older write may have overwritten it, and no \
+         R guarantees a fresh read.";
     let can_be_replaced = runs.iter().any(|run| can_be_replaced(&run.manifest));
     blocks.push(Block::paragraph(format!("{promise}{}", if can_be_replaced { limit } else { "" })));
-    blocks.extend(latencies(runs).and_then(|table| Block::details("What reads and writes take", table)));
+    blocks.extend(latencies(runs).and_then(|table| Block::details("Modelled read and write latency", table)));
     Ok(blocks)
 }
 
@@ -48,26 +48,26 @@ fn at_ack(run: &RunReport) -> Option<(String, Option<String>)> {
 
 /// How stale reads at the acknowledgement would have been.
 fn finding(runs: &[RunReport]) -> String {
-    let read = "A read from one follower at the acknowledgement would have";
+    let read = "Estimated share of follower reads at the moment of acknowledgement that";
     match first_and_last(runs, at_ack).as_slice() {
-        [] => "No acknowledged write can be followed to the followers, so staleness is unknown".to_owned(),
+        [] => "No acknowledged write could be traced to the followers, so staleness is unknown".to_owned(),
         [(quorum, (missed, older))] => {
-            let older = older.as_ref().map(|older| format!(" (returned something older: {older})")).unwrap_or_default();
-            format!("{read} missed the write: {missed} at W = {quorum}{older}")
+            let older = older.as_ref().map(|older| format!(" (stale: {older})")).unwrap_or_default();
+            format!("{read} miss the write: {missed} at W = {quorum}{older}")
         }
         [(first, (_, Some(low))), .., (last, (_, Some(high)))] => {
-            format!("{read} returned something older: {low} at W = {first}, {high} at W = {last}")
+            format!("{read} are stale: {low} at W = {first}, {high} at W = {last}")
         }
         [(first, (low, _)), .., (last, (high, _))] => {
-            format!("{read} missed the write: {low} at W = {first}, {high} at W = {last}")
+            format!("{read} miss the write: {low} at W = {first}, {high} at W = {last}")
         }
     }
 }
 
 fn answer(runs: &[RunReport]) -> Option<String> {
     let told = |(quorum, (missed, older)): (u32, (String, Option<String>))| {
-        let older = older.map(|older| format!(" and returned something older in {older}")).unwrap_or_default();
-        format!("missed the write in {missed}{older} at W = {quorum}")
+        let older = older.map(|older| format!(" and been stale in {older}")).unwrap_or_default();
+        format!("missed the write in {missed} of cases{older} at W = {quorum}")
     };
     let told = first_and_last(runs, at_ack).into_iter().map(told).collect::<Vec<_>>().join(", ");
     (!told.is_empty())
@@ -76,30 +76,30 @@ fn answer(runs: &[RunReport]) -> Option<String> {
 
 fn figure(runs: &[RunReport], page: &mut Page<'_>) -> Result<Block, ReportError> {
     let chart = ShareChart {
-        x_title: "Time from the acknowledgement to the read, ms",
-        y_title: "Reads that would return the write, %",
+        x_title: "Time from the acknowledgement to the read (ms)",
+        y_title: "Reads that would return the write (%)",
         curves: evenly(runs, MAX_CURVES).into_iter().filter_map(curve).collect(),
     };
     let readers = maybe(all_reads(runs).next(), |(_, read)| reader_in_words(read, runs));
     let (source, from) = if runs.iter().any(|run| run.is_outside) {
         (
-            "Solid lines are computed from what readers saw of the followers, two for each W, between which the chance lies.",
-            "Solid, two for each W: seen from outside, the chance lies between them.",
+            "Solid lines are estimated by polling; the true probability is between the two lines of each W.",
+            "Solid: lower and upper bounds from polling.",
         )
     } else {
         (
-            "No read was made: solid lines are computed from the run's trace, two for a W of which the trace only bounds \
-             the chance.",
+            "Solid lines are estimated from the trace, not from actual reads. A W has two lines if the trace gives \
+             only bounds.",
             "Solid: from the trace.",
         )
     };
     let dashed = if told(runs).any(|of| of.basis.is_some()) { " Dashed: predicted." } else { "" };
     let reading = format!(
-        "The chance that a read from {readers}, begun some time after a write's acknowledgement, would return that \
-         write, each write looked at alone (t-visibility, P. Bailis et al., VLDB 2012). {source}{dashed}{}",
+        "The probability that a read from {readers} returns a write, by time since its acknowledgement. Each write \
+         is considered in isolation (t-visibility; P. Bailis et al., VLDB 2012). {source}{dashed}{}",
         basis(runs)
     );
-    let subtitle = format!("Chance that a read from {readers} would return a write. {from}{dashed}");
+    let subtitle = format!("Probability that a read from {readers} returns a write. {from}{dashed}");
     page.figure(reading, &subtitle, numbers(runs), |title| chart.lines(title))
 }
 
@@ -121,8 +121,8 @@ fn reader_in_words(read: &ReadStaleness, runs: &[RunReport]) -> String {
     match (read.reader, read.replicas) {
         (Reader::Random, 1) => "one random follower".to_owned(),
         (Reader::Random, replicas) => format!("{replicas} random followers"),
-        (Reader::First, 1) => format!("the first of {followers} followers to answer"),
-        (Reader::First, replicas) => format!("the first {replicas} of {followers} followers to answer"),
+        (Reader::First, 1) => format!("the first of {followers} followers to respond"),
+        (Reader::First, replicas) => format!("the first {replicas} of {followers} followers to respond"),
     }
 }
 
@@ -135,9 +135,9 @@ fn basis(runs: &[RunReport]) -> String {
     });
     match (bases.first(), trials.min()) {
         (None, _) => String::new(),
-        (Some(_), None) => " The prediction is exact for these delays and software that takes no time.".to_owned(),
+        (Some(_), None) => " The prediction is exact for these delays, assuming no overhead.".to_owned(),
         (Some(_), Some(trials)) => format!(
-            " The prediction is a simulation of PBS's WARS model, {} a quorum, for software that takes no time.",
+            " The prediction simulates the WARS model of that paper with {} per quorum, assuming no overhead.",
             count(trials, "trial")
         ),
     }
@@ -168,7 +168,7 @@ fn kind_columns(runs: &[RunReport]) -> (Vec<&'static str>, impl Fn(&Staleness, &
         cells.extend(has_readers.then(|| asked.to_owned()));
         cells
     };
-    let names = [Some("W"), has_replicas.then_some("R"), has_readers.then_some("asked")];
+    let names = [Some("W"), has_replicas.then_some("R"), has_readers.then_some("queried")];
     (names.into_iter().flatten().collect(), cells)
 }
 
@@ -190,9 +190,8 @@ fn kinds(runs: &[RunReport]) -> Table {
         row.extend([maybe(lag, lag::mean), maybe(lag, lag::predicted_mean)]);
         row
     };
-    let readers = if names.contains(&"asked") {
-        " Asked: R random followers, and all of them are waited for; or all N, and the first R answers count, as in \
-         Dynamo and in PBS."
+    let readers = if names.contains(&"queried") {
+        " Queried: either R random followers, or all N with the first R responses used, as in Dynamo."
     } else {
         ""
     };
@@ -201,15 +200,20 @@ fn kinds(runs: &[RunReport]) -> Table {
     let is_dependent = all_reads(runs).any(|(_, read)| read.dependence.is_some_and(|of| of.is_dependent));
     let has_intervals = all_reads(runs).any(|(_, read)| intervals(read));
     Table::new(format!(
-        "Misses it at ack: reads at the acknowledgement that would miss the write{}. 99 % and 99.9 %: how \
-         many ms later so many reads would return the write; fewer than 400 and 4,000 arrivals only tell the least it \
-         may be{}. Last: the mean time in ms until the last follower has it.{readers}",
-        if has_intervals { ", with a 95 % interval" } else { " (no interval: it repeats W)" },
-        if is_dependent { ", and nothing where writes depend on each other" } else { "" }
+        "Missed at ack: reads at the moment of acknowledgement that would miss the write{}. Visible after: the time \
+         in ms until 99% or 99.9% of reads would return it. With fewer than 400 or 4,000 arrivals \
+         respectively, only a lower bound is available{}. Lag: the mean time in ms until the last follower has \
+         the write.{readers}",
+        if has_intervals {
+            ", with a 95% confidence interval"
+        } else {
+            " (determined by W, so there is no confidence interval)"
+        },
+        if is_dependent { ", and no bound is given where writes are correlated" } else { "" }
     ))
     .numbers(&names)
-    .numbers(&["n", "misses it at ack", "misses it, predicted", "99 % see it after", "99 %, predicted"])
-    .numbers(&["99.9 % see it after", "99.9 %, predicted", "last follower after", "last, predicted"])
+    .numbers(&["n", "missed at ack", "missed, predicted", "99% visible after", "99%, predicted"])
+    .numbers(&["99.9% visible after", "99.9%, predicted", "lag", "lag, predicted"])
     .rows(all_reads(runs).map(row))
 }
 
@@ -286,14 +290,14 @@ fn numbers(runs: &[RunReport]) -> Table {
         row
     };
     let bounded = if runs.iter().any(|run| run.is_outside) {
-        "from the earliest to the latest that readers allow"
+        "as ranges based on polling"
     } else {
-        "with 95 % intervals; without them where the trace only bounds the time, or writes depend on each other"
+        "with 95% confidence intervals unless the trace gives only bounds or writes are correlated"
     };
     Table::new(format!(
-        "From how many ms after the acknowledgement on so many reads would return the write, {bounded}."
+        "Time in ms after the acknowledgement until the given percentage of reads would return the write, {bounded}."
     ))
-    .numbers(&["W", "n", "misses it at ack", "50 %", "90 %", "99 %", "99.9 %"])
+    .numbers(&["W", "n", "missed at ack", "50%", "90%", "99%", "99.9%"])
     .rows(told(runs).map(row))
 }
 
@@ -313,11 +317,13 @@ fn named_times(runs: &[RunReport]) -> Option<Table> {
     let row = |(staleness, read): (&Staleness, &ReadStaleness)| {
         cells(staleness, read).into_iter().chain(read.at.iter().map(cell)).collect()
     };
-    let table =
-        Table::new("Reads that would return the write so long after its acknowledgement, and in brackets predicted.")
-            .numbers(&names)
-            .numbers(&times)
-            .rows(all_reads(runs).map(row));
+    let table = Table::new(
+        "Reads that would return the write at each time after its acknowledgement, with the prediction \
+            in parentheses.",
+    )
+    .numbers(&names)
+    .numbers(&times)
+    .rows(all_reads(runs).map(row));
     Some(table)
 }
 
@@ -331,8 +337,8 @@ fn beside(from_trace: Option<Bounds<f64>>, predicted: Option<Chance>) -> String 
 fn replicas(runs: &[RunReport]) -> Table {
     let is_replayed = told(runs).any(|of| of.at_ack.iter().any(|at| at.returns_older.is_some()));
     let columns = |at: &StaleAtAck| {
-        let older = is_replayed.then(|| format!("older, R = {}", at.replicas));
-        [Some(format!("misses it, R = {}", at.replicas)), older].into_iter().flatten()
+        let older = is_replayed.then(|| format!("stale, R = {}", at.replicas));
+        [Some(format!("missed, R = {}", at.replicas)), older].into_iter().flatten()
     };
     // Runs may have fewer followers than others.
     let most = told(runs).map(|of| of.at_ack.as_slice()).max_by_key(|at_ack| at_ack.len()).unwrap_or_default();
@@ -345,10 +351,11 @@ fn replicas(runs: &[RunReport]) -> Table {
         [staleness.quorum.to_string()].into_iter().chain(cells.flatten()).collect()
     };
     Table::new(
-        "Reads from R random followers at the instant of a write's acknowledgement. Misses it: the write has not arrived \
-         at any of them, whatever else has; in brackets predicted. Older: replayed, each of them holds something older, \
-         or nothing. A newer write that came sooner makes up for it, an older one that came later undoes it, a killed \
-         follower has nothing, and one that cannot be asked is not.",
+        "Reads from R random followers at the moment of acknowledgement. A read misses the write if it has not \
+         arrived at any follower queried (prediction in parentheses). A read is stale if every follower \
+         queried returns an older version or no value. The two differ because a newer write can arrive early \
+         and an older write can arrive late. Killed followers count as empty, and unreachable followers are \
+         excluded.",
     )
     .numbers(&["W"])
     .numbers(&most.iter().flat_map(columns).collect::<Vec<_>>())
@@ -367,8 +374,8 @@ fn latencies(runs: &[RunReport]) -> Option<Table> {
     let reads = first.reads.iter();
     let reads = reads.filter_map(|read| Some(row(format!("read from {}", reader_in_words(read, runs)), read.latency?)));
     Some(
-        Table::new("Latency in ms by the model, without the software's own cost.")
-            .text(&["what"])
+        Table::new("Modelled latency in ms, excluding overhead.")
+            .text(&["operation"])
             .numbers(&["median", "p99", "p99.9"])
             .rows(writes.chain(reads)),
     )

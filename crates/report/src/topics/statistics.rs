@@ -66,8 +66,8 @@ const fn by_theory(of: &PredictedFigures) -> [f64; 4] {
 
 /// How to read a chart of them.
 pub(super) fn reading(all: &[Statistics]) -> String {
-    let bars = if has_intervals(all) && simulated_runs(all).is_none() { ", with 95 % intervals" } else { "" };
-    let dashed = format!("; dashed lines of the same colour are predicted from {BASIS}");
+    let bars = if has_intervals(all) && simulated_runs(all).is_none() { ", with 95% confidence intervals" } else { "" };
+    let dashed = format!("; dashed lines are predicted from {BASIS}");
     let predicted = method(all).map(|method| format!("{dashed}, {method}")).unwrap_or_default();
     format!("Solid lines are measured{bars}{predicted}.{}{}", unbounded(all), withheld(all))
 }
@@ -75,9 +75,9 @@ pub(super) fn reading(all: &[Statistics]) -> String {
 /// The same in short, for a file that stands alone.
 pub(super) fn short_reading(all: &[Statistics]) -> String {
     let bars = if simulated_runs(all).is_some() {
-        ", with the middle 95 % of simulated runs"
+        ", with the central 95% of simulated runs"
     } else if has_intervals(all) {
-        ", with 95 % intervals"
+        ", with 95% confidence intervals"
     } else {
         ""
     };
@@ -107,7 +107,7 @@ fn unbounded(all: &[Statistics]) -> String {
     let most = all.iter().filter(|s| quantiles.iter().any(|(i, _)| is_open(s, *i))).map(|s| s.n).max();
     most.map_or_else(String::new, |n| {
         let verb = if n == 1 { "is" } else { "are" };
-        format!(" Open arrows: {} {verb} too few to say how high {names} may be.", count(n, "write"))
+        format!(" Arrows mark intervals with no upper bound: {} {verb} too few to bound {names}.", count(n, "write"))
     })
 }
 
@@ -118,12 +118,12 @@ fn withheld(all: &[Statistics]) -> String {
     match simulated_runs(all) {
         _ if at.is_empty() => String::new(),
         Some(runs) => format!(
-            " At {at} writes depend on each other, so no interval can come from one run; instead stands the middle 95 % of \
-             {} of the same experiment with other seeds.",
+            " At {at} writes are correlated, so one run gives no confidence interval. The range shown is the \
+             central 95% of {} with other seeds.",
             count(u64::from(runs), "simulated run")
         ),
         None => {
-            format!(" No intervals at {at}: writes depend on each other there, so only several runs (`--rounds`) tell.")
+            format!(" At {at} writes are correlated, so a confidence interval requires several runs (`--rounds`).")
         }
     }
 }
@@ -142,7 +142,7 @@ pub(super) fn method(all: &[Statistics]) -> Option<String> {
         runs.map_or_else(String::new, |runs| format!(" in {} over ordered links", count(u64::from(runs), "run")));
     draws
         .map(|draws| format!("by simulation of {}{of_runs}", count(u64::from(draws), "write")))
-        .or_else(|| (!simulated.is_empty()).then(|| "exactly".to_owned()))
+        .or_else(|| (!simulated.is_empty()).then(|| "in closed form".to_owned()))
 }
 
 /// The same as a sentence under a table, with the error that it leaves.
@@ -153,9 +153,12 @@ pub(super) fn method_sentence(all: &[Statistics]) -> String {
     let errors = predictions(all).filter_map(|predicted| Some(predicted.simulated?.mean_standard_error_ms));
     let greatest = errors.max_by(f64::total_cmp);
     let error = greatest.map_or_else(String::new, |error| {
-        format!("; their means are exact to a standard error of {} ms", fixed((error * 1000.0).ceil() / 1000.0, 3))
+        format!(
+            "; the standard error of the predicted means is at most {} ms",
+            fixed((error * 1000.0).ceil() / 1000.0, 3)
+        )
     });
-    format!(" Predicted from {BASIS}, {method}{error}.")
+    format!(" Predictions are computed from {BASIS}, {method}{error}.")
 }
 
 /// Plots the latencies of the summary table, with the limits as horizontal lines. Also returns whether the values
@@ -200,7 +203,7 @@ pub(super) fn intervals(all: &[Statistics], what: &str) -> Table {
     let cell = |of: Estimate| maybe(of, |(value, ends)| format!("{} ({})", ms(value), interval(ends, ms)));
     let row = |s: &Statistics| [s.quorum.to_string(), grouped(s.n)].into_iter().chain(s.measured.map(cell)).collect();
     Table::new(format!(
-        "{what} in ms with 95 % intervals: Student's for the mean, distribution-free for quantiles.{}",
+        "{what} in ms with 95% confidence intervals (Student's t for the mean, distribution-free for percentiles).{}",
         withheld(all)
     ))
     .numbers(&["W", "n", "mean", "median", "p95", "p99"])

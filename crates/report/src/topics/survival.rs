@@ -22,7 +22,7 @@ const MAX_NODES: usize = 8;
 pub(super) const FAILOVER: Topic = Topic {
     finding: Finding::IfAny(|report| failover_finding(&failovers(&report.runs))),
     answer: |report| failover_finding(&failovers(&report.runs)).map(|finding| format!("{finding}.")),
-    ..Topic::new("failover", "The leader died, and a follower took its place", Chapter::Faults, failover_blocks)
+    ..Topic::new("failover", "Failover", Chapter::Faults, failover_blocks)
 };
 
 pub(super) const SURVIVAL: Topic = Topic {
@@ -45,8 +45,8 @@ fn failover_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let errors = all.iter().filter_map(|of| Some(format!("W = {}: {}.", of.quorum, of.error.as_ref()?)));
     blocks.extend(errors.map(Block::paragraph));
     let total: usize = all.iter().map(|of| of.lost_writes.len()).sum();
-    let more = if total > MAX_WRITES { " The rest is in `summary.json`." } else { "" };
-    let caption = format!("{} that the new leader does not hold.{more}", count(total as u64, "acknowledged write"));
+    let more = if total > MAX_WRITES { " `summary.json` has the complete list." } else { "" };
+    let caption = format!("{} missing from the new leader.{more}", count(total as u64, "acknowledged write"));
     let lost = all.iter().flat_map(|of| of.lost_writes.iter().map(|lost| (of.quorum, lost)));
     let lost = lost.map(|(quorum, lost)| (quorum, lost.write, &lost.key, lost.acknowledged_ms, lost.is_certain));
     blocks.extend(Block::details("Each write that was lost with the leader", lost_writes(caption, lost)));
@@ -59,13 +59,13 @@ fn lost_writes<'a>(
     lost: impl Iterator<Item = (u32, WriteId, &'a String, f64, bool)>,
 ) -> Table {
     let row = |(quorum, write, key, acknowledged_ms, is_certain): (u32, WriteId, &String, f64, bool)| {
-        let is_lost = if is_certain { "yes" } else { "perhaps" };
+        let is_lost = if is_certain { "yes" } else { "possibly" };
         vec![quorum.to_string(), write.to_string(), key.clone(), ms(acknowledged_ms), is_lost.to_owned()]
     };
     Table::new(caption)
         .numbers(&["W", "write"])
         .text(&["key"])
-        .numbers(&["acknowledged at, ms"])
+        .numbers(&["acknowledged at (ms)"])
         .text(&["lost"])
         .rows(lost.take(MAX_WRITES).map(row))
 }
@@ -73,43 +73,49 @@ fn lost_writes<'a>(
 /// How many acknowledged writes were lost, at which W. `None` if no leader died for whom a follower was to step in.
 fn failover_finding(all: &[&FailoverFigures]) -> Option<String> {
     let whose = match all.first()?.facts.kind {
-        FailoverKind::ReadBack => "the most advanced follower does not hold",
-        FailoverKind::Promotion => "the promoted follower does not hold",
-        FailoverKind::Election => "the elected leader does not hold",
-        FailoverKind::AnyNode => "no survivor holds",
+        FailoverKind::ReadBack => "the most up-to-date follower",
+        FailoverKind::Promotion => "the promoted follower",
+        FailoverKind::Election => "the elected leader",
+        FailoverKind::AnyNode => "every survivor",
     };
     let lost = |of: &&FailoverFigures| {
-        let lost = of.lost.map_or_else(|| "not known".to_owned(), |lost| bounds(lost, grouped));
+        let lost = of.lost.map_or_else(|| "an unknown number".to_owned(), |lost| bounds(lost, grouped));
         format!("{lost} of {} at W = {}", grouped(of.acknowledged), of.quorum)
     };
     // Certainly lost where none may be.
     let is_broken = |of: &&&FailoverFigures| of.promises_none_lost() && of.lost.is_some_and(|lost| lost.lower > 0);
     let broken = listed(all.iter().filter(is_broken).map(|of| format!("W = {}", of.quorum)));
-    let broken = if broken.is_empty() { String::new() } else { format!("; that is more than is promised at {broken}") };
+    let broken = if broken.is_empty() {
+        String::new()
+    } else {
+        format!("; the system is documented to lose none at {broken} if only the leader fails")
+    };
     let lost = listed(all.iter().map(lost));
-    Some(format!("After the leader's death acknowledged writes that {whose}: {lost}{broken}"))
+    Some(format!("Acknowledged writes missing from {whose} after the leader failure: {lost}{broken}"))
 }
 
 /// What the system promises, and how the times came about.
 fn documented(of: &FailoverFigures) -> String {
     let promise = match of.facts.none_lost_from {
-        Some(least) => format!("From W = {least} on none may be lost"),
-        None => "Nothing is promised of the follower that takes the leader's place".to_owned(),
+        Some(least) => format!(
+            "The documented guarantee is that a leader failure loses no acknowledged write if W is at least {least}"
+        ),
+        None => "The system does not guarantee that the new leader has every acknowledged write".to_owned(),
     };
     let times = match of.facts.kind {
         FailoverKind::ReadBack => "",
         FailoverKind::Promotion => {
-            " Times are those of labctl, which knows at once that the leader is dead, asks each survivor how far it has come \
-             until none moves any more, promotes the most advanced, and writes to it. An operator, or a program that has to \
-             find out first, takes longer."
+            " labctl performed the failover itself: it waited until the survivors' replication positions stopped \
+             advancing, promoted the most up-to-date survivor and wrote to it. A real failover takes longer, \
+             because the failure must first be detected."
         }
         FailoverKind::Election => {
-            " Times are those of the election as labctl saw it: it asks each survivor every 10 ms whether it leads, and \
-             writes to the first that does. No delays lie between that one and the others."
+            " To time the election, labctl polled each survivor every 10 ms and wrote to the first that reported \
+             being the leader. No delay is injected between the new leader and the other nodes."
         }
         FailoverKind::AnyNode => {
-            " Times are those of labctl, which knows at once that the node is dead, and goes on with the survivor that has the \
-             newest write."
+            " The times exclude failure detection: labctl switched immediately to the survivor with the newest \
+             write."
         }
     };
     format!("{promise}. {}{times}", of.facts.documented)
@@ -143,23 +149,20 @@ fn failover_table(all: &[&FailoverFigures]) -> Table {
     };
     let elects = all.first().is_some_and(|of| of.facts.kind == FailoverKind::Election);
     let who = if elects {
-        "the one that was elected. Acknowledged: before it was read, right after its first write"
+        "the elected node, and writes are counted until it was read, just after its first write"
     } else {
-        "of all survivors that could be asked the one that had most of what the leader had replicated, the first by name of \
-         several"
+        "the most up-to-date reachable survivor, with ties broken by name"
     };
     Table::new(format!(
-        "The follower in the leader's place: {who}. Waiting: writes that were under way when the leader died. Lost: \
-         acknowledged writes that it holds neither, nor a newer one of their key; from the least to the greatest where \
-         writes of a key were under way together and have no numbers. Turned up: writes without an answer that it holds all \
-         the same. Times in ms, from the order to end the leader until the follower was the leader, and until it had \
-         acknowledged its first write."
+        "The new leader is {who}. In flight: writes awaiting a response when the leader failed. Lost: acknowledged \
+         writes that the new leader lacks; this is a range if concurrent writes to a key cannot be ordered. \
+         Times are in ms from the leader failure until the promotion and until the first acknowledged write."
     ))
     .numbers(&["W"])
     .text(&["new leader", "survivors"])
-    .numbers(&["acknowledged", "waiting", "lost"])
-    .text(&["may be lost", "lost writes"])
-    .numbers(&["turned up", "promoted after", "without a leader"])
+    .numbers(&["acknowledged", "in flight", "lost"])
+    .text(&["loss permitted", "lost write numbers"])
+    .numbers(&["stored without response", "promoted after", "writable after"])
     .rows(all.iter().map(row))
 }
 
@@ -169,13 +172,13 @@ fn missed_table(all: &[&FailoverFigures]) -> Option<Table> {
         .iter()
         .filter_map(|of| {
             let missed = of.missed?;
-            let quorum = missed.quorum.map_or_else(|| "too few survive".to_owned(), grouped);
+            let quorum = missed.quorum.map_or_else(|| "too few survivors".to_owned(), grouped);
             Some(vec![of.quorum.to_string(), fixed(missed.one, 1), grouped(missed.worst), quorum])
         })
         .collect();
-    let caption = "Acknowledged writes that a reader does not find after the death: who asks one survivor (on average), the one \
-                   that lacks most, or the worst majority of all nodes.";
-    let columns = ["W", "one survivor", "the worst one", "a quorum"];
+    let caption = "Acknowledged writes that a read misses after the failure, if it queries a random survivor \
+        (mean), the least up-to-date survivor, or the worst-case majority of all nodes.";
+    let columns = ["W", "one survivor", "worst survivor", "a quorum"];
     (!rows.is_empty()).then(|| Table::new(caption).numbers(&columns).rows(rows))
 }
 
@@ -193,7 +196,7 @@ fn survival_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
     let lost = runs.iter().flat_map(|run| run.survival.lost_writes.iter().map(|lost| (run.quorum, lost)));
     let lost = lost.map(|(quorum, lost)| (quorum, lost.write, &lost.key, lost.acknowledged_ms, lost.is_certain));
-    let lost = lost_writes("Acknowledged writes that no node held in the end.", lost);
+    let lost = lost_writes("Acknowledged writes that no node held at the end.", lost);
     let found = Block::paragraph(format!("{}.{}", page.finding(), emptied(runs)));
     Ok([found, Block::Table(survival_table(runs))].into_iter().chain(Block::details("Each lost write", lost)).collect())
 }
@@ -207,15 +210,16 @@ fn survival_finding(runs: &[RunReport]) -> String {
     };
     let gone = listed(runs.iter().filter(|run| is_gone(&run.survival)).map(counted));
     if !gone.is_empty() {
-        return format!("Acknowledged writes that no node held in the end: {gone}");
+        return format!("Acknowledged writes that no node held at the end: {gone}");
     }
     let unknown = runs.iter().filter(|run| run.survival.lost.is_none()).count();
     if unknown == runs.len() {
-        "No node could be asked in the end, so it is not known whether acknowledged writes were lost".to_owned()
+        "No node could be read at the end, so it is unknown whether acknowledged writes were lost".to_owned()
     } else if unknown > 0 {
-        "Where the nodes could be asked in the end, some node held each acknowledged write or a newer one".to_owned()
+        "In the runs whose nodes could be read, every acknowledged write or a newer one was on some node at the end"
+            .to_owned()
     } else {
-        "Some node held each acknowledged write, or a newer one of its key, in the end".to_owned()
+        "Every acknowledged write, or a newer write to its key, was on some node at the end".to_owned()
     }
 }
 
@@ -234,7 +238,7 @@ fn emptied(runs: &[RunReport]) -> String {
     if emptied.is_empty() {
         return String::new();
     }
-    format!(" At {emptied} the leader was restarted: it came back empty, and its followers took over that empty state.")
+    format!(" At {emptied} the leader restarted empty, and its followers copied the empty state.")
 }
 
 fn survival_table(runs: &[RunReport]) -> Table {
@@ -249,12 +253,12 @@ fn survival_table(runs: &[RunReport]) -> Table {
     let order = if runs.iter().all(|run| run.manifest.capabilities().versions) {
         ""
     } else {
-        " Of writes that were under way together the one that a leader without a fault holds is the newest; of others either \
-         may be the newer one, and the figure is given from its least to its greatest."
+        " Among concurrent writes, the value on a healthy leader counts as the newest. Otherwise their order is \
+         unknown, and the result is a range."
     };
     Table::new(format!(
-        "Acknowledged writes by the nodes that held neither them nor a newer write of the same key in the end.{order} Nodes \
-         that could not be asked are left out."
+        "Acknowledged writes that were missing from each node at the end and had not been superseded by a newer \
+         write.{order} Unreadable nodes are omitted."
     ))
     .numbers(&["W", "acknowledged", "on no node"])
     .numbers(&nodes.iter().map(|node| format!("not on {node}")).collect::<Vec<_>>())

@@ -32,25 +32,24 @@ pub(super) const DISTRIBUTION: Topic = Topic {
 pub(super) const COURSE: Topic = Topic {
     file: Some("latency_over_time.png"),
     finding: Finding::IfAny(|report| halves(&report.runs)),
-    ..Topic::new("course", "Latency over the course of the run", Chapter::Latency, course)
+    ..Topic::new("course", "Latency over time", Chapter::Latency, course)
 };
 
 pub(super) const TIMELINES: Topic = Topic {
     file: Some("timelines.png"),
     needs: &[Need::Trace],
     finding: Finding::Always(slowest),
-    ..Topic::new("timelines", "Single writes, step by step", Chapter::Latency, timelines)
+    ..Topic::new("timelines", "Timelines of individual writes", Chapter::Latency, timelines)
 };
 
 fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let steps = "Solid steps are the share of acknowledged writes answered within a time";
+    let steps = "Solid lines show the cumulative distribution of the measured latencies";
     let statistics: Vec<Statistics> = report.runs.iter().map(Statistics::from_latency).collect();
     let is_predicted = report.runs.iter().any(|run| !run.distribution.predicted.is_empty());
     let (reading, subtitle) = match method(&statistics).filter(|_| is_predicted) {
         Some(method) => (
             format!(
-                "{steps}; dashed curves of the same colour are predicted, {method}: the W-th smallest of the injected delays, \
-                 without the software's own cost."
+                "{steps}. Dashed lines show the distribution of the W-th smallest injected delay, computed {method}."
             ),
             format!("Solid: measured. Dashed: predicted from {BASIS}, {method}."),
         ),
@@ -64,13 +63,13 @@ fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
         dashed: points(&run.distribution.predicted),
     };
     let chart = ShareChart {
-        x_title: "Latency, ms",
-        y_title: "Share of acknowledged writes answered, %",
+        x_title: "Latency (ms)",
+        y_title: "Acknowledged writes completed (%)",
         curves: evenly(&report.runs, MAX_CURVES).into_iter().map(curve).collect(),
     };
     let cut = chart.cut().map_or_else(String::new, |cut_ms| {
         let beyond = percent(1.0 - SHOWN);
-        format!(" The axis ends at {} ms: at no W were more than {beyond} of the writes slower.", ms(cut_ms))
+        format!(" The axis ends at {} ms, which excludes at most {beyond} of the writes at any W.", ms(cut_ms))
     });
     let row = |run: &RunReport| {
         let l = &run.latency;
@@ -87,7 +86,7 @@ fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
 fn fastest_and_slowest(runs: &[RunReport]) -> String {
     let range = |run: &RunReport| Some(format!("{} to {} ms", ms(run.latency.min_ms?), ms(run.latency.max_ms?)));
     match first_and_last(runs, range).as_slice() {
-        [] => "The whole distribution of latencies is not known".to_owned(),
+        [] => "The latency distribution over the whole run is unknown".to_owned(),
         [(quorum, range)] => format!("At W = {quorum} a write took {range}"),
         [(first, low), .., (last, high)] => format!("A write took {low} at W = {first}, and {high} at W = {last}"),
     }
@@ -96,18 +95,17 @@ fn fastest_and_slowest(runs: &[RunReport]) -> String {
 fn course(report: &Report, page: &mut Page<'_>) -> Blocks {
     let panel = |run: &RunReport| panel(run.quorum, &run.course.plotted, Vec::new());
     let scatter = scatter(evenly(&report.runs, MAX_PANELS).into_iter().map(panel).collect());
-    let reading = "Each mark is a write, at the time it began; its height is how long it took. A disc was acknowledged, \
-                   a cross refused, a ring had no answer.";
-    let subtitle = "Disc: acknowledged. Cross: refused. Ring: no answer.";
+    let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
+        rejected writes, and rings received no response.";
+    let subtitle = "Dot: acknowledged. Cross: rejected. Ring: no response.";
     let row = |run: &RunReport| {
         let [(first_n, first), (second_n, second)] = run.course.halves;
         vec![run.quorum.to_string(), grouped(first_n), maybe(first, ms), grouped(second_n), maybe(second, ms)]
     };
-    let table = Table::new(
-        "Acknowledged writes of each half of the run, by the order in which they were sent, and their median latency in ms.",
-    )
-    .numbers(&["W", "writes, first half", "median, first half", "writes, second half", "median, second half"])
-    .rows(report.runs.iter().map(row));
+    let table =
+        Table::new("The number of acknowledged writes in each half of the run, and their median latency in ms.")
+            .numbers(&["W", "writes, first half", "median, first half", "writes, second half", "median, second half"])
+            .rows(report.runs.iter().map(row));
     Ok(vec![page.figure(reading, subtitle, table, |title| scatter.scene(title))?])
 }
 
@@ -134,7 +132,7 @@ fn halves(runs: &[RunReport]) -> Option<String> {
 
 /// Writes over the time at which they began, by how long they took.
 pub(super) const fn scatter(panels: Vec<ScatterPanel>) -> Scatter {
-    Scatter { x_title: "Seconds since the load began", y_title: "Time until the answer, ms", panels }
+    Scatter { x_title: "Time since the workload started (s)", y_title: "Latency (ms)", panels }
 }
 
 /// The panel of the writes at one W.
@@ -156,24 +154,24 @@ fn timelines(report: &Report, page: &mut Page<'_>) -> Blocks {
     let lives: Vec<&WriteLife> =
         shown.iter().flat_map(|run| &run.lives).filter(|life| life.followers.len() <= MAX_FOLLOWERS).collect();
     if lives.is_empty() {
-        let text = "No write was acknowledged, or there are too many followers to draw them one by one.";
+        let text = "No timeline is shown, because no acknowledged write was traced or there are too many followers.";
         return Ok(vec![Block::paragraph(text)]);
     }
     let lanes = lanes(&lives);
     let has_way_back = report.runs.iter().any(|run| !run.manifest.config.network.has_instant_acks(run.followers()));
     let (way_back, in_short) = if has_way_back {
-        (" A dashed line is the acknowledgement's way back.", " Dashed: way back.")
+        (" A dashed line is an acknowledgement in transit.", " Dashed: acknowledgement.")
     } else {
         ("", "")
     };
     let reading = format!(
-        "A thin line is a copy's way to a follower, nearly all of it injected delay. A disc is a copy whose \
-         acknowledgement the client waited for, a ring one that arrived later, a cross one that was lost; \
-         the numbers are the order of acknowledgements. The vertical line is the client's answer.{way_back}"
+        "Each thin line is a replication message in transit. A dot marks an arrival that counted towards the \
+         quorum, a ring a later arrival, and a cross a lost message. Numbers give the order of the \
+         acknowledgements. The vertical line is the response to the client.{way_back}"
     );
     let subtitle = format!(
-        "Disc: awaited copy. Ring: later copy. Cross: lost. Numbers: order of acknowledgements. Vertical line: \
-         answer.{in_short}"
+        "Dot: part of the quorum. Ring: later arrival. Cross: lost. Numbers: acknowledgement order. Vertical line: \
+         response.{in_short}"
     );
     Ok(vec![page.figure(reading, &subtitle, life_table(&lives), |title| lanes.scene(title))?])
 }
@@ -183,12 +181,12 @@ fn slowest(report: &Report) -> String {
     let lives = report.runs.iter().flat_map(|run| &run.lives);
     let slowest = lives.filter(|life| life.exemplar == Exemplar::Worst);
     let Some(worst) = slowest.max_by(|a, b| a.latency_ms.total_cmp(&b.latency_ms)) else {
-        return "One write's life at each W".to_owned();
+        return "Timelines of individual writes at each W".to_owned();
     };
     let awaited = worst.followers.iter().filter(|leg| leg.in_quorum);
     let last = awaited.max_by_key(|leg| leg.ack_rank);
     let whom = last.map_or(String::new(), |leg| format!(": it waited for {}", leg.follower));
-    format!("The slowest write of all, at W = {}, took {} ms{whom}", worst.quorum, ms(worst.latency_ms))
+    format!("The slowest write, at W = {}, took {} ms{whom}", worst.quorum, ms(worst.latency_ms))
 }
 
 /// A row for each W: the median write at the left, the slowest at the right.
@@ -196,7 +194,7 @@ fn lanes(lives: &[&WriteLife]) -> Lanes {
     let panel = |life: &&WriteLife| LanePanel {
         name: "leader",
         end: life.latency_ms,
-        end_label: format!("answer {:.1} ms", life.latency_ms),
+        end_label: format!("response {:.1} ms", life.latency_ms),
         lanes: life.followers.iter().map(|leg| (leg.follower.to_string(), mark(leg))).collect(),
     };
     let row = |of: &[&WriteLife]| {
@@ -206,7 +204,7 @@ fn lanes(lives: &[&WriteLife]) -> Lanes {
         LaneRow { name: format!("W = {quorum}"), hue: Hue::of_quorum(quorum), panels }
     };
     Lanes {
-        x_title: "ms since the client's request",
+        x_title: "Time since the request (ms)",
         columns: ["A typical write", "The slowest write"],
         rows: lives.chunk_by(|a, b| a.quorum == b.quorum).map(row).collect(),
     }
@@ -245,12 +243,12 @@ fn life_table(lives: &[&WriteLife]) -> Table {
             acknowledgements(&life.followers),
         ]
     };
-    Table::new("Times in ms since the client's request; acknowledgements as the leader had them.")
+    Table::new("Times are in ms since the client's request. Acknowledgements are timed at the leader.")
         .numbers(&["W"])
-        .text(&["which"])
+        .text(&["example"])
         .numbers(&["write"])
         .text(&["key"])
-        .numbers(&["answer", "quorum reached"])
+        .numbers(&["response", "quorum reached"])
         .text(&["acknowledgements in order"])
         .rows(lives.iter().map(row))
 }
