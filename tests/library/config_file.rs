@@ -129,10 +129,10 @@ fn one_mistake_is_one_problem() {
 #[test]
 fn lookalike_characters_are_named_and_located() {
     for (line, column, cause) in [
-        ("seed = 3\u{200b}", 9, "U+200B stands here: nobody sees it; delete it"),
-        ("seed\u{a0}= 3", 5, "U+00A0 stands here: it looks like a blank; type a plain one"),
-        ("backend = \u{201c}sim\u{201d}", 11, "U+201C stands here: write \" for it, the plain quote"),
-        ("backend = \"sim\u{200b}\"", 11, "(U+200B stands in it, which nobody sees)"),
+        ("seed = 3\u{200b}", 9, "U+200B: invisible character; remove it"),
+        ("seed\u{a0}= 3", 5, "U+00A0: special space; replace it with an ordinary space"),
+        ("backend = \u{201c}sim\u{201d}", 11, "U+201C: typographic quote; replace it with \""),
+        ("backend = \"sim\u{200b}\"", 11, "(contains the invisible character U+200B)"),
         ("```toml", 1, "this line is a Markdown code fence; remove it"),
     ] {
         let found = problems(&format!("default = \"a\"\n[experiment.a]\n{line}\n"));

@@ -78,7 +78,7 @@ impl Expect {
     }
 }
 
-accepts!(Survive: "the number of nodes that may die at once, from 1, or \"zone\"");
+accepts!(Survive: "a number of node failures (1 or more) or \"zone\"");
 
 impl FromStr for Survive {
     type Err = String;

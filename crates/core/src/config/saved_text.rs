@@ -5,7 +5,7 @@
 pub fn refuse_pointer(content: &[u8]) -> Option<&'static str> {
     // The Git LFS specification requires this first line.
     let is_pointer = content.starts_with(b"version https://git-lfs.github.com/spec/");
-    is_pointer.then_some("a Git LFS pointer stands in the place of this file; `git lfs pull` fetches the file itself")
+    is_pointer.then_some("this file is a Git LFS pointer; run `git lfs pull` to fetch its content")
 }
 
 /// Decodes UTF-8 or UTF-16, removes any byte-order mark and converts line endings to `\n`.
@@ -14,7 +14,7 @@ pub fn refuse_pointer(content: &[u8]) -> Option<&'static str> {
 /// Returns the number of the first line that cannot be decoded, and a message.
 pub fn decode(content: &[u8]) -> Result<String, (usize, &'static str)> {
     let text = match utf_16(content) {
-        Some(units) => String::from_utf16(&units).map_err(|_| (1, "not the text that it seems to be, UTF-16"))?,
+        Some(units) => String::from_utf16(&units).map_err(|_| (1, "invalid UTF-16; save the file as UTF-8"))?,
         None => {
             let text = str::from_utf8(content).map_err(|error| {
                 let before = &content[..error.valid_up_to()];
@@ -50,13 +50,13 @@ pub fn is_invisible(c: char) -> bool {
 /// How to fix a character that is invisible or resembles TOML syntax. `None` for any other character.
 fn remedy(c: char) -> Option<&'static str> {
     Some(match c {
-        c if is_invisible(c) => "nobody sees it; delete it",
+        c if is_invisible(c) => "invisible character; remove it",
         '\u{a0}' | '\u{1680}' | '\u{2000}'..='\u{200a}' | '\u{202f}' | '\u{205f}' | '\u{3000}' => {
-            "it looks like a blank; type a plain one"
+            "special space; replace it with an ordinary space"
         }
-        '\u{201c}'..='\u{201f}' | '\u{ab}' | '\u{bb}' | '\u{2033}' => "write \" for it, the plain quote",
-        '\u{2018}'..='\u{201b}' | '\u{b4}' | '\u{2032}' => "write ' for it, the plain quote",
-        '\u{2010}'..='\u{2015}' | '\u{2212}' => "write - for it, the plain sign",
+        '\u{201c}'..='\u{201f}' | '\u{ab}' | '\u{bb}' | '\u{2033}' => "typographic quote; replace it with \"",
+        '\u{2018}'..='\u{201b}' | '\u{b4}' | '\u{2032}' => "typographic quote; replace it with '",
+        '\u{2010}'..='\u{2015}' | '\u{2212}' => "typographic dash; replace it with -",
         _ => return None,
     })
 }
@@ -74,7 +74,7 @@ pub(super) fn lookalike_in(line: &str) -> Option<(usize, String)> {
             None if c == '#' => return None,
             None => {
                 if let Some(remedy) = remedy(c) {
-                    return Some((at, format!("U+{:04X} stands here: {remedy}", u32::from(c))));
+                    return Some((at, format!("U+{:04X}: {remedy}", u32::from(c))));
                 }
             }
         }
@@ -85,7 +85,7 @@ pub(super) fn lookalike_in(line: &str) -> Option<(usize, String)> {
 /// A remark that names the first invisible character in a value, or an empty string if there is none.
 pub(super) fn invisible_in(value: &str) -> String {
     let found = value.chars().find(|c| is_invisible(*c));
-    found.map_or_else(String::new, |c| format!(" (U+{:04X} stands in it, which nobody sees)", u32::from(c)))
+    found.map_or_else(String::new, |c| format!(" (contains the invisible character U+{:04X})", u32::from(c)))
 }
 
 #[cfg(test)]
@@ -95,11 +95,11 @@ mod tests {
     #[test]
     fn lookalikes_are_found_outside_strings_and_comments() {
         for (line, at, expected) in [
-            ("seed = 3\u{200b}", 8, "U+200B stands here: nobody sees it; delete it"),
-            ("seed\u{a0}= 3", 4, "U+00A0 stands here: it looks like a blank"),
-            ("a = \"\\\"\u{201c}\" \u{2014}", 12, "U+2014 stands here: write - for it"),
-            ("a = \u{201c}b\u{201d}", 4, "U+201C stands here: write \" for it"),
-            ("a = \u{2018}b\u{2019}", 4, "write ' for it"),
+            ("seed = 3\u{200b}", 8, "U+200B: invisible character; remove it"),
+            ("seed\u{a0}= 3", 4, "U+00A0: special space"),
+            ("a = \"\\\"\u{201c}\" \u{2014}", 12, "U+2014: typographic dash; replace it with -"),
+            ("a = \u{201c}b\u{201d}", 4, "U+201C: typographic quote"),
+            ("a = \u{2018}b\u{2019}", 4, "replace it with '"),
         ] {
             let found = lookalike_in(line);
             assert!(
