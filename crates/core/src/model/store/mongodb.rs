@@ -9,7 +9,7 @@ pub(super) const MONGODB: StoreModel = StoreModel {
     remark: "`w` counts the primary as well as the secondaries",
     successor: "a majority elects the new primary, and writes that had not reached a majority may be rolled back",
     tested: true,
-    // Measured on MongoDB 8.0: a numeric `w` takes up to two round trips, and "majority" takes one.
+    // Measured on MongoDB 8.0: a numeric `w` takes up to two round trips, and "majority" about one for a single writer.
     max_round_trips: |quorum, followers| if quorum == Rules::majority_quorum(followers) { 1 } else { 2 },
     majority_option: Some("w = \"majority\""),
     ..StoreModel::new("mongodb", "MongoDB", Rules::Election, instructions)
@@ -28,6 +28,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
             request.nodes()
         ),
         "A write that reaches wtimeout is not undone; its outcome is unknown.".to_owned(),
+        "Concurrent writes can take up to two round trips, even with a majority write concern.".to_owned(),
     ];
     if request.quorum < majority {
         conditions.insert(
