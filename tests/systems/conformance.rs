@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
 use std::process::Command;
 
 use labctl_test_support::lab::{Ended, Lab};
@@ -59,7 +60,7 @@ fn assert_grades(lab: &Lab, row_starts: &[&str]) {
 
 /// Runs a platform's script with labctl and the lab's `bin` directory on the `PATH`.
 fn shell(lab: &Lab, script: &str) -> Ended {
-    let (labctl, inherited) = (program::labctl(), std::env::var("PATH").unwrap());
+    let (labctl, inherited) = (Path::new(program::labctl()), std::env::var("PATH").unwrap());
     let path = format!("{}:{}:{inherited}", lab.path("bin").display(), labctl.parent().unwrap().display());
     let mut bash = Command::new("bash");
     bash.args(["-ec", script]).current_dir(lab.path("")).env("PATH", path).env("ROOT", ROOT);
