@@ -1,4 +1,4 @@
-//! How labctl tells what it has to tell: results go to stdout, everything else to stderr.
+//! Terminal output. Results go to stdout; progress and diagnostics go to stderr.
 
 use std::fmt;
 use std::io::{self, ErrorKind, Write};
@@ -17,28 +17,27 @@ use crate::config::Warning;
 use crate::report::charts::Scene;
 use crate::report::{document, files};
 
-/// The bars at the bottom of the terminal, on stderr. What is printed appears above them.
+/// The progress bars on stderr. Other output appears above them.
 pub(super) fn bars() -> &'static MultiProgress {
     static BARS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
     &BARS
 }
 
-/// How a bar looks that this template describes.
 pub(super) fn bar_style(template: &str) -> ProgressStyle {
     ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar()).progress_chars("━╸ ")
 }
 
-/// Prints a message on stderr. If that fails, it is lost: what labctl does must not depend on it.
+/// Prints a diagnostic. Write errors are ignored, so that a closed stderr cannot fail a command.
 pub(super) fn aside(text: fmt::Arguments<'_>) {
     let _ = bars().suspend(|| writeln!(io::stderr(), "labctl: {text}"));
 }
 
-/// Writes a picture into the file that `--figure` names.
+/// Writes the PNG file for `--figure`.
 pub(super) fn write_figure(file: &Path, scene: &Scene) -> anyhow::Result<()> {
     write_file(file, &scene.png()?).context("--figure")
 }
 
-/// Writes a file whole, or leaves the one that is there.
+/// Writes a file atomically.
 pub(super) fn write_file(file: &Path, bytes: &[u8]) -> anyhow::Result<()> {
     let Some(name) = file.file_name().and_then(|name| name.to_str()) else {
         bail!("{}: must be the name of a file", file.display());
@@ -55,7 +54,7 @@ macro_rules! note {
 }
 pub(super) use note;
 
-/// Warns of settings that can have no effect.
+/// Warns about settings that have no effect.
 pub(super) fn warn<'w>(paths: &Paths, warnings: impl IntoIterator<Item = &'w Warning>) {
     for Warning { problem, .. } in warnings {
         note!("warning: {}:{problem}", paths.config.display());
@@ -65,14 +64,13 @@ pub(super) fn warn<'w>(paths: &Paths, warnings: impl IntoIterator<Item = &'w War
 /// Whether a result could not be printed, see [`has_failed`].
 static FAILED: AtomicBool = AtomicBool::new(false);
 
-/// Prints a line of results. If that fails, the command goes on, since its data is worth more than
-/// the line; the failure is told once on stderr and decides the exit code at the end.
+/// Prints a line of results. After a write error the command continues, so that its data are still saved. The error is
+/// reported once and determines the exit code.
 pub(super) fn line(text: fmt::Arguments<'_>) {
     check(bars().suspend(|| writeln!(io::stdout().lock(), "{text}")));
 }
 
-/// Notes a failure to print results. A closed pipe (`labctl ... | head`) is not a failure: its
-/// reader has read enough.
+/// Records a write error. A closed pipe, as in `labctl ... | head`, is not an error.
 fn check(printed: io::Result<()>) {
     if let Err(error) = printed
         && error.kind() != ErrorKind::BrokenPipe
@@ -82,9 +80,9 @@ fn check(printed: io::Result<()>) {
     }
 }
 
-/// Whether a result could not be printed, although its reader was there.
+/// Returns whether writing to stdout failed for a reason other than a closed pipe.
 pub(super) fn has_failed() -> bool {
-    // A failure to write what is still buffered would go unnoticed.
+    // Flush first, so that an error in buffered output is detected.
     check(io::stdout().flush());
     FAILED.load(Ordering::Relaxed)
 }
@@ -113,13 +111,12 @@ macro_rules! say {
 }
 pub(super) use say;
 
-/// Prints a result for programs.
 pub(super) fn say_json(result: &impl Serialize) -> serde_json::Result<()> {
     say!("{}", serde_json::to_string_pretty(result)?);
     Ok(())
 }
 
-/// A table of words: a line under the header, and columns separated by space.
+/// Builds a left-aligned table with a rule below the header.
 pub(super) fn table_of_words(
     header: impl IntoIterator<Item = impl Into<String>>,
     rows: impl IntoIterator<Item = impl IntoIterator<Item = String>>,
@@ -133,7 +130,7 @@ pub(super) fn table_of_words(
     table
 }
 
-/// A table of figures, all aligned to the right.
+/// Builds a right-aligned table.
 pub(super) fn table_of_figures(
     header: impl IntoIterator<Item = impl Into<String>>,
     rows: impl IntoIterator<Item = impl IntoIterator<Item = String>>,
@@ -148,13 +145,13 @@ pub(super) fn table_of_figures(
 /// How a comparison is laid out: for a terminal, or as Markdown.
 pub(super) struct Layout {
     pub(super) heading: &'static str,
-    /// Stands before each sentence of a list.
+    /// The prefix of each list item.
     pub(super) item: &'static str,
     is_markdown: bool,
 }
 
 impl Layout {
-    /// Prints a comparison, or what `render` makes of it in a layout.
+    /// Prints a comparison as JSON, or as the text that `render` returns.
     pub(super) fn say(
         format: CompareFormat,
         comparison: &impl Serialize,
@@ -170,14 +167,14 @@ impl Layout {
         Ok(())
     }
 
-    /// A table of a report. On a terminal the names of its columns are set in lines.
+    /// Formats a report table, wrapping its headings for a terminal.
     pub(super) fn rendered(&self, table: &document::Table) -> String {
         let names = table.columns.iter().map(|column| &column.name);
-        let names = names.map(|name| if self.is_markdown { name.clone() } else { in_lines(name) });
+        let names = names.map(|name| if self.is_markdown { name.clone() } else { wrap_heading(name) });
         self.table(names, table.rows.iter().cloned())
     }
 
-    /// Sentences below each other.
+    /// Formats one sentence per line.
     pub(super) fn list(&self, sentences: &[String]) -> String {
         let lines: String = sentences.iter().map(|sentence| format!("{}{sentence}\n", self.item)).collect();
         if lines.is_empty() { lines } else { format!("\n{lines}") }
@@ -198,16 +195,15 @@ impl Layout {
     }
 }
 
-/// Characters of a line in the name of a column.
-const LINE: usize = 10;
+/// Maximum width of a column heading.
+const HEADING_WIDTH: usize = 10;
 
-/// The words of a name in short lines.
-fn in_lines(name: &str) -> String {
+fn wrap_heading(name: &str) -> String {
     let mut lines = String::new();
     let mut length = 0;
     for word in name.split(' ') {
         if length > 0 {
-            let fits = length + 1 + word.len() <= LINE;
+            let fits = length + 1 + word.len() <= HEADING_WIDTH;
             lines.push(if fits { ' ' } else { '\n' });
             length = if fits { length + 1 } else { 0 };
         }
@@ -222,8 +218,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_names_of_columns_are_set_in_lines() {
-        let told = ["W", "lost with the leader", "added by the software", "mean, predicted"].map(in_lines);
-        assert_eq!(told, ["W", "lost with\nthe leader", "added by\nthe\nsoftware", "mean,\npredicted"]);
+    fn long_headings_are_wrapped() {
+        let wrapped = ["W", "lost in failover", "writes/s, no delay", "mean, predicted"].map(wrap_heading);
+        assert_eq!(wrapped, ["W", "lost in\nfailover", "writes/s,\nno delay", "mean,\npredicted"]);
     }
 }

@@ -14,10 +14,10 @@ use crate::metrics::{ExperimentFigures, QuorumChoice, RunFigures};
 use crate::report::{self, AnalysedRun, Answer, Extras, Presentation, Rendered, ReportedRuns, Templates};
 use crate::systems::system_of;
 
-/// The lock of a folder of reports. A data folder has another one, since both may be the same folder.
+/// The lock file of a report directory. Its name differs from the data lock, because both may be in one directory.
 const LOCK: &str = ".report.lock";
 
-/// Creates the folder of the reports and takes its lock, so that two labctl never write one report.
+/// Creates and locks the report directory, so that two processes never write the same report.
 pub(super) fn lock(paths: &Paths) -> Result<Lock, DataError> {
     Lock::take(&paths.report, LOCK)
 }
@@ -29,7 +29,7 @@ pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
     all.iter().for_each(SavedRuns::tell_left_out);
     let _lock = lock(paths)?;
     let (mut written, mut summaries, mut exits) = (Vec::new(), Vec::new(), Vec::new());
-    let sound = all.iter().try_for_each(SavedRuns::check_sound);
+    let integrity = all.iter().try_for_each(SavedRuns::check_sound);
     let complete = all.iter().try_for_each(SavedRuns::check_complete);
     for saved in all {
         let is_default = saved.folder.path() == paths.data;
@@ -46,7 +46,7 @@ pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
             summaries.iter().for_each(|summary| say!("\n{summary}"));
         }
     }
-    sound?;
+    integrity?;
     complete?;
     Ok(exits.into_iter().min().unwrap_or(Exit::Success))
 }
@@ -62,7 +62,7 @@ pub(super) fn presentation(options: &ReportOptions) -> anyhow::Result<Presentati
     Ok(presentation)
 }
 
-/// What an answer's limits end labctl with. `None` if a W passes them all, or there are none.
+/// Returns the exit code for unmet limits, or `None` if some W meets them all or there are no limits.
 pub(super) fn limits_exit(answer: &Answer) -> Option<Exit> {
     match answer.choice? {
         QuorumChoice::Passing { .. } => None,
@@ -71,12 +71,12 @@ pub(super) fn limits_exit(answer: &Answer) -> Option<Exit> {
     }
 }
 
-/// Reads the runs of an experiment whose report [`write`] renders. Each is analysed before the next one is read.
+/// Reads an experiment's runs. Each run is analysed and freed before the next is read, to bound memory use.
 pub(super) fn read(name: ExperimentName, folder: DataFolder) -> Result<SavedRuns<AnalysedRun>, DataError> {
     saved::read(name, folder, |run| AnalysedRun::of(&run))
 }
 
-/// Renders one experiment's report, beside the other experiments that have data. Returns its answer and its files.
+/// Renders and writes one experiment's report, including its comparison with other saved experiments.
 pub(super) fn write(
     saved: SavedRuns<AnalysedRun>,
     paths: &Paths,
@@ -92,7 +92,7 @@ pub(super) fn write(
     let (runs, impossible) = reachable(runs, |run| &run.figures);
     impossible.iter().for_each(|sentence| note!("{sentence}"));
     let notes: Vec<String> =
-        left_out.into_iter().chain(unsound(&contradicted)).chain(impossible).chain(lacking(&runs)).collect();
+        left_out.into_iter().chain(unsound(&contradicted)).chain(impossible).chain(old_schema_warning(&runs)).collect();
     let config = runs.first().map(|run| &run.figures.manifest.config);
     let promise = config.and_then(|config| system_of(config).ok()?.failover()?.none_lost_from);
     let today = experiments::today(paths, &name);
@@ -102,35 +102,32 @@ pub(super) fn write(
     let rendered = report::render_with(all, extras, &presentation)?;
     let files = rendered.write(folder)?;
     if let Some(aside) = &files.set_aside {
-        note!(
-            "set aside in {}: the earlier report; `labctl aside` lists and removes what was set aside",
-            aside.display()
-        );
+        note!("archived the previous report in {}; `labctl aside` lists and removes archives", aside.display());
     }
     Ok((rendered, files.paths().map(Path::to_owned).collect()))
 }
 
-/// What runs of an older schema lack.
-fn lacking(runs: &[AnalysedRun]) -> Option<String> {
+/// Warns about runs saved with an older schema.
+fn old_schema_warning(runs: &[AnalysedRun]) -> Option<String> {
     let manifests = runs.iter().map(|run| &run.figures.manifest);
     let old: Vec<String> =
         manifests.filter(|manifest| manifest.schema < SCHEMA).map(|manifest| manifest.quorum.to_string()).collect();
     (!old.is_empty()).then(|| {
         format!(
-            "W = {}: saved by an older labctl (schema 1), which did not store the version of what was measured",
+            "W = {}: saved by an older labctl (schema 1), which did not record the system's version",
             old.join(", ")
         )
     })
 }
 
-/// The runs whose quorum can be reached, and a sentence on each of the others. If none can, all
-/// runs.
+/// Removes the runs whose W exceeds the follower count, with a warning for each. If that would remove every run, all
+/// are kept.
 fn reachable<R>(runs: Vec<R>, figures: fn(&R) -> &RunFigures) -> (Vec<R>, Vec<String>) {
-    let can = |run: &R| {
+    let is_reachable = |run: &R| {
         let manifest = &figures(run).manifest;
         manifest.quorum.get() <= manifest.config.followers.get()
     };
-    let (possible, impossible): (Vec<R>, Vec<R>) = runs.into_iter().partition(can);
+    let (possible, impossible): (Vec<R>, Vec<R>) = runs.into_iter().partition(is_reachable);
     if possible.is_empty() {
         return (impossible, Vec::new());
     }
@@ -141,20 +138,20 @@ fn reachable<R>(runs: Vec<R>, figures: fn(&R) -> &RunFigures) -> (Vec<R>, Vec<St
         let though = match figures(run).latency.n {
             0 => String::new(),
             some => {
-                format!(", though {some} writes were acknowledged: the system waits for fewer, and does not say so")
+                format!(", though {some} writes were acknowledged: the system silently waits for fewer followers")
             }
         };
-        format!("W = {quorum} is left out of the report: {never}{though}")
+        format!("W = {quorum} is excluded from the report: {never}{though}")
     };
     let sentences = impossible.iter().map(sentence).collect();
     (possible, sentences)
 }
 
-/// A sentence on each run that has no figures because its files contradict each other.
+/// Warns about each run that is excluded because its files contradict each other.
 fn unsound(runs: &[RunData]) -> impl Iterator<Item = String> {
     runs.iter().map(|run| {
         let first = run.contradictions.first().map(ToString::to_string).unwrap_or_default();
-        format!("W = {} is left out: its files contradict each other: {first}", run.manifest.quorum)
+        format!("W = {} is excluded: its files contradict each other: {first}", run.manifest.quorum)
     })
 }
 

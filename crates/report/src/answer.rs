@@ -3,7 +3,7 @@
 use labctl_metrics::{AskedNetwork, JudgedQuorums, PredictedQuorum, QuorumChoice, in_three_digits};
 
 use super::number::{NONE, fixed, listed, maybe};
-use super::several_runs::said_once;
+use super::several_runs::group_quorums;
 use super::verdicts::{limits_notes, limits_sentence, verdict_at};
 
 /// A summary formatted for display. For typed results, use [`SummaryRow`](crate::SummaryRow).
@@ -63,7 +63,7 @@ fn prediction_notes(rows: &[PredictedQuorum], network: &AskedNetwork) -> impl It
     let reasons =
         rows.iter().filter_map(|row| Some((row.quorum, row.median_ms.as_ref().and(row.p99_ms.as_ref()).err()?)));
     let unordered = (!network.keeps_order).then(|| "Unordered links give no durability guarantee.".to_owned());
-    said_once(reasons)
+    group_quorums(reasons)
         .into_iter()
         .map(|(reason, quorums)| format!("Unknown at W = {}: {reason}.", listed(quorums)))
         .chain(unordered)

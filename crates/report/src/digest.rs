@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::method::method;
 use super::model::Report;
 use super::number::{count, listed};
-use super::several_runs::said_once;
+use super::several_runs::group_quorums;
 use super::topic::Finding;
 use super::topics::{FORMER_TOPICS, TOPICS};
 use super::warnings::warnings;
@@ -38,7 +38,7 @@ impl Digest {
 /// Describes the runs in which every write failed unexpectedly.
 pub(super) fn total_failures(report: &Report) -> impl Iterator<Item = String> {
     let failures = report.runs.iter().filter_map(|run| Some((run.quorum, run.nothing_written.as_ref()?)));
-    said_once(failures).into_iter().map(|(failure, quorums)| {
+    group_quorums(failures).into_iter().map(|(failure, quorums)| {
         format!(
             "At W = {} none of {} succeeded. The first error was `{}`. Run `labctl probe {}` to inspect one write and \
              its response.",

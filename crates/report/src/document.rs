@@ -1,11 +1,10 @@
-//! What a report says, in order, for templates to set: the same for HTML and Markdown.
+//! The format-independent structure of a report, from which both HTML and Markdown are rendered.
 
 use serde::Serialize;
 
 use super::charts::grid::QuorumMaps;
 use super::number::NONE;
 
-/// A whole report.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Document {
     pub title: String,
@@ -30,7 +29,7 @@ pub struct Section {
     pub blocks: Vec<Block>,
 }
 
-/// One thing in a section.
+/// One element of a section.
 #[derive(Debug, Clone, Serialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Block {
@@ -45,13 +44,13 @@ pub enum Block {
     List {
         items: Vec<String>,
     },
-    /// Lines to be typed or pasted, in `sh` or `toml`.
+    /// A code listing.
     Code {
         language: &'static str,
         text: String,
     },
     Table(Table),
-    /// A table that few will read.
+    /// A supplementary table that may be collapsed.
     Details {
         summary: String,
         table: Table,
@@ -100,23 +99,22 @@ pub struct ColumnGroup {
     pub span: usize,
 }
 
-/// A picture and the numbers behind it.
+/// A plot and its data.
 #[derive(Debug, Clone, Serialize)]
 pub struct Figure {
-    /// Its anchor.
+    /// The HTML anchor.
     pub id: String,
-    /// What it shows, as a sentence.
     pub caption: String,
-    /// How to read it.
+    /// An explanation of the lines and symbols.
     pub reading: String,
     pub svg: String,
     /// The natural width of `svg` in CSS pixels.
     pub width: u32,
     /// A version for phones. Without one, a wide figure scrolls sideways so that its labels remain legible.
     pub phone_svg: Option<String>,
-    /// The PNG file beside the report.
+    /// The name of the PNG file in the report directory.
     pub file: &'static str,
-    /// The numbers it is drawn from.
+    /// The plotted values.
     pub table: Table,
 }
 
@@ -131,33 +129,31 @@ pub struct Table {
     pub notes: Vec<String>,
 }
 
-/// A table's column.
 #[derive(Debug, Clone, Serialize)]
 pub struct Column {
     pub name: String,
-    /// Numbers stand at the right.
+    /// Numeric columns are right-aligned.
     pub numeric: bool,
-    /// Whether it holds what theory or the model says, beside what was measured.
+    /// Whether the column contains predictions instead of measurements.
     pub theory: bool,
 }
 
-/// Maps of followers by keys: tables on the page, one PNG file beside it.
+/// Follower-by-key consistency maps. They are tables in HTML and one PNG file in Markdown.
 #[derive(Debug, Clone, Serialize)]
 pub struct Maps {
     pub id: String,
     pub caption: String,
     pub reading: String,
     pub file: &'static str,
-    /// What the letters stand for.
+    /// The legend: each letter and its meaning.
     pub letters: Vec<(&'static str, &'static str)>,
-    /// Each quorum's maps, by moment.
     pub quorums: Vec<QuorumMaps>,
 }
 
 /// A table and the notes that its cells refer to.
 pub struct Noted {
     pub table: Table,
-    /// Sentences, in the order of their numbers.
+    /// The footnotes, in numerical order.
     pub notes: Vec<String>,
 }
 
@@ -196,7 +192,7 @@ impl Table {
         self
     }
 
-    /// Without the columns that have no figure in any row.
+    /// Removes the columns that have no value in any row.
     fn drop_empty_columns(&mut self) {
         let is_filled = |column: usize| self.rows.iter().any(|row| row.get(column).is_some_and(|cell| cell != NONE));
         let kept: Vec<bool> = (0..self.columns.len()).map(|column| self.rows.is_empty() || is_filled(column)).collect();
@@ -210,12 +206,12 @@ impl Block {
         Self::Paragraph { text: text.into() }
     }
 
-    /// A list; `None` without items.
+    /// Creates a list, or returns `None` if there are no items.
     pub fn list(items: Vec<String>) -> Option<Self> {
         (!items.is_empty()).then_some(Self::List { items })
     }
 
-    /// A table that few will read; `None` without rows.
+    /// Creates a supplementary table, or returns `None` if it has no rows.
     pub fn details(summary: &str, table: Table) -> Option<Self> {
         (!table.rows.is_empty()).then(|| Self::Details { summary: summary.to_owned(), table })
     }
@@ -224,7 +220,7 @@ impl Block {
         matches!(self, Self::Figure(_) | Self::Maps(_))
     }
 
-    /// Takes from its table the columns that have no figure in any row.
+    /// Removes the empty columns of this block's table, if it has one.
     pub fn drop_empty_columns(&mut self) {
         match self {
             Self::Table(table) | Self::Details { table, .. } => table.drop_empty_columns(),
@@ -234,7 +230,7 @@ impl Block {
     }
 }
 
-/// Keeps those of the values that are to be kept.
+/// Retains the values whose flag in `kept` is true.
 fn keep<T>(values: &mut Vec<T>, kept: &[bool]) {
     let mut kept = kept.iter();
     values.retain(|_| kept.next().copied().unwrap_or(true));
@@ -253,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_column_without_a_figure_in_any_row_is_dropped() {
+    fn empty_columns_are_dropped() {
         assert_eq!(headings(&[["1", "2.5", NONE], ["2", NONE, NONE]]), ["W", "mean"]);
         assert_eq!(headings(&[["1", "2.5", NONE], ["2", NONE, "3.0"]]), ["W", "mean", "predicted"]);
         assert_eq!(headings(&[]), ["W", "mean", "predicted"]);

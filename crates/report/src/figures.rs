@@ -1,4 +1,4 @@
-//! The figures of a report as they are made: SVG into the page, PNG beside it.
+//! Renders figures as inline SVG and queues their PNG files.
 
 use std::num::NonZero;
 use std::thread;
@@ -13,19 +13,18 @@ use labctl_metrics::Interval;
 #[derive(Debug, Default)]
 pub struct Figures(Vec<(&'static str, Scene)>);
 
-/// What goes with a figure.
+/// A figure's identifiers and text.
 pub struct Legend {
-    /// Its anchor.
+    /// The HTML anchor.
     pub id: String,
     /// The PNG file's name.
     pub file: &'static str,
-    /// Its finding, a sentence.
     pub caption: String,
-    /// How to read it.
+    /// An explanation of the lines and symbols.
     pub reading: String,
 }
 
-/// An interval as it is drawn; `None` if it has no end.
+/// Converts an interval to error bars. Returns `None` if it has neither bound.
 pub fn whiskers(Interval { lower, upper }: Interval) -> Option<Whiskers> {
     (lower.is_some() || upper.is_some()).then_some(Whiskers { lower, upper })
 }
@@ -39,12 +38,12 @@ pub(crate) fn with_phone_version(mut block: Block, scene: &Scene) -> Result<Bloc
 }
 
 impl Figures {
-    /// Has `scene` drawn into a PNG file.
+    /// Queues a PNG file.
     pub(crate) fn picture(&mut self, file: &'static str, scene: Scene) {
         self.0.push((file, scene));
     }
 
-    /// Draws `page` into the page and has `file` drawn into a PNG file.
+    /// Renders `page` as SVG and queues `picture` as a PNG file.
     pub fn add(&mut self, legend: Legend, page: &Scene, picture: Scene, table: Table) -> Result<Block, ReportError> {
         let Legend { id, file, caption, reading } = legend;
         self.picture(file, picture);
@@ -52,15 +51,15 @@ impl Figures {
         Ok(Block::Figure(Figure { id, caption, reading, svg, width: page.width(), phone_svg: None, file, table }))
     }
 
-    /// Draws every PNG file, on as many threads as there are processors: that is most of the
-    /// work of a report. Answers them by name, in order.
+    /// Draws the queued PNG files and returns them in order, with their names. This dominates rendering time, so it
+    /// uses one thread per CPU.
     pub fn draw(&self) -> Result<Vec<(&'static str, Vec<u8>)>, ReportError> {
         let threads = thread::available_parallelism().map_or(1, NonZero::get);
         let drawn: Vec<_> = thread::scope(|scope| {
-            let share = self.0.len().div_ceil(threads).max(1);
+            let chunk_size = self.0.len().div_ceil(threads).max(1);
             let workers: Vec<_> = self
                 .0
-                .chunks(share)
+                .chunks(chunk_size)
                 .map(|scenes| scope.spawn(|| scenes.iter().map(|(name, scene)| Ok((*name, scene.png()?))).collect()))
                 .collect();
             workers

@@ -1,4 +1,4 @@
-//! Puts finished files in place, and sets aside an earlier report that they would replace.
+//! Writes report files atomically, and archives an earlier report instead of overwriting it.
 
 use std::fs;
 use std::io::{self, ErrorKind, Write as _};
@@ -13,17 +13,17 @@ use super::ReportError;
 use labctl_core::config::ExperimentName;
 use labctl_core::data::{Conditions, DataError, Earlier, Manifest, sync_folder};
 
-/// Writes files into `folder`, which is made if need be. None is replaced before all of them are whole.
+/// Writes files to `folder`, creating it if necessary. No file is replaced until all new files have been written.
 ///
 /// # Errors
-/// [`ReportError::Io`]; every file is either whole or as it was before.
+/// Returns [`ReportError::Io`]. Each file is then either complete or unchanged.
 pub fn write_all(folder: &Path, files: &[(&str, &[u8])]) -> Result<(), ReportError> {
     let staged = stage(folder, files)?;
-    put_in_place(folder, staged)
+    commit(folder, staged)
 }
 
-/// The same of a report whose `summary.json` is `summary`, and removes the files in `absent`, which it does not have. Returns where
-/// the files of an earlier report are now, if they were set aside.
+/// Writes a report and removes the files named in `absent`. `summary` is the new `summary.json`. Returns the archive
+/// directory if the previous report was archived.
 ///
 /// # Errors
 /// As [`write_all`], and [`ReportError::SetAside`].
@@ -40,23 +40,23 @@ pub(super) fn write_report(
     for path in absent.iter().map(|name| folder.join(name)) {
         match fs::remove_file(&path) {
             Err(error) if error.kind() != ErrorKind::NotFound => {
-                return Err(failed(&path, "remove the obsolete file")(error));
+                return Err(io_error(&path, "remove the obsolete file")(error));
             }
             _ => {}
         }
     }
-    put_in_place(folder, staged)?;
+    commit(folder, staged)?;
     Ok(aside)
 }
 
-fn failed(path: &Path, action: &'static str) -> impl FnOnce(io::Error) -> ReportError {
+fn io_error(path: &Path, action: &'static str) -> impl FnOnce(io::Error) -> ReportError {
     let path = path.to_owned();
     move |source| ReportError::Io { path, action, source }
 }
 
-/// Writes what are to be files of these names beside their places.
+/// Writes each file to a temporary file in the destination directory.
 fn stage(folder: &Path, files: &[(&str, &[u8])]) -> Result<Vec<(NamedTempFile, PathBuf)>, ReportError> {
-    fs::create_dir_all(folder).map_err(failed(folder, "create the directory"))?;
+    fs::create_dir_all(folder).map_err(io_error(folder, "create the directory"))?;
     let write = |name: &str, content: &[u8]| {
         let mut file = tempfile::Builder::new()
             .prefix(&format!(".{name}-"))
@@ -68,39 +68,39 @@ fn stage(folder: &Path, files: &[(&str, &[u8])]) -> Result<Vec<(NamedTempFile, P
     };
     let stage = |(name, content): &(&str, &[u8])| {
         let path = folder.join(name);
-        Ok((write(name, content).map_err(failed(&path, "write"))?, path))
+        Ok((write(name, content).map_err(io_error(&path, "write"))?, path))
     };
     files.iter().map(stage).collect()
 }
 
-fn put_in_place(folder: &Path, staged: Vec<(NamedTempFile, PathBuf)>) -> Result<(), ReportError> {
+fn commit(folder: &Path, staged: Vec<(NamedTempFile, PathBuf)>) -> Result<(), ReportError> {
     for (file, path) in staged {
-        file.persist(&path).map_err(|error| failed(&path, "write")(error.error))?;
+        file.persist(&path).map_err(|error| io_error(&path, "write")(error.error))?;
     }
-    sync_folder(folder).map_err(failed(folder, "sync the directory"))
+    sync_folder(folder).map_err(io_error(folder, "sync the directory"))
 }
 
-/// What `summary.json` says of the runs of its report.
+/// The parts of `summary.json` that identify a report's experiment.
 #[derive(Deserialize)]
-struct Reported {
+struct SavedSummary {
     experiment: ExperimentName,
-    runs: Vec<ReportedRun>,
+    runs: Vec<SavedRun>,
 }
 
 #[derive(Deserialize)]
-struct ReportedRun {
+struct SavedRun {
     #[serde(default)]
     manifest: Value,
 }
 
-impl Reported {
-    /// The conditions that its runs have in common; `None` if it does not tell, as those of an older labctl.
+impl SavedSummary {
+    /// Returns the conditions of the runs, or `None` if an older labctl did not record them.
     fn conditions(&self) -> Option<Conditions> {
         let manifest = self.runs.first()?.manifest.clone();
         serde_json::from_value::<Manifest>(manifest).ok().as_ref().map(Conditions::of)
     }
 
-    /// How its runs differ from those of another report; `None` if both were made under the same conditions.
+    /// Describes how the conditions differ from another report's. Returns `None` if they are the same.
     fn difference(&self, other: &Self) -> Option<String> {
         if self.experiment != other.experiment {
             return Some(format!("experiment {} instead of {}", self.experiment, other.experiment));
@@ -112,11 +112,11 @@ impl Reported {
     }
 }
 
-/// Sets aside what a new report would replace, unless it is a report on the same experiment under the same conditions: that
-/// can be rendered again. `names` are the files that lie there, `summary` is the new `summary.json`. Returns where they are now.
+/// Archives the existing files in `names` and returns their new location. A report on the same experiment and
+/// conditions is not archived, because it can be rendered again. `summary` is the new `summary.json`.
 fn set_aside(folder: &Path, names: &[PathBuf], summary: &str) -> Result<Option<PathBuf>, DataError> {
-    // `None` of what is no summary of labctl's.
-    let read = |summary: &str| serde_json::from_str::<Reported>(summary).ok();
+    // A file that does not parse was not written by labctl.
+    let read = |summary: &str| serde_json::from_str::<SavedSummary>(summary).ok();
     let Some(new) = read(summary).filter(|_| !names.is_empty()) else { return Ok(None) };
     let earlier = fs::read_to_string(folder.join("summary.json")).ok().and_then(|text| read(&text));
     let what = match &earlier {

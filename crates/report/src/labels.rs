@@ -1,4 +1,4 @@
-//! A follower's value for a key, in one letter and in words; and other short names.
+//! Labels and short descriptions for systems, workloads and mismatched values.
 
 use super::number::{count, grouped, ms};
 use labctl_core::config::{Arrivals, KeyOrder, Workload};
@@ -6,7 +6,7 @@ use labctl_core::data::ReplicationOutcome;
 use labctl_core::model::{Version, WriteId};
 use labctl_metrics::{Cause, Cell, CellState, Verdict};
 
-/// A system and its version: `labnode 0.1.0`; `redis (Redis 7.0.15)` where the version names the product.
+/// Formats a system and its version: `labnode 0.1.0`, or `redis (Redis 7.0.15)` if the version includes a name.
 pub(super) fn system(name: &str, version: &str) -> String {
     match version.chars().next() {
         None => name.to_owned(),
@@ -15,7 +15,7 @@ pub(super) fn system(name: &str, version: &str) -> String {
     }
 }
 
-/// A condition of a run: its JSON without quotes, and hashes cut to twelve digits.
+/// Formats a JSON value from a manifest, removing quotes and shortening hashes to twelve digits.
 pub fn condition(json: Option<&str>) -> String {
     let text = json.map_or("-", |json| json.trim_matches('"'));
     let digits = text.strip_prefix("sha256:").unwrap_or(text);
@@ -23,7 +23,7 @@ pub fn condition(json: Option<&str>) -> String {
     if is_hash { digits[..12].to_owned() } else { text.to_owned() }
 }
 
-/// The keys of a workload: `10 keys`; `10 keys, drawn by Zipf's law with exponent 0.99`.
+/// Describes a workload's keys, as in `10 keys chosen at random`.
 pub(super) fn keys(workload: &Workload) -> String {
     let keys = count(u64::from(workload.keys.get()), "key");
     match workload.key_order {
@@ -35,7 +35,7 @@ pub(super) fn keys(workload: &Workload) -> String {
     }
 }
 
-/// When the writes of an open loop start.
+/// Describes the arrival process of an open-loop workload.
 pub(super) fn arrivals(workload: &Workload) -> String {
     let rate = grouped(workload.rate_per_s.map_or(0, |rate| u64::from(rate.get())));
     match workload.arrivals.unwrap_or_default() {
@@ -46,7 +46,7 @@ pub(super) fn arrivals(workload: &Workload) -> String {
     }
 }
 
-/// What the letters in a map stand for, with the letters.
+/// The legend of the consistency maps.
 pub(super) const LETTERS: [(&str, &str); 6] = [
     ("L", "lagging: the leader's version is still in transit"),
     ("O", "out of order: an older write arrived after a newer one"),
@@ -56,7 +56,7 @@ pub(super) const LETTERS: [(&str, &str); 6] = [
     ("?", "unexplained: the recorded data do not show the cause"),
 ];
 
-/// The letter of a differing pair, by its cause.
+/// Returns the letter for the cause of a mismatch.
 pub(super) const fn letter(cell: &Cell) -> &'static str {
     match (cell.state, cell.cause) {
         (CellState::Match, _) => "",
@@ -69,7 +69,6 @@ pub(super) const fn letter(cell: &Cell) -> &'static str {
     }
 }
 
-/// How a run's copies ended.
 pub const fn verdict(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Consistent => "consistent",
@@ -78,7 +77,6 @@ pub const fn verdict(verdict: Verdict) -> &'static str {
     }
 }
 
-/// The state's name.
 pub(super) const fn state(state: CellState) -> &'static str {
     match state {
         CellState::Match => "match",
@@ -88,7 +86,6 @@ pub(super) const fn state(state: CellState) -> &'static str {
     }
 }
 
-/// The cause's name.
 pub(super) const fn cause(cause: Cause) -> &'static str {
     match cause {
         Cause::Overtaken { .. } => "out of order",
@@ -99,7 +96,7 @@ pub(super) const fn cause(cause: Cause) -> &'static str {
     }
 }
 
-/// How the cause came about.
+/// Describes the events that caused a mismatch.
 pub(super) fn explain(cause: Cause) -> String {
     match cause {
         Cause::Overtaken { older_version, newer_version, gap_us, seen_from_outside, .. } => {
@@ -112,41 +109,41 @@ pub(super) fn explain(cause: Cause) -> String {
             }
         }
         Cause::Lost { version, outcome } => {
-            let how = match outcome {
+            let failure = match outcome {
                 ReplicationOutcome::Timeout => "timed out",
                 ReplicationOutcome::Failed => "failed",
                 ReplicationOutcome::Acked | ReplicationOutcome::Pending => "did not arrive",
             };
-            format!("the replication of version {version} {how}")
+            format!("the replication of version {version} {failure}")
         }
         Cause::Erased { version, acked_us, restarted_us, seen_from_outside } => {
             let (newest, at) = (version_or(version, "the newest write"), ms(acked_us.as_ms()));
-            let had = if seen_from_outside {
+            let received = if seen_from_outside {
                 format!("based on polling: {newest} was present {at} ms into the run")
             } else {
                 format!("{newest} was acknowledged {at} ms into the run")
             };
-            format!("{had}, and the follower restarted empty at {} ms", ms(restarted_us.as_ms()))
+            format!("{received}, and the follower restarted empty at {} ms", ms(restarted_us.as_ms()))
         }
         Cause::Lagging { version, arrived_us } => {
-            let what = version_or(version, "the leader's value");
+            let value = version_or(version, "the leader's value");
             match arrived_us {
-                Some(at_us) => format!("{what} arrived later, {} ms into the run", ms(at_us.as_ms())),
-                None => format!("{what} was still in transit"),
+                Some(at_us) => format!("{value} arrived later, {} ms into the run", ms(at_us.as_ms())),
+                None => format!("{value} was still in transit"),
             }
         }
         Cause::Unknown => "the recorded data do not show the cause".to_owned(),
     }
 }
 
-/// `version 83`, or what a write is called whose version is not known.
+/// Returns `version 83`, or `name` if the version is unknown.
 fn version_or(version: Option<Version>, name: &str) -> String {
     version.map_or_else(|| name.to_owned(), |version| format!("version {version}"))
 }
 
-/// What the follower holds against its leader.
+/// Describes the follower's and the leader's value.
 pub(super) fn held(cell: &Cell) -> String {
-    let one = |version: Option<Version>, write: Option<WriteId>| match (version, write) {
+    let label = |version: Option<Version>, write: Option<WriteId>| match (version, write) {
         (Some(version), _) => format!("version {version}"),
         (None, Some(write)) => format!("write {write}"),
         (None, None) => "nothing".to_owned(),
@@ -155,13 +152,13 @@ pub(super) fn held(cell: &Cell) -> String {
         CellState::Foreign => "a value that the leader never had".to_owned(),
         _ => format!(
             "{} (leader: {})",
-            one(cell.follower_version, cell.follower_write),
-            one(cell.leader_version, cell.leader_write)
+            label(cell.follower_version, cell.follower_write),
+            label(cell.leader_version, cell.leader_write)
         ),
     }
 }
 
-/// The whole of it, in a sentence.
+/// Describes a mismatch and its cause.
 pub(super) fn describe(cell: &Cell) -> String {
     let cause = cell.cause.map(|cause| format!(": {}", explain(cause))).unwrap_or_default();
     format!("{}, key {}: {}{cause}", cell.follower, cell.key, held(cell))
@@ -173,7 +170,7 @@ mod tests {
     use labctl_core::model::Micros;
 
     #[test]
-    fn a_version_that_names_the_product_stands_in_brackets() {
+    fn a_version_with_a_product_name_is_parenthesized() {
         assert_eq!(system("labnode", "0.1.0"), "labnode 0.1.0");
         assert_eq!(system("redis", "Redis 7.0.15"), "redis (Redis 7.0.15)");
         assert_eq!(system("mine", ""), "mine");
@@ -193,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn an_overtaken_pair_says_which_write_came_how_late() {
+    fn a_reordering_names_both_versions_and_the_gap() {
         let cause = Cause::Overtaken {
             older_version: Some(Version::new(73)),
             newer_version: Some(Version::new(83)),
@@ -212,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn what_readers_saw_says_so() {
+    fn causes_found_by_polling_are_labelled() {
         let seen = Cause::Overtaken {
             older_version: None,
             newer_version: None,

@@ -1,9 +1,13 @@
-//! The report: `report.html`, `report.md`, `summary.csv`, `summary.json` and figures, all
-//! functions of the data alone. The same runs give the same bytes on any machine.
+//! Turns saved runs into a lab report: HTML, Markdown, CSV, JSON and PNG files. The same inputs produce the same bytes
+//! on any machine.
 //!
-//! `rendered` is the whole way. `model` holds the numbers, `topics` the sections with their findings, figures and tables,
-//! `charts` the forms of figures. `opening` is the first screen, `headline` gathers all that stands on the page, and `page`
-//! sets it in HTML and in Markdown.
+//! Start reading at [`render_with`], which runs the pipeline. `model` reduces each run to an [`AnalysedRun`] and
+//! combines the runs into a [`Report`]. `summary` computes one [`SummaryRow`] per write quorum, in which each result is
+//! [`Sourced`]: measured, estimated, documented or unavailable.
+//!
+//! The prose comes from [`Templates`], whose variables are defined in `facts`. `topics` generates the tables and
+//! figures, using the plot types in [`charts`]. `outline` merges both into a [`document::Document`], which [`page`]
+//! lays out.
 
 mod answer;
 pub mod charts;
@@ -43,9 +47,11 @@ use std::path::PathBuf;
 use labctl_core::data::DataError;
 
 pub use answer::Answer;
+#[doc(hidden)]
+pub use model::WriteSeries as Course;
 pub use model::{
-    AnalysedRun, ComparedExperiment, ComparedRun, ConsistencyReport, Course, DistributionCurves, DistributionPoint,
-    FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, ReportedRuns, RunReport,
+    AnalysedRun, ComparedExperiment, ComparedRun, ConsistencyReport, DistributionCurves, DistributionPoint,
+    FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, ReportedRuns, RunReport, WriteSeries,
 };
 pub use options::Presentation;
 pub use rendered::{Extras, Rendered, ReportFiles, render, render_analysed, render_with, write};
@@ -55,29 +61,27 @@ pub use templates::Templates;
 pub use topics::visible_after;
 pub use warnings::warnings;
 
-/// Why a report could not be written.
+/// An error in rendering or writing a report.
 #[derive(Debug, thiserror::Error)]
 pub enum ReportError {
-    /// There is nothing to report on.
+    /// The list of runs is empty.
     #[error("no run to report on")]
     NoRuns,
-    /// A file or the folder could not be written.
+    /// A file or directory could not be read or written.
     #[error("{}: cannot {action}: {source}", path.display())]
     Io {
-        /// Which one.
         path: PathBuf,
-        /// What was tried.
+        /// The operation that failed, such as `write`.
         action: &'static str,
-        /// Why it did not work.
         source: io::Error,
     },
-    /// An earlier report could not be set aside.
+    /// The previous report could not be archived.
     #[error(transparent)]
     SetAside(#[from] DataError),
     /// A figure could not be drawn.
     #[error("cannot draw a figure: {0}")]
     Draw(String),
-    /// A template did not render.
+    /// A template is invalid.
     #[error("cannot render the report: {0}")]
     Render(#[from] tera::Error),
     /// The summary could not be serialized.

@@ -1,4 +1,4 @@
-//! How it was measured, once for the whole report: the conditions, the system, and what intervals and times mean.
+//! Describes the measurement method: the conditions, the system, confidence intervals and clocks.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ pub(super) fn conditions(report: &Report) -> String {
     } else {
         "no injected delay".to_owned()
     };
-    // These are settings of the lab's node.
+    // These settings apply only to labnode.
     let order = (manifest.system_name() == SystemName::LABNODE).then(|| {
         let catch_up = match config.network.catch_up {
             CatchUp::Off => "",
@@ -65,12 +65,12 @@ pub(super) fn subtitle(report: &Report) -> String {
     )
 }
 
-/// `run on 2026-01-02`; `None` of a run in virtual time.
+/// Returns `run on 2026-01-02`, or `None` for a simulated run.
 fn run_on(manifest: &Manifest) -> Option<String> {
     Some(format!("run on {}", manifest.started.as_ref()?.split('T').next().unwrap_or_default()))
 }
 
-/// How many followers there are, or how many the quorums of a majority take.
+/// Describes the number of followers, which depends on W in a majority-based system.
 pub(super) fn followers(runs: &[RunReport]) -> String {
     let numbers: BTreeSet<u32> = runs.iter().map(RunReport::followers).collect();
     match (numbers.first(), numbers.last()) {
@@ -80,7 +80,7 @@ pub(super) fn followers(runs: &[RunReport]) -> String {
     }
 }
 
-/// The faults that the configuration plans, and whether none came up; nothing without any.
+/// Lists the configured faults, noting if none took effect.
 fn planned(runs: &[RunReport]) -> String {
     let faults = runs.first().map(|run| run.manifest.config.faults.as_slice()).unwrap_or_default();
     if faults.is_empty() {
@@ -94,8 +94,7 @@ fn planned(runs: &[RunReport]) -> String {
     format!(" Planned faults: {}{none}.", listed(faults))
 }
 
-/// The measured system: its name and version, how W is set, and what it does not tell. `None` of runs
-/// that were saved before that was kept.
+/// Describes the system and its capabilities. Returns `None` for older runs that did not record them.
 pub(super) fn system(runs: &[RunReport]) -> Option<String> {
     let manifest = &runs.first()?.manifest;
     let facts = manifest.system.as_ref()?;
@@ -103,7 +102,7 @@ pub(super) fn system(runs: &[RunReport]) -> Option<String> {
     let (name, control) = (labels::system(&format!("`{}`", facts.name), &facts.version), capabilities.quorum);
     let mut sentences = vec![format!("System under test: {name}. {}", quorum_control(control))];
     sentences.extend(facts.remarks.iter().cloned());
-    let peculiar = [
+    let properties = [
         (capabilities.ordered_log, "It replicates one ordered log, so writes cannot arrive out of order."),
         (
             capabilities.append_log,
@@ -117,7 +116,7 @@ pub(super) fn system(runs: &[RunReport]) -> Option<String> {
              readable, not when it is received.",
         ),
     ];
-    sentences.extend(peculiar.into_iter().filter(|(is, _)| *is).map(|(_, what)| what.to_owned()));
+    sentences.extend(properties.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
     sentences.extend(settling(capabilities.settles, manifest.quiet_us));
     if !manifest.config.faults.is_empty() {
         sentences.push(restart(capabilities.restart).to_owned());
@@ -126,7 +125,7 @@ pub(super) fn system(runs: &[RunReport]) -> Option<String> {
         let unread = "It cannot be read while writes are in flight, so the followers were not polled.";
         sentences.push(unread.to_owned());
     }
-    sentences.extend(untold(capabilities, runs.iter().any(|run| run.is_outside)));
+    sentences.extend(unreported(capabilities, runs.iter().any(|run| run.is_polled)));
     Some(sentences.join(" "))
 }
 
@@ -139,15 +138,15 @@ const fn quorum_control(control: QuorumControl) -> &'static str {
     }
 }
 
-/// How it is known that nothing is in flight, if that is only concluded.
+/// Explains how the end of replication is inferred if the system does not report it.
 fn settling(settling: Settling, quiet: Option<TimeSpan>) -> Option<String> {
-    let untold = "It does not report messages in flight, so replication is considered finished once the dumps have \
+    let prefix = "It does not report messages in flight, so replication is considered finished once the dumps have \
         not changed for";
     match settling {
         Settling::Reported => None,
         Settling::Quiet => {
-            let long = quiet.map_or_else(|| "a while".to_owned(), |quiet| format!("{} s", quiet.as_secs()));
-            Some(format!("{untold} {long}."))
+            let duration = quiet.map_or_else(|| "a while".to_owned(), |quiet| format!("{} s", quiet.as_secs()));
+            Some(format!("{prefix} {duration}."))
         }
     }
 }
@@ -163,20 +162,20 @@ const fn restart(restart: RestartState) -> &'static str {
     }
 }
 
-/// What it does not tell; `None` if it tells everything. Readers may have seen some of it from outside.
-fn untold(capabilities: &Capabilities, is_outside: bool) -> Option<String> {
+/// Lists the evidence that the system does not report, if any.
+fn unreported(capabilities: &Capabilities, is_polled: bool) -> Option<String> {
     let parts = [
         (capabilities.trace, "replication times"),
         (capabilities.versions, "write versions"),
         (capabilities.trace && capabilities.own_delays, "per-write delays"),
     ];
-    let parts = list_of_choices(parts.into_iter().filter(|(is_told, _)| !is_told).map(|(_, what)| what));
-    let or_seen = if is_outside { " or obtained by polling" } else { "" };
+    let parts = list_of_choices(parts.into_iter().filter(|(is_reported, _)| !is_reported).map(|(_, text)| text));
+    let or_polled = if is_polled { " or obtained by polling" } else { "" };
     (!parts.is_empty())
-        .then(|| format!("It does not report {parts}. Results that depend on them are omitted{or_seen}."))
+        .then(|| format!("It does not report {parts}. Results that depend on them are omitted{or_polled}."))
 }
 
-/// One paragraph: what intervals cover, what the load is, which clock is read.
+/// Describes the confidence intervals, the workload and the clocks in one paragraph.
 pub(super) fn method(runs: &[RunReport]) -> String {
     let sentences = [Some(intervals(runs)), saturation(runs), load(runs), Some(clock(runs))];
     sentences.into_iter().flatten().collect::<Vec<_>>().join(" ")
@@ -188,7 +187,7 @@ fn intervals(runs: &[RunReport]) -> String {
             .to_owned();
     }
     let seeds = runs.iter().map(|run| run.manifest.seed);
-    let is_drawn_by_write = runs.iter().all(|run| run.withheld(&[Need::Delays]).is_none());
+    let has_per_write_delays = runs.iter().all(|run| run.withheld(&[Need::Delays]).is_none());
     let shared = match (seeds.clone().min(), seeds.max()) {
         _ if runs
             .iter()
@@ -200,7 +199,7 @@ fn intervals(runs: &[RunReport]) -> String {
             " Every W used the same schedule of link delays (seed {low}). A write's delay depends on when it \
              started."
         ),
-        _ if !is_drawn_by_write => String::new(),
+        _ if !has_per_write_delays => String::new(),
         (Some(low), Some(high)) if low == high && runs.len() > 1 => {
             format!(
                 " Every W used the same delays (seed {low}), as does any experiment with this seed and network, so \
@@ -230,14 +229,14 @@ fn is_ordered(runs: &[RunReport]) -> bool {
     runs.iter().all(|run| run.manifest.config.link_order() == LinkOrder::Ordered)
 }
 
-/// Where most of the latency is waiting for other writes.
+/// Names the runs in which queueing dominates latency.
 fn saturation(runs: &[RunReport]) -> Option<String> {
     let share = |run: &RunReport| {
         let is_saturated = run.load.is_some_and(|load| load.is_saturated == Some(true));
         run.overhead.figures.share_of_latency.filter(|_| is_saturated)
     };
-    let least = runs.iter().filter_map(share).reduce(f64::min)?;
-    let most = if least < 0.995 { format!("at least {}", percent(least)) } else { "all".to_owned() };
+    let minimum = runs.iter().filter_map(share).reduce(f64::min)?;
+    let most = if minimum < 0.995 { format!("at least {}", percent(minimum)) } else { "all".to_owned() };
     Some(format!(
         "At {} the cluster was saturated: {most} of the latency was overhead, mostly queueing behind other writes. \
          Latency there reflects the load more than the quorum.",
@@ -291,9 +290,9 @@ fn is_virtual(runs: &[RunReport]) -> bool {
     runs.iter().all(|run| run.manifest.backend.is_virtual_time())
 }
 
-/// `64 / 21.3 ms = 3,005 writes a second`: Little's law in the run with the most writes a second.
+/// Describes the queueing in the run with the highest throughput.
 pub(super) fn queueing(runs: &[RunReport]) -> Option<String> {
-    // In an open loop the rate says what was asked for, not what the cluster can do.
+    // In an open loop, the rate is the offered load and not the cluster's capacity.
     let is_closed = |run: &&RunReport| run.manifest.config.workload.pacing != Pacing::Open;
     let closed = runs.iter().filter(is_closed);
     let measured = closed.filter_map(|run| Some((run.quorum, run.load.filter(|load| load.concurrency > 1)?)));
@@ -303,7 +302,7 @@ pub(super) fn queueing(runs: &[RunReport]) -> Option<String> {
         "No delay was injected. With up to {} in flight, latency is mostly queueing time: at W = {quorum} the \
          cluster completed {} writes/s, or one every {} ms.",
         count(u64::from(load.concurrency), "write"),
-        // A rate of writes is a small positive number.
+        // The rate is positive and fits in a u64.
         grouped(rate as u64),
         fixed(1000.0 / load.rate_per_s, 2)
     ))
@@ -314,12 +313,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_not_told_is_named_once() {
+    fn unreported_evidence_is_listed_once() {
         let lab = Capabilities::LABNODE;
-        assert_eq!(untold(&lab, false), None);
+        assert_eq!(unreported(&lab, false), None);
         let expected = "It does not report per-write delays. Results that depend on them are omitted.";
-        assert_eq!(untold(&Capabilities { own_delays: false, ..lab }, false).as_deref(), Some(expected));
-        let text = untold(&Capabilities { trace: false, versions: false, ..lab }, false).unwrap_or_default();
+        assert_eq!(unreported(&Capabilities { own_delays: false, ..lab }, false).as_deref(), Some(expected));
+        let text = unreported(&Capabilities { trace: false, versions: false, ..lab }, false).unwrap_or_default();
         let expected = "It does not report replication times, write versions or per-write delays.";
         assert!(text.starts_with(expected), "{text}");
     }

@@ -1,5 +1,4 @@
-//! What was measured of each run, as rows: `metrics.csv`. The answer, the limits, `summary.csv`, and the plots of latency,
-//! overhead, losses and wrong copies against W are queries of them.
+//! Defines each per-run metric once, for the CSV files, the limits and the plots.
 
 use super::model::RunReport;
 use super::number::fixed;
@@ -9,48 +8,48 @@ use labctl_metrics::{
     PredictedLagFigures, Quantile, StaleAtAck, Verdict,
 };
 
-/// Something that is measured.
+/// A named quantity and the function that extracts it from a run.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Metric {
     pub(super) name: &'static str,
     pub(super) unit: &'static str,
     value_of: fn(&RunReport) -> MetricValue,
-    /// Its values by node, or by the number of followers that are read. `None` if it has only one.
+    /// An optional breakdown, such as by node or by read quorum.
     pub(super) parts_of: Option<PartsOf>,
 }
 
-/// What a run says of each part of a metric, by its name.
+/// Returns the name and value of each part of a metric.
 type PartsOf = fn(&RunReport) -> Vec<(String, MetricValue)>;
 
-/// What a run says of a metric.
+/// The value of a metric in one run.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct MetricValue {
     pub(super) value: Option<f64>,
     pub(super) range: Option<Range>,
-    /// The same by theory or by the model.
+    /// The theoretical or simulated value.
     pub(super) predicted: Option<f64>,
-    /// How many writes or copies it is made from.
+    /// The sample size.
     pub(super) samples: Option<u64>,
     /// Why there is no value.
     pub(super) why_not: Option<String>,
 }
 
-/// Between what a value lies.
+/// The uncertainty of a value.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Range {
-    /// Where the figure of endlessly many such writes lies, with 95 % confidence.
+    /// A 95% confidence interval.
     Interval(Interval),
-    /// What the data allow.
+    /// Hard bounds implied by incomplete data.
     Bounds(Bounds<f64>),
 }
 
-/// Stands before a value that is the middle of others.
+/// The prefix of a value that is the midpoint of its bounds.
 const ABOUT: &str = "about ";
 
-/// That nothing is lost.
+/// Shown where a guarantee rules out any loss.
 const NONE_LOST: &str = "none";
 
-/// Every metric, in the order of the rows. A new one is a line here.
+/// All metrics, in the order of `metrics.csv`.
 pub(super) const METRICS: &[Metric] = &[
     ACKNOWLEDGED,
     FAILED,
@@ -59,41 +58,49 @@ pub(super) const METRICS: &[Metric] = &[
     MEDIAN,
     P95,
     P99,
-    Metric::new("rate", "writes/s", |run| of(run.load.map(|load| load.rate_per_s))),
-    Metric::new("in_flight", "writes", |run| of(run.load.map(|load| load.in_flight))),
-    Metric::new("sent_late_p99", "ms", |run| of(run.load.and_then(|load| Some(load.open_loop?.late_p99_ms)))),
+    Metric::new("rate", "writes/s", |run| plain(run.load.map(|load| load.rate_per_s))),
+    Metric::new("in_flight", "writes", |run| plain(run.load.map(|load| load.in_flight))),
+    Metric::new("sent_late_p99", "ms", |run| plain(run.load.and_then(|load| Some(load.open_loop?.late_p99_ms)))),
     Metric::new("load_processor_time", "us/write", |run| {
-        of(run.load.and_then(|load| Some(load.driver?.cpu_us_per_write)))
+        plain(run.load.and_then(|load| Some(load.driver?.cpu_us_per_write)))
     }),
-    Metric::new("machine_busy", "%", |run| of(run.load.and_then(|load| Some(100.0 * load.driver?.machine_busy?)))),
+    Metric::new("machine_busy", "%", |run| plain(run.load.and_then(|load| Some(100.0 * load.driver?.machine_busy?)))),
     OVERHEAD_MEDIAN,
     OVERHEAD_P95,
     OVERHEAD_P99,
     LOST,
     LOST_RANDOM,
-    Metric::new("lost_by_all_followers", "writes", |run| lost(run, run.loses_nothing, |of| of.union)),
+    Metric::new("lost_by_all_followers", "writes", |run| lost(run, run.loses_nothing, |result| result.union)),
     BEHIND,
-    WRONG,
+    DIVERGENT,
     Metric::new("last_follower_mean", "ms", |run| {
-        lag(run, |of| of.mean.map(|mean| (mean.value_ms, mean.interval_ms)), |by_theory| by_theory.mean_ms)
+        lag(run, |result| result.mean.map(|mean| (mean.value_ms, mean.interval_ms)), |prediction| prediction.mean_ms)
     }),
     Metric::new("last_follower_median", "ms", |run| {
-        lag(run, |of| of.median.map(|of| (of.value_ms, of.interval_ms)), |by_theory| by_theory.median_ms)
+        lag(
+            run,
+            |result| result.median.map(|result| (result.value_ms, result.interval_ms)),
+            |prediction| prediction.median_ms,
+        )
     }),
     Metric::new("last_follower_p99", "ms", |run| {
-        lag(run, |of| of.p99.map(|of| (of.value_ms, of.interval_ms)), |by_theory| by_theory.p99_ms)
+        lag(
+            run,
+            |result| result.p99.map(|result| (result.value_ms, result.interval_ms)),
+            |prediction| prediction.p99_ms,
+        )
     }),
     Metric::new("stale_reads_at_ack", "%", |_| MetricValue::default()).by(stale_reads),
     Metric::new("gone_in_the_end", "writes", |run| counted(run.survival.lost, run.survival.acknowledged)).by(|run| {
-        let of = |node: &NodeSurvival| counted(Some(node.lacking), run.survival.acknowledged);
-        run.survival.nodes.iter().map(|node| (node.node.to_string(), of(node))).collect()
+        let result = |node: &NodeSurvival| counted(Some(node.lacking), run.survival.acknowledged);
+        run.survival.nodes.iter().map(|node| (node.node.to_string(), result(node))).collect()
     }),
     Metric::new("lost_at_failover", "writes", |run| {
-        run.failover.as_ref().map(|of| counted(of.lost, of.acknowledged)).unwrap_or_default()
+        run.failover.as_ref().map(|result| counted(result.lost, result.acknowledged)).unwrap_or_default()
     }),
     Metric::new("missed_after_death", "writes", |_| MetricValue::default()).by(|run| {
         let missed = run.failover.as_ref().and_then(|failover| failover.missed);
-        let by = |who: &str, writes| (format!("reader of {who}"), of(writes));
+        let by = |source: &str, writes| (format!("reader of {source}"), plain(writes));
         missed.map_or_else(Vec::new, |missed| {
             vec![
                 by("one", Some(missed.one)),
@@ -102,11 +109,15 @@ pub(super) const METRICS: &[Metric] = &[
             ]
         })
     }),
-    Metric::new("without_leader", "ms", |run| of(run.failover.as_ref().and_then(|of| of.leaderless_ms))),
+    Metric::new("without_leader", "ms", |run| plain(run.failover.as_ref().and_then(|result| result.leaderless_ms))),
     WALL,
     IN_GAPS,
-    Metric::new("clock_error", "ms", |run| of(run.manifest.greatest_clock_error().map(TimeSpan::as_ms))).by(|run| {
-        run.manifest.clocks.iter().map(|(node, clock)| (node.to_string(), of(Some(clock.error_us.as_ms())))).collect()
+    Metric::new("clock_error", "ms", |run| plain(run.manifest.greatest_clock_error().map(TimeSpan::as_ms))).by(|run| {
+        run.manifest
+            .clocks
+            .iter()
+            .map(|(node, clock)| (node.to_string(), plain(Some(clock.error_us.as_ms()))))
+            .collect()
     }),
 ];
 
@@ -115,46 +126,46 @@ pub(super) const FAILED: Metric = Metric::new("failed", "writes", |run| count(ru
 pub(super) const UNANSWERED: Metric = Metric::new("unanswered", "writes", |run| count(run.latency.unknown));
 pub(super) const MEAN: Metric = Metric::new("latency_mean", "ms", |run| {
     let mean = run.latency.mean.map(|mean| (mean.value_ms, mean.interval_ms));
-    latency(run, mean, |by_theory| by_theory.mean_ms)
+    latency(run, mean, |prediction| prediction.mean_ms)
 });
 pub(super) const P95: Metric =
-    Metric::new("latency_p95", "ms", |run| quantile(run, run.latency.p95, |by_theory| by_theory.p95_ms));
-pub(super) const OVERHEAD_MEDIAN: Metric = Metric::new("overhead_median", "ms", |run| overhead(run, |of| of.p50));
-pub(super) const OVERHEAD_P95: Metric = Metric::new("overhead_p95", "ms", |run| overhead(run, |of| of.p95));
-pub(super) const OVERHEAD_P99: Metric = Metric::new("overhead_p99", "ms", |run| overhead(run, |of| of.p99));
+    Metric::new("latency_p95", "ms", |run| quantile(run, run.latency.p95, |prediction| prediction.p95_ms));
+pub(super) const OVERHEAD_MEDIAN: Metric =
+    Metric::new("overhead_median", "ms", |run| overhead(run, |result| result.p50));
+pub(super) const OVERHEAD_P95: Metric = Metric::new("overhead_p95", "ms", |run| overhead(run, |result| result.p95));
+pub(super) const OVERHEAD_P99: Metric = Metric::new("overhead_p99", "ms", |run| overhead(run, |result| result.p99));
 pub(super) const BEHIND: Metric = Metric::new("behind_at_last_ack", "copies", |run| {
     let expected = run.expected.as_ref().map(|model| model.behind_at_last_ack.mean);
-    copies(run, run.summary.behind_at_last_ack, expected)
+    follower_values(run, run.summary.behind_at_last_ack, expected)
 });
-/// The whole run, with the start and the end of its nodes.
-pub(super) const WALL: Metric = Metric::new("wall", "s", |run| of(Some(run.summary.wall_s)));
-/// Writes that were under way while labctl or its machine stood still.
+/// The duration of the run, including cluster startup and shutdown.
+pub(super) const WALL: Metric = Metric::new("wall", "s", |run| plain(Some(run.summary.wall_s)));
+/// Writes that were in flight while labctl or the machine stalled.
 pub(super) const IN_GAPS: Metric = Metric::new("writes_in_gaps", "writes", |run| count(run.summary.writes_in_gaps));
-/// What half of the writes took at most.
 pub(super) const MEDIAN: Metric =
-    Metric::new("latency_median", "ms", |run| quantile(run, run.latency.median, |by_theory| by_theory.median_ms));
+    Metric::new("latency_median", "ms", |run| quantile(run, run.latency.median, |prediction| prediction.median_ms));
 
-/// What 99 of 100 writes took at most.
 pub(super) const P99: Metric =
-    Metric::new("latency_p99", "ms", |run| quantile(run, run.latency.p99, |by_theory| by_theory.p99_ms));
+    Metric::new("latency_p99", "ms", |run| quantile(run, run.latency.p99, |prediction| prediction.p99_ms));
 
-/// Acknowledged writes lost if the leader dies at a random moment of the load, and the most advanced follower takes over.
+/// The mean loss if the leader fails at a random instant and the most up-to-date follower is promoted.
 pub(super) const LOST: Metric =
-    Metric::new("lost_best_successor", "writes", |run| lost(run, run.loses_nothing, |of| of.most_advanced));
+    Metric::new("lost_best_successor", "writes", |run| lost(run, run.loses_nothing, |result| result.most_advanced));
 
-/// The same if a random follower takes over.
+/// The mean loss if a random follower is promoted instead.
 pub(super) const LOST_RANDOM: Metric = Metric::new("lost_any_successor", "writes", |run| {
-    lost(run, run.loses_nothing && run.quorum >= run.followers(), |of| of.random)
+    lost(run, run.loses_nothing && run.quorum >= run.followers(), |result| result.random)
 });
 
-/// Copies that stay different from the leader's.
-pub(super) const WRONG: Metric = Metric::new("wrong", "copies", |run| {
-    copies(run, run.summary.diverged, run.expected.as_ref().map(|model| model.diverged.mean))
+/// Follower values that differ from the leader's after replication has finished.
+pub(super) const DIVERGENT: Metric = Metric::new("wrong", "copies", |run| {
+    follower_values(run, run.summary.diverged, run.expected.as_ref().map(|model| model.diverged.mean))
 })
 .by(|run| {
-    let told = run.consistency.settled.followers.iter().filter_map(|of| Some((of.follower, of.counts?)));
-    let wrong = |counts: Counts| MetricValue { samples: Some(counts.pairs()), ..count(counts.differing()) };
-    told.map(|(follower, counts)| (follower.to_string(), wrong(counts))).collect()
+    let compared =
+        run.consistency.settled.followers.iter().filter_map(|result| Some((result.follower, result.counts?)));
+    let divergent = |counts: Counts| MetricValue { samples: Some(counts.pairs()), ..count(counts.differing()) };
+    compared.map(|(follower, counts)| (follower.to_string(), divergent(counts))).collect()
 });
 
 impl Metric {
@@ -162,7 +173,7 @@ impl Metric {
         Self { name, unit, value_of, parts_of: None }
     }
 
-    /// With these parts.
+    /// Adds a breakdown.
     const fn by(self, parts_of: PartsOf) -> Self {
         Self { parts_of: Some(parts_of), ..self }
     }
@@ -173,15 +184,15 @@ impl Metric {
 }
 
 impl MetricValue {
-    /// The value with its 95 % interval. `None` of one that the data only bound.
+    /// Returns the value and its 95% confidence interval, or `None` if only bounds are known.
     pub(super) fn estimate(&self) -> Option<(f64, Interval)> {
         match self.range? {
-            Range::Interval(ends) => Some((self.value?, ends)),
+            Range::Interval(range) => Some((self.value?, range)),
             Range::Bounds(_) => None,
         }
     }
 
-    /// The value, or the middle of what the data allow if that is as close as anybody has to know.
+    /// Returns the value, or the midpoint of its bounds if they are narrow.
     pub(super) fn about(&self) -> Option<f64> {
         self.value.or_else(|| midpoint_if_narrow(self.bounds()?))
     }
@@ -194,7 +205,7 @@ impl MetricValue {
         }
     }
 
-    /// The same to one decimal, or to none of a greater middle: `14.6`, `about 15`.
+    /// Formats the value as `14.6`, or a midpoint as `about 15`.
     pub(super) fn in_words(&self) -> Option<String> {
         let value = self.about()?;
         Some(match self.value {
@@ -204,10 +215,10 @@ impl MetricValue {
     }
 }
 
-/// Acknowledged writes lost on average, in words. None are only where that is guaranteed.
-pub(super) fn lost_in_words(run: &RunReport, metric: &Metric) -> Option<String> {
-    let of = metric.measure(run);
-    if run.loses_nothing && of.value == Some(0.0) { Some(NONE_LOST.to_owned()) } else { of.in_words() }
+/// Formats a mean loss. The word `none` is reserved for a guarantee.
+pub(super) fn format_loss(run: &RunReport, metric: &Metric) -> Option<String> {
+    let result = metric.measure(run);
+    if run.loses_nothing && result.value == Some(0.0) { Some(NONE_LOST.to_owned()) } else { result.in_words() }
 }
 
 /// Returns the midpoint of bounds that are at most 25% or 0.5 apart.
@@ -215,16 +226,16 @@ pub(super) fn midpoint_if_narrow(Bounds { lower, upper }: Bounds<f64>) -> Option
     (upper - lower <= f64::max(0.25 * upper, 0.5)).then(|| f64::midpoint(lower, upper))
 }
 
-/// A figure that is there or does not apply.
-fn of(value: Option<f64>) -> MetricValue {
+/// Wraps a value that has no range. `None` means that the metric does not apply.
+fn plain(value: Option<f64>) -> MetricValue {
     MetricValue { value, ..MetricValue::default() }
 }
 
 fn count(number: u64) -> MetricValue {
-    of(Some(number as f64))
+    plain(Some(number as f64))
 }
 
-/// A number of writes, out of `all`. `number` is `None` if they could not be counted.
+/// Wraps a count out of `all` writes. `number` is `None` if no node could be read.
 fn counted(number: Option<Bounds<u64>>, all: u64) -> MetricValue {
     match number {
         Some(number) => between(number.map(|writes| writes as f64), all),
@@ -232,19 +243,19 @@ fn counted(number: Option<Bounds<u64>>, all: u64) -> MetricValue {
     }
 }
 
-/// A value, or the ends between which the data leave it.
-fn between(ends: Bounds<f64>, samples: u64) -> MetricValue {
-    let value = ends.exact();
+/// Returns an exact value if the bounds are equal, and a range otherwise.
+fn between(range: Bounds<f64>, samples: u64) -> MetricValue {
+    let value = range.exact();
     MetricValue {
         value,
-        range: value.is_none().then_some(Range::Bounds(ends)),
+        range: value.is_guaranteed().then_some(Range::Bounds(range)),
         samples: Some(samples),
-        why_not: value.is_none().then(|| "the recorded data give only a lower and an upper bound".to_owned()),
+        why_not: value.is_guaranteed().then(|| "the recorded data give only a lower and an upper bound".to_owned()),
         predicted: None,
     }
 }
 
-/// Why a figure is missing that rests on this.
+/// Returns a missing value, with the reason why the required evidence is unavailable.
 pub(super) fn without(run: &RunReport, needs: &[Need]) -> MetricValue {
     let why = run.withheld(needs).map(ToString::to_string);
     let why = why.unwrap_or_else(|| "the run has no usable record of arrival times".to_owned());
@@ -253,24 +264,24 @@ pub(super) fn without(run: &RunReport, needs: &[Need]) -> MetricValue {
 
 fn overhead(run: &RunReport, quantile: fn(&Overhead) -> Option<Quantile>) -> MetricValue {
     let figures = &run.overhead.figures;
-    let Some(of) = quantile(figures) else {
+    let Some(result) = quantile(figures) else {
         return without(run, &[Need::Delays]);
     };
-    let range = Some(Range::Interval(of.interval_ms));
-    MetricValue { value: Some(of.value_ms), range, samples: Some(figures.n), ..MetricValue::default() }
+    let range = Some(Range::Interval(result.interval_ms));
+    MetricValue { value: Some(result.value_ms), range, samples: Some(figures.n), ..MetricValue::default() }
 }
 
-/// From a write's acknowledgement until the last follower has it.
+/// Extracts a statistic of the time from acknowledgement until the last follower has the write.
 fn lag(
     run: &RunReport,
-    figure: fn(&LagFigures) -> Option<(f64, Interval)>,
-    by_theory: fn(&PredictedLagFigures) -> Option<f64>,
+    statistic: fn(&LagFigures) -> Option<(f64, Interval)>,
+    prediction: fn(&PredictedLagFigures) -> Option<f64>,
 ) -> MetricValue {
     let Some(lag) = run.lag().filter(|lag| lag.n > 0) else { return without(run, &[Need::Arrivals]) };
-    let predicted = lag.predicted.as_ref().and_then(by_theory);
-    let of = match lag.ends(|of| Some(figure(of)?.0)) {
+    let predicted = lag.predicted.as_ref().and_then(prediction);
+    let result = match lag.range(|result| Some(statistic(result)?.0)) {
         (Some(lower), Some(upper)) if lower == upper => {
-            let range = figure(&lag.figures).map(|(_, interval)| Range::Interval(interval));
+            let range = statistic(&lag.figures).map(|(_, interval)| Range::Interval(interval));
             MetricValue { value: Some(lower), range, samples: Some(lag.n), ..MetricValue::default() }
         }
         (Some(lower), upper) => between(Bounds { lower, upper: upper.unwrap_or(f64::INFINITY) }, lag.n),
@@ -280,10 +291,10 @@ fn lag(
             ..MetricValue::default()
         },
     };
-    MetricValue { predicted, ..of }
+    MetricValue { predicted, ..result }
 }
 
-/// The share of reads right after the acknowledgement that miss the write, by the number of random followers that are read.
+/// Returns the percentage of reads that miss a just-acknowledged write, for each read quorum R.
 fn stale_reads(run: &RunReport) -> Vec<(String, MetricValue)> {
     let Some(staleness) = run.staleness() else { return vec![(String::new(), without(run, &[Need::Arrivals]))] };
     let value = |at: &StaleAtAck| {
@@ -294,11 +305,11 @@ fn stale_reads(run: &RunReport) -> Vec<(String, MetricValue)> {
     staleness.at_ack.iter().map(|at| (format!("R={}", at.replicas), value(at))).collect()
 }
 
-fn quantile(run: &RunReport, of: Option<Quantile>, by_theory: fn(&PredictedFigures) -> f64) -> MetricValue {
-    latency(run, of.map(|of| (of.value_ms, of.interval_ms)), by_theory)
+fn quantile(run: &RunReport, result: Option<Quantile>, prediction: fn(&PredictedFigures) -> f64) -> MetricValue {
+    latency(run, result.map(|result| (result.value_ms, result.interval_ms)), prediction)
 }
 
-fn latency(run: &RunReport, value: Option<(f64, Interval)>, by_theory: fn(&PredictedFigures) -> f64) -> MetricValue {
+fn latency(run: &RunReport, value: Option<(f64, Interval)>, prediction: fn(&PredictedFigures) -> f64) -> MetricValue {
     let why = match run.latency.cut_off {
         0 => "no write was acknowledged".to_owned(),
         _ => "a fault interrupted slow writes, so the remaining writes would understate latency".to_owned(),
@@ -306,40 +317,42 @@ fn latency(run: &RunReport, value: Option<(f64, Interval)>, by_theory: fn(&Predi
     MetricValue {
         value: value.map(|(value, _)| value),
         range: value.map(|(_, interval)| Range::Interval(interval)),
-        predicted: run.latency.predicted.as_ref().map(by_theory),
+        predicted: run.latency.predicted.as_ref().map(prediction),
         samples: Some(run.latency.n),
-        why_not: value.is_none().then_some(why),
+        why_not: value.is_guaranteed().then_some(why),
     }
 }
 
-/// Acknowledged writes lost with the leader, on average over the load. What is guaranteed comes before what was counted.
-fn lost(run: &RunReport, is_none: bool, successor: fn(&LossAtDeath) -> Loss) -> MetricValue {
-    if is_none {
+/// Returns the mean loss from a leader failure. A guarantee applies only if the data are consistent with zero loss.
+fn lost(run: &RunReport, is_guaranteed: bool, successor: fn(&LossAtDeath) -> Loss) -> MetricValue {
+    if is_guaranteed {
         return MetricValue { value: Some(0.0), samples: Some(run.latency.n), ..MetricValue::default() };
     }
-    let Some(durability) = run.durability().filter(|of| of.acknowledged > 0) else {
+    let Some(durability) = run.durability().filter(|result| result.acknowledged > 0) else {
         return without(run, &[Need::Arrivals, Need::Received]);
     };
     let bounds = successor(&durability.loss).mean_writes;
-    let who = if run.is_outside { "the polls" } else { "the traces" };
-    // To one decimal: readers cannot tell more.
+    let source = if run.is_outside { "the polls" } else { "the traces" };
+    // Polling is not accurate to more than one decimal.
     let is_known = format!("{:.1}", bounds.lower) == format!("{:.1}", bounds.upper);
     MetricValue {
         value: is_known.then_some(bounds.upper),
         range: Some(Range::Bounds(bounds)),
         predicted: None,
         samples: Some(durability.acknowledged),
-        why_not: (!is_known).then(|| format!("{who} give only a range of {:.1} to {:.1}", bounds.lower, bounds.upper)),
+        why_not: (!is_known)
+            .then(|| format!("{source} give only a range of {:.1} to {:.1}", bounds.lower, bounds.upper)),
     }
 }
 
-fn copies(run: &RunReport, number: Option<u64>, predicted: Option<f64>) -> MetricValue {
+fn follower_values(run: &RunReport, number: Option<u64>, predicted: Option<f64>) -> MetricValue {
     let is_unknown = run.consistency.verdict == Verdict::Unknown;
     MetricValue {
         value: number.map(|number| number as f64),
         range: None,
         predicted,
         samples: Some(run.consistency.settled.total.pairs()),
-        why_not: (number.is_none() || is_unknown).then(|| "not every follower value could be compared".to_owned()),
+        why_not: (number.is_guaranteed() || is_unknown)
+            .then(|| "not every follower value could be compared".to_owned()),
     }
 }

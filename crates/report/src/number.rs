@@ -1,10 +1,10 @@
-//! Numbers and lists as readers see them.
+//! Formats numbers and lists for display.
 
 use std::fmt::Display;
 
 use labctl_metrics::{Bounds, Interval};
 
-/// Stands where there is no figure.
+/// The placeholder for a missing value.
 pub const NONE: &str = "n/a";
 
 /// A time in milliseconds with one decimal, without its unit.
@@ -22,7 +22,7 @@ pub fn compact_ms(value: f64) -> String {
     fixed(value, usize::from(value.abs() < 99.95) + usize::from(value.abs() < 9.995))
 }
 
-/// A number with this many decimals; what rounds to zero has no sign.
+/// Formats a number with a fixed number of decimals, avoiding negative zero.
 pub fn fixed(value: f64, decimals: usize) -> String {
     let text = format!("{value:.decimals$}");
     match text.strip_prefix('-') {
@@ -31,12 +31,12 @@ pub fn fixed(value: f64, decimals: usize) -> String {
     }
 }
 
-/// A figure there may not be.
+/// Formats an optional value, using [`NONE`] if it is missing.
 pub fn maybe<T>(value: Option<T>, format: impl Fn(T) -> String) -> String {
     value.map_or_else(|| NONE.to_owned(), format)
 }
 
-/// `160.1 to 171.2`, or what there is of it.
+/// Formats an interval as `160.1 to 171.2`, or names the bound that is missing.
 pub fn interval(interval: Interval, format: impl Fn(f64) -> String) -> String {
     match (interval.lower, interval.upper) {
         (Some(lower), Some(upper)) => format!("{} to {}", format(lower), format(upper)),
@@ -46,13 +46,13 @@ pub fn interval(interval: Interval, format: impl Fn(f64) -> String) -> String {
     }
 }
 
-/// `1 write`, `2 writes`, `20,000 writes`: for nouns that take an s.
+/// Formats a count with a regular plural: `1 write` or `20,000 writes`.
 pub fn count(number: u64, noun: &str) -> String {
     let s = if number == 1 { "" } else { "s" };
     format!("{} {noun}{s}", grouped(number))
 }
 
-/// A number with commas between its thousands.
+/// Formats an integer with thousands separators.
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::with_capacity(digits.len() + digits.len() / 3);
@@ -65,15 +65,15 @@ pub fn grouped(number: u64) -> String {
     text
 }
 
-/// A share, 0 to 1, as a percentage.
+/// Formats a fraction as a percentage, with one decimal below 10%.
 pub fn percent(share: f64) -> String {
     let decimals = usize::from(share > 0.0 && share < 0.0995);
     format!("{}%", fixed(share * 100.0, decimals))
 }
 
-/// A share, 0 to 1, as a percentage with one decimal where that says more.
+/// Formats a fraction as a percentage with up to one decimal, never rounding to 0% or 100%.
 pub fn share(value: f64) -> String {
-    /// What sums of fractions miss 0 or 1 by.
+    /// Tolerance for floating-point error.
     const ROUNDING: f64 = 1e-9;
     match value {
         value if value > ROUNDING && value < 0.0005 => "< 0.1%".to_owned(),
@@ -85,9 +85,9 @@ pub fn share(value: f64) -> String {
     }
 }
 
-/// A figure that is known exactly, or `2 to 3` where it is not.
-pub fn bounds<T: Copy>(of: Bounds<T>, format: impl Fn(T) -> String) -> String {
-    let (lower, upper) = (format(of.lower), format(of.upper));
+/// Formats bounds as `2 to 3`, or as one value if both format alike.
+pub fn bounds<T: Copy>(range: Bounds<T>, format: impl Fn(T) -> String) -> String {
+    let (lower, upper) = (format(range.lower), format(range.upper));
     if lower == upper { lower } else { format!("{lower} to {upper}") }
 }
 
@@ -96,7 +96,7 @@ pub fn list(items: &[String]) -> String {
     listed(items)
 }
 
-/// The same of whatever has a text; nothing of none.
+/// Joins items like [`list`]. Returns an empty string if there are no items.
 pub fn listed(items: impl IntoIterator<Item = impl Display>) -> String {
     joined(items, "and")
 }
@@ -114,13 +114,13 @@ fn joined(items: impl IntoIterator<Item = impl Display>, last_word: &str) -> Str
     }
 }
 
-/// A text with a capital at its beginning.
+/// Converts the first letter to upper case.
 pub fn capitalized(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
-/// From the least to the greatest of some values; `None` of none.
+/// Formats the minimum and maximum of the values. Returns `None` if there are no values.
 pub fn range(values: impl Iterator<Item = f64> + Clone, format: impl Fn(f64) -> String) -> Option<String> {
     let (lower, upper) = (values.clone().reduce(f64::min)?, values.reduce(f64::max)?);
     Some(bounds(Bounds { lower, upper }, format))
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn an_interval_says_which_end_it_lacks() {
+    fn a_missing_bound_is_named() {
         let ends = |lower, upper| interval(Interval { lower, upper }, ms);
         assert_eq!(ends(Some(1.0), Some(2.0)), "1.0 to 2.0");
         assert_eq!(ends(Some(1.0), None), "from 1.0, no upper bound");
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn shares_have_the_digits_that_tell_them_apart() {
+    fn small_percentages_have_a_decimal() {
         assert_eq!(percent(0.0), "0%");
         assert_eq!(percent(0.046), "4.6%");
         assert_eq!(percent(0.46), "46%");
@@ -164,13 +164,13 @@ mod tests {
     }
 
     #[test]
-    fn a_share_is_written_in_one_way_and_never_rounded_to_none_or_all() {
+    fn shares_never_round_to_zero_or_one() {
         let all = [1e-16, 0.0004, 0.0005, 0.012, 0.768, 0.8, 0.9996, 1.0].map(share);
         assert_eq!(all, ["0%", "< 0.1%", "0.1%", "1.2%", "76.8%", "80%", "> 99.9%", "100%"]);
     }
 
     #[test]
-    fn a_figure_that_is_not_exact_has_two_ends() {
+    fn distinct_bounds_format_as_a_range() {
         assert_eq!(bounds(Bounds { lower: 2_u64, upper: 3 }, grouped), "2 to 3");
         assert_eq!(bounds(Bounds { lower: 0.501, upper: 0.502 }, |x| fixed(x, 2)), "0.50");
     }

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 pub(crate) const RECIPE: &str = "recipe.toml";
 
-/// An experiment that names its system, where the manifest holds all of it.
+/// An experiment that refers to its system by name, whereas a manifest embeds the system's settings.
 #[derive(Serialize)]
 struct RecipeExperiment<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -26,7 +26,7 @@ struct SystemTable<'a> {
     settings: &'a SystemSettings,
 }
 
-/// The file that the commands name: the experiment as it was resolved, whatever other files say.
+/// Serializes the fully resolved experiment, so that it depends on no other configuration.
 pub(crate) fn recipe(manifest: &Manifest) -> Result<String, toml::ser::Error> {
     #[derive(Serialize)]
     struct File<'a> {
@@ -55,14 +55,14 @@ pub(crate) fn recipe(manifest: &Manifest) -> Result<String, toml::ser::Error> {
     };
     let mut text = toml::to_string(&file)?;
     if followers_by_quorum.0 {
-        // They follow from each quorum only where the file leaves them out.
+        // The follower count is derived from each quorum only if the key is omitted.
         text = text.replacen(&format!("\nfollowers = {followers}"), "", 1);
     }
     if manifest.capabilities().ordered_log {
-        // A log brings followers no older writes, and the key would be read as if it meant something.
+        // The setting has no effect on an ordered log, and would mislead readers.
         text = text.replacen("\norder = \"arrival\"", "", 1);
     }
-    // The file says `fault`, of each one; the manifest `faults`, of them all.
+    // The configuration key is `fault`, but the manifest's field is `faults`.
     Ok(text.trim_end().replace(".faults]]", ".fault]]"))
 }
 
@@ -80,13 +80,13 @@ mod tests {
     use labctl_run::systems::fake::FAKES;
 
     #[test]
-    fn a_recipe_is_a_configuration_file_that_gives_the_same_experiment() {
+    fn every_experiment_round_trips_through_its_recipe() {
         let lab = labctl_run::catalog::config().unwrap();
-        let mut one = Experiment::default();
-        one.workload.writes = 1.try_into().unwrap();
+        let mut tiny = Experiment::default();
+        tiny.workload.writes = 1.try_into().unwrap();
         let quorum = Quorum::try_from(1).unwrap();
         let name = "mine".parse().unwrap();
-        let manifest = simulate(&name, &one, quorum, &CancellationToken::new()).unwrap().manifest;
+        let manifest = simulate(&name, &tiny, quorum, &CancellationToken::new()).unwrap().manifest;
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join(RECIPE);
         for (lab_name, experiment) in &lab.experiments {
@@ -95,7 +95,7 @@ mod tests {
             let read = Config::read(&path, &KINDS).unwrap();
             assert_eq!((read.default.as_str(), &read.experiments[&name]), ("mine", experiment), "{lab_name}");
         }
-        // A system with a log has no order of its own to say.
+        // The recipe for a system with an ordered log omits `order`.
         let capabilities = Capabilities { ordered_log: true, ..Capabilities::LABNODE };
         let system =
             Some(SystemFacts { name: "redis".to_owned(), version: String::new(), capabilities, remarks: Vec::new() });

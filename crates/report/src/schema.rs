@@ -1,7 +1,6 @@
 //! `schema/summary.schema.json`, generated from the types that `summary.json` is written from.
 //!
-//! After a wanted change of those types run `UPDATE_SCHEMA=1 cargo test --lib schema` and read the
-//! difference.
+//! After changing those types, run `UPDATE_SCHEMA=1 cargo test -p labctl-report schema` and review the diff.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::fs;
@@ -20,7 +19,7 @@ pub(super) fn version(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "const": SCHEMA })
 }
 
-/// One sentence for each topic that has a finding; null if there is nothing to tell.
+/// One sentence per topic, or null if the topic does not apply.
 pub(super) fn findings(_: &mut SchemaGenerator) -> Schema {
     let sentence = |finding| match finding {
         Finding::None => None,
@@ -35,7 +34,7 @@ pub(super) fn findings(_: &mut SchemaGenerator) -> Schema {
 }
 
 #[test]
-fn the_committed_schema_is_that_of_the_types() {
+fn the_committed_schema_is_current() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../schema/summary.schema.json");
     let generated = generated();
     if std::env::var_os("UPDATE_SCHEMA").is_some() {
@@ -57,14 +56,13 @@ fn generated() -> String {
     serde_json::to_string_pretty(&schema).unwrap() + "\n"
 }
 
-/// Closes every object against unknown fields, drops the names of Rust's number types, and makes
-/// descriptions of doc comments. `is_part` says whether a schema describes a part of an object that
-/// another one closes.
+/// Forbids unknown fields, removes Rust's number formats, and converts doc comments to descriptions. `is_part` marks a
+/// subschema whose parent already forbids unknown fields.
 fn tidy(schema: &mut Value, is_part: bool) {
     let Some(rules) = schema.as_object_mut() else { return };
     rules.remove("format");
     if let Some(Value::String(description)) = rules.get_mut("description") {
-        *description = in_words_of_json(description);
+        *description = to_description(description);
     }
     let is_object = rules.contains_key("properties") && !is_part;
     let choices = ["oneOf", "anyOf", "allOf"];
@@ -75,24 +73,24 @@ fn tidy(schema: &mut Value, is_part: bool) {
     }
     for (keyword, rule) in rules.iter_mut() {
         match keyword.as_str() {
-            "properties" | "$defs" => rule.as_object_mut().unwrap().values_mut().for_each(|one| tidy(one, false)),
+            "properties" | "$defs" => rule.as_object_mut().unwrap().values_mut().for_each(|child| tidy(child, false)),
             "items" => tidy(rule, false),
             "additionalProperties" if rule.is_object() => tidy(rule, false),
             keyword if choices.contains(&keyword) => {
-                rule.as_array_mut().unwrap().iter_mut().for_each(|one| tidy(one, is_part || is_object));
+                rule.as_array_mut().unwrap().iter_mut().for_each(|child| tidy(child, is_part || is_object));
             }
             _ => {}
         }
     }
 }
 
-/// A doc comment as a description: paragraphs without line breaks and links, and with JSON's null.
-fn in_words_of_json(comment: &str) -> String {
+/// Converts a doc comment to a description: joins lines, removes links and replaces `None` with `null`.
+fn to_description(comment: &str) -> String {
     let paragraphs: Vec<String> = comment.split("\n\n").map(|paragraph| paragraph.replace('\n', " ")).collect();
     without_links(&paragraphs.join("\n\n")).replace("`None`", "`null`")
 }
 
-/// "[`Fit`](path) and [`of`]" as "`Fit` and `of`".
+/// Replaces each Markdown link with its text.
 fn without_links(text: &str) -> String {
     let (mut plain, mut rest) = (String::new(), text);
     while let Some((before, after)) = rest.split_once('[') {
@@ -110,5 +108,5 @@ fn without_links(text: &str) -> String {
 #[test]
 fn descriptions_are_plain_text() {
     let comment = "[`Fit`](super::Fit) of\n[`of`]; `None` if there\nis none.\n\nMore.";
-    assert_eq!(in_words_of_json(comment), "`Fit` of `of`; `null` if there is none.\n\nMore.");
+    assert_eq!(to_description(comment), "`Fit` of `of`; `null` if there is none.\n\nMore.");
 }

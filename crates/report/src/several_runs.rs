@@ -1,37 +1,37 @@
-//! Several runs told together, each by its W.
+//! Helpers for describing several runs in one sentence.
 
 use super::model::RunReport;
 use super::number::listed;
 
-/// The first and the last run that has a value, with it; fewer if there are fewer.
+/// Returns the quorum and value of the first and the last run that have a value.
 pub(super) fn first_and_last<T>(runs: &[RunReport], value: impl Fn(&RunReport) -> Option<T>) -> Vec<(u32, T)> {
     let mut values = runs.iter().filter_map(|run| Some((run.quorum, value(run)?)));
     values.next().into_iter().chain(values.next_back()).collect()
 }
 
-/// `W = 1 and W = 3`: the runs of which this is true; nothing if it is true of none.
-pub(super) fn quorums_where(runs: &[RunReport], is_true: impl Fn(&RunReport) -> bool) -> String {
-    listed(runs.iter().filter(|run| is_true(run)).map(|run| format!("W = {}", run.quorum)))
+/// Lists the quorums of the matching runs, as in `W = 1 and W = 3`.
+pub(super) fn quorums_where(runs: &[RunReport], matches: impl Fn(&RunReport) -> bool) -> String {
+    listed(runs.iter().filter(|run| matches(run)).map(|run| format!("W = {}", run.quorum)))
 }
 
-/// What is said of runs, in the order in which it first comes, each with all W of which it is said.
-pub(super) fn said_once<T: PartialEq>(said: impl IntoIterator<Item = (u32, T)>) -> Vec<(T, Vec<u32>)> {
-    let mut told: Vec<(T, Vec<u32>)> = Vec::new();
-    for (quorum, what) in said {
-        match told.iter_mut().find(|(known, _)| *known == what) {
+/// Groups quorums by equal values, in order of first appearance.
+pub(super) fn group_quorums<T: PartialEq>(values: impl IntoIterator<Item = (u32, T)>) -> Vec<(T, Vec<u32>)> {
+    let mut groups: Vec<(T, Vec<u32>)> = Vec::new();
+    for (quorum, value) in values {
+        match groups.iter_mut().find(|(known, _)| *known == value) {
             Some((_, quorums)) => quorums.push(quorum),
-            None => told.push((what, vec![quorum])),
+            None => groups.push((value, vec![quorum])),
         }
     }
-    told
+    groups
 }
 
-/// At most `most` of them, the first and the last always among them.
-pub(super) fn evenly<T>(all: &[T], most: usize) -> Vec<&T> {
-    if all.len() <= most || most < 2 {
-        return all.iter().take(most.max(1)).collect();
+/// Selects up to `limit` evenly spaced items, including the first and the last.
+pub(super) fn evenly<T>(all: &[T], limit: usize) -> Vec<&T> {
+    if all.len() <= limit || limit < 2 {
+        return all.iter().take(limit.max(1)).collect();
     }
-    (0..most).filter_map(|i| all.get(i * (all.len() - 1) / (most - 1))).collect()
+    (0..limit).filter_map(|i| all.get(i * (all.len() - 1) / (limit - 1))).collect()
 }
 
 #[cfg(test)]
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_choice_keeps_both_ends() {
+    fn selection_includes_the_first_and_last_item() {
         let all: Vec<u32> = (1..=99).collect();
         let chosen = evenly(&all, 6);
         assert_eq!(chosen.len(), 6);

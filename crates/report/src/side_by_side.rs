@@ -1,4 +1,4 @@
-//! Systems side by side, as tables and as a figure: for the report's section and for `labctl compare`.
+//! Tables and a figure that compare systems, for the report and for `labctl compare`.
 
 use std::collections::BTreeSet;
 
@@ -15,78 +15,80 @@ use labctl_metrics::{
     SystemRun, Throughput,
 };
 
-/// One hue a system, the first for the one that others are held against.
+/// One colour per system, starting with the baseline.
 pub(super) const HUES: [Hue; 6] = [Hue::Blue, Hue::Vermillion, Hue::Green, Hue::Purple, Hue::Orange, Hue::Sky];
 
-/// What latencies rest on, and all else that followers take part in.
+/// Conditions that must match for latency and staleness to be comparable.
 const LATENCY: &[Concern] = &[Concern::Network, Concern::Load, Concern::Machine];
-/// What a time beside the network's own rests on.
-const OWN_COST: &[Concern] = &[Concern::Load, Concern::Machine];
-/// What the end of a run rests on.
+/// Conditions that must match for overhead to be comparable.
+const OVERHEAD: &[Concern] = &[Concern::Load, Concern::Machine];
+/// Conditions that must match for divergence and loss to be comparable.
 const OUTCOME: &[Concern] = &[Concern::Network, Concern::Load];
 
-/// Stands at a figure that cannot be held against the first system's.
+/// Marks a value that is not comparable with the baseline.
 const NOT_COMPARABLE: &str = " [*]";
 
-/// Systems and what each is called in tables and figures.
+/// A comparison with a display name for each system.
 pub struct NamedSystems<'a> {
-    of: &'a SideBySide,
+    comparison: &'a SideBySide,
     names: Vec<String>,
 }
 
 impl<'a> NamedSystems<'a> {
-    /// Systems by these names, one each.
-    pub const fn new(of: &'a SideBySide, names: Vec<String>) -> Self {
-        Self { of, names }
+    /// `names` must contain one name per system.
+    pub const fn new(comparison: &'a SideBySide, names: Vec<String>) -> Self {
+        Self { comparison, names }
     }
 
-    /// Systems by their own names and versions.
-    pub(crate) fn by_version(of: &'a SideBySide) -> Self {
-        let name = |of: &ComparedSystem| labels::system(&of.system, of.version.as_deref().unwrap_or_default());
-        Self::new(of, of.systems.iter().map(name).collect())
+    /// Labels each system with its name and version.
+    pub(crate) fn by_version(comparison: &'a SideBySide) -> Self {
+        let name =
+            |system: &ComparedSystem| labels::system(&system.system, system.version.as_deref().unwrap_or_default());
+        Self::new(comparison, comparison.systems.iter().map(name).collect())
     }
 
-    /// What each is called.
     pub fn names(&self) -> &[String] {
         &self.names
     }
 
     fn each(&self) -> impl Iterator<Item = (&ComparedSystem, &str)> {
-        self.of.systems.iter().zip(self.names.iter().map(String::as_str))
+        self.comparison.systems.iter().zip(self.names.iter().map(String::as_str))
     }
 
-    /// A row for each W and system.
+    /// Builds one row per W and system.
     fn rows(&self, mut row: impl FnMut(&ComparedSystem, &SystemRun) -> Vec<String>) -> Vec<Vec<String>> {
         let mut rows = Vec::new();
-        let quorums: BTreeSet<u32> = self.of.systems.iter().flat_map(|of| &of.runs).map(|run| run.quorum).collect();
+        let quorums: BTreeSet<u32> =
+            self.comparison.systems.iter().flat_map(|system| &system.runs).map(|run| run.quorum).collect();
         for quorum in quorums {
-            for (of, name) in self.each() {
-                let Some(run) = of.at(quorum) else { continue };
-                rows.push([quorum.to_string(), name.to_owned()].into_iter().chain(row(of, run)).collect());
+            for (system, name) in self.each() {
+                let Some(run) = system.at(quorum) else { continue };
+                rows.push([quorum.to_string(), name.to_owned()].into_iter().chain(row(system, run)).collect());
             }
         }
         rows
     }
 
-    /// What differs so that figures are not comparable, or only with care: a sentence for each concern.
+    /// Returns one warning per kind of condition that differs between the systems.
     pub fn differences(&self) -> Vec<String> {
         let Some(first) = self.names.first() else { return Vec::new() };
         let sentence = |(concern, text): &(Concern, &str)| {
-            let differ = self.each().filter(|(of, _)| of.differs_in.contains(concern));
+            let differ = self.each().filter(|(system, _)| system.differs_in.contains(concern));
             let these = listed(differ.map(|(_, name)| name));
             (!these.is_empty()).then(|| text.replace("{these}", &these).replace("{first}", first))
         };
         DIFFERENCES.iter().filter_map(sentence).collect()
     }
 
-    /// The conditions that differ, a column a system.
+    /// Tabulates the conditions that differ, with one column per system.
     pub fn conditions(&self) -> Option<Table> {
-        let is_told =
+        let is_relevant =
             |path: &str| !["experiment", "system.name", "config.system.kind", "config.system.name"].contains(&path);
-        let rows = self.of.conditions.iter().filter(|one| is_told(&one.path)).map(|one| {
-            let values = one.values.iter().map(|value| labels::condition(value.as_deref()));
-            std::iter::once(one.path.clone()).chain(values).collect()
-        });
+        let rows =
+            self.comparison.conditions.iter().filter(|condition| is_relevant(&condition.path)).map(|condition| {
+                let values = condition.values.iter().map(|value| labels::condition(value.as_deref()));
+                std::iter::once(condition.path.clone()).chain(values).collect()
+            });
         let table = Table::new("Conditions that differ, by their path in manifest.json.")
             .text(&["condition"])
             .text(&self.names);
@@ -94,19 +96,19 @@ impl<'a> NamedSystems<'a> {
         (!table.rows.is_empty()).then_some(table)
     }
 
-    /// One row a system and W: what it costs, and what its nodes hold.
+    /// Tabulates latency, consistency and durability, with one row per system and W.
     pub fn overview(&self) -> Noted {
         let mut reasons = Reasons::default();
         let mut bases = BTreeSet::new();
-        let rows = self.rows(|of, run| {
+        let rows = self.rows(|entry, run| {
             let copies = |count: u64| format!("{} of {}", grouped(count), grouped(run.pairs));
-            let writes = |of: Bounds<u64>| bounds(of, grouped);
+            let writes = |entry: Bounds<u64>| bounds(entry, grouped);
             bases.extend(run.own_cost.value().map(|cost| cost.basis));
             let unsettled = "replication had not finished, or the leader could not be read";
             let cells = [
-                (reasons.cell(&run.latency, |of| ms(of.median.value_ms)), LATENCY),
-                (reasons.cell(&run.latency, |of| ms(of.p99.value_ms)), LATENCY),
-                (reasons.cell(&run.own_cost, |cost| bounds(cost.ms, short_ms)), OWN_COST),
+                (reasons.cell(&run.latency, |entry| ms(entry.median.value_ms)), LATENCY),
+                (reasons.cell(&run.latency, |entry| ms(entry.p99.value_ms)), LATENCY),
+                (reasons.cell(&run.own_cost, |cost| bounds(cost.ms, short_ms)), OVERHEAD),
                 (reasons.cell(&run.throughput_per_s, |rate| grouped(rate.round() as u64)), &[Concern::Machine][..]),
                 (reasons.cell(&run.stale_at_ack, |chance| bounds(*chance, share)), LATENCY),
                 (reasons.cell(&run.behind_at_last_ack, |count| copies(*count)), LATENCY),
@@ -120,7 +122,7 @@ impl<'a> NamedSystems<'a> {
                     OUTCOME,
                 ),
             ];
-            cells.into_iter().map(|(cell, concerns)| marked(cell, of, concerns)).collect()
+            cells.into_iter().map(|(cell, concerns)| marked(cell, entry, concerns)).collect()
         });
         let added: Vec<&str> = bases.into_iter().map(basis_in_words).collect();
         let added = if added.is_empty() { String::new() } else { format!(" Overhead: {}.", added.join("; ")) };
@@ -150,25 +152,28 @@ impl<'a> NamedSystems<'a> {
         Noted { table, notes: self.notes(reasons) }
     }
 
-    /// Latency with its intervals.
+    /// Tabulates latency with confidence intervals.
     pub fn latency(&self) -> Noted {
         let mut reasons = Reasons::default();
-        let rows = self.rows(|of, run| {
-            let why = run.no_interval.as_deref();
+        let rows = self.rows(|entry, run| {
+            let reason = run.no_interval.as_deref();
             let mut figure = |pick: fn(&SystemLatency) -> (f64, Interval)| {
                 let Known::Value(latency) = &run.latency else { return reasons.cell(&run.latency, |_| String::new()) };
                 let (value, ends) = pick(latency);
-                match (ends, why) {
-                    (Interval { lower: None, upper: None }, Some(why)) => {
-                        let reference = reasons.refer(why);
+                match (ends, reason) {
+                    (Interval { lower: None, upper: None }, Some(reason)) => {
+                        let reference = reasons.refer(reason);
                         format!("{}{}", ms(value), reference.trim_start_matches(NONE))
                     }
                     _ => format!("{} ({})", ms(value), interval(ends, ms)),
                 }
             };
-            let cells = DRAWN.each_ref().map(|drawn| marked(figure(drawn.measured), of, LATENCY));
-            let predicted =
-                reasons.optional(run.predicted.map(|of| of.mean_ms), ms, "no prediction is available for this run");
+            let cells = STATISTICS.each_ref().map(|statistic| marked(figure(statistic.measured), entry, LATENCY));
+            let predicted = reasons.optional(
+                run.predicted.map(|entry| entry.mean_ms),
+                ms,
+                "no prediction is available for this run",
+            );
             let counts = [grouped(u64::from(run.followers)), grouped(run.n)];
             counts.into_iter().chain(cells).chain([predicted]).collect()
         });
@@ -184,61 +189,81 @@ impl<'a> NamedSystems<'a> {
     }
 
     fn notes(&self, reasons: Reasons) -> Vec<String> {
-        let is_marked = |of: &ComparedSystem| LATENCY.iter().any(|concern| of.differs_in.contains(concern));
-        let first = self.names.first().filter(|_| self.of.systems.iter().any(is_marked));
+        let is_marked = |system: &ComparedSystem| LATENCY.iter().any(|concern| system.differs_in.contains(concern));
+        let first = self.names.first().filter(|_| self.comparison.systems.iter().any(is_marked));
         let star = first.map(|first| format!("[*] not comparable with {first}, because the conditions differ."));
-        let reasons = (1..).zip(reasons.0).map(|(number, why)| format!("[{number}] {why}."));
+        let reasons = (1..).zip(reasons.0).map(|(number, reason)| format!("[{number}] {reason}."));
         reasons.chain(star).collect()
     }
 
-    /// Writes a second without delays, round by round; `None` if no run tells them.
+    /// Tabulates the throughput of each round without injected delay, if any was measured.
     pub fn throughput(&self) -> Option<Noted> {
-        throughput(&self.of.throughput)
+        throughput(&self.comparison.throughput)
     }
 
     /// Mean, median, p95 and p99 against W.
     pub fn figure(&self, title: Option<(&str, &str)>) -> Scene {
-        let panel = |drawn: &Drawn| {
+        let panel = |statistic: &Statistic| {
             let point = |run: &SystemRun| {
-                let (value, ends) = (drawn.measured)(run.latency.value()?);
+                let (value, ends) = (statistic.measured)(run.latency.value()?);
                 Some(Measured { quorum: run.quorum, value, interval: whiskers(ends) })
             };
             let mut lines: Vec<Line> = Vec::new();
-            for (index, (of, name)) in self.each().enumerate() {
-                let is_told_apart = self.of.systems.iter().filter(|other| other.system == of.system).count() == 1;
-                let foreseen: Vec<(u32, f64)> =
-                    of.runs.iter().filter_map(|run| Some((run.quorum, (drawn.predicted)(&run.predicted?)))).collect();
-                // In one network the same is predicted of all.
-                let is_drawn = lines.iter().any(|line| line.predicted == foreseen);
+            for (index, (system, name)) in self.each().enumerate() {
+                let has_unique_name =
+                    self.comparison.systems.iter().filter(|other| other.system == system.system).count() == 1;
+                let predictions: Vec<(u32, f64)> = system
+                    .runs
+                    .iter()
+                    .filter_map(|run| Some((run.quorum, (statistic.predicted)(&run.predicted?))))
+                    .collect();
+                // Systems on the same network share one prediction, so draw it once.
+                let is_drawn = lines.iter().any(|line| line.predicted == predictions);
                 lines.push(Line {
-                    name: if is_told_apart { of.system.clone() } else { name.to_owned() },
+                    name: if has_unique_name { system.system.clone() } else { name.to_owned() },
                     hue: Some(HUES[index % HUES.len()]),
-                    measured: of.runs.iter().filter_map(point).collect(),
-                    predicted: if is_drawn { Vec::new() } else { foreseen },
+                    measured: system.runs.iter().filter_map(point).collect(),
+                    predicted: if is_drawn { Vec::new() } else { predictions },
                 });
             }
-            Panel { title: format!("{} (ms)", drawn.name), series: lines }
+            Panel { title: format!("{} (ms)", statistic.name), series: lines }
         };
-        let panels = DRAWN.iter().map(panel).collect();
+        let panels = STATISTICS.iter().map(panel).collect();
         Multiples { axis: "Write latency (ms)", one_scale: true, panels }.scene(title)
     }
 }
 
-/// A figure of latency that is drawn against W.
-struct Drawn {
+/// A latency statistic to plot against W.
+struct Statistic {
     name: &'static str,
     measured: fn(&SystemLatency) -> (f64, Interval),
     predicted: fn(&PredictedFigures) -> f64,
 }
 
-const DRAWN: [Drawn; 4] = [
-    Drawn { name: "Mean", measured: |of| (of.mean.value_ms, of.mean.interval_ms), predicted: |of| of.mean_ms },
-    Drawn { name: "Median", measured: |of| (of.median.value_ms, of.median.interval_ms), predicted: |of| of.median_ms },
-    Drawn { name: "95th percentile", measured: |of| (of.p95.value_ms, of.p95.interval_ms), predicted: |of| of.p95_ms },
-    Drawn { name: "99th percentile", measured: |of| (of.p99.value_ms, of.p99.interval_ms), predicted: |of| of.p99_ms },
+const STATISTICS: [Statistic; 4] = [
+    Statistic {
+        name: "Mean",
+        measured: |result| (result.mean.value_ms, result.mean.interval_ms),
+        predicted: |result| result.mean_ms,
+    },
+    Statistic {
+        name: "Median",
+        measured: |result| (result.median.value_ms, result.median.interval_ms),
+        predicted: |result| result.median_ms,
+    },
+    Statistic {
+        name: "95th percentile",
+        measured: |result| (result.p95.value_ms, result.p95.interval_ms),
+        predicted: |result| result.p95_ms,
+    },
+    Statistic {
+        name: "99th percentile",
+        measured: |result| (result.p99.value_ms, result.p99.interval_ms),
+        predicted: |result| result.p99_ms,
+    },
 ];
 
-/// What is said of systems that differ in something from the first.
+/// The warning for each kind of difference from the baseline.
 const DIFFERENCES: [(Concern, &str); 5] = [
     (
         Concern::Network,
@@ -274,28 +299,33 @@ const fn basis_in_words(basis: OwnCostBasis) -> &'static str {
     }
 }
 
-fn marked(cell: String, of: &ComparedSystem, concerns: &[Concern]) -> String {
-    let is_marked = !cell.starts_with(NONE) && concerns.iter().any(|concern| of.differs_in.contains(concern));
+fn marked(cell: String, system: &ComparedSystem, concerns: &[Concern]) -> String {
+    let is_marked = !cell.starts_with(NONE) && concerns.iter().any(|concern| system.differs_in.contains(concern));
     if is_marked { cell + NOT_COMPARABLE } else { cell }
 }
 
-/// Writes a second without delays, round by round; `None` of none.
+/// Tabulates the throughput of each round. Returns `None` if `all` is empty.
 pub(super) fn throughput(all: &[Throughput]) -> Option<Noted> {
-    let rounds = all.iter().map(|of| of.rounds_per_s.len()).max()?;
+    let rounds = all.iter().map(|result| result.rounds_per_s.len()).max()?;
     let rate = |per_s: f64| grouped(per_s.round() as u64);
-    let fastest = |of: &Throughput| {
-        let beside = all.iter().filter(|other| other.load() == of.load() && other.quorum == of.quorum);
-        beside.map(|other| other.median_per_s).fold(0.0, f64::max)
+    let fastest = |result: &Throughput| {
+        let peers = all.iter().filter(|other| other.load() == result.load() && other.quorum == result.quorum);
+        peers.map(|other| other.median_per_s).fold(0.0, f64::max)
     };
-    let row = |of: &Throughput| {
-        let (concurrency, keys, writes) = of.load();
-        let name = labels::system(&of.system, of.version.as_deref().unwrap_or_default());
-        let mut row = vec![of.quorum.to_string(), name];
-        row.extend([of.followers, concurrency, keys, writes].map(|number| grouped(u64::from(number))));
+    let row = |result: &Throughput| {
+        let (concurrency, keys, writes) = result.load();
+        let name = labels::system(&result.system, result.version.as_deref().unwrap_or_default());
+        let mut row = vec![result.quorum.to_string(), name];
+        row.extend([result.followers, concurrency, keys, writes].map(|number| grouped(u64::from(number))));
         row.extend(
-            (0..rounds).map(|round| of.rounds_per_s.get(round).map_or_else(|| NONE.to_owned(), |per_s| rate(*per_s))),
+            (0..rounds)
+                .map(|round| result.rounds_per_s.get(round).map_or_else(|| NONE.to_owned(), |per_s| rate(*per_s))),
         );
-        row.extend([rate(of.median_per_s), percent(of.median_per_s / fastest(of)), short_ms(of.latency_ms)]);
+        row.extend([
+            rate(result.median_per_s),
+            percent(result.median_per_s / fastest(result)),
+            short_ms(result.latency_ms),
+        ]);
         row
     };
     let table = Table::new(
@@ -312,56 +342,58 @@ pub(super) fn throughput(all: &[Throughput]) -> Option<Noted> {
     Some(Noted { table, notes: remarks(all) })
 }
 
-/// What bears on all rounds.
+/// Returns caveats about how the rounds were run.
 fn remarks(all: &[Throughput]) -> Vec<String> {
-    let remark = |text: &str, is_meant: fn(&Throughput) -> bool, rounds: fn(&Throughput) -> String| {
-        let meant = all.iter().filter(|of| is_meant(of));
-        let meant = listed(meant.map(|of| format!("{}{} at W = {}", rounds(of), of.system, of.quorum)));
-        (!meant.is_empty()).then(|| format!("{text}: {meant}."))
+    let remark = |text: &str, applies: fn(&Throughput) -> bool, rounds: fn(&Throughput) -> String| {
+        let affected = all.iter().filter(|entry| applies(entry));
+        let affected =
+            listed(affected.map(|entry| format!("{}{} at W = {}", rounds(entry), entry.system, entry.quorum)));
+        (!affected.is_empty()).then(|| format!("{text}: {affected}."))
     };
     let all_rounds = |_: &Throughput| String::new();
-    let lone = "Only one round was run, so the variation between rounds is unknown";
-    let apart = "The rounds were not interleaved, so changes in machine load may have affected the systems unequally";
+    let single_round = "Only one round was run, so the variation between rounds is unknown";
+    let not_interleaved =
+        "The rounds were not interleaved, so changes in machine load may have affected the systems unequally";
     let in_turn = || {
         let in_turn = "The rounds were interleaved: every system finished a round before any system started the next.";
-        all.iter().any(|of| of.in_turn == Some(true)).then(|| in_turn.to_owned())
+        all.iter().any(|entry| entry.in_turn == Some(true)).then(|| in_turn.to_owned())
     };
     let with_gaps = "These rounds may be slow because labctl or the machine stalled";
-    let of_rounds = |of: &Throughput| format!("{} of {} for ", of.rounds_with_gaps, of.rounds_per_s.len());
+    let of_rounds = |entry: &Throughput| format!("{} of {} for ", entry.rounds_with_gaps, entry.rounds_per_s.len());
     let failed = "Unacknowledged writes are excluded";
     let remarks = [
-        remark(lone, |of| of.rounds_per_s.len() == 1, all_rounds),
-        remark(apart, |of| of.in_turn == Some(false), all_rounds).or_else(in_turn),
-        remark(with_gaps, |of| of.rounds_with_gaps > 0, of_rounds),
-        remark(failed, |of| of.not_acknowledged > 0, |of| format!("{} for ", grouped(of.not_acknowledged))),
+        remark(single_round, |entry| entry.rounds_per_s.len() == 1, all_rounds),
+        remark(not_interleaved, |entry| entry.in_turn == Some(false), all_rounds).or_else(in_turn),
+        remark(with_gaps, |entry| entry.rounds_with_gaps > 0, of_rounds),
+        remark(failed, |entry| entry.not_acknowledged > 0, |entry| format!("{} for ", grouped(entry.not_acknowledged))),
     ];
     remarks.into_iter().flatten().collect()
 }
 
-/// Reasons why there are no figures, each with its number.
+/// Numbered footnotes that explain missing values.
 #[derive(Default)]
 struct Reasons(Vec<String>);
 
 impl Reasons {
-    /// What stands in place of a figure.
-    fn refer(&mut self, why: &str) -> String {
-        let index = self.0.iter().position(|known| known == why).unwrap_or_else(|| {
-            self.0.push(why.to_owned());
+    /// Returns a placeholder that refers to the footnote for `reason`.
+    fn refer(&mut self, reason: &str) -> String {
+        let index = self.0.iter().position(|known| known == reason).unwrap_or_else(|| {
+            self.0.push(reason.to_owned());
             self.0.len() - 1
         });
         format!("{NONE} [{}]", index + 1)
     }
 
-    /// A figure, or the number of the reason why there is none.
-    fn cell<T>(&mut self, of: &Known<T>, format: impl FnOnce(&T) -> String) -> String {
-        match of {
+    /// Formats a value, or refers to the reason why it is missing.
+    fn cell<T>(&mut self, value: &Known<T>, format: impl FnOnce(&T) -> String) -> String {
+        match value {
             Known::Value(value) => format(value),
             Known::Withheld { withheld } => self.refer(withheld),
         }
     }
 
-    /// The same of a figure that does not say why it is missing.
-    fn optional<T>(&mut self, of: Option<T>, format: impl FnOnce(T) -> String, why: &str) -> String {
-        of.map_or_else(|| self.refer(why), format)
+    /// Like `cell`, for a value that does not carry its own reason.
+    fn optional<T>(&mut self, value: Option<T>, format: impl FnOnce(T) -> String, reason: &str) -> String {
+        value.map_or_else(|| self.refer(reason), format)
     }
 }

@@ -1,4 +1,4 @@
-//! `summary.json`, what the report says as sentences and numbers.
+//! Serializes `summary.json`.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -14,8 +14,8 @@ use super::schema;
 /// Version of `summary.json`.
 pub const SCHEMA: u32 = 3;
 
-/// Significant digits of a fraction in `summary.json`. Mathematical libraries may differ in the last of a
-/// double's sixteen; nine are more than any figure here means.
+/// Significant digits of floating-point numbers. Rounding hides last-digit differences between math libraries, and no
+/// result is accurate to nine digits.
 const DIGITS: usize = 9;
 
 /// `summary.json`.
@@ -25,20 +25,20 @@ pub(super) struct SummaryFile<'a> {
     /// Version of this format.
     #[cfg_attr(test, schemars(schema_with = "schema::version"))]
     schema: u32,
-    /// What came out, in one paragraph.
+    /// The main results of the first round, in one paragraph.
     answer: String,
-    /// What the intervals and times mean, in one paragraph.
+    /// A paragraph on confidence intervals, the workload and clocks.
     method: &'a str,
-    /// What a reader must know before believing the rest.
+    /// Caveats that affect how the results should be read.
     warnings: &'a [String],
-    /// What each topic shows, in one sentence.
+    /// Each topic's result, in one sentence.
     #[cfg_attr(test, schemars(schema_with = "schema::findings"))]
     findings: &'a BTreeMap<&'static str, Option<String>>,
     #[serde(flatten)]
     report: &'a Report,
 }
 
-/// The text of `summary.json`, fields in the order in which they are declared.
+/// Returns the contents of `summary.json`, with fields in declaration order.
 pub(super) fn json(digest: &Digest, report: &Report) -> Result<String, serde_json::Error> {
     let Digest { answer, method, warnings, findings } = digest;
     to_json(&SummaryFile { schema: SCHEMA, answer: answer.join(" "), method, warnings, findings, report })
@@ -51,7 +51,7 @@ fn to_json(value: &impl Serialize) -> Result<String, serde_json::Error> {
     String::from_utf8(bytes).map_err(serde::ser::Error::custom)
 }
 
-/// Pretty JSON whose fractions are rounded to [`DIGITS`].
+/// A pretty-printer that rounds floating-point numbers to [`DIGITS`] significant digits.
 struct Rounded<'a>(PrettyFormatter<'a>);
 
 impl Formatter for Rounded<'_> {

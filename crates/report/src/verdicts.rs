@@ -3,7 +3,7 @@
 use labctl_metrics::{JudgedLimit, JudgedQuorums, LimitVerdict, QuorumChoice, decisive};
 
 use crate::number::listed;
-use crate::several_runs::said_once;
+use crate::several_runs::group_quorums;
 
 /// Returns the overall verdict at one W, or `None` if there are no limits. These words are values in `answer.csv`.
 pub(crate) fn verdict_at(limits: &JudgedQuorums, quorum: u32) -> Option<&'static str> {
@@ -24,7 +24,7 @@ pub(crate) fn limits_notes(limits: &JudgedQuorums) -> Vec<String> {
         LimitVerdict::NotJudged(reason) => Some((quorum, (limit, "could not be checked", reason))),
         LimitVerdict::Passes => None,
     });
-    said_once(problems)
+    group_quorums(problems)
         .into_iter()
         .map(|((limit, result, reason), quorums)| {
             format!("The limit {limit} {result} at W = {}: {reason}.", listed(quorums))

@@ -1,39 +1,44 @@
-//! What a reader must know before believing the rest.
+//! Warnings that affect how the results should be read.
 
 use std::collections::BTreeSet;
 
 use super::model::{Report, RunReport};
 use super::number::{count, grouped, listed, ms, percent};
-use super::several_runs::said_once;
+use super::several_runs::group_quorums;
 use labctl_core::data::{GapKind, Manifest, RunFile, Unreadable};
 use labctl_core::model::{NodeId, TimeSpan};
 use labctl_metrics::{CLIENT_BOUND, LATE_MS, MACHINE_SATURATED};
 
-/// Most contradictions of a run that are told one by one.
-const MOST_CONTRADICTIONS: usize = 3;
+/// Maximum number of contradictions listed per run.
+const MAX_CONTRADICTIONS: usize = 3;
 
-/// A machine that was too busy to measure on, broken promises, faults, and whatever makes the runs less than comparable.
+/// Returns warnings about CPU saturation, quorum violations, leader defects, incomplete data and mixed conditions.
 #[must_use]
 pub fn warnings(report: &Report) -> Vec<String> {
     let (runs, diagnoses) = (&report.runs, &report.diagnoses);
     let breaches = runs.iter().filter_map(|run| run.durability()?.breach).map(|breach| format!("{breach}."));
     let faults = diagnoses.iter().map(|diagnosis| diagnosis.sentence.clone());
-    let busy = of_runs(runs, |run| saturated(run).into_iter().collect());
-    busy.into_iter().chain(breaches).chain(faults).chain(of_runs(runs, of_run)).chain(mixed(runs)).collect()
+    let busy = merge_by_quorum(runs, |run| saturated(run).into_iter().collect());
+    busy.into_iter()
+        .chain(breaches)
+        .chain(faults)
+        .chain(merge_by_quorum(runs, run_warnings))
+        .chain(mixed(runs))
+        .collect()
 }
 
-/// What is to be said of runs one by one, said once for all of which it is true.
-fn of_runs(runs: &[RunReport], of_run: fn(&RunReport) -> Vec<String>) -> Vec<String> {
-    let said = runs.iter().flat_map(|run| of_run(run).into_iter().map(|what| (run.quorum, what)));
-    said_once(said).into_iter().map(|(what, quorums)| format!("At W = {} {what}", listed(quorums))).collect()
+/// Collects per-run warnings, merging those that are identical at several quorums.
+fn merge_by_quorum(runs: &[RunReport], run_warnings: fn(&RunReport) -> Vec<String>) -> Vec<String> {
+    let all = runs.iter().flat_map(|run| run_warnings(run).into_iter().map(|text| (run.quorum, text)));
+    group_quorums(all).into_iter().map(|(text, quorums)| format!("At W = {} {text}", listed(quorums))).collect()
 }
 
-fn of_run(run: &RunReport) -> Vec<String> {
+fn run_warnings(run: &RunReport) -> Vec<String> {
     let manifest = &run.manifest;
-    // What was broken on purpose is no surprise; the answer says what it left unknown.
-    let on_purpose = |node: &NodeId| manifest.absent_nodes.contains(node);
+    // A node that an injected fault removed is expected to be absent.
+    let is_expected = |node: &NodeId| manifest.absent_nodes.contains(node);
     let mut warnings: Vec<String> = contradicted(run).into_iter().collect();
-    if !manifest.settled && !on_purpose(&NodeId::Leader) {
+    if !manifest.settled && !is_expected(&NodeId::Leader) {
         warnings.push(
             "replication messages were still in flight at the deadline, so the followers' final values are unknown."
                 .to_owned(),
@@ -65,8 +70,9 @@ fn of_run(run: &RunReport) -> Vec<String> {
             count(manifest.trace_dropped, "trace record")
         ));
     }
-    let withheld = |node: &NodeId| run.contradictions.iter().any(|one| one.file == RunFile::Settled(*node));
-    let silent = run.consistency.settled.absent.iter().filter(|node| !on_purpose(node) && !withheld(node));
+    let withheld =
+        |node: &NodeId| run.contradictions.iter().any(|contradiction| contradiction.file == RunFile::Settled(*node));
+    let silent = run.consistency.settled.absent.iter().filter(|node| !is_expected(node) && !withheld(node));
     let named = |node: &NodeId| if node.is_leader() { "the leader".to_owned() } else { node.to_string() };
     let verb = if silent.clone().count() == 1 { "was" } else { "were" };
     let silent = listed(silent.map(named));
@@ -76,44 +82,44 @@ fn of_run(run: &RunReport) -> Vec<String> {
     warnings
 }
 
-/// That the files of a run contradict each other, and in what.
+/// Warns that the files of a run contradict each other.
 fn contradicted(run: &RunReport) -> Option<String> {
-    let told: Vec<String> = run.contradictions.iter().take(MOST_CONTRADICTIONS).map(ToString::to_string).collect();
-    let more = run.contradictions.len() - told.len();
+    let shown: Vec<String> = run.contradictions.iter().take(MAX_CONTRADICTIONS).map(ToString::to_string).collect();
+    let more = run.contradictions.len() - shown.len();
     let more = if more == 0 { String::new() } else { format!("; and {} more", grouped(more as u64)) };
-    (!told.is_empty()).then(|| {
+    (!shown.is_empty()).then(|| {
         format!(
             "the files of the run contradict each other, so there is no verdict, and results that depend on these \
              files are omitted: {}{more}.",
-            told.join("; ")
+            shown.join("; ")
         )
     })
 }
 
-/// That labctl or the machine stood still, and what that touched.
+/// Warns that labctl stalled or the machine was suspended.
 fn gaps(run: &RunReport) -> Vec<String> {
-    let of_kind = |kind, what: &str| {
+    let describe = |kind, text: &str| {
         let lengths_us = run.manifest.gaps.iter().filter(|gap| gap.kind == kind).map(|gap| gap.length_us);
         let (number, total_us) = lengths_us.fold((0, TimeSpan::ZERO), |(n, sum), us| (n + 1, sum + us));
         let times = if number == 1 { "once".to_owned() } else { format!("{} times", grouped(number)) };
-        let touched = count(run.summary.writes_in_gaps, "write");
+        let affected = count(run.summary.writes_in_gaps, "write");
         (number > 0).then(|| {
             format!(
-                "{what} {times}, for {} ms in total, with {touched} in flight. The run's latency, overhead and lag \
+                "{text} {times}, for {} ms in total, with {affected} in flight. The run's latency, overhead and lag \
                  may be inflated.",
                 ms(total_us.as_ms())
             )
         })
     };
-    let stalled = of_kind(GapKind::Stalled, "labctl stalled");
-    stalled.into_iter().chain(of_kind(GapKind::Suspended, "the machine was suspended")).collect()
+    let stalled = describe(GapKind::Stalled, "labctl stalled");
+    stalled.into_iter().chain(describe(GapKind::Suspended, "the machine was suspended")).collect()
 }
 
-/// That labctl or its machine, not the cluster, may be what was measured.
+/// Warns that the load generator may have been the bottleneck.
 fn load_limits(run: &RunReport) -> Vec<String> {
     let Some(load) = &run.load else { return Vec::new() };
-    let open_loop = load.open_loop.filter(|of| of.is_late).map(|of| {
-        let held_up = match of.held_up {
+    let open_loop = load.open_loop.filter(|stats| stats.is_late).map(|stats| {
+        let held_up = match stats.held_up {
             0 => String::new(),
             number => format!(
                 ", {} of them because the `concurrency` limit of {} was reached",
@@ -124,27 +130,27 @@ fn load_limits(run: &RunReport) -> Vec<String> {
         format!(
             "writes were sent late: {} of {} started more than {LATE_MS} ms behind schedule (up to {} ms){held_up}. \
              Their latency includes this wait. The cluster or labctl cannot sustain {} writes/s.",
-            grouped(of.late),
+            grouped(stats.late),
             count(run.course.writes, "write"),
-            ms(of.late_max_ms),
-            grouped(u64::from(of.rate_per_s))
+            ms(stats.late_max_ms),
+            grouped(u64::from(stats.rate_per_s))
         )
     });
     let driver = load.driver;
-    let bound = driver.filter(|of| of.is_bound).map(|of| {
+    let bound = driver.filter(|stats| stats.is_bound).map(|stats| {
         format!(
             "labctl's single-threaded load generator used {} of one CPU core (the warning threshold is {}), so the \
              client may have limited throughput and inflated latency.",
-            percent(of.of_a_processor),
+            percent(stats.of_a_processor),
             percent(CLIENT_BOUND)
         )
     });
     open_loop.into_iter().chain(bound).collect()
 }
 
-/// That the machine was too busy.
+/// Warns that the machine's CPUs were saturated.
 fn saturated(run: &RunReport) -> Option<String> {
-    let driver = run.load.and_then(|load| load.driver).filter(|of| of.is_machine_saturated == Some(true))?;
+    let driver = run.load.and_then(|load| load.driver).filter(|stats| stats.is_machine_saturated == Some(true))?;
     Some(format!(
         "CPU utilization on this machine was {} (the warning threshold is {}). The nodes and labctl competed for \
          CPU time, so latency may be too high and throughput too low.",
@@ -153,7 +159,7 @@ fn saturated(run: &RunReport) -> Option<String> {
     ))
 }
 
-/// That other nodes became the leader, and what that means for the figures.
+/// Warns that the leader changed during the run.
 fn leader_changes(manifest: &Manifest) -> Option<String> {
     let changes = manifest.leader_changes.iter();
     let changes = listed(
@@ -167,15 +173,18 @@ fn leader_changes(manifest: &Manifest) -> Option<String> {
     })
 }
 
-/// Conditions that should be the same in all runs and are not.
+/// Warns about conditions that differ between the runs.
 fn mixed(runs: &[RunReport]) -> Option<String> {
     let differs =
-        |of: fn(&Manifest) -> String| runs.iter().map(|run| of(&run.manifest)).collect::<BTreeSet<_>>().len() > 1;
+        |field: fn(&Manifest) -> String| runs.iter().map(|run| field(&run.manifest)).collect::<BTreeSet<_>>().len() > 1;
     let conditions = [
         ("configuration", differs(Manifest::shared_config_sha256)),
         ("seed", differs(|m| m.seed.to_string())),
         ("backend", differs(|m| m.backend.name.clone())),
-        ("version of the system", differs(|m| m.system.as_ref().map_or_else(String::new, |of| of.version.clone()))),
+        (
+            "version of the system",
+            differs(|m| m.system.as_ref().map_or_else(String::new, |field| field.version.clone())),
+        ),
         ("node executable", differs(|m| m.node_sha256.clone().unwrap_or_default())),
         ("host", differs(|m| format!("{:?}", m.host))),
         ("number of parallel runs", differs(|m| format!("{:?}", m.jobs))),

@@ -1,36 +1,35 @@
-//! Figures of every quorum against W: one line a series, measured over predicted.
+//! A line chart of measured and predicted values against W.
 
 use std::collections::BTreeSet;
 
-use super::axis::{Frame, Scale, framed, nothing, spread, ticks};
+use super::axis::{Frame, Scale, framed, placeholder, spread, ticks};
 use super::colour::{Colour, Hue};
 use super::scene::{Anchor, Point, Scene, Stroke};
 
-/// The width of a figure that has the page for itself, and of one beside a table or on a telephone.
+/// Figure widths in logical pixels: full page, next to a table, and on a phone.
 pub(crate) const WIDE: u32 = 900;
 pub(crate) const NARROW: u32 = 600;
 pub(crate) const PHONE: u32 = 400;
 const LABEL_SIZE: f64 = 14.0;
 
-/// How far the marks of neighbouring series stand beside their W, in logical pixels, to keep
-/// their intervals apart.
-const ASIDE: f64 = 3.0;
+/// Horizontal offset of alternate series in logical pixels, which keeps their error bars apart.
+const OFFSET: f64 = 3.0;
 
-/// What is drawn against W, and in which units.
+/// A chart with one line per series.
 pub struct Chart {
     pub y_title: &'static str,
 
-    /// Follows the values in labels.
+    /// The unit appended to values in labels.
     pub unit: &'static str,
     pub series: Vec<Line>,
-    /// Values that a line of this colour should not exceed.
+    /// Limits, drawn as horizontal lines in the colour of their series.
     pub limits: Vec<(f64, Hue)>,
 }
 
-/// One line of a chart. Predictions without measurements are drawn too, and the reverse.
+/// A series with measurements, predictions or both.
 pub struct Line {
     pub name: String,
-    /// Ink where there is none.
+    /// `None` selects the text colour.
     pub hue: Option<Hue>,
     pub measured: Vec<Measured>,
     /// W and value.
@@ -42,11 +41,11 @@ pub struct Line {
 pub struct Measured {
     pub quorum: u32,
     pub value: f64,
-    /// Its 95 % interval, where it has one.
+    /// The 95% confidence interval, if any.
     pub interval: Option<Whiskers>,
 }
 
-/// The ends of an interval; an end without a bound is an arrow.
+/// Error bars. A missing bound is drawn as an arrow.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Whiskers {
     pub(crate) lower: Option<f64>,
@@ -62,15 +61,15 @@ impl Line {
         self.hue.map_or(Colour::Ink, Colour::Text)
     }
 
-    /// The highest value or end of an interval; 0 without any.
+    /// Returns the largest value or upper bound, or 0 for an empty series.
     pub(super) fn highest(&self) -> f64 {
         let end = |point: &Measured| point.interval.and_then(|ends| ends.upper).unwrap_or_default().max(point.value);
         self.measured.iter().map(end).chain(self.predicted.iter().map(|(_, value)| *value)).fold(0.0, f64::max)
     }
 
-    /// Draws what was measured, `aside` of its W, with lines and discs of these sizes.
-    pub(super) fn draw(&self, scene: &mut Scene, aside: f64, (width, disc): (f64, f64), (x, y): (Scale, Scale)) {
-        let place = |point: &Measured| (x.at(f64::from(point.quorum)) + aside, y.at(point.value));
+    /// Draws the measurements, shifted horizontally by `offset`, with the given line width and dot radius.
+    pub(super) fn draw(&self, scene: &mut Scene, offset: f64, (width, disc): (f64, f64), (x, y): (Scale, Scale)) {
+        let place = |point: &Measured| (x.at(f64::from(point.quorum)) + offset, y.at(point.value));
         scene.path(self.measured.iter().map(place).collect(), Stroke::solid(self.colour(), width));
         for point in &self.measured {
             let (left, top) = place(point);
@@ -86,7 +85,7 @@ impl Line {
         let place = |quorum: f64, value: f64| (x.at(quorum), y.at(value));
         let points: Vec<Point> = match self.predicted.as_slice() {
             // A single value is a short line.
-            [(quorum, value)] => [-0.25, 0.25].map(|aside| place(f64::from(*quorum) + aside, *value)).into(),
+            [(quorum, value)] => [-0.25, 0.25].map(|offset| place(f64::from(*quorum) + offset, *value)).into(),
             points => points.iter().map(|(quorum, value)| place(f64::from(*quorum), *value)).collect(),
         };
         scene.path(points, Stroke::dashed(self.colour(), 1.75));
@@ -94,7 +93,7 @@ impl Line {
 }
 
 impl Chart {
-    /// One that has the page for itself, without limits.
+    /// Creates a chart without limits.
     pub const fn new(y_title: &'static str, unit: &'static str, series: Vec<Line>) -> Self {
         Self { y_title, unit, series, limits: Vec::new() }
     }
@@ -105,7 +104,7 @@ impl Chart {
         if high > 0.0 { high } else { 1.0 }
     }
 
-    /// Draws it. A title, where given, states the finding, and a subtitle how to read it.
+    /// Draws the chart at full width, with an optional title and subtitle.
     pub fn scene(&self, title: Option<(&str, &str)>) -> Scene {
         self.scene_of_width(WIDE, title)
     }
@@ -115,7 +114,7 @@ impl Chart {
         let predicted = self.series.iter().flat_map(|series| series.predicted.iter().map(|(quorum, _)| *quorum));
         let quorums: BTreeSet<u32> = measured.chain(predicted).collect();
         if quorums.is_empty() {
-            return nothing(title);
+            return placeholder(title);
         }
         let (height, label_space) = if width < WIDE { (450, 140.0) } else { (550, 160.0) };
         let (mut scene, frame) = framed((width, height), f64::from(width) - label_space, title);
@@ -132,15 +131,15 @@ impl Chart {
         for series in &self.series {
             series.draw_predicted(&mut scene, (x, y));
         }
-        let asides = if self.series.len() < 2 { [0.0, 0.0] } else { [-ASIDE, ASIDE] };
-        for (series, aside) in self.series.iter().zip(asides.into_iter().cycle()) {
-            series.draw(&mut scene, aside, (2.25, 4.5), (x, y));
+        let offsets = if self.series.len() < 2 { [0.0, 0.0] } else { [-OFFSET, OFFSET] };
+        for (series, offset) in self.series.iter().zip(offsets.into_iter().cycle()) {
+            series.draw(&mut scene, offset, (2.25, 4.5), (x, y));
         }
         self.draw_labels(&mut scene, frame, (x, y));
         scene
     }
 
-    /// A label at the right end of each series, with the value there.
+    /// Labels the right end of each series with its name and last value.
     fn draw_labels(&self, scene: &mut Scene, frame: Frame, (x, y): (Scale, Scale)) {
         let decimals = match self.highest() {
             high if high < 3.0 => 2,
@@ -164,19 +163,20 @@ impl Chart {
     }
 }
 
-/// The axis of W with a margin, a share of its width, at both ends: whole numbers only, and no more than have room.
+/// Draws the W axis with up to `max_ticks` integer ticks. `margin` is the padding at each end, as a fraction of the
+/// range.
 pub(super) fn quorum_axis(
     scene: &mut Scene,
     frame: Frame,
     quorums: &BTreeSet<u32>,
-    (margin, most): (f64, usize),
+    (margin, max_ticks): (f64, usize),
     title: &str,
 ) -> Scale {
     let [low, high] = [quorums.first(), quorums.last()].map(|end| end.copied().map_or(0.0, f64::from));
     let margin = if high > low { (high - low) * margin } else { 1.0 };
     let scale = Scale::new((low - margin, high + margin), (frame.left, frame.right));
-    let every = quorums.len().div_ceil(most).max(1);
-    let ticks: Vec<_> = quorums.iter().step_by(every).map(|w| (f64::from(*w), w.to_string())).collect();
+    let stride = quorums.len().div_ceil(max_ticks).max(1);
+    let ticks: Vec<_> = quorums.iter().step_by(stride).map(|w| (f64::from(*w), w.to_string())).collect();
     frame.x_axis(scene, scale, &ticks, title);
     scale
 }

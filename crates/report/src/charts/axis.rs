@@ -1,4 +1,4 @@
-//! Linear scales with round ticks, the frame of a chart, and places for labels.
+//! Linear scales, ticks, chart frames and label placement.
 
 use super::canvas::text_width;
 use super::colour::Colour;
@@ -20,9 +20,9 @@ pub(super) fn draw_title(scene: &mut Scene, title: Option<(&str, &str)>) {
     }
 }
 
-/// `size`, or less if a line of text would not fit into `room` logical pixels.
-fn fitting(text: &str, size: f64, room: f64) -> f64 {
-    size * (room / text_width(text, size).max(1.0)).min(1.0)
+/// Returns `size`, reduced if necessary so that the text fits in `width` logical pixels.
+fn fitting(text: &str, size: f64, width: f64) -> f64 {
+    size * (width / text_width(text, size).max(1.0)).min(1.0)
 }
 
 /// A linear map from values to logical pixels.
@@ -33,19 +33,19 @@ pub(super) struct Scale {
 }
 
 impl Scale {
-    /// Maps `from` onto `to`; either may run downwards. A `from` without width maps to the middle.
+    /// Maps `from` onto `to`. Either range may be descending. An empty source range maps to the midpoint.
     pub(super) const fn new(from: (f64, f64), to: (f64, f64)) -> Self {
         Self { from, to }
     }
 
-    /// Where a value lies.
+    /// Converts a value to a position.
     pub(super) fn at(&self, value: f64) -> f64 {
         let width = self.from.1 - self.from.0;
         let share = if width == 0.0 { 0.5 } else { (value - self.from.0) / width };
         self.to.0 + share * (self.to.1 - self.to.0)
     }
 
-    /// Which value lies there.
+    /// Converts a position to a value.
     pub(super) fn value(&self, at: f64) -> f64 {
         let width = self.to.1 - self.to.0;
         let share = if width == 0.0 { 0.5 } else { (at - self.to.0) / width };
@@ -53,36 +53,36 @@ impl Scale {
     }
 }
 
-/// A round step, 1, 2 or 5 times a power of ten, which divides `span` into at most `most` parts.
-pub(super) fn round_step(span: f64, most: u32) -> f64 {
-    let least = span / f64::from(most.max(1));
-    if !least.is_finite() || least <= 0.0 {
+/// Returns a step of 1, 2 or 5 times a power of ten that divides `span` into at most `max_steps` parts.
+pub(super) fn round_step(span: f64, max_steps: u32) -> f64 {
+    let min_step = span / f64::from(max_steps.max(1));
+    if !min_step.is_finite() || min_step <= 0.0 {
         return 1.0;
     }
-    let power = 10_f64.powi(least.log10().floor() as i32);
+    let power = 10_f64.powi(min_step.log10().floor() as i32);
     [1.0, 2.0, 5.0, 10.0]
         .map(|factor| factor * power)
         .into_iter()
-        .find(|step| *step >= least * 0.999_999)
-        .unwrap_or(least)
+        .find(|step| *step >= min_step * 0.999_999)
+        .unwrap_or(min_step)
 }
 
-/// Round ticks within `low..=high`; the first lies at or below `low`.
-pub(super) fn ticks(low: f64, high: f64, most: u32) -> Vec<f64> {
-    let step = round_step(high - low, most);
+/// Returns round tick values up to `high`, starting at or below `low`.
+pub(super) fn ticks(low: f64, high: f64, max_steps: u32) -> Vec<f64> {
+    let step = round_step(high - low, max_steps);
     let first = (low / step + 1e-9).floor() as i64;
     let last = (high / step + 1e-9).floor().max(first as f64 + 1.0) as i64;
     (first..=last).map(|i| i as f64 * step).collect()
 }
 
-/// A tick's label: no more decimals than its step needs.
+/// Formats a tick with the number of decimals that its step requires.
 pub(super) fn tick_label(value: f64, step: f64) -> String {
     let decimals = (-(step.log10() + 1e-9).floor()).max(0.0) as usize;
     format!("{value:.decimals$}")
 }
 
-/// What stands in the place of a figure without data.
-pub(super) fn nothing(title: Option<(&str, &str)>) -> Scene {
+/// Draws the placeholder for a figure without data.
+pub(super) fn placeholder(title: Option<(&str, &str)>) -> Scene {
     let mut scene = Scene::new(900, if title.is_some() { 110 } else { 60 });
     if let Some((title, _)) = title {
         scene.text((12.0, 26.0), title, fitting(title, TITLE_SIZE, 876.0), Colour::Ink, Anchor::Start);
@@ -92,7 +92,7 @@ pub(super) fn nothing(title: Option<(&str, &str)>) -> Scene {
     scene
 }
 
-/// A figure of this size with its title and the frame for its chart, lower where there is no title.
+/// Creates a scene and its plot area. The scene is shorter if it has no title.
 pub(super) fn framed((width, height): (u32, u32), right: f64, title: Option<(&str, &str)>) -> (Scene, Frame) {
     let (top, height) = if title.is_some() { (106.0, height) } else { (44.0, height - 60) };
     let mut scene = Scene::new(width, height);
@@ -110,8 +110,8 @@ pub(super) struct Frame {
 }
 
 impl Frame {
-    /// Horizontal lines at the ticks with their labels at the left, and the axis' title above.
-    /// Answers the scale, which runs from the first tick to `high` or to the last.
+    /// Draws the vertical axis with grid lines. The returned scale ends at `high` or the last tick, whichever is
+    /// larger.
     pub(super) fn y_axis(&self, scene: &mut Scene, ticks: &[f64], high: f64, title: &str) -> Scale {
         let (low, last) = (ticks.first().copied().unwrap_or(0.0), ticks.last().copied().unwrap_or(1.0));
         let scale = Scale::new((low, high.max(last)), (self.bottom, self.top));
@@ -128,24 +128,24 @@ impl Frame {
         scale
     }
 
-    /// Round ticks between these ends, at most `most` parts, below the frame, and the axis' title below them.
-    pub(super) fn round_x_axis(&self, scene: &mut Scene, x: Scale, ends: (f64, f64), most: u32, title: &str) {
-        let step = round_step(ends.1 - ends.0, most);
+    /// Draws the horizontal axis with round ticks.
+    pub(super) fn round_x_axis(&self, scene: &mut Scene, x: Scale, ends: (f64, f64), max_steps: u32, title: &str) {
+        let step = round_step(ends.1 - ends.0, max_steps);
         let labels: Vec<_> =
-            ticks(ends.0, ends.1, most).into_iter().map(|tick| (tick, tick_label(tick, step))).collect();
+            ticks(ends.0, ends.1, max_steps).into_iter().map(|tick| (tick, tick_label(tick, step))).collect();
         self.x_axis(scene, x, &labels, title);
     }
 
-    /// The same with a vertical line through the frame at each tick.
-    pub(super) fn x_axis_with_grid(&self, scene: &mut Scene, x: Scale, ends: (f64, f64), most: u32, title: &str) {
-        for at in ticks(ends.0, ends.1, most).into_iter().map(|tick| x.at(tick)) {
+    /// Draws the horizontal axis with round ticks and vertical grid lines.
+    pub(super) fn x_axis_with_grid(&self, scene: &mut Scene, x: Scale, ends: (f64, f64), max_steps: u32, title: &str) {
+        for at in ticks(ends.0, ends.1, max_steps).into_iter().map(|tick| x.at(tick)) {
             scene.line((at, self.top), (at, self.bottom), Stroke::solid(Colour::Grid, 1.0));
         }
         scene.line((self.left, self.bottom), (self.right, self.bottom), Stroke::solid(Colour::Muted, 1.0));
-        self.round_x_axis(scene, x, ends, most, title);
+        self.round_x_axis(scene, x, ends, max_steps, title);
     }
 
-    /// Ticks below the frame with these labels, and the axis' title below them.
+    /// Draws the horizontal axis with the given ticks and labels.
     pub(super) fn x_axis(&self, scene: &mut Scene, scale: Scale, ticks: &[(f64, String)], title: &str) {
         for (value, label) in ticks {
             let x = scale.at(*value);
@@ -157,11 +157,11 @@ impl Frame {
     }
 }
 
-/// Places for labels that stand one above the other, as near as possible to those wanted (least sum of squares), in the same
-/// order, at least `gap` apart and within `low..=high`. If they do not all fit they fill it evenly.
+/// Positions labels as close as possible to `wanted` (least squares), in the same order, at least `gap` apart and
+/// within `low..=high`. Labels that do not fit are spaced evenly.
 ///
-/// Wanted places less `i * gap` have to become non-decreasing, which is isotonic regression:
-/// neighbours that violate the order are pooled at their mean.
+/// The positions minus `i * gap` must be non-decreasing. This is isotonic regression, solved by pooling adjacent
+/// violators.
 pub(super) fn spread(wanted: &[f64], gap: f64, low: f64, high: f64) -> Vec<f64> {
     let mut order: Vec<usize> = (0..wanted.len()).collect();
     order.sort_by(|a, b| wanted[*a].total_cmp(&wanted[*b]));
@@ -176,12 +176,12 @@ pub(super) fn spread(wanted: &[f64], gap: f64, low: f64, high: f64) -> Vec<f64> 
         }
         pools.push(pool);
     }
-    let mut places = vec![0.0; wanted.len()];
+    let mut positions = vec![0.0; wanted.len()];
     let levels = pools.iter().flat_map(|(mean, count)| std::iter::repeat_n(*mean, *count));
     for ((rank, index), level) in order.iter().enumerate().zip(levels) {
-        places[*index] = level.clamp(low, (high - last * gap).max(low)) + rank as f64 * gap;
+        positions[*index] = level.clamp(low, (high - last * gap).max(low)) + rank as f64 * gap;
     }
-    places
+    positions
 }
 
 #[cfg(test)]
@@ -231,27 +231,27 @@ mod tests {
     }
 
     #[test]
-    fn no_label_needs_no_place() {
+    fn an_empty_list_has_no_positions() {
         assert!(spread(&[], 20.0, 0.0, 100.0).is_empty());
     }
 
     proptest! {
         #[test]
-        fn there_are_always_some_and_never_too_many(low in -1e6..1e6_f64, span in 0.0..1e7_f64, most in 1_u32..12) {
-            let ticks = ticks(low, low + span, most);
-            prop_assert!(ticks.len() >= 2 && ticks.len() <= most as usize + 3);
+        fn the_number_of_ticks_is_bounded(low in -1e6..1e6_f64, span in 0.0..1e7_f64, max_steps in 1_u32..12) {
+            let ticks = ticks(low, low + span, max_steps);
+            prop_assert!(ticks.len() >= 2 && ticks.len() <= max_steps as usize + 3);
             prop_assert!(ticks[0] <= low + 1e-6 * span.max(1.0));
         }
 
         #[test]
-        fn never_overlap_and_keep_their_order(wanted in prop::collection::vec(0.0..100.0_f64, 0..8)) {
-            let places = spread(&wanted, 10.0, 0.0, 100.0);
-            let mut sorted = places.clone();
+        fn labels_keep_their_order_and_never_overlap(wanted in prop::collection::vec(0.0..100.0_f64, 0..8)) {
+            let positions = spread(&wanted, 10.0, 0.0, 100.0);
+            let mut sorted = positions.clone();
             sorted.sort_by(f64::total_cmp);
             prop_assert!(sorted.windows(2).all(|pair| pair[1] - pair[0] >= 10.0 - 1e-9));
-            prop_assert!(sorted.iter().all(|place| (-1e-9..=100.0 + 1e-9).contains(place)));
+            prop_assert!(sorted.iter().all(|position| (-1e-9..=100.0 + 1e-9).contains(position)));
             for (a, b) in (0..wanted.len()).flat_map(|a| (0..wanted.len()).map(move |b| (a, b))) {
-                prop_assert!(wanted[a] >= wanted[b] || places[a] < places[b]);
+                prop_assert!(wanted[a] >= wanted[b] || positions[a] < positions[b]);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Draws scenes: the only module that knows plotters.
+//! Renders scenes as SVG and PNG. No other module depends on plotters.
 
 use std::sync::LazyLock;
 
@@ -15,14 +15,14 @@ use plotters::style::{
 use super::colour::{Colour, themed};
 use super::scene::{Anchor, Mark, Point, Scene, Stroke};
 
-/// Device units a logical pixel. PNG files are drawn at this size and halved, which smooths
-/// every edge and leaves twice the screen's size; SVG files have integer coordinates in these units.
+/// Device units per logical pixel. PNG files are drawn at this scale and then halved, which antialiases them and leaves
+/// a 2x image. SVG coordinates are integers in these units.
 const UNITS: f64 = 4.0;
 
-/// How many device units become one pixel of a PNG file, each way.
+/// Device units per PNG pixel, in each dimension.
 const SUPERSAMPLING: usize = 2;
 
-/// The embedded face, under the name that SVG files ask browsers for.
+/// The name of the embedded font, which is also the `font-family` in SVG output.
 const FONT: &str = "Noto Sans, system-ui, -apple-system, Segoe UI, Roboto, sans-serif";
 
 /// The bitmap backend takes a font's size as the height of its line, 1.362 em for Noto Sans.
@@ -31,17 +31,17 @@ const BITMAP_SIZE: f64 = 1.362;
 /// The SVG backend divides a font's size by this.
 const SVG_SIZE: f64 = 1.24;
 
-/// What a backend makes of text.
+/// Corrections for a backend's text rendering.
 #[derive(Clone, Copy)]
-struct Type {
-    /// The font size to ask for, in em.
+struct TextMetrics {
+    /// The factor to apply to font sizes.
     size: f64,
-    /// How far below its place a text has to go to look centred there, in em.
+    /// The downward shift that centres text vertically, in em.
     drop: f64,
 }
 
-const SVG_TYPE: Type = Type { size: SVG_SIZE, drop: 0.06 };
-const BITMAP_TYPE: Type = Type { size: BITMAP_SIZE, drop: 0.2 };
+const SVG_TEXT: TextMetrics = TextMetrics { size: SVG_SIZE, drop: 0.06 };
+const BITMAP_TEXT: TextMetrics = TextMetrics { size: BITMAP_SIZE, drop: 0.2 };
 
 /// Why a figure could not be drawn.
 #[derive(Debug, thiserror::Error)]
@@ -49,12 +49,12 @@ const BITMAP_TYPE: Type = Type { size: BITMAP_SIZE, drop: 0.2 };
 pub struct DrawError(String);
 
 impl DrawError {
-    fn of(error: impl std::fmt::Display) -> Self {
+    fn new(error: impl std::fmt::Display) -> Self {
         Self(error.to_string())
     }
 }
 
-/// Registers the font, once; whether that worked.
+/// Registers the font on first use, and records whether that succeeded.
 static FONT_READY: LazyLock<bool> =
     LazyLock::new(|| register_font(FONT, FontStyle::Normal, notosans::REGULAR_TTF).is_ok());
 
@@ -63,21 +63,19 @@ fn font(size: f64) -> FontDesc<'static> {
     FontDesc::new(FontFamily::Name(FONT), size, FontStyle::Normal)
 }
 
-/// The width in logical pixels of a text set in `size`. Browsers may use a wider face than
-/// the embedded one.
+/// Returns the width of a text in logical pixels. A browser may substitute a wider font.
 pub(super) fn text_width(text: &str, size: f64) -> f64 {
     font(size * UNITS * BITMAP_SIZE).box_size(text).map_or(0.0, |(width, _)| f64::from(width) / UNITS)
 }
 
 impl Scene {
-    /// The figure as an SVG element that takes its colours from the page around it, for which
-    /// `label` says in words what it shows.
+    /// Renders an SVG element that inherits the page's colours. `label` is its accessible name.
     pub fn svg(&self, label: &str) -> Result<String, DrawError> {
         let mut svg = String::new();
         let size = self.device_size();
         {
             let area = SVGBackend::with_string(&mut svg, size).into_drawing_area();
-            self.draw_on(&area, SVG_TYPE).map_err(DrawError::of)?;
+            self.draw_on(&area, SVG_TEXT).map_err(DrawError::new)?;
         }
         let (_, body) =
             svg.split_once('>').ok_or_else(|| DrawError("the SVG backend produced no root element".to_owned()))?;
@@ -97,7 +95,7 @@ impl Scene {
         let mut pixels = vec![255; width * height * 3];
         {
             let area = BitMapBackend::with_buffer(&mut pixels, size).into_drawing_area();
-            self.draw_on(&area, BITMAP_TYPE).map_err(DrawError::of)?;
+            self.draw_on(&area, BITMAP_TEXT).map_err(DrawError::new)?;
         }
         encode(&halved(&pixels, width), width / SUPERSAMPLING, height / SUPERSAMPLING)
     }
@@ -109,7 +107,7 @@ impl Scene {
     fn draw_on<DB: DrawingBackend>(
         &self,
         area: &DrawingArea<DB, Shift>,
-        face: Type,
+        face: TextMetrics,
     ) -> Result<(), DrawingAreaErrorKind<DB::ErrorType>> {
         for mark in &self.marks {
             match mark {
@@ -144,7 +142,7 @@ impl Scene {
     }
 }
 
-/// A text inside a quoted attribute.
+/// Escapes text for a quoted XML attribute.
 fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
@@ -182,7 +180,7 @@ fn halved(pixels: &[u8], width: usize) -> Vec<u8> {
     let mut out = Vec::with_capacity(pixels.len() / 4);
     for two_rows in pixels.chunks_exact(2 * width * 3) {
         let (upper, lower) = two_rows.split_at(width * 3);
-        // One step a pixel: tests run this unoptimized.
+        // One iteration per output pixel keeps this fast enough in unoptimized test builds.
         for ([r, g, b, r2, g2, b2], [r3, g3, b3, r4, g4, b4]) in
             upper.as_chunks::<6>().0.iter().zip(lower.as_chunks::<6>().0)
         {
@@ -197,9 +195,9 @@ fn encode(pixels: &[u8], width: usize, height: usize) -> Result<Vec<u8>, DrawErr
     let mut file = Vec::new();
     let mut encoder = png::Encoder::new(&mut file, width as u32, height as u32);
     encoder.set_color(png::ColorType::Rgb);
-    // Its own default is fast, and twenty times as large.
+    // The default setting is faster, but produces files twenty times as large.
     encoder.set_compression(png::Compression::Default);
     encoder.set_filter(png::FilterType::NoFilter);
-    encoder.write_header().and_then(|mut image| image.write_image_data(pixels)).map_err(DrawError::of)?;
+    encoder.write_header().and_then(|mut image| image.write_image_data(pixels)).map_err(DrawError::new)?;
     Ok(file)
 }

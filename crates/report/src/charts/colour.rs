@@ -6,13 +6,13 @@
 pub(crate) enum Colour {
     /// Text and the strongest lines.
     Ink,
-    /// Text of second rank, axes and ticks.
+    /// Secondary text, axes and ticks.
     Muted,
     /// Grid lines.
     Grid,
-    /// What everything is drawn on.
+    /// The background.
     Paper,
-    /// A filled surface that carries no value, such as a quiet cell.
+    /// A neutral fill, such as that of a matching cell.
     Surface,
     /// Marks of a series.
     Hue(Hue),
@@ -20,8 +20,8 @@ pub(crate) enum Colour {
     Text(Hue),
 }
 
-/// The palette of Okabe and Ito, "Color Universal Design" (2008), which stays
-/// distinguishable with any common colour blindness; without its yellow, too pale for lines.
+/// The colour-blind-safe palette of Okabe and Ito, "Color Universal Design" (2008). Yellow is omitted because it is too
+/// pale for lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Hue {
     Blue,
@@ -35,8 +35,8 @@ pub enum Hue {
 impl Hue {
     const ALL: [Self; 6] = [Self::Blue, Self::Sky, Self::Green, Self::Orange, Self::Vermillion, Self::Purple];
 
-    /// The hue of a quorum, the same in every figure: cool for few acknowledgements, warm for
-    /// many. Past six they repeat; direct labels tell them apart.
+    /// Returns the colour of a quorum, which is the same in every figure. Colours repeat after six quorums, so lines
+    /// are also labelled.
     pub(crate) fn of_quorum(quorum: u32) -> Self {
         match quorum % 6 {
             1 => Self::Blue,
@@ -48,7 +48,7 @@ impl Hue {
         }
     }
 
-    /// Its name in style sheets.
+    /// Returns the CSS class name.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Blue => "blue",
@@ -60,7 +60,7 @@ impl Hue {
         }
     }
 
-    /// As marks on light paper, as text on light paper, as marks and as text on dark paper.
+    /// Returns the mark and text colours of the light theme, followed by those of the dark theme.
     const fn values(self) -> [u32; 4] {
         match self {
             Self::Blue => [0x0072B2, 0x005F95, 0x3D94D6, 0x6FB3E6],
@@ -74,7 +74,6 @@ impl Hue {
 }
 
 impl Colour {
-    /// Every colour there is.
     fn all() -> impl Iterator<Item = Self> {
         [Self::Ink, Self::Muted, Self::Grid, Self::Paper, Self::Surface]
             .into_iter()
@@ -82,7 +81,7 @@ impl Colour {
             .chain(Hue::ALL.map(Self::Text))
     }
 
-    /// What its CSS variable is called, in two parts, and its values on light and on dark paper.
+    /// Returns the stem and suffix of the CSS variable, and the light and dark values.
     const fn parts(self) -> ([&'static str; 2], [u32; 2]) {
         match self {
             Self::Ink => (["ink", ""], [0x1A1A1A, 0xE8E8E6]),
@@ -95,8 +94,7 @@ impl Colour {
         }
     }
 
-    /// Red, green and blue on light paper. No two colours share them, so that a colour in an
-    /// SVG file can be told from its value.
+    /// Returns the RGB value in the light theme. Values are unique, so that [`themed`] can recognize each colour.
     pub(super) const fn light(self) -> (u8, u8, u8) {
         rgb(self.parts().1[0])
     }
@@ -105,7 +103,6 @@ impl Colour {
         rgb(self.parts().1[1])
     }
 
-    /// The CSS variable that holds it.
     fn variable(self) -> String {
         format!("--{}", self.parts().0.concat())
     }
@@ -120,7 +117,7 @@ fn hex((red, green, blue): (u8, u8, u8)) -> String {
     format!("#{red:02X}{green:02X}{blue:02X}")
 }
 
-/// Puts CSS variables in the place of the light colours of an SVG file, which stay as fallbacks.
+/// Replaces the colours in an SVG element with CSS variables, keeping the light values as fallbacks.
 pub(super) fn themed(svg: &str) -> String {
     Colour::all().fold(svg.to_owned(), |svg, colour| {
         let plain = hex(colour.light());
@@ -128,7 +125,7 @@ pub(super) fn themed(svg: &str) -> String {
     })
 }
 
-/// Declarations of every colour's variable, for light paper and for dark.
+/// Returns the CSS variable declarations for the light and the dark theme.
 pub fn variables() -> (String, String) {
     let declared = |value: fn(Colour) -> (u8, u8, u8)| {
         Colour::all().map(|colour| format!("{}:{};", colour.variable(), hex(value(colour)))).collect()
@@ -168,13 +165,13 @@ mod tests {
     }
 
     #[test]
-    fn every_colour_has_a_value_of_its_own() {
+    fn light_values_are_unique() {
         let values: BTreeSet<_> = Colour::all().map(Colour::light).collect();
         assert_eq!(values.len(), Colour::all().count());
     }
 
     #[test]
-    fn the_lab_s_quorums_have_different_hues() {
+    fn the_first_six_quorums_have_distinct_hues() {
         let hues: BTreeSet<_> = (0..6).map(Hue::of_quorum).collect();
         assert_eq!(hues.len(), 6);
     }

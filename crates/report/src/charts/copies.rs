@@ -1,4 +1,4 @@
-//! Copies of writes on their way to followers: lanes for every copy of one write, and two copies that cross.
+//! Timelines of replication messages: all messages of one write, or two messages that cross.
 
 use super::axis::{Frame, Scale, draw_title};
 use super::colour::{Colour, Hue};
@@ -7,10 +7,10 @@ use super::scene::{Anchor, Scene, Shape, Stroke};
 const WIDTH: u32 = 900;
 const ROW: f64 = 17.0;
 const HEAD: f64 = 30.0;
-const BETWEEN: f64 = 20.0;
+const PANEL_GAP: f64 = 20.0;
 const SMALL: f64 = 11.0;
 
-/// What happens over time in several places, from one start to one end: panels in two columns.
+/// A grid of timelines in two columns.
 pub(crate) struct Lanes {
     pub(crate) x_title: &'static str,
     /// Names of the columns.
@@ -25,12 +25,12 @@ pub(crate) struct LaneRow {
     pub(crate) panels: [Option<LanePanel>; 2],
 }
 
-/// A thick line from zero to an end, and a lane for each part below it.
+/// A timeline with a thick bar for the whole operation and one lane per participant.
 pub(crate) struct LanePanel {
     pub(crate) name: &'static str,
     pub(crate) end: f64,
     pub(crate) end_label: String,
-    /// By name; without a mark there is no line.
+    /// Each lane's name and mark. A lane without a mark is blank.
     pub(crate) lanes: Vec<(String, Option<LaneMark>)>,
 }
 
@@ -38,11 +38,11 @@ pub(crate) struct LanePanel {
 pub(crate) struct LaneMark {
     pub(crate) at: f64,
     pub(crate) shape: Shape,
-    /// Whether its lane has the colour of its row.
-    pub(crate) stands_out: bool,
+    /// Whether the lane is highlighted in the row's colour.
+    pub(crate) is_highlighted: bool,
     /// Where a dashed line from the mark ends.
     pub(crate) back: Option<f64>,
-    /// Stands behind it all.
+    /// Text placed after the end of the lane.
     pub(crate) label: Option<String>,
 }
 
@@ -51,7 +51,7 @@ impl Lanes {
         self.rows.iter().flat_map(|row| row.panels.iter().flatten())
     }
 
-    /// All panels on the same scale.
+    /// Draws all panels on the same scale.
     pub(crate) fn scene(&self, title: Option<(&str, &str)>) -> Scene {
         const LEFT: f64 = 66.0;
         const GAP: f64 = 52.0;
@@ -59,18 +59,18 @@ impl Lanes {
         let rows = self.panels().map(|panel| panel.lanes.len()).max().unwrap_or(0) as f64 + 1.0;
         let panel_height = HEAD + rows * ROW;
         let top = if title.is_some() { 104.0 } else { 34.0 };
-        let bottom = top + self.rows.len().max(1) as f64 * (panel_height + BETWEEN);
+        let bottom = top + self.rows.len().max(1) as f64 * (panel_height + PANEL_GAP);
         let mut scene = Scene::new(WIDTH, (bottom + 52.0).ceil() as u32);
         draw_title(&mut scene, title);
         let width = (f64::from(WIDTH) - LEFT - GAP - RIGHT) / 2.0;
         let scales = [LEFT, LEFT + (width + GAP)].map(|left| (left, self.scale(left, left + width)));
         for ((left, x), name) in scales.into_iter().zip(self.columns) {
             scene.text((left, top - 16.0), name, 14.0, Colour::Ink, Anchor::Start);
-            let frame = Frame { left, right: left + width, top, bottom: bottom - BETWEEN / 2.0 };
+            let frame = Frame { left, right: left + width, top, bottom: bottom - PANEL_GAP / 2.0 };
             frame.x_axis_with_grid(&mut scene, x, (0.0, x.value(frame.right)), 6, self.x_title);
         }
         for (i, row) in self.rows.iter().enumerate() {
-            let top = top + i as f64 * (panel_height + BETWEEN);
+            let top = top + i as f64 * (panel_height + PANEL_GAP);
             if row.panels[0].is_some() {
                 scene.text((12.0, top + 12.0), &row.name, 14.0, Colour::Text(row.hue), Anchor::Start);
             }
@@ -108,10 +108,10 @@ fn draw_panel(scene: &mut Scene, panel: &LanePanel, hue: Hue, (left, top): (f64,
     }
 }
 
-/// The line up to the mark, the mark, and the dashed line from it where that can be seen.
+/// Draws a lane: its line, its mark, and the dashed return path if that is long enough to see.
 fn draw_mark(scene: &mut Scene, mark: &LaneMark, y: f64, hue: Hue, x: Scale) {
     const RADIUS: f64 = 4.0;
-    let colour = if mark.stands_out { Colour::Hue(hue) } else { Colour::Muted };
+    let colour = if mark.is_highlighted { Colour::Hue(hue) } else { Colour::Muted };
     let at = x.at(mark.at);
     scene.line((x.at(0.0), y), (at, y), Stroke::solid(colour, 1.25));
     match mark.shape {
@@ -129,15 +129,15 @@ fn draw_mark(scene: &mut Scene, mark: &LaneMark, y: f64, hue: Hue, x: Scale) {
     }
 }
 
-/// Two copies on their way from one place to another, of which the one that set out last arrives first.
+/// Two messages between the same nodes that arrive in the reverse of the order in which they were sent.
 pub(crate) struct Crossing {
     pub(crate) x_title: &'static str,
-    /// Where copies come from, and where they go.
+    /// The names of the sender and the receiver.
     pub(crate) places: [String; 2],
     pub(crate) copies: [CrossingCopy; 2],
 }
 
-/// A copy, by when it sets out and when it arrives.
+/// A message with its departure and arrival times.
 pub(crate) struct CrossingCopy {
     pub(crate) name: &'static str,
     pub(crate) hue: Hue,
@@ -145,35 +145,35 @@ pub(crate) struct CrossingCopy {
 }
 
 impl Crossing {
-    /// Each place is a line in the colour of what it holds at that time; each copy is a line between them.
+    /// Draws each node as a bar in the colour of its current value, and each message as a line between the bars.
     pub(crate) fn scene(&self, width: u32, title: Option<(&str, &str)>) -> Scene {
         const LEFT: f64 = 64.0;
 
-        /// Between the two places.
-        const WAY: f64 = 96.0;
+        /// The vertical distance between the two nodes.
+        const NODE_GAP: f64 = 96.0;
         const LABEL_SIZE: f64 = 14.0;
         let right = f64::from(width) - 24.0;
         let top = if title.is_some() { 118.0 } else { 50.0 };
-        let mut scene = Scene::new(width, (top + WAY + 92.0).ceil() as u32);
+        let mut scene = Scene::new(width, (top + NODE_GAP + 92.0).ceil() as u32);
         draw_title(&mut scene, title);
         let times = self.copies.iter().flat_map(|copy| copy.times);
         let (low, high) = times.fold((f64::MAX, f64::MIN), |(low, high), time| (low.min(time), high.max(time)));
         let end = high + (high - low) * 0.22;
         let x = Scale::new((0.0, end - low), (LEFT, right));
         let at = |time: f64| x.at(time - low);
-        let frame = Frame { left: LEFT, right, top: top - 16.0, bottom: top + WAY + 26.0 };
+        let frame = Frame { left: LEFT, right, top: top - 16.0, bottom: top + NODE_GAP + 26.0 };
         frame.x_axis_with_grid(&mut scene, x, (0.0, end - low), (width / 80).min(8), self.x_title);
         for copy in &self.copies {
             let [from, to] = copy.times.map(at);
-            scene.line((from, top), (to, top + WAY), Stroke::solid(Colour::Hue(copy.hue), 1.75));
+            scene.line((from, top), (to, top + NODE_GAP), Stroke::solid(Colour::Hue(copy.hue), 1.75));
         }
-        // Names stand above the lines: on them they would cover each other where copies are close.
+        // Use a legend, because labels on the lines would overlap when the messages are close.
         for (copy, left) in self.copies.iter().zip([LEFT, LEFT + 160.0]) {
             scene.disc((left + 6.0, top - 34.0), 6.0, Colour::Hue(copy.hue));
             scene.text((left + 18.0, top - 34.0), copy.name, LABEL_SIZE, Colour::Text(copy.hue), Anchor::Start);
         }
         for (row, place) in self.places.iter().enumerate() {
-            let y = top + WAY * row as f64;
+            let y = top + NODE_GAP * row as f64;
             scene.text((LEFT - 12.0, y), place, LABEL_SIZE, Colour::Ink, Anchor::End);
             let mut held: Vec<(f64, Hue)> = self.copies.iter().map(|copy| (copy.times[row], copy.hue)).collect();
             held.sort_by(|(a, _), (b, _)| a.total_cmp(b));

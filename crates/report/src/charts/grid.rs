@@ -1,4 +1,4 @@
-//! Maps of followers by keys: grids of cells, some of which stand out, two side by side for each quorum.
+//! Consistency maps: two follower-by-key grids per quorum, with mismatches highlighted.
 
 use serde::Serialize;
 
@@ -21,11 +21,10 @@ pub struct QuorumMaps {
     pub(crate) maps: [Map; 2],
 }
 
-/// One map.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Map {
     pub(crate) caption: String,
-    /// Stands above it in the PNG file, whose columns have headings.
+    /// The short caption used in the PNG file, where the column heading already names the moment.
     #[serde(skip)]
     pub(crate) note: String,
     pub(crate) keys: Vec<String>,
@@ -37,8 +36,8 @@ pub(crate) struct Map {
 pub(crate) struct MapRow {
     pub(crate) follower: String,
     #[serde(skip)]
-    pub(crate) has_answered: bool,
-    /// One for each key, or empty if the follower did not answer.
+    pub(crate) has_responded: bool,
+    /// One cell per key. Empty if the follower did not respond.
     pub(crate) cells: Vec<MapCell>,
 }
 
@@ -48,13 +47,14 @@ pub(crate) struct MapCell {
     /// `match`, `older`, `missing` or `foreign`.
     pub(crate) state: &'static str,
     pub(crate) letter: &'static str,
-    /// What the follower holds, and why.
+    /// The tooltip, which explains the mismatch.
     pub(crate) title: String,
 }
 
-/// The maps of a quorum a row, below the headings of the two columns.
+/// Draws one row of maps per quorum, below two column headings.
 pub(crate) fn scene(quorums: &[QuorumMaps], headings: [&str; 2], title: &str, subtitle: &str) -> Scene {
-    let height = |of: &QuorumMaps| of.maps.iter().map(|map| map.rows.len()).max().unwrap_or(0) as f64 * ROW + 56.0;
+    let height =
+        |entry: &QuorumMaps| entry.maps.iter().map(|map| map.rows.len()).max().unwrap_or(0) as f64 * ROW + 56.0;
     let heights: f64 = quorums.iter().map(height).sum();
     let mut scene = Scene::new(WIDTH, (116.0 + heights).ceil() as u32);
     draw_title(&mut scene, Some((title, subtitle)));
@@ -64,13 +64,13 @@ pub(crate) fn scene(quorums: &[QuorumMaps], headings: [&str; 2], title: &str, su
         scene.text((left, 88.0), heading, 14.0, Colour::Ink, Anchor::Start);
     }
     let mut top = 106.0;
-    for of in quorums {
-        let colour = Colour::Text(Hue::of_quorum(of.quorum));
-        scene.text((12.0, top + 8.0), format!("W = {}", of.quorum), 14.0, colour, Anchor::Start);
-        for (left, map) in lefts.into_iter().zip(&of.maps) {
+    for entry in quorums {
+        let colour = Colour::Text(Hue::of_quorum(entry.quorum));
+        scene.text((12.0, top + 8.0), format!("W = {}", entry.quorum), 14.0, colour, Anchor::Start);
+        for (left, map) in lefts.into_iter().zip(&entry.maps) {
             draw(&mut scene, map, (left, top), width);
         }
-        top += height(of);
+        top += height(entry);
     }
     scene
 }
@@ -86,7 +86,7 @@ fn draw(scene: &mut Scene, map: &Map, (left, top): (f64, f64), width: f64) {
     for (i, row) in map.rows.iter().enumerate() {
         let y = body + ROW * i as f64;
         scene.text((left - 8.0, y + ROW / 2.0), &row.follower, SMALL, Colour::Muted, Anchor::End);
-        if !row.has_answered {
+        if !row.has_responded {
             scene.text((left, y + ROW / 2.0), "did not respond", SMALL, Colour::Muted, Anchor::Start);
         }
         for (i, cell) in row.cells.iter().enumerate() {
@@ -97,7 +97,7 @@ fn draw(scene: &mut Scene, map: &Map, (left, top): (f64, f64), width: f64) {
     }
 }
 
-/// Filled if the copy is older, an outline if it is missing, black if it is foreign.
+/// Draws a filled cell for an older value, an outline for a missing value, and a black cell for a foreign value.
 fn draw_cell(scene: &mut Scene, cell: &MapCell, corner: (f64, f64), opposite: (f64, f64)) {
     let colour = if cell.state == "foreign" { Colour::Paper } else { Colour::Ink };
     match cell.state {

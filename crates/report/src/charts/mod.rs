@@ -1,5 +1,5 @@
-//! Forms of figures: functions from plain numbers, names and hues to scenes. They know no topic; its file in `topics/` fills
-//! them in.
+//! Plot types. Each converts plain numbers, names and colours to a [`Scene`] and is independent of the report's data
+//! model.
 
 pub mod against_quorum;
 mod axis;

@@ -1,6 +1,6 @@
-//! Rows one below the other on one horizontal axis: bars in segments, values as ticks, and marks over time.
+//! Plots whose rows share a horizontal axis: stacked bars, strip plots and scatter panels.
 
-use super::axis::{Frame, Scale, TICK_SIZE, draw_title, nothing, round_step, tick_label, ticks};
+use super::axis::{Frame, Scale, TICK_SIZE, draw_title, placeholder, round_step, tick_label, ticks};
 use super::colour::{Colour, Hue};
 use super::scene::{Anchor, Point, Scene, Shape, Stroke};
 
@@ -15,13 +15,12 @@ fn framed(rows: usize, height: f64, title: Option<(&str, &str)>) -> (Scene, Fram
     (scene, Frame { left: 74.0, right: 870.0, top, bottom })
 }
 
-/// One bar.
 pub(crate) struct StackedBar {
     pub(crate) name: String,
     pub(crate) hue: Hue,
-    /// From the left, each with its label and length; the first is drawn in the strongest colour.
+    /// The label and length of each segment, from left to right in decreasing opacity.
     pub(crate) segments: Vec<(String, f64)>,
-    /// Stands in the place of a bar that cannot be drawn.
+    /// Text to show instead of the bar.
     pub(crate) instead: Option<&'static str>,
 }
 
@@ -29,7 +28,7 @@ pub(crate) struct StackedBar {
 pub(crate) fn bars(bars: &[StackedBar], axis: &str, title: Option<(&str, &str)>) -> Scene {
     const ROW: f64 = 46.0;
     if bars.is_empty() {
-        return nothing(title);
+        return placeholder(title);
     }
     let (mut scene, frame) = framed(bars.len(), ROW, title);
     let length = |bar: &StackedBar| bar.segments.iter().map(|(_, length)| length).sum();
@@ -66,14 +65,14 @@ fn draw_bar(scene: &mut Scene, bar: &StackedBar, y: f64, x: Scale) {
     }
 }
 
-/// A strip of values, a tick each.
+/// A strip plot with one tick per value.
 pub(crate) struct Strip<'a> {
     pub(crate) name: String,
     pub(crate) hue: Hue,
     pub(crate) values: &'a [f64],
-    /// A value with a disc on it, and its label.
+    /// A labelled value marked with a dot.
     pub(crate) disc: Option<(f64, &'static str)>,
-    /// A greater one with a ring on it.
+    /// A larger labelled value marked with a ring.
     pub(crate) ring: Option<(f64, &'static str)>,
 }
 
@@ -81,7 +80,7 @@ pub(crate) struct Strip<'a> {
 pub(crate) fn strips(strips: &[Strip<'_>], axis: &str, title: Option<(&str, &str)>) -> Scene {
     const ROW: f64 = 52.0;
     if strips.iter().all(|strip| strip.values.is_empty()) {
-        return nothing(title);
+        return placeholder(title);
     }
     let (mut scene, frame) = framed(strips.len(), ROW, title);
     let values = || strips.iter().flat_map(|strip| strip.values.iter().copied());
@@ -117,23 +116,21 @@ fn draw_strip(scene: &mut Scene, strip: &Strip<'_>, y: f64, x: Scale) {
     }
 }
 
-/// Marks over time, and on which axes.
+/// A scatter plot with stacked panels.
 pub(crate) struct Scatter {
     pub(crate) x_title: &'static str,
     pub(crate) y_title: &'static str,
     pub(crate) panels: Vec<ScatterPanel>,
 }
 
-/// One panel of marks.
 pub(crate) struct ScatterPanel {
     pub(crate) name: String,
     pub(crate) hue: Hue,
     pub(crate) marks: Vec<(Point, Shape)>,
-    /// Where the ground is grey.
     pub(crate) shaded: Vec<Shade>,
 }
 
-/// A part of the horizontal axis that stands out.
+/// A shaded range of the horizontal axis.
 pub(crate) struct Shade {
     pub(crate) name: String,
     pub(crate) from: f64,
@@ -142,25 +139,25 @@ pub(crate) struct Shade {
 }
 
 impl Scatter {
-    /// All panels on the same scales.
+    /// Draws all panels on the same scales.
     pub(crate) fn scene(&self, title: Option<(&str, &str)>) -> Scene {
         const PANEL: f64 = 96.0;
-        const BETWEEN: f64 = 30.0;
+        const PANEL_GAP: f64 = 30.0;
         if self.panels.iter().all(|panel| panel.marks.is_empty()) {
-            return nothing(title);
+            return placeholder(title);
         }
         let top = if title.is_some() { 112.0 } else { 48.0 };
-        let bottom = top + self.panels.len() as f64 * (PANEL + BETWEEN);
+        let bottom = top + self.panels.len() as f64 * (PANEL + PANEL_GAP);
         let mut scene = Scene::new(WIDTH, (bottom + 40.0).ceil() as u32);
         draw_title(&mut scene, title);
-        let frame = Frame { left: 110.0, right: 880.0, top, bottom: bottom - BETWEEN };
+        let frame = Frame { left: 110.0, right: 880.0, top, bottom: bottom - PANEL_GAP };
         scene.text((frame.left, top - 32.0), self.y_title, TICK_SIZE, Colour::Muted, Anchor::Start);
         let marks = || self.panels.iter().flat_map(|panel| &panel.marks);
         let last = marks().map(|((x, _), _)| *x).fold(0.0, f64::max).max(0.001);
         let highest = marks().map(|((_, y), _)| *y).fold(1.0, f64::max);
         let x = Scale::new((0.0, last * 1.02), (frame.left, frame.right));
         for (row, panel) in self.panels.iter().enumerate() {
-            let top = top + row as f64 * (PANEL + BETWEEN);
+            let top = top + row as f64 * (PANEL + PANEL_GAP);
             draw_marks(&mut scene, panel, Frame { top, bottom: top + PANEL, ..frame }, x, highest);
         }
         frame.round_x_axis(&mut scene, x, (0.0, last), 8, self.x_title);
@@ -191,7 +188,7 @@ fn draw_marks(scene: &mut Scene, panel: &ScatterPanel, frame: Frame, x: Scale, h
             Shape::Ring => scene.ring(place, 3.5, stroke),
         }
     }
-    // The first name above the ground that it greys, and how many more there are.
+    // Label only the first shaded range, to avoid overlapping text.
     if let Some((first, others)) = panel.shaded.split_first() {
         let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
         let at = within(first.from);

@@ -1,12 +1,11 @@
-//! What a figure consists of, before anyone draws it: marks in logical pixels, the origin at
-//! the upper left. Figures are functions from data to a [`Scene`].
+//! A backend-independent description of a figure. Coordinates are logical pixels from the top left corner.
 
 use super::colour::Colour;
 
-/// A place in logical pixels.
+/// A position in logical pixels.
 pub(super) type Point = (f64, f64);
 
-/// A line's look.
+/// A line style.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Stroke {
     pub(super) colour: Colour,
@@ -26,7 +25,7 @@ impl Stroke {
     }
 }
 
-/// Which point of a text stands at its place; vertically it is always the middle.
+/// Horizontal text alignment. Text is always centred vertically.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Anchor {
     Start,
@@ -34,7 +33,7 @@ pub(super) enum Anchor {
     End,
 }
 
-/// How a mark at a place looks.
+/// The symbol for a data point.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shape {
     Disc,
@@ -42,7 +41,7 @@ pub enum Shape {
     Cross,
 }
 
-/// One thing to draw.
+/// A drawing primitive.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Mark {
     /// A line through points.
@@ -51,7 +50,7 @@ pub(super) enum Mark {
     Area { points: Vec<Point>, fill: Colour, opacity: f64 },
     /// A filled disc.
     Disc { centre: Point, radius: f64, fill: Colour },
-    /// A circle's outline on paper.
+    /// A circle filled with the background colour.
     Ring { centre: Point, radius: f64, stroke: Stroke },
     /// One line of text.
     Text { at: Point, text: String, size: f64, colour: Colour, anchor: Anchor },
@@ -109,8 +108,7 @@ impl Scene {
         self.marks.push(Mark::Text { at, text: text.into(), size, colour, anchor });
     }
 
-    /// An interval from `low` to `high` at `x`: a thin bar with feet. Without a `high` it ends
-    /// in an open arrow at `value`, as it has no bound.
+    /// Draws error bars around `value` at `x`. A missing bound is drawn as an arrow.
     pub(super) fn interval(&mut self, x: f64, value: f64, ends: (Option<f64>, Option<f64>), colour: Colour) {
         const FOOT: f64 = 4.0;
         const ARROW: f64 = 13.0;

@@ -1,28 +1,27 @@
-//! Shares in percent over time: chances as curves, distributions as steps.
+//! Plots of percentages over time: probability curves and cumulative distributions.
 
-use super::axis::{Frame, Scale, framed, nothing, spread, ticks};
+use super::axis::{Frame, Scale, framed, placeholder, spread, ticks};
 use super::canvas::text_width;
 use super::colour::{Colour, Hue};
 use super::scene::{Anchor, Point, Scene, Stroke};
 
 const LABEL_SIZE: f64 = 14.0;
 
-/// The share of each distribution that is shown whatever the axis leaves out.
+/// The fraction of each distribution that remains visible when the axis is truncated.
 pub(crate) const SHOWN: f64 = 0.995;
 
-/// What is drawn, and on which axes.
+/// A chart whose vertical axis runs from 0% to 100%.
 pub(crate) struct ShareChart {
     pub(crate) x_title: &'static str,
-    /// In percent.
     pub(crate) y_title: &'static str,
     pub(crate) curves: Vec<ShareCurve>,
 }
 
-/// One curve in up to three lines, each of places on the horizontal axis with their shares, 0 to 1.
+/// A series of up to three lines. Each point is an x value and a fraction from 0 to 1.
 pub(crate) struct ShareCurve {
     pub(crate) name: String,
     pub(crate) hue: Hue,
-    /// Two lines bound a share from both sides; either may be empty.
+    /// The upper and the lower bound. Either may be empty.
     pub(crate) solid: [Vec<(f64, f64)>; 2],
     pub(crate) dashed: Vec<(f64, f64)>,
 }
@@ -37,7 +36,7 @@ impl ShareCurve {
         self.solid[0].first().or(self.dashed.first()).map(|(_, share)| *share)
     }
 
-    /// The value that this share is at or below.
+    /// Returns the quantile for a fraction.
     fn at_share(&self, share: f64) -> Option<f64> {
         let points = if self.solid[0].is_empty() { &self.dashed } else { &self.solid[0] };
         points.iter().find(|(_, at)| *at >= share).map(|(value, _)| *value)
@@ -45,19 +44,19 @@ impl ShareCurve {
 }
 
 impl ShareChart {
-    /// The empty chart with the axis of shares.
+    /// Creates the scene and its percentage axis.
     fn framed(&self, title: Option<(&str, &str)>) -> (Scene, Frame, Scale) {
         let (mut scene, frame) = framed((900, 500), 880.0, title);
         let y = frame.y_axis(&mut scene, &ticks(0.0, 100.0, 5), 100.0, self.y_title);
         (scene, frame, y)
     }
 
-    /// Draws lines, with labels where they begin: they all end alike.
+    /// Draws the curves. They are labelled at the left, because they converge at the right.
     pub(crate) fn lines(&self, title: Option<(&str, &str)>) -> Scene {
         let begins: Vec<(&ShareCurve, f64)> =
             self.curves.iter().filter_map(|curve| Some((curve, curve.begin()?))).collect();
         if begins.is_empty() {
-            return nothing(title);
+            return placeholder(title);
         }
         let (mut scene, frame, y) = self.framed(title);
         let gutter = self.curves.iter().map(|curve| text_width(&curve.name, LABEL_SIZE)).fold(0.0, f64::max) + 22.0;
@@ -67,7 +66,7 @@ impl ShareChart {
         let x = Scale::new((0.0, high * 1.02), (left, frame.right));
         scene.line((left, frame.bottom), (left, frame.top), Stroke::solid(Colour::Grid, 1.0));
         Frame { left, ..frame }.round_x_axis(&mut scene, x, (0.0, high), 8, self.x_title);
-        // Past its last point a curve goes on as it is.
+        // Extend each curve horizontally after its last point.
         let path = |points: &[(f64, f64)]| {
             let mut path: Vec<Point> = points.iter().map(|(at, share)| (x.at(*at), y.at(share * 100.0))).collect();
             path.extend(path.last().map(|(_, end)| (frame.right, *end)));
@@ -92,10 +91,10 @@ impl ShareChart {
         scene
     }
 
-    /// Draws distributions: steps of the measured ones over dashed curves of the expected ones.
+    /// Draws measured distributions as steps and predicted distributions as dashed curves.
     pub(crate) fn steps(&self, title: Option<(&str, &str)>) -> Scene {
         if self.curves.iter().all(|curve| curve.points().next().is_none()) {
-            return nothing(title);
+            return placeholder(title);
         }
         let (mut scene, frame, y) = self.framed(title);
         let points = self.curves.iter().flat_map(ShareCurve::points);
@@ -121,16 +120,14 @@ impl ShareChart {
         scene
     }
 
-    /// Where the axis ends if that is before the greatest value: a heavy tail would press all else
-    /// against the left edge.
+    /// Returns where to truncate the axis if a heavy tail would squeeze the other values against the left edge.
     pub(crate) fn cut(&self) -> Option<f64> {
         let whole = self.curves.iter().flat_map(ShareCurve::points).map(|point| point.0).fold(0.0, f64::max);
         let shown = self.curves.iter().filter_map(|curve| curve.at_share(SHOWN)).fold(0.0, f64::max);
         (shown > 0.0 && whole > 2.0 * shown).then_some(shown * 1.1)
     }
 
-    /// A label on each curve at its median; where medians are too near each other for that, each
-    /// stands beside its curve at a height of its own.
+    /// Labels each curve at its median, or at staggered heights if the medians are too close together.
     fn label_steps(&self, scene: &mut Scene, frame: Frame, (x, y): (Scale, Scale)) {
         let labelled: Vec<&ShareCurve> = self.curves.iter().filter(|curve| curve.at_share(0.5).is_some()).collect();
         let widest = labelled.iter().map(|curve| text_width(&curve.name, LABEL_SIZE)).fold(0.0, f64::max);
@@ -174,7 +171,7 @@ mod tests {
         ShareChart { x_title: "", y_title: "", curves }
     }
 
-    /// Where the labels of such curves stand.
+    /// Returns the label positions for curves with these medians.
     fn labels(medians: &[f64]) -> Vec<Point> {
         let scene = chart(medians.iter().map(|median| curve(*median)).collect()).steps(None);
         let label = |mark: Mark| match mark {
@@ -185,19 +182,19 @@ mod tests {
     }
 
     #[test]
-    fn labels_stand_in_a_row_where_there_is_room() {
+    fn well_separated_labels_share_one_height() {
         let places = labels(&[100.0, 300.0, 500.0]);
         assert_eq!(places.len(), 3);
         assert!(places.windows(2).all(|pair| pair[0].1 == pair[1].1 && pair[0].0 < pair[1].0), "{places:?}");
     }
 
     #[test]
-    fn labels_of_crowded_curves_stand_below_each_other() {
+    fn crowded_labels_are_staggered() {
         let places = labels(&[2.0, 2.3, 2.6, 500.0]);
         assert!(places.windows(2).all(|pair| pair[1].1 - pair[0].1 > LABEL_SIZE), "{places:?}");
     }
 
-    fn of(values: impl Iterator<Item = f64>) -> ShareCurve {
+    fn empirical(values: impl Iterator<Item = f64>) -> ShareCurve {
         let values: Vec<f64> = values.collect();
         let n = values.len() as f64;
         let point = |(index, value): (usize, &f64)| (*value, (index + 1) as f64 / n);
@@ -206,16 +203,16 @@ mod tests {
 
     #[test]
     fn only_a_heavy_tail_is_cut_off() {
-        let light = || of((1..=1000).map(f64::from));
+        let light = || empirical((1..=1000).map(f64::from));
         assert_eq!(chart(vec![light()]).cut(), None);
-        let heavy = of((1..=999).map(f64::from).chain([50_000.0]));
+        let heavy = empirical((1..=999).map(f64::from).chain([50_000.0]));
         let cut = chart(vec![light(), heavy]).cut().unwrap();
         assert!((1000.0..1200.0).contains(&cut), "{cut}");
     }
 
     #[test]
-    fn a_single_great_value_is_no_tail() {
-        assert_eq!(chart(vec![of([1.0, 2.0, 900.0].into_iter())]).cut(), None);
-        assert_eq!(chart(vec![of([].into_iter())]).cut(), None);
+    fn a_small_sample_is_not_truncated() {
+        assert_eq!(chart(vec![empirical([1.0, 2.0, 900.0].into_iter())]).cut(), None);
+        assert_eq!(chart(vec![empirical([].into_iter())]).cut(), None);
     }
 }

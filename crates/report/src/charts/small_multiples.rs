@@ -1,4 +1,4 @@
-//! Many small charts against W, side by side: one a condition.
+//! A grid of small charts against W, with one panel per condition.
 
 use std::collections::BTreeSet;
 
@@ -10,21 +10,21 @@ use super::scene::{Anchor, Scene, Stroke};
 const WIDTH: u32 = 900;
 const PANEL_HEIGHT: f64 = 262.0;
 const LABEL_SIZE: f64 = 13.0;
-/// Room for tick labels at a panel's left.
+/// Left margin of a panel, for tick labels.
 const LEFT: f64 = 52.0;
-/// Least room for the series' labels at its right.
+/// Minimum right margin, for series labels.
 const RIGHT: f64 = 58.0;
-/// Room that a label takes beside its letters, and each of them at most.
-const BESIDE_LABEL: f64 = 14.0;
-const LETTER: f64 = 7.6;
-/// Room for a panel's title above it.
+/// Padding around a label, and the maximum width per character.
+const LABEL_PADDING: f64 = 14.0;
+const CHARACTER_WIDTH: f64 = 7.6;
+/// Top margin, for the panel's title.
 const TOP: f64 = 44.0;
-/// Room for the ticks of W and the axis' title below it.
+/// Bottom margin, for the W axis.
 const BOTTOM: f64 = 58.0;
 
 /// A figure of panels.
 pub struct Multiples {
-    /// What is on the vertical axis, with its unit.
+    /// The title of the vertical axis, including its unit.
     pub axis: &'static str,
     /// Whether all panels have one vertical scale.
     pub one_scale: bool,
@@ -44,7 +44,7 @@ impl Panel {
 }
 
 impl Multiples {
-    /// Draws it. A title, where given, states the finding, and a subtitle where it holds.
+    /// Draws the panels, with an optional title and subtitle.
     pub fn scene(&self, title: Option<(&str, &str)>) -> Scene {
         let columns = match self.panels.len() {
             0 | 1 => 1,
@@ -64,7 +64,7 @@ impl Multiples {
             let (left, top) = (column as f64 * width, above + row as f64 * PANEL_HEIGHT);
             let frame = Frame {
                 left: left + LEFT,
-                right: left + width - self.room_for_labels(),
+                right: left + width - self.label_margin(),
                 top: top + TOP,
                 bottom: top + PANEL_HEIGHT - BOTTOM,
             };
@@ -73,10 +73,10 @@ impl Multiples {
         scene
     }
 
-    /// Room for the longest label.
-    fn room_for_labels(&self) -> f64 {
+    /// Returns the right margin that the longest label requires.
+    fn label_margin(&self) -> f64 {
         let names = self.panels.iter().flat_map(|panel| &panel.series).map(|series| series.name.chars().count());
-        names.max().map_or(RIGHT, |longest| RIGHT.max(BESIDE_LABEL + LETTER * longest as f64))
+        names.max().map_or(RIGHT, |longest| RIGHT.max(LABEL_PADDING + CHARACTER_WIDTH * longest as f64))
     }
 
     fn draw(&self, scene: &mut Scene, panel: &Panel, frame: Frame, highest: f64) {

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::model::{Report, RunReport};
 use crate::number::listed;
-use crate::several_runs::said_once;
+use crate::several_runs::group_quorums;
 
 /// Each result is a phrase such as `passed` or `failed at W = 1 and 2; passed at W = 3`.
 #[derive(Serialize)]
@@ -80,7 +80,7 @@ fn outcomes(report: &Report, check: fn(&RunReport) -> Outcome) -> impl Iterator<
 }
 
 fn describe(report: &Report, check: fn(&RunReport) -> Outcome) -> String {
-    let groups = said_once(outcomes(report, check));
+    let groups = group_quorums(outcomes(report, check));
     if let [(outcome, _)] = groups.as_slice() {
         return outcome.label().to_owned();
     }

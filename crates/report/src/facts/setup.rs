@@ -1,7 +1,8 @@
 //! Template variables that describe the system, the network and the workload.
 
 use labctl_core::config::Pacing;
-use labctl_core::model::{Capabilities, LinkOrder, ReplicationOrder, StoreWords, SystemName, as_uniform_ms};
+use labctl_core::model::store::StoreModel;
+use labctl_core::model::{Capabilities, LinkOrder, ReplicationOrder, SystemName, as_uniform_ms};
 use serde::Serialize;
 
 use crate::model::{Report, RunReport};
@@ -57,7 +58,7 @@ impl Setup {
             system: labels::system(manifest.system_name(), version),
             kind: kind.to_owned(),
             capabilities: manifest.capabilities(),
-            has_leader: StoreWords::named(kind).is_none_or(|store| store.has_leader),
+            has_leader: StoreModel::named(kind).is_none_or(|store| store.has_leader),
             backend: manifest.backend.name.clone(),
             seed: manifest.seed.to_string(),
             followers: method::followers(&report.runs),

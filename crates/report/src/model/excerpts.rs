@@ -1,4 +1,4 @@
-//! What is kept of a run's many rows, to draw and to list it: evenly spaced writes and latencies, and the copies that differ.
+//! Bounded samples of a run's writes, latencies and divergent values, for plotting and listing.
 
 use std::collections::BTreeSet;
 
@@ -10,51 +10,49 @@ use labctl_metrics::{
     Cell, Consistency, Counts, FollowerConsistency, Latency, Moment, Prediction, RunConsistency, Sample, Verdict,
 };
 
-/// Most writes that are kept to be drawn.
+/// Maximum number of plotted writes.
 const MAX_WRITES: usize = 600;
 
-/// Most points of a distribution that are kept.
+/// Maximum number of points in a measured distribution.
 const MAX_POINTS: usize = 400;
 
-/// Points of a predicted curve.
+/// Number of points in a predicted distribution.
 const CURVE_POINTS: u32 = 120;
 
-/// How far the curve of a tail without end is drawn.
+/// The quantile at which the curve of an unbounded distribution ends.
 const MAX_SHARE: f64 = 0.999;
 
-/// Most keys that a map shows.
+/// Maximum number of keys in a consistency map.
 const MAX_KEYS: usize = 12;
 
-/// Most differing pairs that are listed.
+/// Maximum number of mismatches listed.
 const MAX_PAIRS: usize = 1000;
 
 /// A run's writes in the order in which they were sent.
 #[derive(Debug, Clone)]
-pub struct Course {
-    /// How many there are.
+pub struct WriteSeries {
+    /// The total number of writes.
     pub writes: u64,
-    /// Every write, or evenly spaced ones among many.
+    /// All writes, or an evenly spaced sample of a long run.
     pub plotted: Vec<PlottedWrite>,
-    /// Of the first and the second half of all writes: how many were acknowledged, and their median latency in
-    /// milliseconds.
+    /// The number of acknowledged writes and their median latency in milliseconds, for each half of the run.
     pub halves: [(u64, Option<f64>); 2],
 }
 
-/// One write as a point: when it began, and how long it took to end how.
+/// One write in a scatter plot.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct PlottedWrite {
-    /// When its client asked, in milliseconds from the run's start.
+    /// The start time, in milliseconds from the start of the run.
     pub start_ms: f64,
-    /// Until the answer or the error, in milliseconds.
+    /// The time until the response or error, in milliseconds.
     pub latency_ms: f64,
-    /// How it ended.
     pub outcome: WriteOutcome,
 }
 
-impl Course {
+impl WriteSeries {
     pub(super) fn from_run(run: &RunData) -> Self {
-        let every = run.writes.len().div_ceil(MAX_WRITES).max(1);
+        let stride = run.writes.len().div_ceil(MAX_WRITES).max(1);
         let point = |row: &WriteRow| PlottedWrite {
             start_ms: row.start_us.as_ms(),
             latency_ms: row.latency_us.as_ms(),
@@ -68,31 +66,31 @@ impl Course {
         };
         Self {
             writes: run.writes.len() as u64,
-            plotted: run.writes.iter().step_by(every).map(point).collect(),
+            plotted: run.writes.iter().step_by(stride).map(point).collect(),
             halves: [first, second].map(half),
         }
     }
 }
 
-/// A distribution function as points to draw it through.
+/// The measured and predicted cumulative distributions of latency.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct DistributionCurves {
     /// W.
     pub quorum: u32,
-    /// Measured: every value, or evenly spaced ones among many.
+    /// All measured values, or an evenly spaced sample of them.
     pub measured: Vec<DistributionPoint>,
-    /// Predicted; empty without a prediction, or where it is a single value.
+    /// Empty if there is no prediction or the predicted latency is constant.
     pub predicted: Vec<DistributionPoint>,
 }
 
-/// A share of values at or below one.
+/// A point of a cumulative distribution.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct DistributionPoint {
     /// The value, in milliseconds.
     pub ms: f64,
-    /// The share at or below it, 0 to 1.
+    /// The fraction of samples at or below the value.
     #[cfg_attr(test, schemars(range(min = 0.0, max = 1.0)))]
     pub share: f64,
 }
@@ -111,9 +109,8 @@ impl DistributionCurves {
     }
 }
 
-/// The empirical distribution function, through at most [`MAX_POINTS`] evenly spaced ranks,
-/// the greatest always among them.
-pub(super) fn thinned(sample: &Sample) -> Vec<DistributionPoint> {
+/// Returns the empirical distribution at up to [`MAX_POINTS`] evenly spaced ranks, including the maximum.
+pub(super) fn downsample(sample: &Sample) -> Vec<DistributionPoint> {
     let n = sample.len();
     let kept = n.min(MAX_POINTS);
     let values: Vec<f64> = sample.iter_ms().collect();
@@ -123,35 +120,34 @@ pub(super) fn thinned(sample: &Sample) -> Vec<DistributionPoint> {
         .collect()
 }
 
-/// A run's consistency at both moments.
+/// A run's consistency at the last acknowledgement and after replication finished.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ConsistencyReport {
-    /// What follows from the settled stores.
+    /// The verdict on the final dumps.
     pub verdict: Verdict,
-    /// When the last write was answered.
+    /// The comparison when the last write completed.
     pub at_last_ack: MomentReport,
-    /// When nothing was in flight any more.
+    /// The comparison after replication finished.
     pub settled: MomentReport,
 }
 
-/// Followers against their leader at one moment.
+/// A comparison of the followers with the leader at one moment.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct MomentReport {
-    /// When.
     pub moment: Moment,
     /// Nodes whose stores could not be read.
     pub absent: Vec<NodeId>,
-    /// All pairs that could be judged, by state.
+    /// The number of follower-key pairs in each state.
     pub total: Counts,
     /// Each follower, by index.
     pub followers: Vec<FollowerConsistency>,
-    /// How many keys there are.
+    /// The total number of keys.
     pub keys: u64,
-    /// The keys that a map shows: all, or else the first of those on which a follower differs.
+    /// The keys in the consistency map: all keys if they fit, and otherwise the first keys with a mismatch.
     pub shown_keys: Vec<String>,
-    /// Pairs that differ, by follower, then key: at most 1000.
+    /// Up to 1,000 mismatches, ordered by follower and then by key.
     pub differing: Vec<Cell>,
 }
 
@@ -173,7 +169,7 @@ impl MomentReport {
             shown = consistency.differing().map(|cell| cell.key.as_str()).collect();
         }
         let mut shown_keys: Vec<String> = shown.into_iter().map(str::to_owned).collect();
-        // k9 before k10.
+        // Sorting by length puts k9 before k10.
         shown_keys.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
         shown_keys.truncate(MAX_KEYS);
         Self {
@@ -187,12 +183,12 @@ impl MomentReport {
         }
     }
 
-    /// Whether keys had to be left out of the map.
+    /// Returns whether the map omits some keys.
     pub(crate) fn is_partial(&self) -> bool {
         (self.shown_keys.len() as u64) < self.keys
     }
 
-    /// A follower's differing pair on this key, where it is one.
+    /// Returns the follower's mismatch for a key, if there is one.
     pub(crate) fn difference(&self, follower: NodeId, key: &str) -> Option<&Cell> {
         self.differing.iter().find(|cell| cell.follower == follower && cell.key == key)
     }
@@ -204,16 +200,16 @@ mod tests {
     use labctl_core::model::TimeSpan;
 
     #[test]
-    fn a_small_sample_is_kept_whole_and_a_large_one_thinned() {
+    fn only_large_samples_are_downsampled() {
         let small: Sample = (1..=100).map(|i| TimeSpan::new(i * 1000)).collect();
-        let points = thinned(&small);
+        let points = downsample(&small);
         assert_eq!(points.len(), 100);
         assert_eq!((points[0].ms, points[0].share), (1.0, 0.01));
         let large: Sample = (1..=20_001).map(|i| TimeSpan::new(i * 1000)).collect();
-        let points = thinned(&large);
+        let points = downsample(&large);
         assert_eq!(points.len(), MAX_POINTS);
         assert_eq!(points.last().map(|point| (point.ms, point.share)), Some((20_001.0, 1.0)));
         assert!(points.iter().all(|point| (point.ms / 20_001.0 - point.share).abs() < 1e-9));
-        assert!(thinned(&Sample::default()).is_empty());
+        assert!(downsample(&Sample::default()).is_empty());
     }
 }

@@ -1,4 +1,4 @@
-//! Everything the report says, as numbers.
+//! The numerical results behind a report.
 
 use serde::Serialize;
 
@@ -15,22 +15,22 @@ mod excerpts;
 mod run;
 
 pub(crate) use details::{FinalValues, RunDetails};
-pub use excerpts::{ConsistencyReport, Course, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite};
+pub use excerpts::{ConsistencyReport, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite, WriteSeries};
 pub use run::{AnalysedRun, FaultReport, OverheadReport, RunReport};
 
-/// The runs that a report tells of.
+/// The input runs of a report.
 #[derive(Debug, Default)]
 pub struct ReportedRuns {
     pub runs: Vec<AnalysedRun>,
-    /// Further rounds of the same experiment.
+    /// The runs of the second and later rounds.
     pub rounds: Vec<AnalysedRun>,
-    /// The other experiments that have data, and their further rounds.
+    /// The first round of every other experiment that has saved data.
     pub others: Vec<ExperimentFigures>,
     pub rounds_of_others: Vec<RunFigures>,
 }
 
 impl ReportedRuns {
-    /// Analyses the runs of one experiment, beside those of others.
+    /// Analyses the runs of one experiment and of the experiments to compare it with.
     #[must_use]
     pub fn new(runs: &[RunData], others: &[(ExperimentName, Vec<RunData>)]) -> Self {
         let runs: Vec<AnalysedRun> = runs.iter().map(AnalysedRun::of).collect();
@@ -42,69 +42,69 @@ impl ReportedRuns {
     }
 }
 
-/// Everything the report says, as numbers.
+/// The numerical results of an experiment.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Serialize)]
 pub struct Report {
     /// The experiment reported on.
     pub experiment: ExperimentName,
-    /// Each quorum's run, by W.
+    /// The runs of the first round, in order of W.
     pub runs: Vec<RunReport>,
-    /// The runs of further rounds.
+    /// The runs of later rounds.
     #[serde(skip)]
     pub rounds: Vec<RunReport>,
-    /// The same writes at one quorum and the next.
+    /// Paired comparisons of the same writes at consecutive quorums.
     pub paired: Vec<Paired>,
-    /// What one more acknowledgement cost; `None` where no two runs can be compared.
+    /// The latency added per acknowledgement, or `None` if no two runs can be compared.
     pub cost_per_ack: Option<CostPerAck>,
-    /// The original lab's statements, tested.
+    /// The lab's hypotheses and their verdicts.
     pub claims: Vec<Claim>,
-    /// Signs of a broken leader.
+    /// Defects detected in the leader.
     pub diagnoses: Vec<Diagnosis>,
-    /// This experiment, then the others that have data; empty where no other has.
+    /// This experiment, followed by the others that have data. Empty if there are no others.
     pub experiments: Vec<ComparedExperiment>,
-    /// This experiment, then the others that measured another system under the same conditions; no systems if
-    /// there are none.
+    /// A comparison with other systems measured under the same conditions, if any.
     #[serde(flatten)]
     pub side_by_side: SideBySide,
-    /// From which W on the system promises that the leader's death loses nothing acknowledged, if the most advanced follower
-    /// takes its place. `None` if it promises nothing, or that is not known.
+    /// The smallest W at which the system guarantees that promoting the most up-to-date follower loses no acknowledged
+    /// write. `None` if no guarantee is known.
     #[serde(skip)]
     pub none_lost_from: Option<u32>,
-    /// Each W against the limits that the experiment has today.
+    /// The result of checking each W against the currently configured limits.
     #[serde(skip)]
     pub limits: JudgedQuorums,
-    /// What the same writes would come to at a constant rate. `None` if no copy was overtaken, or the model is not of this system.
+    /// The simulated divergence at a constant write rate. `None` if no write arrived out of order or the model does not
+    /// apply.
     #[serde(skip)]
     pub steady: Option<SteadyLoad>,
 }
 
-/// One experiment among several.
+/// An experiment in the comparison table.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ComparedExperiment {
     pub name: ExperimentName,
     /// How its writes were paced.
     pub pacing: Pacing,
-    /// What its followers did with older writes. Absent of a system that replicates one log, which brings them none.
+    /// How followers handle out-of-order writes. Absent for a system that replicates an ordered log.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, schemars(schema_with = "labctl_core::model::schema::order"))]
     pub order: Option<ReplicationOrder>,
-    /// Whether its links kept copies in order.
+    /// Whether the links preserve message order.
     #[serde(skip)]
     pub link: LinkOrder,
-    /// The injected delays, in words.
+    /// A description of the injected delays.
     pub delays: String,
-    /// The longest of them, in milliseconds, where they are uniform.
+    /// The maximum delay in milliseconds, if delays are uniform.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_delay_ms: Option<u32>,
-    /// Writes a run.
+    /// The number of writes per run.
     pub writes: u32,
     /// Its runs, by W.
     pub runs: Vec<ComparedRun>,
 }
 
-/// One run among several.
+/// A run in the comparison table.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct ComparedRun {
@@ -112,26 +112,26 @@ pub struct ComparedRun {
     pub quorum: u32,
     /// Acknowledged writes.
     pub n: u64,
-    /// Their mean latency.
+    /// The mean latency of acknowledged writes.
     pub mean_ms: Option<f64>,
-    /// What can be said of its replicas.
+    /// Whether the followers converged.
     pub verdict: Verdict,
-    /// Pairs of follower and key.
+    /// The number of follower-key pairs compared.
     pub pairs: u64,
-    /// Those that differed once nothing was in flight; `None` where that is not known.
+    /// The number of divergent values, if known.
     pub diverged: Option<u64>,
-    /// How many do by the model, on average; `None` of a load too large to simulate.
+    /// The simulated mean number of divergent values. `None` if the workload is too large to simulate.
     pub expected_diverged: Option<f64>,
-    /// The chance of any by the model.
+    /// The simulated probability of at least one divergent value.
     #[cfg_attr(test, schemars(range(min = 0.0, max = 1.0)))]
     pub chance_of_any: Option<f64>,
-    /// Why it could not end but consistent.
+    /// The mechanism that guarantees convergence, unless the run contradicts it.
     #[serde(skip)]
     pub mechanism: Option<Mechanism>,
 }
 
 impl Report {
-    /// What the runs say together; `None` if there are none.
+    /// Combines the runs into a report. Returns `None` if there are no runs.
     #[must_use]
     pub fn of(mut all: ReportedRuns) -> Option<Self> {
         all.runs.sort_by_key(|run| run.figures.quorum());
@@ -148,8 +148,8 @@ impl Report {
             let systems =
                 if beside.is_empty() { Vec::new() } else { std::iter::once(&figures).chain(beside).collect() };
             let first = figures.runs.iter().chain(other_figures.iter().flat_map(|other| &other.runs));
-            let further = all.rounds.iter().map(|run| &run.figures).chain(&all.rounds_of_others);
-            SideBySide::of(&systems, &first.chain(further).collect::<Vec<_>>())
+            let later = all.rounds.iter().map(|run| &run.figures).chain(&all.rounds_of_others);
+            SideBySide::of(&systems, &first.chain(later).collect::<Vec<_>>())
         };
         let beside = if other_figures.is_empty() { None } else { Some(&figures) };
         let report = Self {
@@ -187,26 +187,27 @@ impl Report {
         self.runs.iter().map(rounds).max().unwrap_or(0)
     }
 
-    /// From which W on the leader's death loses nothing acknowledged, if the follower with the newest write takes over: it has
-    /// all writes before that one, too. `None` if nothing is guaranteed.
+    /// Returns the smallest W at which failover is guaranteed to lose nothing. The guarantee requires ordered
+    /// replication, so that the follower with the newest write also has all earlier ones.
     pub(crate) fn none_lost_from(&self, run: &RunReport) -> Option<u32> {
         let is_lab = run.manifest.system_name() == SystemName::LABNODE;
         if is_lab { run.keeps_order.then_some(1) } else { self.none_lost_from }
     }
 
-    /// The same of a system that promises this; see [`Self::none_lost_from`].
+    /// Records the system's durability guarantee, and applies it to each fault-free run that does not contradict it.
     pub(crate) fn with_guarantee(mut self, none_lost_from: Option<u32>) -> Self {
         self.none_lost_from = none_lost_from;
         let from: Vec<Option<u32>> = self.runs.iter().chain(&self.rounds).map(|run| self.none_lost_from(run)).collect();
         for (run, from) in self.runs.iter_mut().chain(&mut self.rounds).zip(from) {
-            let is_promised = from.is_some_and(|least| run.quorum >= least);
-            run.loses_nothing = is_promised && run.faults.is_none() && run.latency.n > 0 && !run.has_evidence_of_loss();
+            let is_guaranteed = from.is_some_and(|minimum| run.quorum >= minimum);
+            run.loses_nothing =
+                is_guaranteed && run.faults.is_none() && run.latency.n > 0 && !run.has_evidence_of_loss();
         }
         self
     }
 }
 
-/// Signs of a broken leader, where latencies can tell one.
+/// Checks for leader defects, provided that writes are independent enough for latency to reveal them.
 fn diagnoses(figures: &ExperimentFigures, runs: &[RunReport]) -> Vec<Diagnosis> {
     if runs.iter().any(|run| run.withheld(&[Need::IndependentWrites]).is_some()) {
         return Vec::new();
@@ -214,11 +215,11 @@ fn diagnoses(figures: &ExperimentFigures, runs: &[RunReport]) -> Vec<Diagnosis> 
     diagnose(&figures.config, &runs.iter().map(|run| run.evidence).collect::<Vec<_>>())
 }
 
-/// The load at the rate of the least W, if copies of an older write overtook newer ones.
+/// Simulates the workload at the write rate of the lowest W, if any write arrived out of order.
 fn steady(figures: &ExperimentFigures, runs: &[RunReport]) -> Option<SteadyLoad> {
-    let is_overtaken = runs.iter().any(|run| run.overtaking.is_some()) && runs.len() > 1;
+    let has_reordering = runs.iter().any(|run| run.overtaking.is_some()) && runs.len() > 1;
     let has_own_delays = runs.iter().all(|run| run.withheld(&[Need::OwnDelays]).is_none());
-    let first = runs.first().filter(|_| is_overtaken && has_own_delays)?;
+    let first = runs.first().filter(|_| has_reordering && has_own_delays)?;
     SteadyLoad::of(&figures.config, first.load?.rate_per_s)
 }
 

@@ -1,9 +1,9 @@
-//! One run, and all that a report tells of it alone.
+//! The results of a single run.
 
 use serde::Serialize;
 
 use super::details::RunDetails;
-use super::excerpts::{ConsistencyReport, Course, DistributionCurves, PlottedWrite, thinned};
+use super::excerpts::{ConsistencyReport, DistributionCurves, PlottedWrite, WriteSeries, downsample};
 use labctl_core::data::{Contradiction, Manifest, RunData};
 use labctl_metrics::{
     Account, ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, Lag, Latency, LeaderEvidence, Load,
@@ -11,16 +11,16 @@ use labctl_metrics::{
     WriteLife, keeps_order, ok_latencies, write_lives, write_overheads,
 };
 
-/// Most simulated runs of an experiment that is only compared with.
+/// Maximum number of simulations for an experiment that appears only in comparisons.
 const TRIALS_OF_OTHERS: u32 = 400;
 
-/// What one run came to.
+/// The results of one run.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Serialize)]
 pub struct RunReport {
     /// W.
     pub quorum: u32,
-    /// Which round of its experiment it is, from 1.
+    /// The round number, starting at 1.
     #[serde(skip)]
     pub round: u32,
     /// The line of `summary.csv`.
@@ -28,113 +28,112 @@ pub struct RunReport {
     /// Latency of acknowledged writes.
     pub latency: Latency,
     pub distribution: DistributionCurves,
-    /// What the software added to the injected delays.
+    /// Latency in excess of the injected delays.
     pub overhead: OverheadReport,
-    /// Writes in flight and a second; `None` of a run that took no time.
+    /// Throughput and writes in flight. `None` if the run took no time.
     pub load: Option<Load>,
-    /// Followers against their leader.
+    /// The comparison of the followers with the leader.
     pub consistency: ConsistencyReport,
-    /// What was broken on purpose and what came of it.
+    /// The injected faults and their effects.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub faults: Option<FaultReport>,
-    /// What the leader's death cost once a follower had taken its place.
+    /// The result of the failover.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failover: Option<FailoverFigures>,
-    /// Planned faults, or ends of faults, before which the load was over.
+    /// Planned faults and recoveries that were skipped because the workload finished first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults_left_out: Vec<String>,
-    /// What follows from when each copy arrived. `None` if the system keeps no trace and its followers were not asked; if
-    /// it keeps none and they were, seen from outside.
+    /// Lag, staleness and durability, computed from the trace or else from polling. `None` if neither is available.
     #[serde(flatten)]
     pub arrivals: Option<ArrivalFigures>,
-    /// What readers saw of the followers; absent if these were not asked.
+    /// The results of polling the followers, if they were polled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outside: Option<Outside>,
-    /// Acknowledged writes that are gone in the end, by what the nodes hold.
+    /// Acknowledged writes that are missing from the final dumps.
     pub survival: Survival,
-    /// The lives of a median and a worst write; empty without a trace.
+    /// Timelines of the median and the slowest write. Empty without a trace.
     pub lives: Vec<WriteLife>,
-    /// What the model expects of a run; absent for a load too large to simulate.
+    /// The model's predictions. Absent if the workload is too large to simulate.
     pub expected: Option<Expected>,
-    /// Under which conditions it came about.
+    /// The configuration and environment of the run.
     pub manifest: Manifest,
-    /// Its writes, to be drawn.
+    /// The writes to plot.
     #[serde(skip)]
-    pub course: Course,
-    /// What the checks on the leader look at.
+    pub course: WriteSeries,
+    /// The input to the leader checks.
     #[serde(skip)]
     pub evidence: LeaderEvidence,
-    /// What its system does not let be known.
+    /// The evidence that the system cannot provide.
     #[serde(skip)]
     pub withheld: Vec<Withheld>,
-    /// Whether it recorded when copies were sent and arrived.
+    /// Whether the run has a replication trace.
     #[serde(skip)]
     pub has_trace: bool,
-    /// Whether lag, staleness and durability are what readers saw, for want of a trace.
+    /// Whether lag, staleness and durability come from polling instead of a trace.
     #[serde(skip)]
     pub is_outside: bool,
-    /// Whether it recorded when copies arrived, in traces or in reads.
+    /// Whether arrival times were recorded, by a trace or by polling.
     #[serde(skip)]
     pub has_arrivals: bool,
-    /// Whether it recorded what the nodes held in the end.
+    /// Whether the run has any final node dump.
     #[serde(skip)]
     pub has_stores: bool,
-    /// A wrong copy whose older write came last. `None` if no trace tells of one.
+    /// An example of divergence caused by reordering, if the trace contains one.
     #[serde(skip)]
     pub overtaking: Option<Overtaking>,
-    /// Whether its links keep the order of writes and lose none.
+    /// Whether the links deliver every write, in order.
     #[serde(skip)]
     pub keeps_order: bool,
-    /// Whether nothing that it acknowledged can be lost with the leader, if the follower with the newest write takes over.
+    /// Whether promoting the most up-to-date follower is guaranteed to lose nothing, and the data agree.
     #[serde(skip)]
     pub loses_nothing: bool,
-    /// Why no write succeeded, if none did and nothing explains it.
+    /// The first error, if every write failed unexpectedly.
     #[serde(skip)]
     pub nothing_written: Option<NothingWritten>,
-    /// What its files say that cannot all be true; what rests on that is withheld.
+    /// Inconsistencies between the run's files. Results that depend on those files are omitted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub contradictions: Vec<Contradiction>,
 }
 
-/// Overhead and the values behind it.
+/// Overhead statistics and samples.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct OverheadReport {
     #[serde(flatten)]
     pub figures: Overhead,
-    /// Every write's overhead in milliseconds, ascending, or evenly spaced ones among many.
+    /// Overheads in milliseconds, in ascending order. A long run is sampled evenly.
     pub values_ms: Vec<f64>,
 }
 
-/// What the faults of one run did.
+/// The effects of the faults in one run.
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct FaultReport {
     #[serde(flatten)]
     pub figures: FaultFigures,
-    /// Every write by its number, or evenly spaced ones among many.
+    /// The writes in order. A long run is sampled evenly.
     pub writes: Vec<PlottedWrite>,
 }
 
 impl RunReport {
     fn from_run(run: &RunData, account: &Account<'_>, figures: &RunFigures) -> Self {
         let withheld = figures.withheld.clone();
-        let keeps_trace = withheld.iter().all(|of| of.need() != Need::Trace);
-        let keeps_arrivals = withheld.iter().all(|of| of.need() != Need::Arrivals);
+        let keeps_trace = withheld.iter().all(|missing| missing.need() != Need::Trace);
+        let keeps_arrivals = withheld.iter().all(|missing| missing.need() != Need::Arrivals);
         let mut outside = Outside::of(run);
         let arrivals = if keeps_trace {
             Some(ArrivalFigures::by_account(account).with_model(run))
         } else {
-            // Listed once: `outside` keeps its own only beside those of a trace.
+            // Move the results out of `outside`, so that they are not serialized twice.
             outside.as_mut().filter(|_| keeps_arrivals).and_then(|seen| seen.figures.take())
         };
         let has_trace = !run.replication.is_empty() || run.writes.is_empty();
         let latency = &figures.latency;
-        // Without the slow writes that a fault cut off it would be that of the fast ones.
-        let latencies = if latency.cut_off == 0 { thinned(&ok_latencies(run)) } else { Vec::new() };
+        // A fault interrupts mostly slow writes, which would bias the distribution.
+        let latencies = if latency.cut_off == 0 { downsample(&ok_latencies(run)) } else { Vec::new() };
         let overheads: Sample = write_overheads(run).iter().map(|write| write.overhead_us).collect();
-        let values_ms = thinned(&overheads).into_iter().map(|point| point.ms).collect();
-        let course = Course::from_run(run);
+        let values_ms = downsample(&overheads).into_iter().map(|point| point.ms).collect();
+        let course = WriteSeries::from_run(run);
         let faults = figures.faults.clone();
         Self {
             quorum: figures.quorum(),
@@ -158,7 +157,7 @@ impl RunReport {
             withheld,
             has_trace,
             is_outside: !keeps_trace && keeps_arrivals && outside.is_some(),
-            // Followers tell what came also where the leader's trace died with it.
+            // The followers' traces record arrivals even if the leader's trace was lost.
             has_arrivals: if keeps_trace { has_trace || !run.arrivals.is_empty() } else { outside.is_some() },
             outside,
             has_stores: !run.settled.is_empty(),
@@ -170,19 +169,19 @@ impl RunReport {
         }
     }
 
-    /// How long followers lagged, if that is known.
+    /// Returns the replication lag, if known.
     #[must_use]
     pub fn lag(&self) -> Option<&Lag> {
         self.arrivals.as_ref().map(|arrivals| &arrivals.lag)
     }
 
-    /// How stale reads from followers are, if that is known.
+    /// Returns the staleness of follower reads, if known.
     #[must_use]
     pub fn staleness(&self) -> Option<&Staleness> {
         self.arrivals.as_ref().map(|arrivals| &arrivals.staleness)
     }
 
-    /// What the leader's death would have cost, if that is known.
+    /// Returns the estimated loss from a leader failure, if known.
     #[must_use]
     pub fn durability(&self) -> Option<&Durability> {
         self.arrivals.as_ref()?.durability.as_ref()
@@ -194,13 +193,13 @@ impl RunReport {
         self.manifest.config.network.has_delays(self.followers())
     }
 
-    /// Why its system leaves it without what these needs stand for; `None` if it does not.
+    /// Returns the reason if the system cannot provide one of these kinds of evidence.
     #[must_use]
     pub fn withheld(&self, needs: &[Need]) -> Option<&Withheld> {
-        self.withheld.iter().find(|of| needs.contains(&of.need()))
+        self.withheld.iter().find(|missing| needs.contains(&missing.need()))
     }
 
-    /// Whether the processors were too busy to measure on.
+    /// Returns whether CPU utilization was too high for reliable timing.
     pub(crate) fn was_machine_busy(&self) -> bool {
         self.load.and_then(|load| load.driver?.is_machine_saturated) == Some(true)
     }
@@ -232,7 +231,7 @@ impl RunReport {
     }
 }
 
-/// What is kept of a run for its report. Its rows and dumps, nearly all of the memory that a run takes, are not.
+/// A run reduced to its results. The raw rows and dumps, which take most of the memory, are not retained.
 #[derive(Debug)]
 pub struct AnalysedRun {
     pub figures: RunFigures,
@@ -241,7 +240,7 @@ pub struct AnalysedRun {
 }
 
 impl AnalysedRun {
-    /// Analyses a run. The model says the same of a further round as of the first, and is not asked again.
+    /// Analyses a run. The model is simulated only for the first round, because its predictions apply to every round.
     #[must_use]
     pub fn of(run: &RunData) -> Self {
         let (account, trials) = (Account::of(run), Expected::affordable_trials(&run.manifest.config));
@@ -253,7 +252,7 @@ impl AnalysedRun {
         Self { figures: RunFigures { arrivals: report.arrivals.clone(), ..figures }, report, details }
     }
 
-    /// What a report on this run needs of a run of another experiment.
+    /// Analyses another experiment's run in just enough detail to compare it with this run.
     #[must_use]
     pub fn beside(&self, other: &RunData) -> RunFigures {
         let (own, theirs, is_first) = (&self.figures.manifest, &other.manifest, other.round == 1);

@@ -5,7 +5,7 @@ use super::row::SummaryRow;
 use super::sourced::Sourced;
 use crate::model::Report;
 use crate::number::{NONE, bounds, compact_ms, fixed, grouped, listed, maybe, range, share};
-use crate::several_runs::said_once;
+use crate::several_runs::group_quorums;
 use crate::verdicts::{limits_notes, verdict_at};
 
 /// The formatted summary.
@@ -56,7 +56,7 @@ impl SummaryTable {
     }
 
     fn explain_gaps(&mut self, subject: &str, summary: &[SummaryRow], reason: fn(&SummaryRow) -> Option<&str>) {
-        for (reason, quorums) in said_once(summary.iter().filter_map(|row| Some((row.quorum, reason(row)?)))) {
+        for (reason, quorums) in group_quorums(summary.iter().filter_map(|row| Some((row.quorum, reason(row)?)))) {
             self.notes.push(format!("{subject} is unknown at W = {}: {reason}.", listed(quorums)));
         }
     }
@@ -78,7 +78,8 @@ impl SummaryTable {
     fn add_loss(&mut self, summary: &[SummaryRow]) {
         let cell = |lost: &LostWrites| format!("{}/{}", lost.count(), grouped(lost.acknowledged));
         self.column("Lost\nwrites", summary, |row| maybe(row.lost_writes.measured(), cell));
-        let scopes = said_once(summary.iter().filter_map(|row| Some((row.quorum, row.lost_writes.measured()?.scope))));
+        let scopes =
+            group_quorums(summary.iter().filter_map(|row| Some((row.quorum, row.lost_writes.measured()?.scope))));
         for (scope, quorums) in &scopes {
             let nodes = match scope {
                 LossScope::Successor => "the follower that replaces the leader",

@@ -1,4 +1,4 @@
-//! What was tested: the original lab's statements, the leader, and what an acknowledgement meant.
+//! The lab's hypotheses, the checks for leader defects, and the check of the quorum guarantee.
 
 use crate::document::{Block, Table};
 use crate::model::{ComparedExperiment, ComparedRun, Report, RunReport};
@@ -10,7 +10,7 @@ pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's hypotheses", Ch
 
 pub(super) const MECHANISMS: Topic =
     Topic::new("mechanisms", "Convergence mechanisms", Chapter::Comparison, |report, _| {
-        Ok(guards(&report.experiments).map(Block::Table).into_iter().collect())
+        Ok(mechanism_table(&report.experiments).map(Block::Table).into_iter().collect())
     });
 
 pub(super) const DIAGNOSIS: Topic = Topic {
@@ -24,7 +24,7 @@ pub(super) const GUARANTEE: Topic = Topic {
     ..Topic::new("guarantee", "Quorum guarantee", Chapter::Checks, |_, page| Ok(vec![Block::paragraph(page.finding())]))
 };
 
-/// What each rule on the leader looks for.
+/// A description of each leader defect.
 const RULES: [(LeaderDefect, &str); 4] = [
     (LeaderDefect::WaitsForAll, "a leader that waits for all followers at every W"),
     (LeaderDefect::WaitsForNone, "a leader that responds without waiting for any follower"),
@@ -48,21 +48,20 @@ fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
     )])
 }
 
-/// What keeps followers from diverging in each experiment that has data, and what it costs; `None` if
-/// there are no others, or none of them has anything that does.
-fn guards(experiments: &[ComparedExperiment]) -> Option<Table> {
+/// Tabulates each experiment's convergence mechanism and latency. Returns `None` if no compared experiment has one.
+fn mechanism_table(experiments: &[ComparedExperiment]) -> Option<Table> {
     if experiments.iter().flat_map(|experiment| &experiment.runs).all(|run| run.mechanism.is_none()) {
         return None;
     }
     let row = |experiment: &ComparedExperiment| {
         let runs = &experiment.runs;
-        let kept: Vec<&ComparedRun> = runs.iter().filter(|run| run.mechanism.is_some()).collect();
-        let guard = match kept.first().and_then(|run| run.mechanism) {
+        let protected: Vec<&ComparedRun> = runs.iter().filter(|run| run.mechanism.is_some()).collect();
+        let description = match protected.first().and_then(|run| run.mechanism) {
             None if runs.iter().any(|run| run.diverged.is_some_and(|copies| copies > 0)) => "none".to_owned(),
             None => "unknown".to_owned(),
-            Some(mechanism) if kept.len() == runs.len() => mechanism.reason().to_owned(),
+            Some(mechanism) if protected.len() == runs.len() => mechanism.reason().to_owned(),
             Some(mechanism) => {
-                format!("at W = {}: {}", listed(kept.iter().map(|run| run.quorum)), mechanism.reason())
+                format!("at W = {}: {}", listed(protected.iter().map(|run| run.quorum)), mechanism.reason())
             }
         };
         let cells = |cell: fn(&ComparedRun) -> String| {
@@ -71,7 +70,7 @@ fn guards(experiments: &[ComparedExperiment]) -> Option<Table> {
         };
         vec![
             experiment.name.to_string(),
-            guard,
+            description,
             cells(|run| format!("{} of {}", maybe(run.diverged, grouped), grouped(run.pairs))),
             cells(|run| maybe(run.mean_ms, |mean| format!("{} ms", ms(mean)))),
         ]
@@ -98,8 +97,8 @@ fn was_observed(evidence: &Evidence) -> bool {
 
 fn diagnosis(report: &Report, _: &mut Page<'_>) -> Blocks {
     if report.diagnoses.is_empty() {
-        let rules = listed(RULES.iter().map(|(_, what)| what));
-        let text = format!("{}{} {rules}.{}", busy(report), no_sign(report), judged(report));
+        let rules = listed(RULES.iter().map(|(_, defect)| defect));
+        let text = format!("{}{} {rules}.{}", busy(report), no_defect(report), fault_caveat(report));
         return Ok(vec![Block::paragraph(text)]);
     }
     let blocks = report
@@ -109,9 +108,9 @@ fn diagnosis(report: &Report, _: &mut Page<'_>) -> Blocks {
     Ok(blocks.collect())
 }
 
-/// That no rule applies. Writes that were answered before W followers had them are a sign all the
-/// same, of the leader or of a `writes.csv` that is not of the same run as the trace.
-fn no_sign(report: &Report) -> String {
+/// Reports that no defect was diagnosed. A quorum violation is still mentioned, because it implies either a faulty
+/// leader or mismatched files.
+fn no_defect(report: &Report) -> String {
     let breaches = breaches(report.runs.iter().filter_map(|run| run.durability()));
     if breaches.is_empty() {
         return "No leader defect was detected. The checks look for".to_owned();
@@ -124,23 +123,23 @@ fn no_sign(report: &Report) -> String {
     format!("The quorum was violated: {breaches}. {why}. The other checks detected no defect. They look for")
 }
 
-/// Broken promises, each with its W.
+/// Lists the quorum violations.
 fn breaches<'a>(all: impl Iterator<Item = &'a Durability>) -> String {
-    all.filter_map(|of| Some(of.breach?.to_string())).collect::<Vec<_>>().join("; ")
+    all.filter_map(|durability| Some(durability.breach?.to_string())).collect::<Vec<_>>().join("; ")
 }
 
-/// That the rules did not go by latencies at all, said first.
+/// Notes that the latency checks were skipped because the machine was busy.
 fn busy(report: &Report) -> &'static str {
     let is_busy = report.runs.iter().any(RunReport::was_machine_busy);
     if is_busy { "This machine was too busy to attribute high latency to the leader. " } else { "" }
 }
 
-/// Which writes the rules had to go by, where some met a fault.
-fn judged(report: &Report) -> &'static str {
-    let met = || report.runs.iter().filter(|run| run.faults.is_some());
-    if met().count() == 0 {
+/// Notes which writes the checks used if faults were injected.
+fn fault_caveat(report: &Report) -> &'static str {
+    let with_faults = || report.runs.iter().filter(|run| run.faults.is_some());
+    if with_faults().count() == 0 {
         ""
-    } else if met().all(|run| run.overhead.figures.n == 0) {
+    } else if with_faults().all(|run| run.overhead.figures.n == 0) {
         " Every write overlapped a fault, so latency could not be checked."
     } else {
         " The latency checks used only writes that did not overlap a fault."
@@ -148,7 +147,7 @@ fn judged(report: &Report) -> &'static str {
 }
 
 fn readings(diagnosis: &Diagnosis) -> Table {
-    let what = RULES.iter().find(|(fault, _)| *fault == diagnosis.fault).map_or("", |(_, what)| what);
+    let defect = RULES.iter().find(|(fault, _)| *fault == diagnosis.fault).map_or("", |(_, defect)| defect);
     let (quantity, decimals) = match diagnosis.fault {
         LeaderDefect::CancelsAtQuorum => ("fraction of replication messages that never arrived", 2),
         LeaderDefect::WaitsForAll | LeaderDefect::WaitsForNone | LeaderDefect::FewerThanW => {
@@ -158,37 +157,43 @@ fn readings(diagnosis: &Diagnosis) -> Table {
     let readings = diagnosis.readings.iter().map(|reading| {
         vec![reading.quorum.to_string(), fixed(reading.measured, decimals), fixed(reading.expected, decimals)]
     });
-    Table::new(format!("Evidence of {what}: {quantity}.")).numbers(&["W", "measured", "expected"]).rows(readings)
+    Table::new(format!("Evidence of {defect}: {quantity}.")).numbers(&["W", "measured", "expected"]).rows(readings)
 }
 
-/// Whether an acknowledgement meant W copies, and what older writes undid.
+/// Reports whether acknowledged writes had reached W followers, and how many were later overwritten.
 fn guarantee(runs: &[RunReport]) -> String {
-    // At W = 0 an acknowledgement promises no copy.
-    let is_promise = |run: &&RunReport| run.quorum > 0 || runs.iter().all(|run| run.quorum == 0);
-    let all = || runs.iter().filter(is_promise).filter_map(|run| run.durability());
-    let sum = |of: fn(&Durability) -> u64| all().map(of).sum::<u64>();
+    // W = 0 guarantees nothing, so it would only inflate the count.
+    let has_quorum = |run: &&RunReport| run.quorum > 0 || runs.iter().all(|run| run.quorum == 0);
+    let all = || runs.iter().filter(has_quorum).filter_map(|run| run.durability());
+    let sum = |field: fn(&Durability) -> u64| all().map(field).sum::<u64>();
     let is_outside = runs.iter().any(|run| run.is_outside);
-    let (checked, unchecked) = (sum(|of| of.checked), sum(|of| of.unchecked));
+    let (checked, unchecked) = (sum(|durability| durability.checked), sum(|durability| durability.unchecked));
     let breaches = breaches(all());
     let mut text = if breaches.is_empty() {
-        kept(checked, unchecked, is_outside)
+        verified(checked, unchecked, is_outside)
     } else {
         let unknown =
             if unchecked > 0 { format!(" {} could not be checked.", grouped(unchecked)) } else { String::new() };
         format!("Some writes were acknowledged before they had reached W followers: {breaches}.{unknown}")
     };
-    let fewer = Bounds { lower: sum(|of| of.held_by_fewer.lower), upper: sum(|of| of.held_by_fewer.upper) };
-    // Readers do not tell when a follower held a write that it did not show.
+    let fewer = Bounds {
+        lower: sum(|durability| durability.held_by_fewer.lower),
+        upper: sum(|durability| durability.held_by_fewer.upper),
+    };
+    // Polling cannot detect a write that a follower had but did not return.
     if !is_outside && fewer.upper > 0 {
-        let deaths = if runs.iter().any(|run| run.faults.is_some()) { " or a follower had failed" } else { "" };
+        let failures = if runs.iter().any(|run| run.faults.is_some()) { " or a follower had failed" } else { "" };
         text += &format!(
             " Receiving a write does not mean keeping it: when acknowledged, {} of these writes remained on fewer \
-             than W followers, because an older write had overwritten them{deaths}.",
+             than W followers, because an older write had overwritten them{failures}.",
             bounds(fewer, grouped)
         );
     }
-    let overwritten = all().filter(|of| of.overwritten_writes > 0);
-    let overwritten = listed(overwritten.map(|of| format!("{} at W = {}", grouped(of.overwritten_writes), of.quorum)));
+    let overwritten = all().filter(|durability| durability.overwritten_writes > 0);
+    let overwritten = listed(
+        overwritten
+            .map(|durability| format!("{} at W = {}", grouped(durability.overwritten_writes), durability.quorum)),
+    );
     if !overwritten.is_empty() {
         text += &format!(
             " Over the whole run, the number of acknowledged writes that an older write overwrote on some follower \
@@ -198,13 +203,13 @@ fn guarantee(runs: &[RunReport]) -> String {
     text
 }
 
-/// Of how many acknowledged writes it is known that they had reached W followers, if no other is known not to have.
-fn kept(checked: u64, unchecked: u64, is_outside: bool) -> String {
-    let against = if is_outside { "the polls" } else { "the trace" };
+/// Reports how many writes were verified, given that no violation was found.
+fn verified(checked: u64, unchecked: u64, is_outside: bool) -> String {
+    let evidence = if is_outside { "the polls" } else { "the trace" };
     let all = count(checked + unchecked, "acknowledged write");
     match (checked, unchecked) {
         (0, _) => format!(
-            "It is not possible to determine from {against} whether acknowledged writes had reached W followers."
+            "It is not possible to determine from {evidence} whether acknowledged writes had reached W followers."
         ),
         (_, 1..) if is_outside => format!(
             "No write is known to have been acknowledged before it reached W followers. Polling is too coarse to \
@@ -212,15 +217,15 @@ fn kept(checked: u64, unchecked: u64, is_outside: bool) -> String {
             grouped(checked)
         ),
         (1, 0) => format!(
-            "According to {against}, the only acknowledged write had reached at least W followers when the client \
+            "According to {evidence}, the only acknowledged write had reached at least W followers when the client \
              received the response."
         ),
         (_, 0) => format!(
-            "According to {against}, all {all} had reached at least W followers when the client received the \
+            "According to {evidence}, all {all} had reached at least W followers when the client received the \
              response."
         ),
         _ => format!(
-            "According to {against}, {} of {all} had reached at least W followers when the client received the \
+            "According to {evidence}, {} of {all} had reached at least W followers when the client received the \
              response. The other {} could not be checked.",
             grouped(checked),
             grouped(unchecked)

@@ -1,4 +1,4 @@
-//! What was measured beside others that have data: systems in the same network, their throughput, and other experiments.
+//! Comparisons with the other systems and experiments in the data directory.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -34,7 +34,7 @@ pub(super) const EXPERIMENTS: Topic = Topic {
 fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
     let systems = &report.side_by_side.systems;
     let named = NamedSystems::by_version(&report.side_by_side);
-    let is_predicted = systems.iter().flat_map(|of| &of.runs).any(|run| run.predicted.is_some());
+    let is_predicted = systems.iter().flat_map(|system| &system.runs).any(|run| run.predicted.is_some());
     let dashed =
         if is_predicted { " Dashed lines of the same colour are predicted from the network delays." } else { "" };
     let reading = format!(
@@ -53,26 +53,25 @@ fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(blocks)
 }
 
-/// Those in the network of the first.
+/// Returns the systems whose network matches the first system's.
 fn in_one_network(systems: &[ComparedSystem]) -> Vec<&ComparedSystem> {
-    systems.iter().filter(|of| !of.differs_in.contains(&Concern::Network)).collect()
+    systems.iter().filter(|system| !system.differs_in.contains(&Concern::Network)).collect()
 }
 
-/// Mean latency at the highest W that all in the same network have, or in several if there is one such system alone. `None` without
-/// systems.
+/// Compares mean latency at the highest common W, preferring systems on the same network.
 fn systems_finding(systems: &[ComparedSystem]) -> Option<String> {
     if systems.is_empty() {
         return None;
     }
     let same = in_one_network(systems);
-    let (beside, network) = match same.len() {
+    let (compared, network) = match same.len() {
         0 | 1 => (systems.iter().collect(), "in different networks"),
         _ => (same, "in the same network"),
     };
-    let Some(quorum) = common(&beside).last().copied() else {
+    let Some(quorum) = common(&compared).last().copied() else {
         return Some("These systems have no W in common".to_owned());
     };
-    let latencies = each(&beside, quorum, |run| Some(format!("{} ms", ms(run.mean_ms?))));
+    let latencies = each(&compared, quorum, |run| Some(format!("{} ms", ms(run.mean_ms?))));
     Some(if latencies.is_empty() {
         format!("No latency to compare at W = {quorum}")
     } else {
@@ -80,96 +79,100 @@ fn systems_finding(systems: &[ComparedSystem]) -> Option<String> {
     })
 }
 
-/// How many copies were wrong in the end at the lowest W that all in the same network have.
+/// Compares divergence at the lowest W common to the systems on the same network.
 fn diverged(systems: &[ComparedSystem]) -> String {
     let same = in_one_network(systems);
     let Some(quorum) = common(&same).first().copied() else { return String::new() };
-    let wrong = each(&same, quorum, |run| Some(format!("{} of {}", grouped(run.diverged?), grouped(run.pairs))));
-    if wrong.is_empty() { String::new() } else { format!(" Divergent values at W = {quorum}: {wrong}.") }
+    let divergent = each(&same, quorum, |run| Some(format!("{} of {}", grouped(run.diverged?), grouped(run.pairs))));
+    if divergent.is_empty() { String::new() } else { format!(" Divergent values at W = {quorum}: {divergent}.") }
 }
 
-/// `24.1 ms with redis and 22.0 ms with the other system`.
-fn each(systems: &[&ComparedSystem], quorum: u32, tell: impl Fn(&SystemRun) -> Option<String>) -> String {
-    listed(systems.iter().filter_map(|of| Some(format!("{} with {}", tell(of.at(quorum)?)?, of.system))))
+/// Lists one value per system, as in `24.1 ms with redis and 22.0 ms with etcd`.
+fn each(systems: &[&ComparedSystem], quorum: u32, describe: impl Fn(&SystemRun) -> Option<String>) -> String {
+    listed(
+        systems.iter().filter_map(|system| Some(format!("{} with {}", describe(system.at(quorum)?)?, system.system))),
+    )
 }
 
-/// Every W that was run with each system.
+/// Returns the quorums that were run on every system.
 fn common(systems: &[&ComparedSystem]) -> Vec<u32> {
-    let is_everywhere = |quorum: &u32| systems.iter().all(|of| of.at(*quorum).is_some());
-    let first = systems.first().into_iter().flat_map(|of| of.runs.iter().map(|run| run.quorum));
+    let is_everywhere = |quorum: &u32| systems.iter().all(|system| system.at(*quorum).is_some());
+    let first = systems.first().into_iter().flat_map(|system| system.runs.iter().map(|run| run.quorum));
     first.filter(is_everywhere).collect()
 }
 
-/// Every throughput there is, in reports that set systems side by side, and in those of what was measured several times or
-/// beside other systems.
+/// Returns the throughput results if the report compares systems or this experiment has several rounds.
 fn throughputs(report: &Report) -> Option<&[Throughput]> {
     let all = &report.side_by_side.throughput;
-    let is_several = |of: &Throughput| of.rounds_per_s.len() > 1;
-    let is_own = all.iter().any(|of| of.experiment == report.experiment && is_several(of));
+    let is_several = |result: &Throughput| result.rounds_per_s.len() > 1;
+    let is_own = all.iter().any(|result| result.experiment == report.experiment && is_several(result));
     (!report.side_by_side.systems.is_empty() || is_own).then_some(all.as_slice()).filter(|all| !all.is_empty())
 }
 
-/// The medians at the highest W that was run under the load with the most writes at a time.
+/// Compares median throughput at the highest concurrency and W.
 fn throughput_finding(all: &[Throughput]) -> Option<String> {
     let load = all.first()?.load();
-    let quorum = all.iter().filter(|of| of.load() == load).map(|of| of.quorum).max()?;
-    let at = all.iter().filter(|of| of.load() == load && of.quorum == quorum);
-    let rates = listed(at.map(|of| format!("{} with {}", grouped(of.median_per_s.round() as u64), of.system)));
+    let quorum = all.iter().filter(|result| result.load() == load).map(|result| result.quorum).max()?;
+    let at = all.iter().filter(|result| result.load() == load && result.quorum == quorum);
+    let rates =
+        listed(at.map(|result| format!("{} with {}", grouped(result.median_per_s.round() as u64), result.system)));
     Some(format!("Writes/s without injected delay, at concurrency {} and W = {quorum}: {rates}", load.0))
 }
 
 fn experiments(report: &Report, page: &mut Page<'_>) -> Blocks {
     let experiments = &report.experiments;
     let drawn = drawn(experiments);
-    let few = match experiments.len() - drawn.len() {
+    let omission = match experiments.len() - drawn.len() {
         0 => String::new(),
-        left_out => {
-            format!(" The plot omits the {left_out} experiments with the least divergence; the table includes them.")
+        omitted => {
+            format!(" The plot omits the {omitted} experiments with the least divergence; the table includes them.")
         }
     };
     let reading = format!(
         "The percentage of follower values that diverged. Solid lines are measured; dashed lines of the same colour \
-         are simulated means.{few}"
+         are simulated means.{omission}"
     );
     let subtitle = "Follower values that differ from the leader's at the end. Solid: measured. Dashed: simulated mean.";
     let lines = drawn.into_iter().enumerate().map(|(i, experiment)| line(i, experiment));
     let chart = Chart::new("Divergent values (%)", "%", lines.collect());
     let caption = "Divergent values out of all follower values, with the simulated mean in parentheses.";
-    let wrong = by_quorum(caption, experiments, |run| {
-        let (wrong, all) = (maybe(run.diverged, grouped), grouped(run.pairs));
-        format!("{wrong} of {all} ({})", maybe(run.expected_diverged, |mean| fixed(mean, 1)))
+    let divergent = by_quorum(caption, experiments, |run| {
+        let (divergent, all) = (maybe(run.diverged, grouped), grouped(run.pairs));
+        format!("{divergent} of {all} ({})", maybe(run.expected_diverged, |mean| fixed(mean, 1)))
     });
     let caption = "Mean write latency in ms, with the number of acknowledged writes in parentheses.";
     let latency = by_quorum(caption, experiments, |run| format!("{} ({})", maybe(run.mean_ms, ms), grouped(run.n)));
-    let figure = page.figure(reading, subtitle, wrong, |title| chart.scene(title))?;
+    let figure = page.figure(reading, subtitle, divergent, |title| chart.scene(title))?;
     Ok(vec![Block::Table(conditions(experiments)), figure, Block::Table(latency)])
 }
 
-/// What sets the experiments apart. `None` without others.
+/// Compares the experiments' divergence. Returns `None` if there are no other experiments.
 fn experiments_finding(experiments: &[ComparedExperiment]) -> Option<String> {
     let this = experiments.first()?;
-    let wrong = |experiment: &ComparedExperiment, quorum: u32| {
+    let divergent = |experiment: &ComparedExperiment, quorum: u32| {
         let run = experiment.runs.iter().find(|run| run.quorum == quorum)?;
         Some((run.diverged?, run.pairs))
     };
-    // How far apart the experiments are at a W; of equals the least W.
-    let apart = |quorum: &u32| {
-        let all = || experiments.iter().filter_map(|experiment| wrong(experiment, *quorum)).map(|(wrong, _)| wrong);
+    // Choose the W at which the experiments differ most, or the lowest such W.
+    let difference = |quorum: &u32| {
+        let all = || {
+            experiments.iter().filter_map(|experiment| divergent(experiment, *quorum)).map(|(divergent, _)| divergent)
+        };
         (all().max().unwrap_or(0) - all().min().unwrap_or(0), Reverse(*quorum))
     };
-    let Some(quorum) = quorums(experiments).into_iter().max_by_key(apart) else {
+    let Some(quorum) = quorums(experiments).into_iter().max_by_key(difference) else {
         return Some("Other experiments".to_owned());
     };
-    let told = experiments.iter().filter_map(|experiment| {
-        let (wrong, pairs) = wrong(experiment, quorum)?;
-        let apart = what_differs(this, experiment);
-        Some(format!("{} of {} in {}{apart}", grouped(wrong), grouped(pairs), experiment.name))
+    let items = experiments.iter().filter_map(|experiment| {
+        let (divergent, pairs) = divergent(experiment, quorum)?;
+        let difference = differing_settings(this, experiment);
+        Some(format!("{} of {} in {}{difference}", grouped(divergent), grouped(pairs), experiment.name))
     });
-    Some(format!("Divergent values at W = {quorum}, in one run each: {}", listed(told)))
+    Some(format!("Divergent values at W = {quorum}, in one run each: {}", listed(items)))
 }
 
-/// What sets an experiment apart from this one, in brackets.
-fn what_differs(this: &ComparedExperiment, other: &ComparedExperiment) -> String {
+/// Lists in parentheses the settings in which `other` differs from `this`.
+fn differing_settings(this: &ComparedExperiment, other: &ComparedExperiment) -> String {
     let order = (this.order != other.order).then(|| match other.order {
         Some(ReplicationOrder::Version) => "followers keep the newest version".to_owned(),
         Some(ReplicationOrder::Arrival) => "followers apply writes in arrival order".to_owned(),
@@ -181,19 +184,20 @@ fn what_differs(this: &ComparedExperiment, other: &ComparedExperiment) -> String
     if differences.is_empty() { String::new() } else { format!(" ({})", differences.join(", ")) }
 }
 
-/// All experiments, or if they are more than lines can be told apart, this one and those with the most copies wrong.
+/// Selects the experiments to plot. If there are too many, keeps this one and those with the most divergence.
 fn drawn(experiments: &[ComparedExperiment]) -> Vec<&ComparedExperiment> {
     const MAX_LINES: usize = HUES.len() + 1;
     let mut drawn: Vec<&ComparedExperiment> = experiments.iter().collect();
     if drawn.len() > MAX_LINES {
-        let wrong = |of: &ComparedExperiment| of.runs.iter().filter_map(|run| run.diverged).sum::<u64>();
-        drawn[1..].sort_by_key(|of| Reverse(wrong(of)));
+        let divergent =
+            |experiment: &ComparedExperiment| experiment.runs.iter().filter_map(|run| run.diverged).sum::<u64>();
+        drawn[1..].sort_by_key(|experiment| Reverse(divergent(experiment)));
         drawn.truncate(MAX_LINES);
     }
     drawn
 }
 
-/// This experiment in ink, the others each in its hue.
+/// Plots this experiment in the text colour and each other experiment in a distinct hue.
 fn line(index: usize, experiment: &ComparedExperiment) -> Line {
     let share = |pairs: u64, count: f64| (pairs > 0).then(|| 100.0 * count / pairs as f64);
     let measured = |run: &ComparedRun| {
@@ -231,7 +235,7 @@ fn quorums(experiments: &[ComparedExperiment]) -> BTreeSet<u32> {
     experiments.iter().flat_map(|experiment| &experiment.runs).map(|run| run.quorum).collect()
 }
 
-/// A row an experiment, a column a W.
+/// Builds a table with one row per experiment and one column per W.
 fn by_quorum(caption: &str, experiments: &[ComparedExperiment], cell: impl Fn(&ComparedRun) -> String) -> Table {
     let quorums = quorums(experiments);
     let row = |experiment: &ComparedExperiment| {

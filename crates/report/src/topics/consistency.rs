@@ -1,4 +1,4 @@
-//! What the followers held, and why not what the leader held.
+//! Mismatches between the followers and the leader, and their causes.
 
 use crate::charts::Hue;
 use crate::charts::grid::{self, Map, MapCell, MapRow, QuorumMaps};
@@ -10,10 +10,10 @@ use crate::several_runs::evenly;
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, Cause, Cell, Counts, FollowerConsistency, Need, Verdict};
 
-/// Most quorums that have maps.
+/// Maximum number of quorums with consistency maps.
 const MAX_QUORUMS: usize = 8;
 
-/// Most pairs that the table of causes lists.
+/// Maximum number of rows in the table of causes.
 const MAX_CAUSES: usize = 200;
 
 pub(super) const TOPIC: Topic = Topic {
@@ -33,7 +33,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
          L lagging, O out of order, X lost, {erased}F foreign, ? unexplained."
     );
     let quorums: Vec<QuorumMaps> = evenly(runs, MAX_QUORUMS).into_iter().map(quorum_maps).collect();
-    let headings = ["When the last write was acknowledged", last_heading(is_over(runs))];
+    let headings = ["When the last write was acknowledged", last_heading(is_drained(runs))];
     let legend = page.picture(&subtitle, |title, subtitle| grid::scene(&quorums, headings, title, subtitle));
     let (id, caption, file) = (legend.id, legend.caption, legend.file);
     let maps = Maps { id, caption, reading: reading(runs), file, letters, quorums };
@@ -43,53 +43,52 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(blocks)
 }
 
-/// What the maps of the last dumps are called.
-const fn last_heading(is_over: bool) -> &'static str {
-    if is_over { "After replication had finished" } else { "At the end" }
+/// Returns the heading for the maps of the final dumps.
+const fn last_heading(is_drained: bool) -> &'static str {
+    if is_drained { "After replication had finished" } else { "At the end" }
 }
 
-/// What the followers ended with.
 fn finding(runs: &[RunReport]) -> String {
     let Some(outcome) = outcome(runs) else {
         return "It is unknown whether the followers converged".to_owned();
     };
-    format!("{}{outcome}", if is_over(runs) { "After replication had finished, " } else { "At the end, " })
+    format!("{}{outcome}", if is_drained(runs) { "After replication had finished, " } else { "At the end, " })
 }
 
-/// How followers ended in the runs of which that is known. No W is told apart: it keeps no follower at what the leader holds.
+/// Gives the range of divergence over all conclusive runs.
 fn outcome(runs: &[RunReport]) -> Option<String> {
-    let judged: Vec<&RunReport> = judged(runs).collect();
-    let totals = || judged.iter().map(|run| run.consistency.settled.total);
-    let (least, most) = (totals().map(Counts::differing).min()?, totals().max_by_key(|total| total.differing())?);
-    let quorums = listed(judged.iter().map(|run| run.quorum));
-    let at = if judged.len() == runs.len() { String::new() } else { format!(" at W = {quorums}") };
-    if most.differing() == 0 {
-        return Some(format!("every follower matched the leader{at}{}", chance(runs)));
+    let conclusive: Vec<&RunReport> = conclusive(runs).collect();
+    let totals = || conclusive.iter().map(|run| run.consistency.settled.total);
+    let (min, max) = (totals().map(Counts::differing).min()?, totals().max_by_key(|total| total.differing())?);
+    let quorums = listed(conclusive.iter().map(|run| run.quorum));
+    let at = if conclusive.len() == runs.len() { String::new() } else { format!(" at W = {quorums}") };
+    if max.differing() == 0 {
+        return Some(format!("every follower matched the leader{at}{}", probability(runs)));
     }
-    let range = bounds(Bounds { lower: least, upper: most.differing() }, grouped);
-    Some(format!("{range} of {} follower values differed from the leader's{at}", grouped(most.pairs())))
+    let range = bounds(Bounds { lower: min, upper: max.differing() }, grouped);
+    Some(format!("{range} of {} follower values differed from the leader's{at}", grouped(max.pairs())))
 }
 
-/// The runs of which it is known how their followers ended.
-fn judged(runs: &[RunReport]) -> impl Iterator<Item = &RunReport> {
+/// Returns the runs that have a consistency verdict.
+fn conclusive(runs: &[RunReport]) -> impl Iterator<Item = &RunReport> {
     runs.iter().filter(|run| run.consistency.verdict != Verdict::Unknown)
 }
 
-/// Whether nothing could change any more in these runs.
-fn is_over(runs: &[RunReport]) -> bool {
-    judged(runs).count() > 0 && judged(runs).all(|run| run.manifest.is_nothing_in_flight())
+/// Returns whether replication had finished in every conclusive run.
+fn is_drained(runs: &[RunReport]) -> bool {
+    conclusive(runs).count() > 0 && conclusive(runs).all(|run| run.manifest.is_nothing_in_flight())
 }
 
-/// What the model says of a highest W at which nothing differed: that may have been luck.
-fn chance(runs: &[RunReport]) -> String {
+/// Gives the simulated probability of divergence if the highest W ended consistent.
+fn probability(runs: &[RunReport]) -> String {
     let lucky = |run: &&RunReport| run.consistency.verdict == Verdict::Consistent;
     let expected = runs.last().filter(lucky).and_then(|run| Some((run.quorum, run.expected.as_ref()?.chance_of_any)));
-    expected.filter(|(_, chance)| *chance > 0.0).map_or_else(String::new, |(quorum, chance)| {
-        format!("; in simulation, {} of runs diverge at W = {quorum}", percent(chance))
+    expected.filter(|(_, probability)| *probability > 0.0).map_or_else(String::new, |(quorum, probability)| {
+        format!("; in simulation, {} of runs diverge at W = {quorum}", percent(probability))
     })
 }
 
-/// Counts at both moments, beside what the model expects.
+/// Tabulates the measured and expected mismatches at both moments.
 fn totals(runs: &[RunReport]) -> Table {
     let row = |run: &RunReport| {
         let expected = run.expected.as_ref();
@@ -110,7 +109,7 @@ fn totals(runs: &[RunReport]) -> Table {
             count(u64::from(expected.trials), "simulated run")
         )
     });
-    let end = if is_over(runs) { "after replication had finished" } else { "at the end" };
+    let end = if is_drained(runs) { "after replication had finished" } else { "at the end" };
     Table::new(format!(
         "Follower values that differed from the leader's when the last write was acknowledged (behind) and {end} \
          (divergent).{}",
@@ -160,10 +159,10 @@ fn map(moment_name: &str, moment: &MomentReport) -> Map {
             MapCell { state: labels::state(cell.state), letter: labels::letter(cell), title: labels::describe(cell) }
         }
     };
-    let row = |of: &FollowerConsistency| MapRow {
-        follower: of.follower.to_string(),
-        has_answered: of.counts.is_some(),
-        cells: moment.shown_keys.iter().filter(|_| of.counts.is_some()).map(|key| cell(of, key)).collect(),
+    let row = |node: &FollowerConsistency| MapRow {
+        follower: node.follower.to_string(),
+        has_responded: node.counts.is_some(),
+        cells: moment.shown_keys.iter().filter(|_| node.counts.is_some()).map(|key| cell(node, key)).collect(),
     };
     let (differing, pairs) = (moment.total.differing(), moment.total.pairs());
     Map {
@@ -174,15 +173,17 @@ fn map(moment_name: &str, moment: &MomentReport) -> Map {
     }
 }
 
-/// How the diverged pairs came about, in a sentence.
+/// Summarizes the causes of divergence in one sentence.
 fn causes_sentence(runs: &[RunReport]) -> Option<String> {
     let diverged: Vec<_> = runs.iter().flat_map(|run| &run.consistency.settled.differing).collect();
     let is_unexplained = diverged.iter().all(|cell| cell.cause.is_none_or(|cause| cause == Cause::Unknown));
-    if let Some(why) = runs.iter().find_map(|run| run.withheld(&[Need::Trace])).filter(|_| is_unexplained) {
-        let told = || format!("The cause of {} is unknown: {why}.", count(diverged.len() as u64, "divergent value"));
-        return (!diverged.is_empty()).then(told);
+    if let Some(reason) = runs.iter().find_map(|run| run.withheld(&[Need::Trace])).filter(|_| is_unexplained) {
+        let sentence =
+            || format!("The cause of {} is unknown: {reason}.", count(diverged.len() as u64, "divergent value"));
+        return (!diverged.is_empty()).then(sentence);
     }
-    let of = |name: &str| diverged.iter().filter(|cell| cell.cause.is_some_and(|c| labels::cause(c) == name)).count();
+    let with_cause =
+        |name: &str| diverged.iter().filter(|cell| cell.cause.is_some_and(|c| labels::cause(c) == name)).count();
     let parts: Vec<(usize, String)> = [
         ("out of order", format!("an older write arrived after a newer one and overwrote it{}", gaps(&diverged))),
         ("lost", "the replication of the newest write timed out or failed".to_owned()),
@@ -191,24 +192,26 @@ fn causes_sentence(runs: &[RunReport]) -> Option<String> {
         ("unexplained", "the recorded data do not show the cause".to_owned()),
     ]
     .into_iter()
-    .map(|(name, why)| (of(name), why))
+    .map(|(name, reason)| (with_cause(name), reason))
     .filter(|(number, _)| *number > 0)
     .collect();
-    let is_seen = diverged.iter().any(|cell| cell.cause.is_some_and(Cause::is_seen_from_outside));
-    let (of_all, of_some) =
-        if is_seen { ("Based on polling: for", "Based on polling: causes of") } else { ("For", "Causes of") };
+    let is_polled = diverged.iter().any(|cell| cell.cause.is_some_and(Cause::is_seen_from_outside));
+    let (single_cause, several_causes) =
+        if is_polled { ("Based on polling: for", "Based on polling: causes of") } else { ("For", "Causes of") };
     match parts.as_slice() {
         [] => None,
-        [(1, why)] => Some(format!("{of_all} the only divergent value, {why}.")),
-        [(number, why)] => Some(format!("{of_all} all {} divergent values examined, {why}.", grouped(*number as u64))),
+        [(1, reason)] => Some(format!("{single_cause} the only divergent value, {reason}.")),
+        [(number, reason)] => {
+            Some(format!("{single_cause} all {} divergent values examined, {reason}.", grouped(*number as u64)))
+        }
         parts => {
-            let parts = listed(parts.iter().map(|(n, why)| format!("for {}, {why}", grouped(*n as u64))));
-            Some(format!("{of_some} {}: {parts}.", count(diverged.len() as u64, "divergent value")))
+            let parts = listed(parts.iter().map(|(n, reason)| format!("for {}, {reason}", grouped(*n as u64))));
+            Some(format!("{several_causes} {}: {parts}.", count(diverged.len() as u64, "divergent value")))
         }
     }
 }
 
-/// How late the older writes came, where any did.
+/// Gives the range of delays between a newer write and the older write that overwrote it.
 fn gaps(diverged: &[&Cell]) -> String {
     let gaps = diverged.iter().filter_map(|cell| match cell.cause {
         Some(Cause::Overtaken { gap_us, .. }) => Some(gap_us.as_ms()),
@@ -218,7 +221,7 @@ fn gaps(diverged: &[&Cell]) -> String {
     low.zip(high).map_or_else(String::new, |(low, high)| format!(" ({} to {} ms later)", ms(low), ms(high)))
 }
 
-/// Every diverged pair with its cause.
+/// Tabulates the divergent values and their causes.
 fn causes(runs: &[RunReport]) -> Table {
     let row = |run: &RunReport, cell: &Cell| {
         let cause = cell.cause.unwrap_or(Cause::Unknown);

@@ -1,25 +1,25 @@
-//! What the leader's death would cost: by who takes its place, and by how many followers held each write.
+//! Estimates of the writes that a leader failure would lose.
 
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured, Whiskers};
 use crate::charts::rows::{self, StackedBar};
 use crate::document::{Block, Table};
-use crate::metrics::{LOST, LOST_RANDOM, Metric, Range, lost_in_words};
+use crate::metrics::{LOST, LOST_RANDOM, Metric, Range, format_loss};
 use crate::model::{Report, RunReport};
 use crate::number::{bounds, count, fixed, grouped, interval, listed, maybe};
 use crate::several_runs::first_and_last;
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, Durability, Exposure, Interval, Loss, LossExpectation, Need};
 
-/// Who may take over: a name for the line, its colour, and what is lost then.
+/// The label, colour and loss metric for each choice of new leader.
 const SUCCESSORS: [(&str, Hue, Metric); 2] =
     [("random", Hue::Vermillion, LOST_RANDOM), ("most up-to-date", Hue::Blue, LOST)];
 
-/// Most numbers of copies that have a column of their own.
+/// Maximum number of replica-count columns.
 const MAX_COPIES: usize = 8;
 
-/// Means that differ by more than this, in writes, are not drawn as one.
-const VISIBLE: f64 = 0.05;
+/// Bounds wider than this number of writes are not plotted as a single value.
+const MAX_PLOTTED_RANGE: f64 = 0.05;
 
 pub(super) const LOSSES: Topic = Topic {
     file: Some("losses.png"),
@@ -35,17 +35,18 @@ pub(super) const DURABILITY: Topic = Topic {
     ..Topic::new("durability", "Writes at risk from a leader failure", Chapter::Durability, durability)
 };
 
-/// What is lost with the follower that loses least, or if that is nothing, with a random one. `None` if the leader did die: what that
-/// lost is known better.
+/// Gives the mean loss with the best successor, or with a random one if the best loses nothing. Returns `None` for
+/// experiments with faults, which have measured results.
 fn lost_on_average(runs: &[RunReport]) -> Option<String> {
     if runs.iter().any(|run| run.faults.is_some()) {
         return None;
     }
     let loses_nothing = runs.iter().all(|run| run.loses_nothing);
-    let (metric, who) = if loses_nothing { (LOST_RANDOM, " if a random follower is promoted") } else { (LOST, "") };
-    let told = |(quorum, writes): &(u32, String)| format!("{writes} at W = {quorum}");
-    let told: Vec<String> = first_and_last(runs, |run| lost_in_words(run, &metric)).iter().map(told).collect();
-    (!told.is_empty()).then(|| format!("Estimated mean number of lost writes{who}: {}", told.join(", ")))
+    let (metric, condition) =
+        if loses_nothing { (LOST_RANDOM, " if a random follower is promoted") } else { (LOST, "") };
+    let items = |(quorum, writes): &(u32, String)| format!("{writes} at W = {quorum}");
+    let items: Vec<String> = first_and_last(runs, |run| format_loss(run, &metric)).iter().map(items).collect();
+    (!items.is_empty()).then(|| format!("Estimated mean number of lost writes{condition}: {}", items.join(", ")))
 }
 
 fn losses(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -60,7 +61,7 @@ fn losses(report: &Report, page: &mut Page<'_>) -> Blocks {
     let reading = "Acknowledged writes that the promoted follower would lack if the leader failed at a random \
         instant of the workload.";
     let row = |run: &RunReport| {
-        let lost = SUCCESSORS.iter().map(|(_, _, metric)| maybe(lost_in_words(run, metric), |writes| writes));
+        let lost = SUCCESSORS.iter().map(|(_, _, metric)| maybe(format_loss(run, metric), |writes| writes));
         std::iter::once(run.quorum.to_string()).chain(lost).collect()
     };
     let table = Table::new("Estimated mean number of lost writes, by the follower that is promoted.")
@@ -72,23 +73,24 @@ fn losses(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 fn measured(run: &RunReport, metric: &Metric) -> Option<Measured> {
-    let of = metric.measure(run);
-    let interval = match of.range {
-        Some(Range::Bounds(Bounds { lower, upper })) if of.value.is_none() => {
+    let loss = metric.measure(run);
+    let interval = match loss.range {
+        Some(Range::Bounds(Bounds { lower, upper })) if loss.value.is_none() => {
             Some(Whiskers { lower: Some(lower), upper: Some(upper) })
         }
         _ => None,
     };
-    Some(Measured { quorum: run.quorum, value: of.about()?, interval })
+    Some(Measured { quorum: run.quorum, value: loss.about()?, interval })
 }
 
 fn durability(report: &Report, page: &mut Page<'_>) -> Blocks {
     let all: Vec<(&RunReport, &Durability)> =
         report.runs.iter().filter_map(|run| Some((run, run.durability()?))).collect();
     let losses = Block::Table(loss_table(&all));
-    let bars: Vec<StackedBar> = all.iter().filter(|(_, of)| of.acknowledged > 0).map(|(_, of)| bar(of)).collect();
+    let bars: Vec<StackedBar> =
+        all.iter().filter(|(_, estimate)| estimate.acknowledged > 0).map(|(_, estimate)| bar(estimate)).collect();
     if bars.iter().all(|bar| bar.instead.is_some()) {
-        // Readers tell too little of when a copy arrived, and less than the system promises.
+        // The arrival times are too imprecise to plot.
         return Ok(vec![losses]);
     }
     let reading = "Acknowledged writes that were not yet on every follower, averaged over the workload. Each \
@@ -101,27 +103,30 @@ fn durability(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(vec![figure, losses])
 }
 
-/// Acknowledged writes that were not on every follower, by their number of copies.
+/// Groups the partially replicated writes by their number of replicas.
 fn bar(durability: &Durability) -> StackedBar {
     let partly = &durability.exposure[..durability.exposure.len().saturating_sub(1)];
-    let is_vague = |of: &Exposure| of.mean_writes.upper - of.mean_writes.lower > VISIBLE;
+    let is_imprecise =
+        |exposure: &Exposure| exposure.mean_writes.upper - exposure.mean_writes.lower > MAX_PLOTTED_RANGE;
     StackedBar {
         name: format!("W = {}", durability.quorum),
         hue: Hue::of_quorum(durability.quorum),
-        segments: partly.iter().map(|of| (of.copies.to_string(), of.mean_writes.upper)).collect(),
-        instead: partly.iter().any(is_vague).then_some("known only as a range; see the table"),
+        segments: partly.iter().map(|exposure| (exposure.copies.to_string(), exposure.mean_writes.upper)).collect(),
+        instead: partly.iter().any(is_imprecise).then_some("known only as a range; see the table"),
     }
 }
 
-/// How many acknowledged writes no follower held at the worst moment.
+/// Gives the peak number of acknowledged writes that were on no follower.
 fn unprotected(runs: &[RunReport]) -> String {
-    let most = |run: &RunReport| Some(run.durability().filter(|of| of.acknowledged > 0)?.exposure.first()?.max_writes);
-    if runs.iter().all(|run| most(run).is_none()) {
+    let peak = |run: &RunReport| {
+        Some(run.durability().filter(|estimate| estimate.acknowledged > 0)?.exposure.first()?.max_writes)
+    };
+    if runs.iter().all(|run| peak(run).is_none()) {
         return "No acknowledged write could be traced to the followers".to_owned();
     }
     let at_risk = |run: &RunReport| {
-        let most = most(run).filter(|most| most.upper > 0 && !run.loses_nothing)?;
-        Some(format!("{} at W = {}", bounds(most, grouped), run.quorum))
+        let peak = peak(run).filter(|peak| peak.upper > 0 && !run.loses_nothing)?;
+        Some(format!("{} at W = {}", bounds(peak, grouped), run.quorum))
     };
     let at_risk = listed(runs.iter().filter_map(at_risk));
     if at_risk.is_empty() {
@@ -132,18 +137,19 @@ fn unprotected(runs: &[RunReport]) -> String {
 }
 
 fn answer(runs: &[RunReport]) -> Option<String> {
-    // Where it did die, that is known better.
+    // If the leader did fail, the measured loss is reported instead.
     let has_died = |run: &RunReport| run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some());
     if runs.iter().any(|run| has_died(run) || run.failover.is_some()) {
         return None;
     }
-    let exposed = runs.iter().filter_map(|run| Some((run, run.durability()?))).filter(|(_, of)| of.acknowledged > 0);
+    let exposed =
+        runs.iter().filter_map(|run| Some((run, run.durability()?))).filter(|(_, estimate)| estimate.acknowledged > 0);
     let (run, durability) = exposed.reduce(|a, b| {
-        let upper = |of: &Durability| of.loss.random.mean_writes.upper;
+        let upper = |estimate: &Durability| estimate.loss.random.mean_writes.upper;
         if upper(b.1) > upper(a.1) { b } else { a }
     })?;
     let loss = &durability.loss;
-    let mean = |of: Bounds<f64>| bounds(of, |writes| fixed(writes, 1));
+    let mean = |estimate: Bounds<f64>| bounds(estimate, |writes| fixed(writes, 1));
     if run.loses_nothing {
         return Some(format!(
             "If the leader had failed at a random instant at W = {}, promoting the most up-to-date follower would \
@@ -153,7 +159,7 @@ fn answer(runs: &[RunReport]) -> Option<String> {
         ));
     }
     let expected = durability.expected_loss.map_or(String::new(), |expected| {
-        let mean = |of: LossExpectation| fixed(of.mean_writes.mean, 1);
+        let mean = |estimate: LossExpectation| fixed(estimate.mean_writes.mean, 1);
         format!(
             "; the corresponding means over {} are {}, {} and {}",
             count(u64::from(expected.trials), "simulated run"),
@@ -173,30 +179,30 @@ fn answer(runs: &[RunReport]) -> Option<String> {
     ))
 }
 
-/// What the leader's death would have cost, and what the model says of such runs.
+/// Tabulates the losses estimated from the trace and from the model.
 fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
     let cell = |loss: Loss| {
-        // Over all followers even the most is a mean.
-        let most = |writes: f64| fixed(writes, if writes.fract() == 0.0 { 0 } else { 2 });
-        format!("{} ({})", bounds(loss.mean_writes, |writes| fixed(writes, 2)), bounds(loss.max_writes, most))
+        // The peak for a random follower is a mean over followers, so it can be fractional.
+        let peak = |writes: f64| fixed(writes, if writes.fract() == 0.0 { 0 } else { 2 });
+        format!("{} ({})", bounds(loss.mean_writes, |writes| fixed(writes, 2)), bounds(loss.max_writes, peak))
     };
-    let model = |of: Option<LossExpectation>| {
-        maybe(of, |of| {
-            let range = Interval { lower: Some(of.max_writes.low), upper: Some(of.max_writes.high) };
-            format!("{} ({})", fixed(of.mean_writes.mean, 2), interval(range, |end| fixed(end, 0)))
+    let model = |estimate: Option<LossExpectation>| {
+        maybe(estimate, |estimate| {
+            let range = Interval { lower: Some(estimate.max_writes.low), upper: Some(estimate.max_writes.high) };
+            format!("{} ({})", fixed(estimate.mean_writes.mean, 2), interval(range, |end| fixed(end, 0)))
         })
     };
     let row = |(run, d): &(&RunReport, &Durability)| {
         let (loss, expected) = (&d.loss, d.expected_loss);
-        let unless_promised = |loss| if run.loses_nothing { "none".to_owned() } else { cell(loss) };
+        let unless_guaranteed = |loss| if run.loses_nothing { "none".to_owned() } else { cell(loss) };
         vec![
             d.quorum.to_string(),
-            unless_promised(loss.most_advanced),
-            model(expected.map(|of| of.most_advanced)),
+            unless_guaranteed(loss.most_advanced),
+            model(expected.map(|estimate| estimate.most_advanced)),
             cell(loss.random),
-            model(expected.map(|of| of.random)),
-            unless_promised(loss.union),
-            model(expected.map(|of| of.union)),
+            model(expected.map(|estimate| estimate.random)),
+            unless_guaranteed(loss.union),
+            model(expected.map(|estimate| estimate.union)),
         ]
     };
     Table::new(
@@ -216,12 +222,12 @@ fn copies_table(all: &[(&RunReport, &Durability)]) -> Table {
     let cell = |e: &Exposure| {
         format!("{} ({})", bounds(e.mean_writes, |writes| fixed(writes, 2)), bounds(e.max_writes, grouped))
     };
-    // Readers do not tell when a follower held a write that it did not show.
+    // Polling cannot detect a write that a follower had but did not return.
     let is_outside = all.iter().any(|(run, _)| run.is_outside);
     let row = |(_, d): &(&RunReport, &Durability)| {
         let mut row = vec![d.quorum.to_string(), grouped(d.acknowledged)];
         row.extend((0..copies).map(|n| maybe(d.exposure.get(n), cell)));
-        row.push(maybe((!is_outside).then_some(d.held_by_fewer), |of| bounds(of, grouped)));
+        row.push(maybe((!is_outside).then_some(d.held_by_fewer), |estimate| bounds(estimate, grouped)));
         row.extend([d.overwritten_writes, d.overwritten_copies].map(grouped));
         row
     };

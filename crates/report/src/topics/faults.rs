@@ -1,4 +1,4 @@
-//! What was broken on purpose, and what came of it.
+//! The injected faults and their effects.
 
 use super::writes::{MAX_PANELS, panel, scatter};
 use crate::charts::rows::Shade;
@@ -9,7 +9,7 @@ use crate::several_runs::{evenly, first_and_last};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, LostCopies, Need, Returned, Spell, Spread};
 
-/// Most lost writes that are listed.
+/// Maximum number of lost writes listed.
 const MAX_WRITES: usize = 200;
 
 pub(super) const TOPIC: Topic = Topic {
@@ -26,22 +26,26 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
         from: spell.begun_ms / 1000.0,
         to: spell.ended_ms.map(|ms| ms / 1000.0),
     };
-    let panel = |of: &&FaultReport| panel(of.figures.quorum, &of.writes, of.figures.spells.iter().map(shade).collect());
+    let panel = |fault: &&FaultReport| {
+        panel(fault.figures.quorum, &fault.writes, fault.figures.spells.iter().map(shade).collect())
+    };
     let scatter = scatter(evenly(&faults, MAX_PANELS).into_iter().map(panel).collect());
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
         rejected writes, and rings received no response. Shading marks the duration of a fault.";
     let subtitle = "Dot: acknowledged. Cross: rejected. Ring: no response. Shading: fault in effect.";
-    let all: Vec<(u32, &Spell)> =
-        faults.iter().flat_map(|of| of.figures.spells.iter().map(|spell| (of.figures.quorum, spell))).collect();
+    let all: Vec<(u32, &Spell)> = faults
+        .iter()
+        .flat_map(|fault| fault.figures.spells.iter().map(|spell| (fault.figures.quorum, spell)))
+        .collect();
     let figure = page.figure(reading, subtitle, spells(&all), |title| scatter.scene(title))?;
     let mut blocks = vec![figure, Block::Table(missed(&all))];
     blocks.extend(returned(&faults).map(Block::Table));
     blocks.extend(losses(&faults));
-    blocks.extend(untold_loss(&report.runs));
+    blocks.extend(unknown_loss(&report.runs));
     Ok(blocks)
 }
 
-/// What the faults did to writes, as a title; `None` where nothing was broken.
+/// Counts the writes that failed during faults. Returns `None` if there were no faults.
 fn finding(runs: &[RunReport]) -> Option<String> {
     let faults = || runs.iter().filter_map(|run| run.faults.as_ref());
     if faults().next().is_some() && faults().all(|faults| faults.figures.met == 0) {
@@ -55,7 +59,7 @@ fn finding(runs: &[RunReport]) -> Option<String> {
     (!missed.is_empty()).then(|| format!("Failed writes among those that overlapped a fault: {}", missed.join(", ")))
 }
 
-/// What the faults cost, for the answer; `None` where nothing was broken.
+/// Summarizes failed writes, losses and recovery. Returns `None` if there were no faults.
 fn answer(runs: &[RunReport]) -> Option<String> {
     let sentences = [finding(runs).map(|finding| format!("{finding}.")), leader_loss(runs), caught_up(runs)];
     let sentences: Vec<String> = sentences.into_iter().flatten().collect();
@@ -65,7 +69,7 @@ fn answer(runs: &[RunReport]) -> Option<String> {
 fn leader_loss(runs: &[RunReport]) -> Option<String> {
     let loss = |run: &RunReport| {
         let loss = run.faults.as_ref()?.figures.leader_loss.as_ref()?;
-        let writes = |of: Bounds<f64>| bounds(of, |writes| fixed(writes, 1).trim_end_matches(".0").to_owned());
+        let writes = |range: Bounds<f64>| bounds(range, |writes| fixed(writes, 1).trim_end_matches(".0").to_owned());
         Some(format!(
             "at W = {}, {} of {} with the most up-to-date survivor promoted, {} on average with a random survivor, \
              and {} with all survivors' data combined",
@@ -80,15 +84,15 @@ fn leader_loss(runs: &[RunReport]) -> Option<String> {
     (!losses.is_empty()).then(|| format!("Acknowledged writes lost in the leader failure: {}.", losses.join("; ")))
 }
 
-/// Whether followers that came back made good what they missed. What an older write overtook is
-/// no part of that: it needs no fault.
+/// Reports whether recovered followers caught up. Reordering is ignored, because it also occurs without faults.
 fn caught_up(runs: &[RunReport]) -> Option<String> {
-    let back = |run: &RunReport| run.faults.as_ref().map(|faults| faults.figures.returned.clone()).unwrap_or_default();
-    let back: Vec<(u32, Vec<Returned>)> =
-        runs.iter().map(|run| (run.quorum, back(run))).filter(|(_, back)| !back.is_empty()).collect();
-    let caught_up = |back: &[Returned]| {
-        let is = |outcome| back.iter().any(|back| back.caught_up == outcome);
-        if is(Some(false)) { Some(false) } else { (!is(None)).then_some(true) }
+    let recovered =
+        |run: &RunReport| run.faults.as_ref().map(|faults| faults.figures.returned.clone()).unwrap_or_default();
+    let recovered: Vec<(u32, Vec<Returned>)> =
+        runs.iter().map(|run| (run.quorum, recovered(run))).filter(|(_, recovered)| !recovered.is_empty()).collect();
+    let caught_up = |recovered: &[Returned]| {
+        let any_has = |outcome| recovered.iter().any(|recovered| recovered.caught_up == outcome);
+        if any_has(Some(false)) { Some(false) } else { (!any_has(None)).then_some(true) }
     };
     let sentences = [
         (Some(true), "The recovered followers caught up on the writes they had missed"),
@@ -96,24 +100,27 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
         (None, "It is unknown whether the recovered followers caught up"),
     ];
     let sentence = |(outcome, text): (Option<bool>, &str)| {
-        let quorums: Vec<u32> =
-            back.iter().filter(|(_, back)| caught_up(back) == outcome).map(|(quorum, _)| *quorum).collect();
-        let at = if quorums.len() == back.len() { String::new() } else { format!(" at W = {}", listed(&quorums)) };
+        let quorums: Vec<u32> = recovered
+            .iter()
+            .filter(|(_, recovered)| caught_up(recovered) == outcome)
+            .map(|(quorum, _)| *quorum)
+            .collect();
+        let at = if quorums.len() == recovered.len() { String::new() } else { format!(" at W = {}", listed(&quorums)) };
         (!quorums.is_empty()).then(|| format!("{text}{at}."))
     };
-    let mut told: Vec<String> = sentences.into_iter().filter_map(sentence).collect();
-    if back.iter().flat_map(|(_, back)| back).any(|back| back.overtaken > 0) {
-        told.push("Differences caused by out-of-order writes are not attributed to the fault.".to_owned());
+    let mut parts: Vec<String> = sentences.into_iter().filter_map(sentence).collect();
+    if recovered.iter().flat_map(|(_, recovered)| recovered).any(|recovered| recovered.overtaken > 0) {
+        parts.push("Differences caused by out-of-order writes are not attributed to the fault.".to_owned());
     }
-    (!told.is_empty()).then(|| told.join(" "))
+    (!parts.is_empty()).then(|| parts.join(" "))
 }
 
-/// Every fault of every run.
+/// Tabulates every fault of every run.
 fn spells(all: &[(u32, &Spell)]) -> Table {
     let seconds = |ms: f64| fixed(ms / 1000.0, 2);
     let row = |(quorum, spell): &(u32, &Spell)| {
         let writes = spell.writes;
-        let copies = |of: fn(LostCopies) -> u64| maybe(spell.lost_copies, |lost| grouped(of(lost)));
+        let copies = |field: fn(LostCopies) -> u64| maybe(spell.lost_copies, |lost| grouped(field(lost)));
         vec![
             quorum.to_string(),
             format!("{} {}", spell.node, spell.kind),
@@ -145,7 +152,7 @@ fn has_copies(all: &[(u32, &Spell)]) -> bool {
     all.iter().any(|(_, spell)| spell.lost_copies.is_some())
 }
 
-/// How many of the writes that met each fault ended without their quorum, and how soon.
+/// Tabulates how many writes failed during each fault, and how quickly.
 fn missed(all: &[(u32, &Spell)]) -> Table {
     let row = |(quorum, spell): &(u32, &Spell)| {
         let writes = spell.writes;
@@ -180,27 +187,29 @@ fn spread(spread: Spread) -> String {
     format!("{}, {}, {}", ms(spread.min_ms), ms(spread.median_ms), ms(spread.max_ms))
 }
 
-/// Whether followers that came back caught up.
+/// Tabulates the final state of the recovered followers.
 fn returned(faults: &[&FaultReport]) -> Option<Table> {
-    let row = |quorum: u32, back: &Returned| {
-        let caught_up = match back.caught_up {
+    let row = |quorum: u32, recovered: &Returned| {
+        let caught_up = match recovered.caught_up {
             Some(true) => "yes",
             Some(false) => "no",
             None => "unknown",
         };
         vec![
             quorum.to_string(),
-            back.follower.to_string(),
-            maybe(back.pairs, |pairs| grouped(pairs.pairs())),
-            maybe(back.pairs, |pairs| grouped(pairs.stale)),
-            maybe(back.pairs, |pairs| grouped(pairs.missing)),
-            maybe(back.pairs, |pairs| grouped(pairs.foreign)),
-            maybe(back.pairs.filter(|_| back.caught_up.is_some()), |_| grouped(back.missed)),
-            maybe(back.pairs.filter(|_| back.caught_up.is_some()), |_| grouped(back.overtaken)),
+            recovered.follower.to_string(),
+            maybe(recovered.pairs, |pairs| grouped(pairs.pairs())),
+            maybe(recovered.pairs, |pairs| grouped(pairs.stale)),
+            maybe(recovered.pairs, |pairs| grouped(pairs.missing)),
+            maybe(recovered.pairs, |pairs| grouped(pairs.foreign)),
+            maybe(recovered.pairs.filter(|_| recovered.caught_up.is_some()), |_| grouped(recovered.missed)),
+            maybe(recovered.pairs.filter(|_| recovered.caught_up.is_some()), |_| grouped(recovered.overtaken)),
             caught_up.to_owned(),
         ]
     };
-    let rows = faults.iter().flat_map(|of| of.figures.returned.iter().map(|back| row(of.figures.quorum, back)));
+    let rows = faults
+        .iter()
+        .flat_map(|fault| fault.figures.returned.iter().map(|recovered| row(fault.figures.quorum, recovered)));
     let table = Table::new(
         "Final state of the keys on recovered followers. Missed: the newest write was lost or erased and never \
          resent. Out of order: an older write arrived last, which also happens without faults and is not a \
@@ -214,22 +223,21 @@ fn returned(faults: &[&FaultReport]) -> Option<Table> {
     (!table.rows.is_empty()).then_some(table)
 }
 
-/// Why it is not told what went with the leader at its death.
-fn untold_loss(runs: &[RunReport]) -> Option<Block> {
+/// Explains why the loss at a leader failure is unknown.
+fn unknown_loss(runs: &[RunReport]) -> Option<Block> {
     let died = |run: &&RunReport| {
         let spells = run.faults.as_ref().map(|faults| faults.figures.spells.as_slice()).unwrap_or_default();
-        spells.iter().any(|of| of.node.is_leader() && of.kind.ends_the_node())
+        spells.iter().any(|fault| fault.node.is_leader() && fault.kind.ends_the_node())
     };
-    let is_told_below = |run: &&RunReport| run.failover.is_some();
-    let why =
-        runs.iter().filter(|run| died(run) && !is_told_below(run)).find_map(|run| run.withheld(&[Need::Trace]))?;
+    let has_failover = |run: &&RunReport| run.failover.is_some();
+    let why = runs.iter().filter(|run| died(run) && !has_failover(run)).find_map(|run| run.withheld(&[Need::Trace]))?;
     Some(Block::paragraph(format!(
         "The loss at the moment of the leader failure is unknown: {why}. The section on durability counts the \
          acknowledged writes that no node held at the end."
     )))
 }
 
-/// What went with the leader, where it died.
+/// Tabulates the writes lost when the leader failed.
 fn losses(faults: &[&FaultReport]) -> Vec<Block> {
     let dead: Vec<_> =
         faults.iter().filter_map(|fault| Some((fault.figures.quorum, fault.figures.leader_loss.as_ref()?))).collect();

@@ -1,4 +1,4 @@
-//! How far followers lag behind acknowledgements: by the trace or as seen from outside, and what readers saw.
+//! Replication lag, and the results of polling the followers.
 
 use std::collections::BTreeSet;
 
@@ -17,13 +17,13 @@ use labctl_metrics::{
     Bounds, EarlyFollower, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, Outside, PredictedLagFigures,
 };
 
-/// Times that differ by more than this, in milliseconds, are not drawn as one.
-const VISIBLE_MS: f64 = 0.05;
+/// Bounds wider than this are not plotted as a single value.
+const MAX_PLOTTED_RANGE_MS: f64 = 0.05;
 
-/// Readers that ask this many times less often than they were to are said to be slower.
+/// Polling is reported as slow if its interval exceeds the configured one by this factor.
 const SLOWER: f64 = 1.25;
 
-/// Most quorums that have a curve.
+/// Maximum number of quorums plotted.
 const MAX_CURVES: usize = 8;
 
 pub(super) const LAG: Topic = Topic {
@@ -66,7 +66,6 @@ fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(vec![figure, Block::Table(lag_table(&lags, &statistics, is_outside))])
 }
 
-/// How long followers lag.
 fn lag_finding(runs: &[RunReport]) -> String {
     let never = |run: &RunReport| {
         let lag = run.lag()?;
@@ -92,18 +91,18 @@ fn lag_finding(runs: &[RunReport]) -> String {
     }
 }
 
-/// What can be drawn: not what lost traces only bound. What readers saw is drawn in the middle of its band, and so is what clocks of
-/// several machines blur by up to `blur_ms`.
+/// Selects the values to plot. A range caused by polling, or by clock error of up to `blur_ms`, is plotted at its
+/// midpoint. A range caused by missing traces is omitted.
 fn statistics(lag: &Lag, is_outside: bool, blur_ms: f64) -> Statistics {
-    let measured = |of: &LagFigures| estimates(of.mean, [of.median, of.p95, of.p99]);
+    let measured = |stats: &LagFigures| estimates(stats.mean, [stats.median, stats.p95, stats.p99]);
     let (earliest, latest) = (measured(&lag.figures), measured(lag.at_latest.as_ref().unwrap_or(&lag.figures)));
     let drawn = |i: usize| -> Estimate {
         let ((lower, earliest), (upper, latest)) = (earliest[i]?, latest[i]?);
-        let is_blurred = blur_ms > 0.0 && upper - lower <= blur_ms + VISIBLE_MS;
+        let is_blurred = blur_ms > 0.0 && upper - lower <= blur_ms + MAX_PLOTTED_RANGE_MS;
         if !is_outside && !is_blurred {
-            return (upper - lower <= VISIBLE_MS).then_some((lower, earliest));
+            return (upper - lower <= MAX_PLOTTED_RANGE_MS).then_some((lower, earliest));
         }
-        // An interval that the data do not give leaves the band.
+        // Without a confidence interval, the error bars show the bounds.
         let ends = Interval { lower: earliest.lower.or(Some(lower)), upper: latest.upper.or(Some(upper)) };
         Some((f64::midpoint(lower, upper), ends))
     };
@@ -119,12 +118,12 @@ fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_outside: bool) -> Tabl
             bounds(lag.never_everywhere, grouped),
             mean(lag),
             predicted_mean(lag),
-            time(lag, "never", |of| Some(of.median?.value_ms)),
-            predicted_time(lag, "never", |of| of.median_ms),
-            time(lag, "never", |of| Some(of.p95?.value_ms)),
-            predicted_time(lag, "never", |of| of.p95_ms),
-            time(lag, "never", |of| Some(of.p99?.value_ms)),
-            predicted_time(lag, "never", |of| of.p99_ms),
+            time(lag, "never", |stats| Some(stats.median?.value_ms)),
+            predicted_time(lag, "never", |stats| stats.median_ms),
+            time(lag, "never", |stats| Some(stats.p95?.value_ms)),
+            predicted_time(lag, "never", |stats| stats.p95_ms),
+            time(lag, "never", |stats| Some(stats.p99?.value_ms)),
+            predicted_time(lag, "never", |stats| stats.p99_ms),
         ]
     };
     let (from, bounded) = if is_outside {
@@ -142,22 +141,21 @@ fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_outside: bool) -> Tabl
     .rows(lags.iter().map(row))
 }
 
-/// The mean lag, from its earliest to its latest.
+/// Formats the bounds of the mean lag.
 pub(super) fn mean(lag: &Lag) -> String {
-    time(lag, "unbounded", |of| Some(of.mean?.value_ms))
+    time(lag, "unbounded", |stats| Some(stats.mean?.value_ms))
 }
 
-/// What theory says of the mean lag.
 pub(super) fn predicted_mean(lag: &Lag) -> String {
-    predicted_time(lag, "unbounded", |of| of.mean_ms)
+    predicted_time(lag, "unbounded", |stats| stats.mean_ms)
 }
 
-/// What theory says of a lag, or `never` (or as the figure says it) where it is infinite.
-fn predicted_time(lag: &Lag, never: &str, of: fn(&PredictedLagFigures) -> Option<f64>) -> String {
-    maybe(lag.predicted, |predicted| of(&predicted).map_or_else(|| never.to_owned(), ms))
+/// Formats a predicted lag, using the text `never` if it is infinite.
+fn predicted_time(lag: &Lag, never: &str, statistic: fn(&PredictedLagFigures) -> Option<f64>) -> String {
+    maybe(lag.predicted, |predicted| statistic(&predicted).map_or_else(|| never.to_owned(), ms))
 }
 
-/// A time from its earliest to its latest, or `never` (or as the figure says it) where that is none.
+/// Formats the bounds of a lag statistic, using the text `never` if it is infinite.
 fn time(lag: &Lag, never: &str, figure: fn(&LagFigures) -> Option<f64>) -> String {
     match lag.ends(figure) {
         _ if lag.n == 0 => NONE.to_owned(),
@@ -183,26 +181,26 @@ fn outside_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
          time, so the true value is between the two solid lines of each W.{dashed}"
     );
     let subtitle = format!("Based on polling: the true value is between the two lines of each W.{dashed}");
-    let figure = page.figure(reading, &subtitle, seen_lags(&runs), |title| chart.lines(title))?;
-    Ok([figure, Block::Table(sightings(&runs))].into_iter().chain(early(&runs).map(Block::Table)).collect())
+    let figure = page.figure(reading, &subtitle, polled_lags(&runs), |title| chart.lines(title))?;
+    Ok([figure, Block::Table(polling_table(&runs))].into_iter().chain(early(&runs).map(Block::Table)).collect())
 }
 
 fn outside_finding(runs: &[RunReport]) -> Option<String> {
-    let early = runs.iter().filter_map(|run| run.outside.as_ref()).flat_map(|of| &of.early);
-    let early: BTreeSet<NodeId> = early.map(|of| of.follower).collect();
+    let early = runs.iter().filter_map(|run| run.outside.as_ref()).flat_map(|polls| &polls.early);
+    let early: BTreeSet<NodeId> = early.map(|polls| polls.follower).collect();
     if !early.is_empty() {
         let which = if early.len() == 1 { "its link allows" } else { "their links allow" };
         return Some(format!("Based on polling: {} returned writes sooner than {which}", listed(early)));
     }
     let seen = |run: &RunReport| {
-        let of = run.outside.as_ref().filter(|of| of.copies > 0)?;
-        let share = percent(of.resolved as f64 / of.copies as f64);
-        let width = of.median_width_ms.map(|width| format!(" (median resolution {} ms)", fixed(width, 1)));
+        let polls = run.outside.as_ref().filter(|polls| polls.copies > 0)?;
+        let share = percent(polls.resolved as f64 / polls.copies as f64);
+        let width = polls.median_width_ms.map(|width| format!(" (median resolution {} ms)", fixed(width, 1)));
         Some(format!("{share} of the arrivals at W = {}{}", run.quorum, width.unwrap_or_default()))
     };
     match first_and_last(runs, seen).as_slice() {
         [] => None,
-        [(_, one)] => Some(format!("Polling observed {one}")),
+        [(_, only)] => Some(format!("Polling observed {only}")),
         [(_, low), .., (_, high)] => Some(format!("Polling observed {low}, and {high}")),
     }
 }
@@ -216,28 +214,28 @@ fn curve(quorum: u32, outside: &Outside) -> ShareCurve {
         name: format!("W = {quorum}"),
         hue: Hue::of_quorum(quorum),
         solid: [line(|point| Some(point.bounds.upper)), line(|point| Some(point.bounds.lower))],
-        dashed: line(|point| point.traced.map(|of| f64::midpoint(of.lower, of.upper))),
+        dashed: line(|point| point.traced.map(|traced| f64::midpoint(traced.lower, traced.upper))),
     }
 }
 
-/// What was asked and seen.
-fn sightings(runs: &[(&RunReport, &Outside)]) -> Table {
-    let row = |(run, of): &(&RunReport, &Outside)| {
+/// Tabulates the polling statistics.
+fn polling_table(runs: &[(&RunReport, &Outside)]) -> Table {
+    let row = |(run, polls): &(&RunReport, &Outside)| {
         vec![
             run.quorum.to_string(),
-            maybe(of.asked_every_ms, |ms| fixed(ms, 1)),
-            grouped(of.reads),
-            grouped(of.failed_reads),
-            percent(of.share_of_requests),
-            grouped(of.copies),
-            grouped(of.resolved),
-            grouped(of.hidden),
-            maybe(of.median_width_ms, |width| fixed(width, 1)),
+            maybe(polls.asked_every_ms, |ms| fixed(ms, 1)),
+            grouped(polls.reads),
+            grouped(polls.failed_reads),
+            percent(polls.share_of_requests),
+            grouped(polls.copies),
+            grouped(polls.resolved),
+            grouped(polls.hidden),
+            maybe(polls.median_width_ms, |width| fixed(width, 1)),
         ]
     };
-    let planned = runs.first().map_or(0.0, |(_, of)| of.probe_ms);
-    let is_slower = |of: &Outside| of.asked_every_ms.is_some_and(|ms| ms > planned * SLOWER);
-    let slower = if runs.iter().any(|(_, of)| is_slower(of)) {
+    let planned = runs.first().map_or(0.0, |(_, polls)| polls.probe_ms);
+    let is_slower = |polls: &Outside| polls.asked_every_ms.is_some_and(|ms| ms > planned * SLOWER);
+    let slower = if runs.iter().any(|(_, polls)| is_slower(polls)) {
         format!(
             " The configured interval was {} ms, but polling is limited to 4,000 requests/s in total and each \
              poller waits for its previous response.",
@@ -267,17 +265,17 @@ fn sightings(runs: &[(&RunReport, &Outside)]) -> Table {
     .rows(runs.iter().map(row))
 }
 
-/// Followers whose answers are not of their own copies. `None` if there are none.
+/// Tabulates the followers that returned writes implausibly early, if any.
 fn early(runs: &[(&RunReport, &Outside)]) -> Option<Table> {
-    let row = |quorum: u32, of: &EarlyFollower| {
+    let row = |quorum: u32, suspect: &EarlyFollower| {
         vec![
             quorum.to_string(),
-            of.follower.to_string(),
-            grouped(of.writes),
-            fixed(of.shown_after_ms, 1),
-            fixed(of.link_ms, 1),
-            // Far below one in a thousand.
-            if of.chance > 0.0 { format!("{:.0e}", of.chance) } else { "0".to_owned() },
+            suspect.follower.to_string(),
+            grouped(suspect.writes),
+            fixed(suspect.shown_after_ms, 1),
+            fixed(suspect.link_ms, 1),
+            // These probabilities are far below 0.001.
+            if suspect.chance > 0.0 { format!("{:.0e}", suspect.chance) } else { "0".to_owned() },
         ]
     };
     let table = Table::new(
@@ -290,19 +288,19 @@ fn early(runs: &[(&RunReport, &Outside)]) -> Option<Table> {
     .numbers(&["W"])
     .text(&["follower"])
     .numbers(&["writes", "visible after (ms)", "link (ms)", "p-value"])
-    .rows(runs.iter().flat_map(|(run, of)| of.early.iter().map(|early| row(run.quorum, early))));
+    .rows(runs.iter().flat_map(|(run, suspect)| suspect.early.iter().map(|early| row(run.quorum, early))));
     (!table.rows.is_empty()).then_some(table)
 }
 
-/// Quantiles of the lag, as far as readers tell them.
-fn seen_lags(runs: &[(&RunReport, &Outside)]) -> Table {
-    let cell = |of: &LagEstimate| match (of.bounds_ms.lower, of.bounds_ms.upper) {
+/// Tabulates the lag percentiles measured by polling.
+fn polled_lags(runs: &[(&RunReport, &Outside)]) -> Table {
+    let cell = |polls: &LagEstimate| match (polls.bounds_ms.lower, polls.bounds_ms.upper) {
         (Some(lower), Some(upper)) => bounds(Bounds { lower, upper }, |ms| fixed(ms, 1)),
         (Some(lower), None) => format!("at least {}", fixed(lower, 1)),
         (None, _) => "never".to_owned(),
     };
-    let row = |(run, of): &(&RunReport, &Outside)| {
-        let lags = (0..3).map(|index| maybe(of.lag_estimates.get(index), cell));
+    let row = |(run, polls): &(&RunReport, &Outside)| {
+        let lags = (0..3).map(|index| maybe(polls.lag_estimates.get(index), cell));
         std::iter::once(run.quorum.to_string()).chain(lags).collect()
     };
     Table::new(

@@ -1,4 +1,4 @@
-//! Latency against W: figure, table, and the same writes across quorums.
+//! Write latency by quorum, and paired comparisons between quorums.
 
 use super::statistics::{
     BASIS, BESIDE_PREDICTION, Statistics, beside_prediction, intervals, method_sentence, reading, short_reading,
@@ -29,7 +29,8 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     blocks.extend([table(runs, &statistics), intervals(&statistics, "Write latency")].map(Block::Table));
     blocks.extend(Block::details("Paired comparison of quorums", pairs(&report.paired)));
     let withheld = runs.iter().find_map(|run| run.withheld(&[Need::Delays, Need::IndependentWrites]));
-    let not_paired = |why| Block::paragraph(format!("Individual writes cannot be compared across quorums: {why}."));
+    let not_paired =
+        |reason| Block::paragraph(format!("Individual writes cannot be compared across quorums: {reason}."));
     blocks.extend(withheld.map(not_paired));
     Ok(blocks)
 }
@@ -43,7 +44,7 @@ fn figure(report: &Report, statistics: &[Statistics], page: &mut Page<'_>) -> Re
         let text = format!("Solid lines show the measured values of the summary table.{dashed}");
         (text.clone(), text)
     } else {
-        (reading(statistics), format!("{} per quorum. {}", writes_a_quorum(&report.runs), short_reading(statistics)))
+        (reading(statistics), format!("{} per quorum. {}", writes_per_quorum(&report.runs), short_reading(statistics)))
     };
     // The PNG file, which has a title, is full width. On the page the plot shares a row with the summary table.
     let figure = page.figure(reading + &unpredicted(&report.runs), &subtitle, Table::default(), |title| {
@@ -52,7 +53,6 @@ fn figure(report: &Report, statistics: &[Statistics], page: &mut Page<'_>) -> Re
     with_phone_version(figure, &chart.scene_of_width(PHONE, None))
 }
 
-/// What latency does with W.
 fn finding(runs: &[RunReport]) -> String {
     match first_and_last(runs, |run| Some(ms(MEAN.measure(run).value?))).as_slice() {
         [] if runs.iter().any(|run| run.latency.cut_off > 0) => {
@@ -69,10 +69,10 @@ fn finding(runs: &[RunReport]) -> String {
 fn answer(report: &Report) -> Option<String> {
     let runs = &report.runs;
     let cost = report.cost_per_ack.as_ref().map(per_acknowledgement);
-    let spared = quorums_where(runs, has_spared);
-    let spared = (!spared.is_empty())
-        .then(|| format!("At {spared} the latency covers only the writes that succeeded despite the faults."));
-    let parts = [means(runs), cost, cut_off(runs), spared, failures(runs)];
+    let bias_note = quorums_where(runs, is_biased);
+    let bias_note = (!bias_note.is_empty())
+        .then(|| format!("At {bias_note} the latency covers only the writes that succeeded despite the faults."));
+    let parts = [means(runs), cost, cut_off(runs), bias_note, failures(runs)];
     let sentences: Vec<String> = parts.into_iter().flatten().collect();
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }
@@ -86,7 +86,7 @@ fn means(runs: &[RunReport]) -> Option<String> {
         [] => Some("No write was acknowledged.".to_owned()),
         [(_, (waiting, mean, predicted))] => {
             let predicted = predicted.as_ref().map(|p| format!(", where {BASIS} predict {p} ms")).unwrap_or_default();
-            let n = writes_a_quorum(runs);
+            let n = writes_per_quorum(runs);
             Some(format!("{}, a write took {mean} ms on average ({n}){predicted}.", capitalized(waiting)))
         }
         [(_, (first, low, low_predicted)), .., (_, (last, high, high_predicted))] => {
@@ -96,7 +96,7 @@ fn means(runs: &[RunReport]) -> Option<String> {
                 "{}, a write took {low} ms on average{low_predicted}; {last}, it took {high} ms{high_predicted}, \
                  based on {} per quorum.",
                 capitalized(first),
-                writes_a_quorum(runs),
+                writes_per_quorum(runs),
             ))
         }
     }
@@ -113,15 +113,15 @@ fn waiting(run: &RunReport) -> String {
     }
 }
 
-/// `100 acknowledged writes`, or the range where quorums that have any differ.
-fn writes_a_quorum(runs: &[RunReport]) -> String {
+/// Returns `100 acknowledged writes`, or a range if the count differs between quorums.
+fn writes_per_quorum(runs: &[RunReport]) -> String {
     let counts = || runs.iter().map(|run| run.latency.n).filter(|n| *n > 0);
     let (low, high) = (counts().min().unwrap_or(0), counts().max().unwrap_or(0));
     let from = if low == high { String::new() } else { format!("{} to ", grouped(low)) };
     format!("{from}{}", count(high, "acknowledged write"))
 }
 
-/// What one more acknowledgement cost, and how much that differs from step to step.
+/// Gives the latency added per acknowledgement, and its range over the steps.
 fn per_acknowledgement(cost: &CostPerAck) -> String {
     let steps = if cost.to - cost.from > 1 && ms(cost.least_ms) != ms(cost.most_ms) {
         format!(", with individual steps of {} to {} ms", ms(cost.least_ms), ms(cost.most_ms))
@@ -138,15 +138,15 @@ fn per_acknowledgement(cost: &CostPerAck) -> String {
     )
 }
 
-/// Which latencies are withheld, and what is known of them.
+/// Names the runs in which a fault interrupted writes, with a lower bound on their mean latency.
 fn cut_off(runs: &[RunReport]) -> Option<String> {
-    let told = |run: &RunReport| {
+    let describe = |run: &RunReport| {
         let with_them = |mean_ms| format!(" (including them, the mean would be at least {} ms)", ms(mean_ms));
         let at_least = run.latency.mean_at_least_ms.map(with_them).unwrap_or_default();
         (run.latency.cut_off > 0)
             .then(|| format!("{} at W = {}{at_least}", count(run.latency.cut_off, "write"), run.quorum))
     };
-    let cut = listed(runs.iter().filter_map(told));
+    let cut = listed(runs.iter().filter_map(describe));
     (!cut.is_empty())
         .then(|| format!("Latency over the whole run is unknown where a fault interrupted writes in flight: {cut}."))
 }
@@ -157,26 +157,26 @@ fn failures(runs: &[RunReport]) -> Option<String> {
     let parts = [(failed, "missed the quorum"), (unknown, "received no response")]
         .into_iter()
         .filter(|(number, _)| *number > 0);
-    let parts = listed(parts.map(|(number, what)| format!("{} {what}", grouped(number))));
+    let parts = listed(parts.map(|(number, outcome)| format!("{} {outcome}", grouped(number))));
     if parts.is_empty() {
         return None;
     }
     let impossible = quorums_where(runs, |run| run.quorum > run.followers());
-    let why = if impossible.is_empty() {
+    let reason = if impossible.is_empty() {
         String::new()
     } else {
         format!(" {impossible} exceeds the number of followers, so every write fails.")
     };
-    Some(format!("Of {}, {parts}; they are excluded from the latency statistics.{why}", count(all, "write")))
+    Some(format!("Of {}, {parts}; they are excluded from the latency statistics.{reason}", count(all, "write")))
 }
 
-/// Why runs with faults, whose writes were held up, or whose latencies depend on each other, have no prediction.
+/// Explains why some runs have no prediction.
 fn unpredicted(runs: &[RunReport]) -> String {
-    let because = |why: NotPredicted| {
-        let is_meant = |run: &RunReport| run.latency.not_predicted == Some(why);
-        let these = quorums_where(runs, is_meant);
-        let at = if runs.iter().all(is_meant) { String::new() } else { format!(" at {these}") };
-        (!these.is_empty()).then(|| format!(" There is no prediction{at}: {why}."))
+    let because = |reason: NotPredicted| {
+        let applies = |run: &RunReport| run.latency.not_predicted == Some(reason);
+        let quorums = quorums_where(runs, applies);
+        let at = if runs.iter().all(applies) { String::new() } else { format!(" at {quorums}") };
+        (!quorums.is_empty()).then(|| format!(" There is no prediction{at}: {reason}."))
     };
     [NotPredicted::Faults, NotPredicted::AnotherLeader, NotPredicted::HeldUp, NotPredicted::HangsTogether]
         .into_iter()
@@ -184,22 +184,22 @@ fn unpredicted(runs: &[RunReport]) -> String {
         .collect()
 }
 
-/// Whether the latency told is that of the writes that the faults spared.
-const fn has_spared(run: &RunReport) -> bool {
+/// Returns whether the run's latency excludes writes that failed during a fault.
+const fn is_biased(run: &RunReport) -> bool {
     run.latency.missed_in_fault > 0 && run.latency.mean.is_some()
 }
 
-/// Where the acknowledged writes are those that the faults spared.
-fn spared(runs: &[RunReport]) -> String {
-    let spared = runs.iter().filter(|run| has_spared(run));
-    let missed = listed(spared.map(|run| format!("{} at W = {}", grouped(run.latency.missed_in_fault), run.quorum)));
+/// Warns that the writes which succeeded during a fault are a biased sample.
+fn bias_note(runs: &[RunReport]) -> String {
+    let bias_note = runs.iter().filter(|run| is_biased(run));
+    let missed = listed(bias_note.map(|run| format!("{} at W = {}", grouped(run.latency.missed_in_fault), run.quorum)));
     if missed.is_empty() {
         return String::new();
     }
     format!(" Some writes failed during a fault: {missed}. The remaining writes are not a random sample.")
 }
 
-/// Measured and predicted figures.
+/// Tabulates the measured and predicted statistics.
 fn table(runs: &[RunReport], statistics: &[Statistics]) -> Table {
     let row = |(run, statistics): (&RunReport, &Statistics)| {
         let l = &run.latency;
@@ -210,14 +210,14 @@ fn table(runs: &[RunReport], statistics: &[Statistics]) -> Table {
         "Write latency in ms over the whole run; n is the number of acknowledged writes. Latency is omitted if a \
          fault interrupted writes in flight.{}{}",
         method_sentence(statistics),
-        spared(runs)
+        bias_note(runs)
     ))
     .numbers(&["W", "n", "rejected", "no response", "interrupted"])
     .numbers(&BESIDE_PREDICTION)
     .rows(runs.iter().zip(statistics).map(row))
 }
 
-/// What one more acknowledgement cost the very same writes.
+/// Tabulates the latency that one more acknowledgement added to the same writes.
 fn pairs(paired: &[Paired]) -> Table {
     let row = |pair: &Paired| {
         vec![

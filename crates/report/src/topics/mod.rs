@@ -1,4 +1,4 @@
-//! The topics of the report: each with its finding, its figure and its tables, those of one kind in one file.
+//! The topics of the report. Related topics share a file.
 
 mod checks;
 mod comparison;
@@ -20,11 +20,10 @@ pub use staleness::after as visible_after;
 
 use super::topic::Topic;
 
-/// Topics that are no more. `summary.json` goes on naming them, without a finding.
+/// Removed topics. `summary.json` still lists them, with null findings, for compatibility.
 pub(super) const FORMER_TOPICS: [&str; 2] = ["forecast", "key-waits"];
 
-/// Every topic, in the order of the report. Their findings, figures, files and anchors follow from
-/// this list.
+/// All topics. Within a chapter, they appear in this order.
 pub(super) const TOPICS: &[Topic] = &[
     overview::SUMMARY,
     latency::TOPIC,

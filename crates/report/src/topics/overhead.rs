@@ -1,4 +1,4 @@
-//! What the software itself cost a write, whether writes started when they were to, and what driving them took.
+//! Overhead per write, and the punctuality and CPU cost of the load generator.
 
 use crate::charts::Hue;
 use crate::charts::rows::{self, Strip};
@@ -10,19 +10,19 @@ use crate::number::{capitalized, count, fixed, grouped, interval, listed, maybe,
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{DriverCost, LATE_MS, Need, OpenLoop};
 
-/// Half of the last digit that is told.
+/// Half of the last displayed digit.
 const ROUNDING_MS: f64 = 0.005;
 
 pub(super) const OVERHEAD: Topic = Topic {
     file: Some("overhead.png"),
     needs: &[Need::Delays],
-    finding: Finding::Always(|report| added(&report.runs)),
+    finding: Finding::Always(|report| overhead_finding(&report.runs)),
     answer: |report| answer(&report.runs),
     ..Topic::new("overhead", "Overhead", Chapter::Latency, overhead)
 };
 
 pub(super) const LOAD: Topic = Topic {
-    finding: Finding::IfAny(|report| driving(&report.runs)),
+    finding: Finding::IfAny(|report| load_finding(&report.runs)),
     ..Topic::new("load", "Load generation", Chapter::Latency, load)
 };
 
@@ -61,8 +61,8 @@ fn strip(run: &RunReport) -> Strip<'_> {
     }
 }
 
-/// Of which writes the software's cost is told, if not of all.
-fn spared(runs: &[RunReport]) -> &'static str {
+/// Qualifies the overhead if writes that overlapped a fault were excluded.
+fn fault_qualifier(runs: &[RunReport]) -> &'static str {
     if runs.iter().any(|run| run.faults.is_some()) { " outside fault periods" } else { "" }
 }
 
@@ -71,8 +71,7 @@ fn quantiles(runs: &[RunReport], metric: Metric) -> impl Iterator<Item = f64> + 
     runs.iter().filter_map(move |run| metric.measure(run).value)
 }
 
-/// What the software cost.
-fn added(runs: &[RunReport]) -> String {
+fn overhead_finding(runs: &[RunReport]) -> String {
     if is_zero(runs) {
         return "Processing takes no virtual time, so the simulation has no overhead".to_owned();
     }
@@ -81,7 +80,7 @@ fn added(runs: &[RunReport]) -> String {
     }
     match (range(quantiles(runs, OVERHEAD_MEDIAN), short_ms), range(quantiles(runs, OVERHEAD_P99), short_ms)) {
         (Some(p50), Some(p99)) => {
-            format!("Overhead per write{} was {p50} ms at the median and {p99} ms at p99", spared(runs))
+            format!("Overhead per write{} was {p50} ms at the median and {p99} ms at p99", fault_qualifier(runs))
         }
         _ if runs.iter().all(|run| run.overhead.figures.without_trace == 0 && run.latency.n > 0) => {
             "Every acknowledged write overlapped a fault, so the overhead is unknown".to_owned()
@@ -96,13 +95,13 @@ fn answer(runs: &[RunReport]) -> Option<String> {
         return Some(queueing(runs).unwrap_or_else(alone));
     }
     let medians = quantiles(runs, OVERHEAD_MEDIAN);
-    // Whoever answers sooner than its delays allow does not wait for them.
+    // A negative overhead means that the leader did not wait, so it is not a cost.
     let waits = medians.clone().all(|median| median > -ROUNDING_MS);
     let range = range(medians, short_ms).filter(|_| waits)?;
-    Some(format!("Beyond the injected delays, the median overhead was {range} ms per write{}.", spared(runs)))
+    Some(format!("Beyond the injected delays, the median overhead was {range} ms per write{}.", fault_qualifier(runs)))
 }
 
-/// What the first writes cost beside the others.
+/// Compares the overhead of the first writes with that of the rest.
 fn warm_up(runs: &[RunReport]) -> String {
     let warm_ups = || runs.iter().filter_map(|run| Some((run.quorum, run.overhead.figures.warm_up?)));
     let first = warm_ups().filter_map(|(quorum, warm_up)| {
@@ -137,10 +136,11 @@ fn overhead_table(runs: &[RunReport]) -> Table {
     } else {
         ""
     };
-    let spared = if spared(runs).is_empty() { "" } else { " Writes that overlapped a fault are excluded." };
+    let fault_qualifier =
+        if fault_qualifier(runs).is_empty() { "" } else { " Writes that overlapped a fault are excluded." };
     Table::new(format!(
         "Overhead in ms with distribution-free 95% confidence intervals. Variation between runs can be larger than \
-         these intervals.{dependent}{spared}",
+         these intervals.{dependent}{fault_qualifier}",
     ))
     .numbers(&["W", "n", "p50", "p95", "p99", "maximum"])
     .rows(runs.iter().map(row))
@@ -154,14 +154,14 @@ fn open_loops(runs: &[RunReport]) -> impl Iterator<Item = OpenLoop> + Clone {
     runs.iter().filter_map(|run| run.load?.open_loop)
 }
 
-/// What driving took, and whether an open loop kept its times. `None` if the runs tell neither.
-fn driving(runs: &[RunReport]) -> Option<String> {
-    let late = range(open_loops(runs).map(|of| of.late_p99_ms), short_ms)
+/// Summarizes the load generator's punctuality and CPU time, if either was recorded.
+fn load_finding(runs: &[RunReport]) -> Option<String> {
+    let late = range(open_loops(runs).map(|schedule| schedule.late_p99_ms), short_ms)
         .map(|range| format!("99% of the writes were sent within {range} ms of their scheduled time"));
     let cost = range(drivers(runs).map(|driver| driver.cpu_us_per_write), |us| fixed(us, 0))
         .map(|range| format!("the load generator used {range} µs of CPU time per write"));
-    let told = listed(late.into_iter().chain(cost));
-    (!told.is_empty()).then(|| capitalized(&told))
+    let sentence = listed(late.into_iter().chain(cost));
+    (!sentence.is_empty()).then(|| capitalized(&sentence))
 }
 
 fn load(report: &Report, _: &mut Page<'_>) -> Blocks {
@@ -204,9 +204,9 @@ fn load(report: &Report, _: &mut Page<'_>) -> Blocks {
 }
 
 fn punctuality(run: &RunReport) -> Option<Vec<String>> {
-    let of = run.load?.open_loop?;
-    let times = [of.late_p50_ms, of.late_p99_ms, of.late_max_ms].map(short_ms);
-    let counts = [of.late, of.held_up].map(grouped);
-    let row = [run.quorum.to_string(), grouped(u64::from(of.rate_per_s))];
+    let schedule = run.load?.open_loop?;
+    let times = [schedule.late_p50_ms, schedule.late_p99_ms, schedule.late_max_ms].map(short_ms);
+    let counts = [schedule.late, schedule.held_up].map(grouped);
+    let row = [run.quorum.to_string(), grouped(u64::from(schedule.rate_per_s))];
     Some(row.into_iter().chain(times).chain(counts).collect())
 }

@@ -1,12 +1,11 @@
-//! Why followers differ: one key of this run, of which the older write arrived last and stayed; and why a larger W leaves fewer
-//! wrong copies here: it slows the clients, and does nothing else.
+//! An example of two writes that arrived out of order, and the effect of the write rate on divergence.
 
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured, PHONE, WIDE};
 use crate::charts::copies::{Crossing, CrossingCopy};
 use crate::document::Table;
 use crate::figures::with_phone_version;
-use crate::metrics::WRONG;
+use crate::metrics::DIVERGENT;
 use crate::model::{Report, RunReport};
 use crate::number::{fixed, grouped, maybe, ms};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
@@ -16,7 +15,7 @@ pub(super) const OVERTAKING: Topic = Topic {
     file: Some("overtaking.png"),
     needs: &[Need::Trace],
     finding: Finding::IfAny(|report| {
-        let (quorum, Overtaking { follower, key, .. }) = shown(report)?;
+        let (quorum, Overtaking { follower, key, .. }) = example(report)?;
         Some(format!("The older write to {key} reached {follower} last and overwrote the newer one (W = {quorum})"))
     }),
     ..Topic::new("overtaking", "A race between two writes", Chapter::Consistency, overtaking)
@@ -32,27 +31,27 @@ pub(super) const CONSTANT_RATE: Topic = Topic {
     ..Topic::new("constant-rate", "Divergence at a constant write rate", Chapter::Consistency, constant_rate)
 };
 
-/// That of the least W that has one.
-fn shown(report: &Report) -> Option<(u32, &Overtaking)> {
+/// Returns the example from the lowest W that has one.
+fn example(report: &Report) -> Option<(u32, &Overtaking)> {
     report.runs.iter().find_map(|run| Some((run.quorum, run.overtaking.as_ref()?)))
 }
 
 fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let Some((_, seen)) = shown(report) else { return Ok(Vec::new()) };
+    let Some((_, race)) = example(report) else { return Ok(Vec::new()) };
     let copy = |name, hue, copy: RacingCopy| CrossingCopy { name, hue, times: [copy.written_ms, copy.arrived_ms] };
     let crossing = Crossing {
         x_title: "Time since the first write was sent (ms)",
-        places: ["leader".to_owned(), seen.follower.to_string()],
-        copies: [copy("older write", Hue::Vermillion, seen.older), copy("newer write", Hue::Blue, seen.newer)],
+        places: ["leader".to_owned(), race.follower.to_string()],
+        copies: [copy("older write", Hue::Vermillion, race.older), copy("newer write", Hue::Blue, race.newer)],
     };
 
     let row = |name: &str, copy: RacingCopy| {
         vec![name.to_owned(), copy.write.to_string(), ms(copy.written_ms), ms(copy.arrived_ms)]
     };
-    let table = Table::new(format!("Writes to key {}. Times are in ms from the start of the run.", seen.key))
+    let table = Table::new(format!("Writes to key {}. Times are in ms from the start of the run.", race.key))
         .text(&["order"])
         .numbers(&["write", "sent by the client", "arrived"])
-        .rows([row("older", seen.older), row("newer", seen.newer)]);
+        .rows([row("older", race.older), row("newer", race.newer)]);
     let subtitle = "Thick lines show which write each node holds. Thin lines are replication messages in transit.";
     let figure = page.figure(subtitle, subtitle, table, |title| crossing.scene(WIDE, title))?;
     Ok(vec![with_phone_version(figure, &crossing.scene(PHONE, None))?])
@@ -61,7 +60,7 @@ fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
 fn constant_rate(report: &Report, page: &mut Page<'_>) -> Blocks {
     let Some(SteadyLoad { wrong, .. }) = report.steady else { return Ok(Vec::new()) };
     let measured =
-        |run: &RunReport| Some(Measured { quorum: run.quorum, value: WRONG.measure(run).value?, interval: None });
+        |run: &RunReport| Some(Measured { quorum: run.quorum, value: DIVERGENT.measure(run).value?, interval: None });
     let line =
         |name: &str, hue, measured, predicted| Line { name: name.to_owned(), hue: Some(hue), measured, predicted };
     let series = vec![

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use labctl_core::model::{NodeId, StoreWords};
+use labctl_core::model::NodeId;
+use labctl_core::model::store::StoreModel;
 
 use super::statistics::summary_chart;
 use crate::charts::against_quorum::NARROW;
@@ -46,7 +47,7 @@ fn topology(report: &Report, page: &mut Page<'_>) -> Blocks {
     if followers.len() > MAX_DRAWN_FOLLOWERS {
         followers.splice(MAX_DRAWN_FOLLOWERS - 2..followers.len() - 1, ["…".to_owned()]);
     }
-    let has_leader = StoreWords::named(run.manifest.config.system.kind.as_str()).is_none_or(|store| store.has_leader);
+    let has_leader = StoreModel::named(run.manifest.config.system.kind.as_str()).is_none_or(|store| store.has_leader);
     let leader = if has_leader { "leader" } else { "coordinator" };
     let size_varies = report.runs.iter().any(|other| other.followers() != run.followers());
     let at = if size_varies { format!(" at W = {}", run.quorum) } else { String::new() };

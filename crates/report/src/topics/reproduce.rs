@@ -1,4 +1,4 @@
-//! How to get these numbers again, and which of them one gets.
+//! Instructions for reproducing the experiment, and the conditions under which it ran.
 
 use std::path::Path;
 
@@ -47,10 +47,10 @@ fn command(report: &Report, manifest: &Manifest, report_dir: &Path) -> String {
     format!("labctl run {quorums} -e {name} --config {config} --backend {backend} --seed {seed}{rounds} {output}")
 }
 
-/// What comes out the same again, what does not, and how that was checked here.
+/// States which results are reproducible and which are not.
 fn reproduces(report: &Report, manifest: &Manifest) -> Vec<String> {
-    let is_drawn_by_write = report.runs.iter().all(|run| run.withheld(&[Need::OwnDelays]).is_none());
-    let delays = if is_drawn_by_write {
+    let has_per_write_delays = report.runs.iter().all(|run| run.withheld(&[Need::OwnDelays]).is_none());
+    let delays = if has_per_write_delays {
         format!("the seed determines the keys, the values and every injected delay.{}", same_delays(report))
     } else {
         "the seed determines the keys, the values and each link's delays, but not which delay a given write \
@@ -68,14 +68,14 @@ fn reproduces(report: &Report, manifest: &Manifest) -> Vec<String> {
         );
         return items;
     }
-    let distance = |run: &RunReport| {
+    let overhead_at = |run: &RunReport| {
         let median = run.overhead.figures.p50.filter(|_| run.withheld(&[Need::Delays]).is_none())?;
         Some(format!("{} ms at W = {}", fixed(median.value_ms, 2), run.quorum))
     };
-    let distances = listed(report.runs.iter().filter_map(distance));
-    if !distances.is_empty() {
+    let overheads = listed(report.runs.iter().filter_map(overhead_at));
+    if !overheads.is_empty() {
         items.push(format!(
-            "The overhead is reproducible within the machine's timing noise. Its median was {distances}."
+            "The overhead is reproducible within the machine's timing noise. Its median was {overheads}."
         ));
     }
     items.push(

@@ -1,4 +1,4 @@
-//! How stale reads from followers are.
+//! The staleness of reads from followers.
 
 use super::lag;
 use crate::ReportError;
@@ -14,7 +14,7 @@ use labctl_metrics::{
     Visibility, VisibleAfter, can_be_replaced,
 };
 
-/// Most quorums that have a curve.
+/// Maximum number of quorums plotted.
 const MAX_CURVES: usize = 8;
 
 pub(super) const TOPIC: Topic = Topic {
@@ -30,7 +30,6 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let mut blocks = vec![figure(runs, page)?, Block::Table(kinds(runs))];
     blocks.extend(named_times(runs).map(Block::Table));
     blocks.push(Block::Table(replicas(runs)));
-    // What R + W > N does and does not promise.
     let promise = "If a read queries R followers and R + W > N, at least one of them has received the write.";
     let limit = " However, these followers apply writes in arrival order, so an older write may have overwritten it, and no \
          R guarantees a fresh read.";
@@ -40,13 +39,12 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(blocks)
 }
 
-/// Reads from one follower at the acknowledgement that would miss the write, and that would return something older.
+/// Formats the probabilities that a read from one follower misses a just-acknowledged write, and that it is stale.
 fn at_ack(run: &RunReport) -> Option<(String, Option<String>)> {
     let at_ack = run.staleness()?.at_ack.first()?;
     Some((bounds(at_ack.misses_write?, share), at_ack.returns_older.map(|older| bounds(older, share))))
 }
 
-/// How stale reads at the acknowledgement would have been.
 fn finding(runs: &[RunReport]) -> String {
     let read = "Estimated share of follower reads at the moment of acknowledgement that";
     match first_and_last(runs, at_ack).as_slice() {
@@ -65,13 +63,13 @@ fn finding(runs: &[RunReport]) -> String {
 }
 
 fn answer(runs: &[RunReport]) -> Option<String> {
-    let told = |(quorum, (missed, older)): (u32, (String, Option<String>))| {
+    let describe = |(quorum, (missed, older)): (u32, (String, Option<String>))| {
         let older = older.map(|older| format!(" and been stale in {older}")).unwrap_or_default();
         format!("missed the write in {missed} of cases{older} at W = {quorum}")
     };
-    let told = first_and_last(runs, at_ack).into_iter().map(told).collect::<Vec<_>>().join(", ");
-    (!told.is_empty())
-        .then(|| format!("A read from a random follower at the moment of the acknowledgement would have {told}."))
+    let describe = first_and_last(runs, at_ack).into_iter().map(describe).collect::<Vec<_>>().join(", ");
+    (!describe.is_empty())
+        .then(|| format!("A read from a random follower at the moment of the acknowledgement would have {describe}."))
 }
 
 fn figure(runs: &[RunReport], page: &mut Page<'_>) -> Result<Block, ReportError> {
@@ -93,7 +91,7 @@ fn figure(runs: &[RunReport], page: &mut Page<'_>) -> Result<Block, ReportError>
             "Solid: from the trace.",
         )
     };
-    let dashed = if told(runs).any(|of| of.basis.is_some()) { " Dashed: predicted." } else { "" };
+    let dashed = if known(runs).any(|result| result.basis.is_some()) { " Dashed: predicted." } else { "" };
     let reading = format!(
         "The probability that a read from {readers} returns a write, by time since its acknowledgement. Each write \
          is considered in isolation (t-visibility; P. Bailis et al., VLDB 2012). {source}{dashed}{}",
@@ -103,7 +101,7 @@ fn figure(runs: &[RunReport], page: &mut Page<'_>) -> Result<Block, ReportError>
     page.figure(reading, &subtitle, numbers(runs), |title| chart.lines(title))
 }
 
-/// The chance that a read returns a write, at one W.
+/// Plots the probability that a read returns a write, at one W.
 fn curve(run: &RunReport) -> Option<ShareCurve> {
     let curve = &run.staleness()?.curve;
     let points = |points: &[CurvePoint]| points.iter().map(|point| (point.ms, point.seen)).collect();
@@ -115,7 +113,7 @@ fn curve(run: &RunReport) -> Option<ShareCurve> {
     })
 }
 
-/// `one random follower`, `the first 2 of 3 followers that answer`.
+/// Describes the followers that a read queries, as in `one random follower`.
 fn reader_in_words(read: &ReadStaleness, runs: &[RunReport]) -> String {
     let followers = runs.first().map_or(0, RunReport::followers);
     match (read.reader, read.replicas) {
@@ -126,9 +124,9 @@ fn reader_in_words(read: &ReadStaleness, runs: &[RunReport]) -> String {
     }
 }
 
-/// Where predictions come from.
+/// Describes the method of prediction.
 fn basis(runs: &[RunReport]) -> String {
-    let bases: Vec<Basis> = told(runs).filter_map(|of| of.basis).collect();
+    let bases: Vec<Basis> = known(runs).filter_map(|result| result.basis).collect();
     let trials = bases.iter().filter_map(|basis| match basis {
         Basis::ClosedForm => None,
         Basis::MonteCarlo { trials } => Some(u64::from(*trials)),
@@ -143,19 +141,19 @@ fn basis(runs: &[RunReport]) -> String {
     }
 }
 
-/// The staleness of each run that tells it.
-fn told(runs: &[RunReport]) -> impl Iterator<Item = &Staleness> {
+/// Returns the staleness of each run for which it is known.
+fn known(runs: &[RunReport]) -> impl Iterator<Item = &Staleness> {
     runs.iter().filter_map(|run| run.staleness())
 }
 
 /// Every kind of read of every run, with the run.
 fn all_reads(runs: &[RunReport]) -> impl Iterator<Item = (&Staleness, &ReadStaleness)> {
-    told(runs).flat_map(|staleness| staleness.reads.iter().map(move |read| (staleness, read)))
+    known(runs).flat_map(|staleness| staleness.reads.iter().map(move |read| (staleness, read)))
 }
 
-/// Columns that tell kinds of reads apart, where there are several, and their cells.
+/// Returns the columns needed to distinguish the kinds of read, and a function that fills them.
 fn kind_columns(runs: &[RunReport]) -> (Vec<&'static str>, impl Fn(&Staleness, &ReadStaleness) -> Vec<String>) {
-    let has = |is: fn(&ReadStaleness) -> bool| all_reads(runs).any(|(_, read)| is(read));
+    let has = |condition: fn(&ReadStaleness) -> bool| all_reads(runs).any(|(_, read)| condition(read));
     let has_replicas = has(|read| read.replicas > 1);
     let has_readers = has(|read| read.reader == Reader::First) && has(|read| read.reader == Reader::Random);
     let cells = move |staleness: &Staleness, read: &ReadStaleness| {
@@ -172,7 +170,7 @@ fn kind_columns(runs: &[RunReport]) -> (Vec<&'static str>, impl Fn(&Staleness, &
     (names.into_iter().flatten().collect(), cells)
 }
 
-/// Measured beside predicted, for each kind of read.
+/// Tabulates measured and predicted staleness for each kind of read.
 fn kinds(runs: &[RunReport]) -> Table {
     let (names, cells) = kind_columns(runs);
     let lag_of = |quorum: u32| runs.iter().find(|run| run.quorum == quorum).and_then(|run| run.lag());
@@ -181,10 +179,12 @@ fn kinds(runs: &[RunReport]) -> Table {
         let mut row = cells(staleness, read);
         row.push(grouped(staleness.n));
         row.push(stale_at_ack(read));
-        row.push(maybe(predicted, |of| share(of.stale_at_ack.value)));
-        for of in [(|of: &Visibility| of.p99) as fn(&Visibility) -> Option<VisibleAfter>, |of| of.p999] {
-            row.push(after(read.from_trace.as_ref(), read.at_latest.as_ref(), of));
-            row.push(predicted_after(predicted, of));
+        row.push(maybe(predicted, |result| share(result.stale_at_ack.value)));
+        for result in
+            [(|result: &Visibility| result.p99) as fn(&Visibility) -> Option<VisibleAfter>, |result| result.p999]
+        {
+            row.push(after(read.from_trace.as_ref(), read.at_latest.as_ref(), result));
+            row.push(predicted_after(predicted, result));
         }
         let lag = lag_of(staleness.quorum);
         row.extend([maybe(lag, lag::mean), maybe(lag, lag::predicted_mean)]);
@@ -195,9 +195,10 @@ fn kinds(runs: &[RunReport]) -> Table {
     } else {
         ""
     };
-    let intervals =
-        |of: &ReadStaleness| of.from_trace.as_ref().is_some_and(|of| of.stale_at_ack.interval.lower.is_some());
-    let is_dependent = all_reads(runs).any(|(_, read)| read.dependence.is_some_and(|of| of.is_dependent));
+    let intervals = |result: &ReadStaleness| {
+        result.from_trace.as_ref().is_some_and(|result| result.stale_at_ack.interval.lower.is_some())
+    };
+    let is_dependent = all_reads(runs).any(|(_, read)| read.dependence.is_some_and(|result| result.is_dependent));
     let has_intervals = all_reads(runs).any(|(_, read)| intervals(read));
     Table::new(format!(
         "Missed at ack: reads at the moment of acknowledgement that would miss the write{}. Visible after: the time \
@@ -217,37 +218,36 @@ fn kinds(runs: &[RunReport]) -> Table {
     .rows(all_reads(runs).map(row))
 }
 
-/// When the share `p` of reads would return the write, from the earliest to the latest it may be; `never`
-/// if there are data and that share is never reached.
+/// Formats the bounds of the time until the percentile `p` of reads returns a write, or `never` if it is not reached.
 pub fn after(
-    of: Option<&Visibility>,
+    visibility: Option<&Visibility>,
     at_latest: Option<&Visibility>,
     p: fn(&Visibility) -> Option<VisibleAfter>,
 ) -> String {
-    let time = |of: &Visibility| p(of).map_or_else(|| "never".to_owned(), time_of);
-    up_to(maybe(of, time), at_latest.map(time))
+    let time = |visibility: &Visibility| p(visibility).map_or_else(|| "never".to_owned(), time_of);
+    up_to(maybe(visibility, time), at_latest.map(time))
 }
 
-/// A figure at the earliest, and at the latest if that is another.
+/// Formats a range, or one value if both ends are equal.
 fn up_to(earliest: String, latest: Option<String>) -> String {
     match latest {
-        // What a time is at least has no upper end.
+        // A lower bound cannot start a range.
         Some(latest) if latest != earliest && !earliest.starts_with(AT_LEAST) => format!("{earliest} to {latest}"),
         _ => earliest,
     }
 }
 
-/// The same by theory, with the interval that a simulation leaves.
-fn predicted_after(of: Option<&Visibility>, p: fn(&Visibility) -> Option<VisibleAfter>) -> String {
-    let time = after(of, None, p);
-    let ends = of.and_then(p).and_then(|after| after.interval_ms.lower.zip(after.interval_ms.upper));
+/// Formats a predicted visibility time with its simulation error.
+fn predicted_after(visibility: Option<&Visibility>, p: fn(&Visibility) -> Option<VisibleAfter>) -> String {
+    let time = after(visibility, None, p);
+    let ends = visibility.and_then(p).and_then(|after| after.interval_ms.lower.zip(after.interval_ms.upper));
     let ends = ends.map(|(lower, upper)| (fixed(lower, 1), fixed(upper, 1))).filter(|(lower, upper)| lower != upper);
     ends.map_or(time.clone(), |(lower, upper)| format!("{time} ({lower} to {upper})"))
 }
 
 const AT_LEAST: &str = "at least";
 
-/// A time, or what it is at least.
+/// Formats a time, or its lower bound if the time is unknown.
 fn time_of(after: VisibleAfter) -> String {
     let at_least = maybe(after.interval_ms.lower, |lower| format!("{AT_LEAST} {}", fixed(lower, 1)));
     after.ms.map_or(at_least, |ms| fixed(ms, 1))
@@ -255,13 +255,13 @@ fn time_of(after: VisibleAfter) -> String {
 
 /// Reads at the acknowledgement that would miss the write.
 fn stale_at_ack(read: &ReadStaleness) -> String {
-    let chance = |of: &Visibility| with_interval(of.stale_at_ack);
+    let chance = |visibility: &Visibility| with_interval(visibility.stale_at_ack);
     up_to(maybe(read.from_trace.as_ref(), chance), read.at_latest.as_ref().map(chance))
 }
 
-/// A chance with its interval, where that has a width.
+/// Formats a probability with its confidence interval, unless the interval has zero width.
 fn with_interval(chance: Chance) -> String {
-    // Equal, too, if there is neither.
+    // This also covers an interval with no bounds.
     if chance.interval.lower.map(share) == chance.interval.upper.map(share) {
         return share(chance.value);
     }
@@ -279,14 +279,19 @@ fn numbers(runs: &[RunReport]) -> Table {
         let read = staleness.reads.first();
         let mut row = vec![staleness.quorum.to_string(), grouped(staleness.n)];
         row.push(maybe(read, stale_at_ack));
-        let of = |p: fn(&Visibility) -> Option<VisibleAfter>| {
+        let result = |p: fn(&Visibility) -> Option<VisibleAfter>| {
             let read = read.filter(|read| read.from_trace.is_some());
             maybe(read, |read| match &read.at_latest {
                 None => time(read.from_trace.as_ref().and_then(p)),
                 latest => after(read.from_trace.as_ref(), latest.as_ref(), p),
             })
         };
-        row.extend([of(|of| of.p50), of(|of| of.p90), of(|of| of.p99), of(|of| of.p999)]);
+        row.extend([
+            result(|result| result.p50),
+            result(|result| result.p90),
+            result(|result| result.p99),
+            result(|result| result.p999),
+        ]);
         row
     };
     let bounded = if runs.iter().any(|run| run.is_outside) {
@@ -298,13 +303,13 @@ fn numbers(runs: &[RunReport]) -> Table {
         "Time in ms after the acknowledgement until the given percentage of reads would return the write, {bounded}."
     ))
     .numbers(&["W", "n", "missed at ack", "50%", "90%", "99%", "99.9%"])
-    .rows(told(runs).map(row))
+    .rows(known(runs).map(row))
 }
 
-/// The chance at the times that the experiment names.
+/// Tabulates visibility at the times configured in the experiment.
 fn named_times(runs: &[RunReport]) -> Option<Table> {
     let time = |at: &SeenAt| format!("{} ms", fixed(at.at_ms, 1).trim_end_matches(".0"));
-    let times: Vec<String> = told(runs).next()?.reads.first()?.at.iter().map(time).collect();
+    let times: Vec<String> = known(runs).next()?.reads.first()?.at.iter().map(time).collect();
     if times.is_empty() {
         return None;
     }
@@ -312,7 +317,7 @@ fn named_times(runs: &[RunReport]) -> Option<Table> {
     let cell = |at: &SeenAt| {
         let lower = at.at_latest.or(at.from_trace);
         let chances = at.from_trace.zip(lower).map(|(from, latest)| Bounds { lower: latest.value, upper: from.value });
-        beside(chances, at.predicted)
+        with_prediction(chances, at.predicted)
     };
     let row = |(staleness, read): (&Staleness, &ReadStaleness)| {
         cells(staleness, read).into_iter().chain(read.at.iter().map(cell)).collect()
@@ -327,26 +332,27 @@ fn named_times(runs: &[RunReport]) -> Option<Table> {
     Some(table)
 }
 
-/// A measured and a predicted chance.
-fn beside(from_trace: Option<Bounds<f64>>, predicted: Option<Chance>) -> String {
+/// Formats an estimated probability with the prediction in parentheses.
+fn with_prediction(from_trace: Option<Bounds<f64>>, predicted: Option<Chance>) -> String {
     let from_trace = maybe(from_trace, |chance| bounds(chance, share));
     format!("{from_trace} ({})", maybe(predicted, |chance| share(chance.value)))
 }
 
 /// Stale reads at the acknowledgement, by R.
 fn replicas(runs: &[RunReport]) -> Table {
-    let is_replayed = told(runs).any(|of| of.at_ack.iter().any(|at| at.returns_older.is_some()));
+    let is_replayed = known(runs).any(|result| result.at_ack.iter().any(|at| at.returns_older.is_some()));
     let columns = |at: &StaleAtAck| {
         let older = is_replayed.then(|| format!("stale, R = {}", at.replicas));
         [Some(format!("missed, R = {}", at.replicas)), older].into_iter().flatten()
     };
     // Runs may have fewer followers than others.
-    let most = told(runs).map(|of| of.at_ack.as_slice()).max_by_key(|at_ack| at_ack.len()).unwrap_or_default();
+    let widest =
+        known(runs).map(|result| result.at_ack.as_slice()).max_by_key(|at_ack| at_ack.len()).unwrap_or_default();
     let row = |staleness: &Staleness| {
-        let cells = most.iter().flat_map(|column| {
+        let cells = widest.iter().flat_map(|column| {
             let at = staleness.at_ack.iter().find(|at| at.replicas == column.replicas);
             let older = is_replayed.then(|| maybe(at.and_then(|at| at.returns_older), |older| bounds(older, share)));
-            [Some(maybe(at, |at| beside(at.misses_write, at.predicted))), older]
+            [Some(maybe(at, |at| with_prediction(at.misses_write, at.predicted))), older]
         });
         [staleness.quorum.to_string()].into_iter().chain(cells.flatten()).collect()
     };
@@ -358,19 +364,20 @@ fn replicas(runs: &[RunReport]) -> Table {
          excluded.",
     )
     .numbers(&["W"])
-    .numbers(&most.iter().flat_map(columns).collect::<Vec<_>>())
-    .rows(told(runs).map(row))
+    .numbers(&widest.iter().flat_map(columns).collect::<Vec<_>>())
+    .rows(known(runs).map(row))
 }
 
-/// What reads and writes take by the model, where it was simulated and reads take time.
+/// Tabulates the modelled latency of reads and writes, if reads have a delay.
 fn latencies(runs: &[RunReport]) -> Option<Table> {
-    let first = told(runs).next()?;
+    let first = known(runs).next()?;
     first.reads.first()?.latency?;
     let cells = |latency: ModelLatency| {
-        [latency.median_ms, latency.p99_ms, latency.p999_ms].map(|of| maybe(of, |ms| fixed(ms, 2)))
+        [latency.median_ms, latency.p99_ms, latency.p999_ms].map(|result| maybe(result, |ms| fixed(ms, 2)))
     };
     let row = |name: String, latency: ModelLatency| [name].into_iter().chain(cells(latency)).collect();
-    let writes = told(runs).filter_map(|of| Some(row(format!("write, W = {}", of.quorum), of.write_latency?)));
+    let writes =
+        known(runs).filter_map(|result| Some(row(format!("write, W = {}", result.quorum), result.write_latency?)));
     let reads = first.reads.iter();
     let reads = reads.filter_map(|read| Some(row(format!("read from {}", reader_in_words(read, runs)), read.latency?)));
     Some(

@@ -1,4 +1,4 @@
-//! The four statistics that latency and lag are told by: mean, median, p95 and p99.
+//! Plots and tables of the mean, median, p95 and p99, shared by latency and lag.
 
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured};
@@ -10,7 +10,7 @@ use crate::number::{count, fixed, grouped, interval, listed, maybe, ms};
 use crate::summary::SummaryRow;
 use labctl_metrics::{Interval, Mean, MonteCarlo, PredictedFigures, Quantile, RunSpread};
 
-/// What the predictions rest on.
+/// The basis of the predictions.
 pub(super) const BASIS: &str = "the injected delays alone";
 
 /// The columns that [`beside_prediction`] fills.
@@ -20,12 +20,12 @@ pub(super) const BESIDE_PREDICTION: [&str; 8] =
 /// A measured time in milliseconds and its interval.
 pub(super) type Estimate = Option<(f64, Interval)>;
 
-/// Figures of one quorum.
+/// The statistics of one quorum.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Statistics {
     quorum: u32,
     n: u64,
-    /// Each with the spread of simulated runs in place of its interval, where writes depend on each other.
+    /// If writes are correlated, the spread of simulated runs replaces each confidence interval.
     measured: [Estimate; 4],
     predicted: Option<PredictedFigures>,
     is_dependent: bool,
@@ -55,24 +55,24 @@ impl Statistics {
     }
 
     pub(super) fn from_latency(run: &RunReport) -> Self {
-        let (of, measured) = (&run.latency, [MEAN, MEDIAN, P95, P99].map(|metric| metric.measure(run).estimate()));
-        Self::new(of.quorum, of.n, measured, of.predicted, of.dependence.is_dependent)
+        let (latency, measured) = (&run.latency, [MEAN, MEDIAN, P95, P99].map(|metric| metric.measure(run).estimate()));
+        Self::new(latency.quorum, latency.n, measured, latency.predicted, latency.dependence.is_dependent)
     }
 }
 
-const fn by_theory(of: &PredictedFigures) -> [f64; 4] {
-    [of.mean_ms, of.median_ms, of.p95_ms, of.p99_ms]
+const fn predicted_values(values: &PredictedFigures) -> [f64; 4] {
+    [values.mean_ms, values.median_ms, values.p95_ms, values.p99_ms]
 }
 
-/// How to read a chart of them.
+/// Explains the lines and error bars of the chart.
 pub(super) fn reading(all: &[Statistics]) -> String {
     let bars = if has_intervals(all) && simulated_runs(all).is_none() { ", with 95% confidence intervals" } else { "" };
     let dashed = format!("; dashed lines are predicted from {BASIS}");
     let predicted = method(all).map(|method| format!("{dashed}, {method}")).unwrap_or_default();
-    format!("Solid lines are measured{bars}{predicted}.{}{}", unbounded(all), withheld(all))
+    format!("Solid lines are measured{bars}{predicted}.{}{}", unbounded(all), correlation_note(all))
 }
 
-/// The same in short, for a file that stands alone.
+/// Returns a shorter explanation for the subtitle of a PNG file.
 pub(super) fn short_reading(all: &[Statistics]) -> String {
     let bars = if simulated_runs(all).is_some() {
         ", with the central 95% of simulated runs"
@@ -92,27 +92,27 @@ fn has_intervals(all: &[Statistics]) -> bool {
     all.iter().any(|s| !s.is_dependent)
 }
 
-/// How many runs tell the spread that takes the place of intervals; `None` where it does at no W.
+/// Returns the number of simulated runs whose spread replaces the confidence intervals, if any.
 fn simulated_runs(all: &[Statistics]) -> Option<u32> {
     all.iter().filter_map(|s| Some(s.predicted.filter(|_| s.is_dependent)?.run_spread?.runs)).max()
 }
 
-/// What open arrows are, where there are any: too few writes.
+/// Explains the arrows on intervals that have no upper bound.
 fn unbounded(all: &[Statistics]) -> String {
     let quantiles = [(1, "the median"), (2, "p95"), (3, "p99")];
     let is_open =
         |s: &Statistics, i: usize| !s.is_dependent && s.measured[i].is_some_and(|(_, ends)| ends.upper.is_none());
     let open = quantiles.iter().filter(|(i, _)| all.iter().any(|s| is_open(s, *i)));
     let names = listed(open.map(|(_, name)| name));
-    let most = all.iter().filter(|s| quantiles.iter().any(|(i, _)| is_open(s, *i))).map(|s| s.n).max();
-    most.map_or_else(String::new, |n| {
+    let largest = all.iter().filter(|s| quantiles.iter().any(|(i, _)| is_open(s, *i))).map(|s| s.n).max();
+    largest.map_or_else(String::new, |n| {
         let verb = if n == 1 { "is" } else { "are" };
         format!(" Arrows mark intervals with no upper bound: {} {verb} too few to bound {names}.", count(n, "write"))
     })
 }
 
-/// Where there are no intervals, and what stands in their place.
-fn withheld(all: &[Statistics]) -> String {
+/// Explains why correlated writes have no confidence intervals.
+fn correlation_note(all: &[Statistics]) -> String {
     let dependent = all.iter().filter(|s| s.n > 0 && s.is_dependent);
     let at = listed(dependent.map(|s| format!("W = {}", s.quorum)));
     match simulated_runs(all) {
@@ -128,24 +128,24 @@ fn withheld(all: &[Statistics]) -> String {
     }
 }
 
-/// Predictions that say more than that software without cost takes no time.
+/// Returns the nonzero predictions. Without injected delays, every prediction is zero.
 fn predictions(all: &[Statistics]) -> impl Iterator<Item = PredictedFigures> {
     all.iter().filter_map(|s| s.predicted).filter(|predicted| predicted.p99_ms > 0.0)
 }
 
-/// How the predictions came about, e.g. `by simulation of 100,000 writes`.
+/// Describes the method of prediction, as in `by simulation of 100,000 writes`.
 pub(super) fn method(all: &[Statistics]) -> Option<String> {
     let simulated: Vec<Option<MonteCarlo>> = predictions(all).map(|predicted| predicted.simulated).collect();
     let draws = simulated.iter().flatten().map(|method| method.draws).max();
     let runs = predictions(all).filter_map(|predicted| Some(predicted.run_spread?.runs)).max();
-    let of_runs =
+    let in_runs =
         runs.map_or_else(String::new, |runs| format!(" in {} over ordered links", count(u64::from(runs), "run")));
     draws
-        .map(|draws| format!("by simulation of {}{of_runs}", count(u64::from(draws), "write")))
+        .map(|draws| format!("by simulation of {}{in_runs}", count(u64::from(draws), "write")))
         .or_else(|| (!simulated.is_empty()).then(|| "in closed form".to_owned()))
 }
 
-/// The same as a sentence under a table, with the error that it leaves.
+/// Describes the method of prediction and its standard error, for a table caption.
 pub(super) fn method_sentence(all: &[Statistics]) -> String {
     let Some(method) = method(all) else {
         return String::new();
@@ -177,7 +177,7 @@ pub(super) fn summary_chart(report: &Report, summary: &[SummaryRow]) -> (Chart, 
     (Chart { limits, ..chart(&all, "Write latency (ms)") }, differs)
 }
 
-/// One line a statistic.
+/// Plots one line per statistic.
 pub(super) fn chart(all: &[Statistics], y_title: &'static str) -> Chart {
     let is_predicted = predictions(all).next().is_some();
     let lines =
@@ -187,7 +187,8 @@ pub(super) fn chart(all: &[Statistics], y_title: &'static str) -> Chart {
             let (value, ends) = s.measured[i]?;
             Some(Measured { quorum: s.quorum, value, interval: whiskers(ends) })
         };
-        let predicted = |s: &Statistics| Some((s.quorum, by_theory(s.predicted.as_ref().filter(|_| is_predicted)?)[i]));
+        let predicted =
+            |s: &Statistics| Some((s.quorum, predicted_values(s.predicted.as_ref().filter(|_| is_predicted)?)[i]));
         Line {
             name: name.to_owned(),
             hue,
@@ -198,20 +199,22 @@ pub(super) fn chart(all: &[Statistics], y_title: &'static str) -> Chart {
     Chart::new(y_title, "ms", lines.into_iter().enumerate().map(line).collect())
 }
 
-/// Every statistic with its interval.
-pub(super) fn intervals(all: &[Statistics], what: &str) -> Table {
-    let cell = |of: Estimate| maybe(of, |(value, ends)| format!("{} ({})", ms(value), interval(ends, ms)));
+/// Tabulates each statistic with its confidence interval.
+pub(super) fn intervals(all: &[Statistics], quantity: &str) -> Table {
+    let cell = |values: Estimate| maybe(values, |(value, ends)| format!("{} ({})", ms(value), interval(ends, ms)));
     let row = |s: &Statistics| [s.quorum.to_string(), grouped(s.n)].into_iter().chain(s.measured.map(cell)).collect();
     Table::new(format!(
-        "{what} in ms with 95% confidence intervals (Student's t for the mean, distribution-free for percentiles).{}",
-        withheld(all)
+        "{quantity} in ms with 95% confidence intervals (Student's t for the mean, distribution-free for percentiles).{}",
+        correlation_note(all)
     ))
     .numbers(&["W", "n", "mean", "median", "p95", "p99"])
     .rows(all.iter().map(row))
 }
 
-/// Measured and predicted, side by side, from the mean to p99.
+/// Returns the measured and the predicted value of each statistic, alternately.
 pub(super) fn beside_prediction(s: &Statistics) -> impl Iterator<Item = String> {
-    let predicted = s.predicted.as_ref().map(by_theory);
-    (0..4).flat_map(move |i| [s.measured[i].map(|(value, _)| value), predicted.map(|of| of[i])]).map(|of| maybe(of, ms))
+    let predicted = s.predicted.as_ref().map(predicted_values);
+    (0..4)
+        .flat_map(move |i| [s.measured[i].map(|(value, _)| value), predicted.map(|values| values[i])])
+        .map(|values| maybe(values, ms))
 }

@@ -1,4 +1,4 @@
-//! Acknowledged writes that were lost: with a leader whose place a follower took, and by what the nodes hold in the end.
+//! Measured losses: writes missing from the new leader after a failover, or from every final dump.
 
 use std::collections::BTreeSet;
 
@@ -10,13 +10,13 @@ use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::model::{FailoverKind, NodeId, WriteId};
 use labctl_metrics::{Bounds, FailoverFigures, Need, Survival};
 
-/// Most lost writes whose numbers stand in the table of all quorums.
+/// Maximum number of write numbers in a cell of the failover table.
 const MAX_NUMBERS: usize = 8;
 
-/// Most lost writes that are listed one by one. All of them are in `summary.json`.
+/// Maximum number of lost writes listed. `summary.json` contains the rest.
 const MAX_WRITES: usize = 200;
 
-/// Most nodes that have a column of their own.
+/// Maximum number of per-node columns.
 const MAX_NODES: usize = 8;
 
 pub(super) const FAILOVER: Topic = Topic {
@@ -27,7 +27,7 @@ pub(super) const FAILOVER: Topic = Topic {
 
 pub(super) const SURVIVAL: Topic = Topic {
     needs: &[Need::Stores],
-    finding: Finding::IfAny(|report| is_told(&report.runs).then(|| survival_finding(&report.runs))),
+    finding: Finding::IfAny(|report| is_relevant(&report.runs).then(|| survival_finding(&report.runs))),
     answer: |report| survival_answer(&report.runs),
     ..Topic::new("survival", "Acknowledged writes that were lost", Chapter::Durability, survival_blocks)
 };
@@ -39,21 +39,23 @@ fn failovers(runs: &[RunReport]) -> Vec<&FailoverFigures> {
 fn failover_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let all = failovers(&report.runs);
     let mut blocks = vec![Block::paragraph(format!("{}.", page.finding()))];
-    blocks.extend(all.first().map(|of| Block::paragraph(documented(of))));
+    blocks.extend(all.first().map(|failover| Block::paragraph(documented(failover))));
     blocks.push(Block::Table(failover_table(&all)));
     blocks.extend(missed_table(&all).map(Block::Table));
-    let errors = all.iter().filter_map(|of| Some(format!("W = {}: {}.", of.quorum, of.error.as_ref()?)));
+    let errors =
+        all.iter().filter_map(|failover| Some(format!("W = {}: {}.", failover.quorum, failover.error.as_ref()?)));
     blocks.extend(errors.map(Block::paragraph));
-    let total: usize = all.iter().map(|of| of.lost_writes.len()).sum();
+    let total: usize = all.iter().map(|failover| failover.lost_writes.len()).sum();
     let more = if total > MAX_WRITES { " `summary.json` has the complete list." } else { "" };
     let caption = format!("{} missing from the new leader.{more}", count(total as u64, "acknowledged write"));
-    let lost = all.iter().flat_map(|of| of.lost_writes.iter().map(|lost| (of.quorum, lost)));
+    let lost = all.iter().flat_map(|failover| failover.lost_writes.iter().map(|lost| (failover.quorum, lost)));
     let lost = lost.map(|(quorum, lost)| (quorum, lost.write, &lost.key, lost.acknowledged_ms, lost.is_certain));
     blocks.extend(Block::details("Each write that was lost with the leader", lost_writes(caption, lost)));
     Ok(blocks)
 }
 
-/// Lost writes one by one: W, the write, its key, when it was acknowledged, and whether it is certainly lost.
+/// Tabulates lost writes. Each item has W, the write, its key, its acknowledgement time and whether the loss is
+/// certain.
 fn lost_writes<'a>(
     caption: impl Into<String>,
     lost: impl Iterator<Item = (u32, WriteId, &'a String, f64, bool)>,
@@ -70,39 +72,41 @@ fn lost_writes<'a>(
         .rows(lost.take(MAX_WRITES).map(row))
 }
 
-/// How many acknowledged writes were lost, at which W. `None` if no leader died for whom a follower was to step in.
+/// Counts the lost writes at each W. Returns `None` if there was no failover.
 fn failover_finding(all: &[&FailoverFigures]) -> Option<String> {
-    let whose = match all.first()?.facts.kind {
+    let nodes = match all.first()?.facts.kind {
         FailoverKind::ReadBack => "the most up-to-date follower",
         FailoverKind::Promotion => "the promoted follower",
         FailoverKind::Election => "the elected leader",
         FailoverKind::AnyNode => "every survivor",
     };
-    let lost = |of: &&FailoverFigures| {
-        let lost = of.lost.map_or_else(|| "an unknown number".to_owned(), |lost| bounds(lost, grouped));
-        format!("{lost} of {} at W = {}", grouped(of.acknowledged), of.quorum)
+    let lost = |failover: &&FailoverFigures| {
+        let lost = failover.lost.map_or_else(|| "an unknown number".to_owned(), |lost| bounds(lost, grouped));
+        format!("{lost} of {} at W = {}", grouped(failover.acknowledged), failover.quorum)
     };
-    // Certainly lost where none may be.
-    let is_broken = |of: &&&FailoverFigures| of.promises_none_lost() && of.lost.is_some_and(|lost| lost.lower > 0);
-    let broken = listed(all.iter().filter(is_broken).map(|of| format!("W = {}", of.quorum)));
+    // Only a certain loss contradicts the guarantee.
+    let is_broken = |failover: &&&FailoverFigures| {
+        failover.promises_none_lost() && failover.lost.is_some_and(|lost| lost.lower > 0)
+    };
+    let broken = listed(all.iter().filter(is_broken).map(|failover| format!("W = {}", failover.quorum)));
     let broken = if broken.is_empty() {
         String::new()
     } else {
         format!("; the system is documented to lose none at {broken} if only the leader fails")
     };
     let lost = listed(all.iter().map(lost));
-    Some(format!("Acknowledged writes missing from {whose} after the leader failure: {lost}{broken}"))
+    Some(format!("Acknowledged writes missing from {nodes} after the leader failure: {lost}{broken}"))
 }
 
-/// What the system promises, and how the times came about.
-fn documented(of: &FailoverFigures) -> String {
-    let promise = match of.facts.none_lost_from {
-        Some(least) => format!(
-            "The documented guarantee is that a leader failure loses no acknowledged write if W is at least {least}"
+/// Describes the system's guarantee and how the failover was timed.
+fn documented(failover: &FailoverFigures) -> String {
+    let guarantee = match failover.facts.none_lost_from {
+        Some(minimum) => format!(
+            "The documented guarantee is that a leader failure loses no acknowledged write if W is at least {minimum}"
         ),
         None => "The system does not guarantee that the new leader has every acknowledged write".to_owned(),
     };
-    let times = match of.facts.kind {
+    let times = match failover.facts.kind {
         FailoverKind::ReadBack => "",
         FailoverKind::Promotion => {
             " labctl performed the failover itself: it waited until the survivors' replication positions stopped \
@@ -118,43 +122,43 @@ fn documented(of: &FailoverFigures) -> String {
              write."
         }
     };
-    format!("{promise}. {}{times}", of.facts.documented)
+    format!("{guarantee}. {}{times}", failover.facts.documented)
 }
 
 fn failover_table(all: &[&FailoverFigures]) -> Table {
-    let numbers = |of: &FailoverFigures| {
-        if of.lost_writes.is_empty() {
+    let numbers = |failover: &FailoverFigures| {
+        if failover.lost_writes.is_empty() {
             return "none".to_owned();
         }
-        let numbers = of.lost_writes.iter().take(MAX_NUMBERS).map(|lost| lost.write.to_string());
-        let more = of.lost_writes.len().saturating_sub(MAX_NUMBERS) as u64;
+        let numbers = failover.lost_writes.iter().take(MAX_NUMBERS).map(|lost| lost.write.to_string());
+        let more = failover.lost_writes.len().saturating_sub(MAX_NUMBERS) as u64;
         let more = (more > 0).then(|| format!("{} more", grouped(more)));
         numbers.chain(more).collect::<Vec<_>>().join(", ")
     };
-    let row = |of: &&FailoverFigures| {
-        let may_be_lost = if of.promises_none_lost() { "none" } else { "some" };
+    let row = |failover: &&FailoverFigures| {
+        let may_be_lost = if failover.promises_none_lost() { "none" } else { "some" };
         vec![
-            of.quorum.to_string(),
-            maybe(of.chosen, |node| node.to_string()),
-            listed(&of.survivors),
-            grouped(of.acknowledged),
-            grouped(of.waiting),
-            maybe(of.lost, |lost| bounds(lost, grouped)),
+            failover.quorum.to_string(),
+            maybe(failover.chosen, |node| node.to_string()),
+            listed(&failover.survivors),
+            grouped(failover.acknowledged),
+            grouped(failover.waiting),
+            maybe(failover.lost, |lost| bounds(lost, grouped)),
             may_be_lost.to_owned(),
-            maybe(of.lost, |_| numbers(of)),
-            maybe(of.turned_up, grouped),
-            maybe(of.promoted_after_ms, ms),
-            maybe(of.leaderless_ms, ms),
+            maybe(failover.lost, |_| numbers(failover)),
+            maybe(failover.turned_up, grouped),
+            maybe(failover.promoted_after_ms, ms),
+            maybe(failover.leaderless_ms, ms),
         ]
     };
-    let elects = all.first().is_some_and(|of| of.facts.kind == FailoverKind::Election);
-    let who = if elects {
+    let elects = all.first().is_some_and(|failover| failover.facts.kind == FailoverKind::Election);
+    let successor = if elects {
         "the elected node, and writes are counted until it was read, just after its first write"
     } else {
         "the most up-to-date reachable survivor, with ties broken by name"
     };
     Table::new(format!(
-        "The new leader is {who}. In flight: writes awaiting a response when the leader failed. Lost: acknowledged \
+        "The new leader is {successor}. In flight: writes awaiting a response when the leader failed. Lost: acknowledged \
          writes that the new leader lacks; this is a range if concurrent writes to a key cannot be ordered. \
          Times are in ms from the leader failure until the promotion and until the first acknowledged write."
     ))
@@ -166,14 +170,14 @@ fn failover_table(all: &[&FailoverFigures]) -> Table {
     .rows(all.iter().map(row))
 }
 
-/// What readers miss of a system without a leader. `None` of others.
+/// Tabulates the writes that reads miss in a leaderless system. Returns `None` for other systems.
 fn missed_table(all: &[&FailoverFigures]) -> Option<Table> {
     let rows: Vec<Vec<String>> = all
         .iter()
-        .filter_map(|of| {
-            let missed = of.missed?;
+        .filter_map(|failover| {
+            let missed = failover.missed?;
             let quorum = missed.quorum.map_or_else(|| "too few survivors".to_owned(), grouped);
-            Some(vec![of.quorum.to_string(), fixed(missed.one, 1), grouped(missed.worst), quorum])
+            Some(vec![failover.quorum.to_string(), fixed(missed.one, 1), grouped(missed.worst), quorum])
         })
         .collect();
     let caption = "Acknowledged writes that a read misses after the failure, if it queries a random survivor \
@@ -182,13 +186,12 @@ fn missed_table(all: &[&FailoverFigures]) -> Option<Table> {
     (!rows.is_empty()).then(|| Table::new(caption).numbers(&columns).rows(rows))
 }
 
-/// Whether there is anything to tell that other sections do not tell better: writes that are gone, or
-/// a system that tells no more than what its nodes hold.
-fn is_told(runs: &[RunReport]) -> bool {
-    runs.iter().any(|run| is_gone(&run.survival) || run.withheld(&[Need::Trace]).is_some())
+/// Returns whether the topic adds information: writes were lost, or the dumps are the only evidence.
+fn is_relevant(runs: &[RunReport]) -> bool {
+    runs.iter().any(|run| has_loss(&run.survival) || run.withheld(&[Need::Trace]).is_some())
 }
 
-fn is_gone(survival: &Survival) -> bool {
+fn has_loss(survival: &Survival) -> bool {
     survival.lost.is_some_and(|lost| lost.upper > 0)
 }
 
@@ -201,14 +204,13 @@ fn survival_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok([found, Block::Table(survival_table(runs))].into_iter().chain(Block::details("Each lost write", lost)).collect())
 }
 
-/// How many writes are gone, and where.
 fn survival_finding(runs: &[RunReport]) -> String {
     // `37 of 100 at W = 1`.
     let counted = |run: &RunReport| {
         let lost = maybe(run.survival.lost, |lost| bounds(lost, grouped));
         format!("{lost} of {} at W = {}", grouped(run.survival.acknowledged), run.quorum)
     };
-    let gone = listed(runs.iter().filter(|run| is_gone(&run.survival)).map(counted));
+    let gone = listed(runs.iter().filter(|run| has_loss(&run.survival)).map(counted));
     if !gone.is_empty() {
         return format!("Acknowledged writes that no node held at the end: {gone}");
     }
@@ -223,18 +225,18 @@ fn survival_finding(runs: &[RunReport]) -> String {
     }
 }
 
-/// The losses, unless the faults' own section has said what went with the leader.
+/// Reports the losses, unless the topic on faults already does.
 fn survival_answer(runs: &[RunReport]) -> Option<String> {
-    let is_said = |run: &RunReport| run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some());
-    if !runs.iter().any(|run| is_gone(&run.survival)) || runs.iter().any(is_said) {
+    let is_reported = |run: &RunReport| run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some());
+    if !runs.iter().any(|run| has_loss(&run.survival)) || runs.iter().any(is_reported) {
         return None;
     }
     Some(format!("{}.{}", survival_finding(runs), emptied(runs)))
 }
 
-/// That the leader's restart is what took them, where that can be concluded.
+/// Attributes the loss to an empty restart of the leader, where the data show that.
 fn emptied(runs: &[RunReport]) -> String {
-    let emptied = quorums_where(runs, |run| run.survival.was_leader_emptied && is_gone(&run.survival));
+    let emptied = quorums_where(runs, |run| run.survival.was_leader_emptied && has_loss(&run.survival));
     if emptied.is_empty() {
         return String::new();
     }
@@ -242,13 +244,14 @@ fn emptied(runs: &[RunReport]) -> String {
 }
 
 fn survival_table(runs: &[RunReport]) -> Table {
-    let nodes: BTreeSet<NodeId> = runs.iter().flat_map(|run| run.survival.nodes.iter().map(|of| of.node)).collect();
+    let nodes: BTreeSet<NodeId> =
+        runs.iter().flat_map(|run| run.survival.nodes.iter().map(|entry| entry.node)).collect();
     let nodes: Vec<NodeId> = nodes.into_iter().take(MAX_NODES).collect();
-    let told = |lost: Option<Bounds<u64>>| maybe(lost, |lost| bounds(lost, grouped));
+    let cell = |lost: Option<Bounds<u64>>| maybe(lost, |lost| bounds(lost, grouped));
     let row = |run: &RunReport| {
         let Survival { quorum, acknowledged, lost, nodes: all, .. } = &run.survival;
-        let on = |node: &NodeId| told(all.iter().find(|of| of.node == *node).map(|of| of.lacking));
-        [quorum.to_string(), grouped(*acknowledged), told(*lost)].into_iter().chain(nodes.iter().map(on)).collect()
+        let on = |node: &NodeId| cell(all.iter().find(|entry| entry.node == *node).map(|entry| entry.lacking));
+        [quorum.to_string(), grouped(*acknowledged), cell(*lost)].into_iter().chain(nodes.iter().map(on)).collect()
     };
     let order = if runs.iter().all(|run| run.manifest.capabilities().versions) {
         ""

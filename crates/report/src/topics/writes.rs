@@ -1,5 +1,4 @@
-//! The writes of a run one by one: their latencies as a distribution and over the course of the run, and some of them step by
-//! step.
+//! Plots of individual writes: the latency distribution, latency over time, and timelines.
 
 use super::statistics::{BASIS, Statistics, method};
 use crate::charts::copies::{LaneMark, LanePanel, LaneRow, Lanes};
@@ -14,13 +13,13 @@ use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::data::WriteOutcome;
 use labctl_metrics::{Exemplar, FollowerLeg, Need, WriteLife};
 
-/// Most quorums that have a curve.
+/// Maximum number of quorums in the distribution plot.
 const MAX_CURVES: usize = 8;
 
-/// Most quorums that have panels.
+/// Maximum number of quorums in a multi-panel plot.
 pub(super) const MAX_PANELS: usize = 6;
 
-/// Most followers of which there are panels.
+/// Timelines are omitted for clusters with more followers than this.
 const MAX_FOLLOWERS: usize = 9;
 
 pub(super) const DISTRIBUTION: Topic = Topic {
@@ -73,7 +72,7 @@ fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
     });
     let row = |run: &RunReport| {
         let l = &run.latency;
-        let times = [l.min_ms, l.median.map(|q| q.value_ms), l.max_ms].map(|of| maybe(of, ms));
+        let times = [l.min_ms, l.median.map(|q| q.value_ms), l.max_ms].map(|time| maybe(time, ms));
         [l.quorum.to_string(), grouped(l.n)].into_iter().chain(times).collect()
     };
     let table = Table::new("Latency in ms.")
@@ -82,7 +81,6 @@ fn distribution(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(vec![page.figure(reading + &cut, &subtitle, table, |title| chart.steps(title))?])
 }
 
-/// How far apart the fastest and the slowest write were.
 fn fastest_and_slowest(runs: &[RunReport]) -> String {
     let range = |run: &RunReport| Some(format!("{} to {} ms", ms(run.latency.min_ms?), ms(run.latency.max_ms?)));
     match first_and_last(runs, range).as_slice() {
@@ -109,16 +107,17 @@ fn course(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(vec![page.figure(reading, subtitle, table, |title| scatter.scene(title))?])
 }
 
-/// The medians of the halves. `None` if there were faults, whose own figure shows the writes.
+/// Compares the median latency of the two halves of a run. Returns `None` if there were faults, which have a separate
+/// plot.
 fn halves(runs: &[RunReport]) -> Option<String> {
-    let told = |run: &RunReport| {
+    let medians = |run: &RunReport| {
         let [(_, first), (_, second)] = run.course.halves;
         Some((ms(first?), ms(second?)))
     };
     if runs.iter().any(|run| run.faults.is_some()) {
         return None;
     }
-    match first_and_last(runs, told).as_slice() {
+    match first_and_last(runs, medians).as_slice() {
         [] => None,
         [(w, (first, second))] => Some(format!(
             "The median latency at W = {w} was {first} ms in the first half of the run, {second} ms in the second"
@@ -130,7 +129,7 @@ fn halves(runs: &[RunReport]) -> Option<String> {
     }
 }
 
-/// Writes over the time at which they began, by how long they took.
+/// Plots latency against start time.
 pub(super) const fn scatter(panels: Vec<ScatterPanel>) -> Scatter {
     Scatter { x_title: "Time since the workload started (s)", y_title: "Latency (ms)", panels }
 }
@@ -152,14 +151,14 @@ pub(super) fn panel(quorum: u32, writes: &[PlottedWrite], shaded: Vec<Shade>) ->
 fn timelines(report: &Report, page: &mut Page<'_>) -> Blocks {
     let shown = evenly(&report.runs, MAX_PANELS);
     let lives: Vec<&WriteLife> =
-        shown.iter().flat_map(|run| &run.lives).filter(|life| life.followers.len() <= MAX_FOLLOWERS).collect();
+        shown.iter().flat_map(|run| &run.lives).filter(|timeline| timeline.followers.len() <= MAX_FOLLOWERS).collect();
     if lives.is_empty() {
         let text = "No timeline is shown, because no acknowledged write was traced or there are too many followers.";
         return Ok(vec![Block::paragraph(text)]);
     }
     let lanes = lanes(&lives);
-    let has_way_back = report.runs.iter().any(|run| !run.manifest.config.network.has_instant_acks(run.followers()));
-    let (way_back, in_short) = if has_way_back {
+    let has_ack_delay = report.runs.iter().any(|run| !run.manifest.config.network.has_instant_acks(run.followers()));
+    let (ack_note, short_ack_note) = if has_ack_delay {
         (" A dashed line is an acknowledgement in transit.", " Dashed: acknowledgement.")
     } else {
         ("", "")
@@ -167,40 +166,40 @@ fn timelines(report: &Report, page: &mut Page<'_>) -> Blocks {
     let reading = format!(
         "Each thin line is a replication message in transit. A dot marks an arrival that counted towards the \
          quorum, a ring a later arrival, and a cross a lost message. Numbers give the order of the \
-         acknowledgements. The vertical line is the response to the client.{way_back}"
+         acknowledgements. The vertical line is the response to the client.{ack_note}"
     );
     let subtitle = format!(
         "Dot: part of the quorum. Ring: later arrival. Cross: lost. Numbers: acknowledgement order. Vertical line: \
-         response.{in_short}"
+         response.{short_ack_note}"
     );
-    Ok(vec![page.figure(reading, &subtitle, life_table(&lives), |title| lanes.scene(title))?])
+    Ok(vec![page.figure(reading, &subtitle, timeline_table(&lives), |title| lanes.scene(title))?])
 }
 
-/// What single writes show.
+/// Describes the slowest write.
 fn slowest(report: &Report) -> String {
     let lives = report.runs.iter().flat_map(|run| &run.lives);
-    let slowest = lives.filter(|life| life.exemplar == Exemplar::Worst);
+    let slowest = lives.filter(|timeline| timeline.exemplar == Exemplar::Worst);
     let Some(worst) = slowest.max_by(|a, b| a.latency_ms.total_cmp(&b.latency_ms)) else {
         return "Timelines of individual writes at each W".to_owned();
     };
     let awaited = worst.followers.iter().filter(|leg| leg.in_quorum);
     let last = awaited.max_by_key(|leg| leg.ack_rank);
-    let whom = last.map_or(String::new(), |leg| format!(": it waited for {}", leg.follower));
-    format!("The slowest write, at W = {}, took {} ms{whom}", worst.quorum, ms(worst.latency_ms))
+    let cause = last.map_or(String::new(), |leg| format!(": it waited for {}", leg.follower));
+    format!("The slowest write, at W = {}, took {} ms{cause}", worst.quorum, ms(worst.latency_ms))
 }
 
 /// A row for each W: the median write at the left, the slowest at the right.
 fn lanes(lives: &[&WriteLife]) -> Lanes {
-    let panel = |life: &&WriteLife| LanePanel {
+    let panel = |timeline: &&WriteLife| LanePanel {
         name: "leader",
-        end: life.latency_ms,
-        end_label: format!("response {:.1} ms", life.latency_ms),
-        lanes: life.followers.iter().map(|leg| (leg.follower.to_string(), mark(leg))).collect(),
+        end: timeline.latency_ms,
+        end_label: format!("response {:.1} ms", timeline.latency_ms),
+        lanes: timeline.followers.iter().map(|leg| (leg.follower.to_string(), mark(leg))).collect(),
     };
-    let row = |of: &[&WriteLife]| {
-        let quorum = of[0].quorum;
+    let row = |group: &[&WriteLife]| {
+        let quorum = group[0].quorum;
         let panels = [Exemplar::Median, Exemplar::Worst]
-            .map(|exemplar| of.iter().find(|life| life.exemplar == exemplar).map(panel));
+            .map(|exemplar| group.iter().find(|timeline| timeline.exemplar == exemplar).map(panel));
         LaneRow { name: format!("W = {quorum}"), hue: Hue::of_quorum(quorum), panels }
     };
     Lanes {
@@ -210,8 +209,8 @@ fn lanes(lives: &[&WriteLife]) -> Lanes {
     }
 }
 
-/// A copy's arrival: a disc for an acknowledgement that the client waited for, a ring for a later
-/// one, a cross if the copy was lost. Then the acknowledgement's way back.
+/// Marks a message's arrival: a dot if it counted towards the quorum, a ring if it came later, and a cross if it was
+/// lost.
 fn mark(leg: &FollowerLeg) -> Option<LaneMark> {
     let shape = match leg.arrived_ms.or(leg.acked_ms) {
         None => Shape::Cross,
@@ -221,26 +220,26 @@ fn mark(leg: &FollowerLeg) -> Option<LaneMark> {
     Some(LaneMark {
         at: leg.arrived_ms.or(leg.acked_ms).or(leg.sent_ms).or(leg.delay_ms)?,
         shape,
-        stands_out: leg.in_quorum,
+        is_highlighted: leg.in_quorum,
         back: leg.acked_ms,
         label: leg.ack_rank.map(|rank| rank.to_string()),
     })
 }
 
-fn life_table(lives: &[&WriteLife]) -> Table {
-    let row = |life: &&WriteLife| {
-        let which = match life.exemplar {
+fn timeline_table(lives: &[&WriteLife]) -> Table {
+    let row = |timeline: &&WriteLife| {
+        let which = match timeline.exemplar {
             Exemplar::Median => "median",
             Exemplar::Worst => "slowest",
         };
         vec![
-            life.quorum.to_string(),
+            timeline.quorum.to_string(),
             which.to_owned(),
-            life.write.to_string(),
-            life.key.clone(),
-            ms(life.latency_ms),
-            maybe(life.quorum_ms, ms),
-            acknowledgements(&life.followers),
+            timeline.write.to_string(),
+            timeline.key.clone(),
+            ms(timeline.latency_ms),
+            maybe(timeline.quorum_ms, ms),
+            acknowledgements(&timeline.followers),
         ]
     };
     Table::new("Times are in ms since the client's request. Acknowledgements are timed at the leader.")
@@ -259,6 +258,6 @@ fn acknowledgements(legs: &[FollowerLeg]) -> String {
     if acked.is_empty() {
         return NONE.to_owned();
     }
-    let one = |leg: &FollowerLeg| format!("{} {}", leg.follower, maybe(leg.acked_ms, ms));
-    acked.into_iter().map(one).collect::<Vec<_>>().join(", ")
+    let describe = |leg: &FollowerLeg| format!("{} {}", leg.follower, maybe(leg.acked_ms, ms));
+    acked.into_iter().map(describe).collect::<Vec<_>>().join(", ")
 }
