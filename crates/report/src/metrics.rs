@@ -4,8 +4,8 @@ use super::model::RunReport;
 use super::number::fixed;
 use labctl_core::model::TimeSpan;
 use labctl_metrics::{
-    Bounds, Counts, Interval, LagFigures, Loss, LossAtDeath, Need, NodeSurvival, Overhead, PredictedFigures,
-    PredictedLagFigures, Quantile, StaleAtAck, Verdict,
+    Bounds, Counts, Durability, Interval, LagFigures, Loss, LossAtDeath, Need, NodeSurvival, Overhead,
+    PredictedFigures, PredictedLagFigures, Quantile, StaleAtAck, Verdict,
 };
 
 /// A named quantity and the function that extracts it from a run.
@@ -325,7 +325,8 @@ fn latency(run: &RunReport, value: Option<(f64, Interval)>, prediction: fn(&Pred
 
 /// Returns the mean loss from a leader failure. A guarantee applies only if the data are consistent with zero loss.
 fn lost(run: &RunReport, is_guaranteed: bool, successor: fn(&LossAtDeath) -> Loss) -> MetricValue {
-    if is_guaranteed {
+    let shows_no_loss = |durability: &Durability| successor(&durability.loss).mean_writes.lower == 0.0;
+    if is_guaranteed && run.durability().is_none_or(shows_no_loss) {
         return MetricValue { value: Some(0.0), samples: Some(run.latency.n), ..MetricValue::default() };
     }
     let Some(durability) = run.durability().filter(|result| result.acknowledged > 0) else {
