@@ -3,12 +3,13 @@
 use comfy_table::Table;
 use serde::Serialize;
 
+use super::check_history::note_unmet;
 use super::output::{note, say, say_json, table_of_figures};
 use super::saved::{self, SavedRuns};
 use crate::commands::cli::{CheckConsistency, Exit, Format, Paths};
 use crate::config::ExperimentName;
 use crate::data::{Contradiction, RunData};
-use crate::metrics::{Counts, RunConsistency, Survival, Verdict};
+use crate::metrics::{Counts, RunConsistency, Survival, UnmetGuarantee, Verdict};
 use crate::report::number::bounds;
 
 /// One run as `--format json` prints it.
@@ -19,6 +20,8 @@ struct CheckedRun {
     expected_consistent: bool,
     /// False if the run was expected to be consistent and is not.
     expectation_held: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    unmet_guarantees: Vec<UnmetGuarantee>,
     #[serde(flatten)]
     consistency: RunConsistency,
     /// Counts of acknowledged writes that were lost.
@@ -35,6 +38,7 @@ impl CheckedRun {
             experiment: run.manifest.experiment.clone(),
             expected_consistent: expected,
             expectation_held: !expected || consistency.verdict == Verdict::Consistent,
+            unmet_guarantees: UnmetGuarantee::find(run),
             consistency,
             survival: Survival::of(run),
             contradictions: run.contradictions.clone(),
@@ -42,7 +46,7 @@ impl CheckedRun {
     }
 }
 
-/// Compares every follower with its leader, and checks the results against `expect.consistent_at`.
+/// Compares every follower with its leader, and checks the results against the experiment's expectations.
 pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyhow::Result<Exit> {
     let mut all = saved::load(&paths.data, args.experiment.as_ref(), |run| CheckedRun::from_run(&run))?;
     let mut checked = Vec::new();
@@ -65,7 +69,8 @@ pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyho
     for run in checked.iter().filter(|run| !run.expectation_held) {
         note!("experiment {} expects W = {} to end consistent, but it did not", run.experiment, run.consistency.quorum);
     }
-    if checked.iter().any(|run| !run.expectation_held) {
+    checked.iter().flat_map(|run| &run.unmet_guarantees).for_each(note_unmet);
+    if checked.iter().any(|run| !run.expectation_held || !run.unmet_guarantees.is_empty()) {
         return Ok(Exit::Expectation);
     }
     all.iter().try_for_each(SavedRuns::check_complete)?;

@@ -3,6 +3,7 @@
 mod advise;
 mod aside;
 mod check_consistency;
+mod check_history;
 pub mod cli;
 mod compare;
 mod conformance;
@@ -69,6 +70,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Advise(args) => advise::run(&cli.paths, &args),
         Command::Run(args) => block_on(run::run(&cli.paths, &args))?,
         Command::CheckConsistency(args) => check_consistency::check_consistency(&cli.paths, &args),
+        Command::CheckHistory(args) => check_history::run(&args),
         Command::Staleness(args) => staleness::staleness(&cli.paths, &args),
         Command::Report(args) => report::report(&cli.paths, &args),
         Command::Aside(args) => aside::aside(&cli.paths, &args),

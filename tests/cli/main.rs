@@ -13,6 +13,7 @@ mod environment;
 mod exploring;
 mod faults;
 mod hardship;
+mod histories;
 mod installed;
 #[cfg(target_os = "linux")]
 mod interruption;

@@ -16,6 +16,7 @@
 //! a name says otherwise. A metric that cannot be computed is `None`, never NaN.
 
 mod claims;
+mod client_reads;
 mod comparison;
 mod consistency;
 mod copies;
@@ -39,6 +40,7 @@ mod fixture;
 mod tests;
 
 pub use claims::{Claim, ClaimFinding, Counterexample, Divergence, Evidence, Step, TailShape, claims};
+pub use client_reads::{ClientReads, UnmetGuarantee};
 pub use comparison::conditions::{Concern, ConditionDifference, DifferingCondition};
 pub use comparison::data_sets::{Comparison, PairAgreement, PairDisagreement, RunComparison, Shift, compare};
 pub use comparison::paired::{Pairable, Paired, paired};

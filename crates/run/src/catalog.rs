@@ -20,6 +20,7 @@ pub const ORIGIN: &str = "<built-in>";
 const TOPICS: &[&str] = &[
     LAB,
     include_str!("../catalog/consistency.toml"),
+    include_str!("../catalog/reads.toml"),
     include_str!("../catalog/networks.toml"),
     include_str!("../catalog/load.toml"),
     include_str!("../catalog/faults.toml"),

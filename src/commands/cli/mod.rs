@@ -2,6 +2,7 @@
 
 mod advise;
 mod conformance;
+mod history;
 mod init;
 mod overrides;
 mod predict;
@@ -20,6 +21,7 @@ use clap_complete::Shell;
 
 pub use self::advise::Advise;
 pub use self::conformance::Conformance;
+pub use self::history::CheckHistory;
 pub use self::init::{DelayUnit, DelayedBy, Init, Interface, QuorumTold};
 pub use self::overrides::OverrideArgs;
 pub use self::predict::Explore;
@@ -98,6 +100,8 @@ pub enum Command {
     Run(Run),
     /// Compare each follower's saved values with the leader's
     CheckConsistency(CheckConsistency),
+    /// Check a history of reads and writes for linearizability and session guarantees
+    CheckHistory(CheckHistory),
     /// Rebuild the report from saved data
     Report(ReportArgs),
     /// Create an experiments.toml for the lab or for your own system

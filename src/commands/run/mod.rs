@@ -21,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::job::{Job, RunningNodes};
 use self::progress::result_line;
+use super::check_history::note_unmet;
 use super::output::{self, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
 use super::{experiments, nodes, report};
@@ -28,7 +29,7 @@ use crate::clusters::{Backend, ClusterError};
 use crate::commands::cli::{Exit, Format, Paths, Run};
 use crate::config::{Config, Experiment, ExperimentName, Overrides};
 use crate::data::{Conditions, DataError, DataFolder, Placement, RunData};
-use crate::metrics::{NothingWritten, RunConsistency, Summary, Verdict};
+use crate::metrics::{NothingWritten, RunConsistency, Summary, UnmetGuarantee, Verdict};
 use crate::model::{Quorum, ignore_poison};
 use crate::report::{Presentation, Rendered};
 use crate::systems::KINDS;
@@ -44,7 +45,7 @@ struct Finished {
     runs: Vec<Summary>,
     #[serde(serialize_with = "paths_as_text")]
     written: Vec<PathBuf>,
-    /// Quorums that were expected to end consistent but did not.
+    /// Quorums that did not meet `expect.consistent_at` or `expect.guarantees`.
     expectations_missed: Vec<u32>,
     /// Quorums at which every write failed unexpectedly.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -280,8 +281,13 @@ fn save(
         finished.nothing_written.push(quorum.get());
     }
     let expected = data.manifest.config.expect.consistent_at.contains(&quorum);
-    if expected && consistency.verdict != Verdict::Consistent {
+    let has_diverged = expected && consistency.verdict != Verdict::Consistent;
+    if has_diverged {
         note!("W = {quorum} was expected to end consistent, but did not");
+    }
+    let unmet = UnmetGuarantee::find(&data);
+    unmet.iter().for_each(note_unmet);
+    if has_diverged || !unmet.is_empty() {
         finished.expectations_missed.push(quorum.get());
     }
     finished.runs.push(summary);

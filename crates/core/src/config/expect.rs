@@ -5,6 +5,7 @@ use std::num::NonZeroU32;
 use std::str::FromStr;
 
 use clap::ValueEnum;
+use labctl_history::Guarantee;
 use serde::de::IntoDeserializer;
 use serde::{Deserialize, Serialize};
 
@@ -20,6 +21,9 @@ settings! {
     pub struct Expect {
         /// Quorums at which every follower must converge to the leader's values.
         consistent_at: Vec<Quorum> = Vec::new();
+        /// Guarantees that the workload's reads must not violate at any quorum.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        guarantees: Vec<Guarantee> = Vec::new();
         /// Maximum median write latency.
         #[serde(skip)]
         median_ms: Option<Millis> = None;

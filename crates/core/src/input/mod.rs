@@ -7,6 +7,7 @@
 mod decoder;
 mod excerpt;
 mod file;
+mod history;
 mod number;
 mod table;
 #[cfg(test)]
@@ -15,5 +16,6 @@ mod tests;
 pub use decoder::decode_text;
 pub use excerpt::{excerpt, without_passwords};
 pub use file::{MIB, read_file, read_limited};
+pub use history::{HistoryFileError, read_history};
 pub use number::{NumberError, NumberFormat};
 pub use table::{Header, Row, Rows, Table, TableError};

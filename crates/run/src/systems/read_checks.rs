@@ -9,11 +9,13 @@ use labctl_core::model::{ReadQuorum, ReplicationOrder};
 const MAX_READS: f64 = 10_000_000.0;
 
 pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
-    let Experiment { clients, workload, .. } = experiment;
+    let Experiment { clients, workload, expect, .. } = experiment;
     if !clients.has_reads() {
         let message = "the workload has no reads; set clients.read_share or clients.read_back";
         if *clients != Clients::default() {
             unsupported.add("clients", message);
+        } else if !expect.guarantees.is_empty() {
+            unsupported.add("expect.guarantees", message);
         }
         return;
     }

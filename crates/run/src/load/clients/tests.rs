@@ -136,5 +136,5 @@ fn invalid_settings_name_the_line_and_the_cause() {
         let problems = experiment(&format!("{settings}; clients.read_back = true")).unwrap_err();
         assert!(problems[0].line == 3 && problems[0].message.contains(cause), "{settings}: {problems:?}");
     }
-    assert!(experiment("clients.read_from = 'leader'").unwrap_err()[0].message.contains("no reads"));
+    assert!(experiment("expect.guarantees = ['linearizable']").unwrap_err()[0].message.contains("no reads"));
 }
