@@ -23,6 +23,16 @@ pub enum Guarantee {
 impl Guarantee {
     pub const ALL: [Self; 4] = [Self::Linearizable, Self::NoStaleReads, Self::ReadYourWrites, Self::MonotonicReads];
 
+    /// The name used in sentences, as in "a violation of linearizability".
+    pub const fn noun(self) -> &'static str {
+        match self {
+            Self::Linearizable => "linearizability",
+            Self::NoStaleReads => "freshness",
+            Self::ReadYourWrites => "read-your-writes",
+            Self::MonotonicReads => "monotonic reads",
+        }
+    }
+
     /// The name used on the command line, in configuration files and in JSON.
     pub const fn name(self) -> &'static str {
         match self {

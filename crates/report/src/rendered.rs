@@ -16,7 +16,7 @@ use super::metric_files::{metrics_csv, summary_csv};
 use super::model::{Report, ReportedRuns};
 use super::options::Presentation;
 use super::recipe::{RECIPE, recipe};
-use super::summary::{SummaryRow, SummaryTable, answer_csv, check_limits, summarize, terminal_text};
+use super::summary::{SummaryRow, SummaryTable, answer_csv, check_limits, summarize, terminal_reads, terminal_text};
 use super::templates::{HTML, MARKDOWN};
 use super::topic::Inputs;
 use super::topics::TOPICS;
@@ -114,12 +114,16 @@ pub fn render_with(
         report.limits = check_limits(&report, &summary, current);
     }
     let digest = Digest::new(&report, extras.notes);
-    let facts = Facts::new(&report, &summary, &digest).ok_or(ReportError::NoRuns)?;
+    let reads: Vec<_> = details.iter().flat_map(|run| &run.reads).collect();
+    let facts = Facts::new(&report, &summary, &reads, &digest).ok_or(ReportError::NoRuns)?;
     let prose = Prose::render(&presentation.templates.prose()?, &facts)?;
 
     let mut figures = Figures::default();
-    let mut exhibits =
-        Exhibits::new(&report, Inputs { summary: &summary, details: &details, presentation }, &mut figures)?;
+    let mut exhibits = Exhibits::new(
+        &report,
+        Inputs { summary: &summary, details: &details, reads: &reads, presentation },
+        &mut figures,
+    )?;
     let mut document = front_matter(&report, &digest, presentation);
     outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
 
@@ -128,10 +132,10 @@ pub fn render_with(
         html: page::render(&presentation.templates, HTML, &document)?,
         markdown: page::render(&presentation.templates, MARKDOWN, &document)?,
         csv: summary_csv(&report),
-        json: summary_json::json(&digest, &report)?,
+        json: summary_json::json(&digest, &report, &reads)?,
         metrics: metrics_csv(&report),
         recipe: report.runs.first().and_then(|run| recipe(&run.manifest).ok()).map(|text| text + "\n"),
-        terminal: terminal_text(&prose.headline, &table, &prose.findings),
+        terminal: terminal_text(&prose.headline, &table, &prose.findings) + &terminal_reads(&reads),
         answer: Answer {
             sentence: prose.headline,
             columns: table.headings,

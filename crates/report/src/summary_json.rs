@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
+use labctl_metrics::ClientReads;
 use serde::Serialize;
 use serde_json::ser::{Formatter, PrettyFormatter, Serializer};
 
@@ -36,12 +37,19 @@ pub(super) struct SummaryFile<'a> {
     findings: &'a BTreeMap<&'static str, Option<String>>,
     #[serde(flatten)]
     report: &'a Report,
+    /// The results of the workload's reads, per run and read quorum. Absent if there were none.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    client_reads: &'a [&'a ClientReads],
 }
 
 /// Returns the contents of `summary.json`, with fields in declaration order.
-pub(super) fn json(digest: &Digest, report: &Report) -> Result<String, serde_json::Error> {
+pub(super) fn json(
+    digest: &Digest,
+    report: &Report,
+    client_reads: &[&ClientReads],
+) -> Result<String, serde_json::Error> {
     let Digest { answer, method, warnings, findings } = digest;
-    to_json(&SummaryFile { schema: SCHEMA, answer: answer.join(" "), method, warnings, findings, report })
+    to_json(&SummaryFile { schema: SCHEMA, answer: answer.join(" "), method, warnings, findings, report, client_reads })
 }
 
 fn to_json(value: &impl Serialize) -> Result<String, serde_json::Error> {

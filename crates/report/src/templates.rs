@@ -30,6 +30,7 @@ const BUILT_IN: &[(&str, &str)] = embed![
     "sections/summary.md",
     "sections/setup.md",
     "sections/faults.md",
+    "sections/reads.md",
     "sections/latency.md",
     "sections/consistency.md",
     "sections/durability.md",

@@ -3,7 +3,7 @@
 //! To add a topic, define a [`Topic`] in a new file under `topics/` and list it in `topics/mod.rs`. It then appears as a
 //! subsection wherever the templates place the rest of its [`Chapter`].
 
-use labctl_metrics::Need;
+use labctl_metrics::{ClientReads, Need};
 
 use super::ReportError;
 use super::charts::Scene;
@@ -79,6 +79,8 @@ pub(super) struct Inputs<'a> {
     pub(super) summary: &'a [SummaryRow],
     /// One entry per run, in the order of [`Report::all_rounds`].
     pub(super) details: &'a [RunDetails],
+    /// One entry per run and read quorum. Empty if the workload has no reads.
+    pub(super) reads: &'a [&'a ClientReads],
     pub(super) presentation: &'a Presentation,
 }
 

@@ -7,6 +7,8 @@ mod canvas;
 mod colour;
 pub(crate) mod copies;
 pub(crate) mod grid;
+pub(crate) mod heat_map;
+pub(crate) mod intervals;
 pub(crate) mod rows;
 mod scene;
 pub(crate) mod shares;

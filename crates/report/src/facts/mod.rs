@@ -4,11 +4,13 @@
 //! are already formatted, and a list with no items is an empty string.
 
 mod checks;
+mod reads;
 mod results;
 mod setup;
 
 use std::collections::BTreeMap;
 
+use labctl_metrics::ClientReads;
 use serde::Serialize;
 
 use crate::digest::Digest;
@@ -26,6 +28,7 @@ pub(crate) struct Facts<'a> {
     availability: results::Availability,
     consistency: results::Consistency,
     durability: results::Durability,
+    reads: Option<reads::Reads>,
     checks: checks::Checks,
     /// The recommended W, if the experiment has limits.
     recommendation: Option<String>,
@@ -36,7 +39,12 @@ pub(crate) struct Facts<'a> {
 
 impl<'a> Facts<'a> {
     /// Returns `None` if the report has no runs.
-    pub(crate) fn new(report: &Report, rows: &'a [SummaryRow], digest: &'a Digest) -> Option<Self> {
+    pub(crate) fn new(
+        report: &Report,
+        rows: &'a [SummaryRow],
+        reads: &[&ClientReads],
+        digest: &'a Digest,
+    ) -> Option<Self> {
         Some(Self {
             rows,
             setup: setup::Setup::new(report, report.runs.first()?),
@@ -44,6 +52,7 @@ impl<'a> Facts<'a> {
             availability: results::Availability::new(rows),
             consistency: results::Consistency::new(report, rows),
             durability: results::Durability::new(rows),
+            reads: reads::Reads::new(report, reads),
             checks: checks::Checks::new(report),
             recommendation: limits_sentence(&report.limits),
             details: TOPICS.iter().map(|topic| (topic.id, topic.answer(report).unwrap_or_default())).collect(),

@@ -1,10 +1,10 @@
-//! Per-run data that the summary and the value tables need but `summary.json` does not contain.
+//! Per-run data that the summary and the value tables need in addition to the `RunReport`.
 
 use std::collections::BTreeSet;
 
 use labctl_core::data::{RunData, WriteOutcome};
 use labctl_core::model::{NodeId, TimeSpan};
-use labctl_metrics::{Consistency, Mechanism, RunFigures};
+use labctl_metrics::{ClientReads, Consistency, Mechanism, RunFigures};
 
 /// Size limits of a value table. The node dumps contain the rest.
 const MAX_KEYS: usize = 12;
@@ -20,6 +20,7 @@ pub(crate) struct RunDetails {
     pub(crate) after_fault: Vec<TimeSpan>,
     pub(crate) values: FinalValues,
     pub(crate) mechanism: Option<Mechanism>,
+    pub(crate) reads: Vec<ClientReads>,
 }
 
 /// A bounded excerpt of the final node dumps that prefers divergent keys.
@@ -43,7 +44,8 @@ impl RunDetails {
     pub(super) fn new(run: &RunData, figures: &RunFigures) -> Self {
         let first_fault = run.faults.iter().map(|fault| fault.begun_us).min();
         let values = FinalValues::new(run, &figures.consistency.settled);
-        let mut details = Self { values, mechanism: figures.mechanism, ..Self::default() };
+        let mut details =
+            Self { values, mechanism: figures.mechanism, reads: ClientReads::from_run(run), ..Self::default() };
         for write in run.writes.iter().filter(|write| write.outcome == WriteOutcome::Ok) {
             if first_fault.is_none_or(|fault| write.end() <= fault) {
                 details.before_fault.push(write.latency_us);

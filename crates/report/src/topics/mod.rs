@@ -1,6 +1,7 @@
 //! The topics of the report. Related topics share a file.
 
 mod checks;
+mod client_reads;
 mod comparison;
 mod consistency;
 mod durability;
@@ -45,6 +46,10 @@ pub(super) const TOPICS: &[Topic] = &[
     durability::LOSSES,
     durability::DURABILITY,
     checks::GUARANTEE,
+    client_reads::GUARANTEES,
+    client_reads::QUORUMS,
+    client_reads::COUNTEREXAMPLE,
+    client_reads::LATENCY,
     staleness::TOPIC,
     lag::OUTSIDE,
     overhead::OVERHEAD,

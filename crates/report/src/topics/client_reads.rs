@@ -1,0 +1,121 @@
+//! The measured guarantees and latency of the workload's reads.
+
+use std::collections::BTreeSet;
+
+use labctl_history::{Counterexample, Guarantee, GuaranteeResult, Kind, Timeline};
+use labctl_metrics::ClientReads;
+
+use crate::charts::heat_map::{Cell, HeatMap};
+use crate::charts::{Hue, intervals};
+use crate::document::{Block, Table};
+use crate::model::Report;
+use crate::number::{grouped, maybe, ms, share};
+use crate::summary::{GUARANTEE_HEADINGS, observation, read_table};
+use crate::topic::{Blocks, Chapter, Page, Topic};
+
+pub(super) const GUARANTEES: Topic = Topic::new("read-guarantees", "Read guarantees", Chapter::Reads, guarantees);
+pub(super) const LATENCY: Topic = Topic::new("read-latency", "Read latency", Chapter::Reads, latency);
+pub(super) const QUORUMS: Topic = Topic {
+    file: Some("read_quorums.png"),
+    ..Topic::new("read-quorums", "Read and write quorums", Chapter::Reads, heat_map)
+};
+pub(super) const COUNTEREXAMPLE: Topic = Topic {
+    file: Some("counterexample.png"),
+    ..Topic::new("counterexample", "Counterexample", Chapter::Reads, counterexample)
+};
+
+fn table(caption: &str, (header, rows): (Vec<String>, Vec<Vec<String>>)) -> Vec<Block> {
+    Vec::from_iter((!rows.is_empty()).then(|| Block::Table(Table::new(caption).numbers(&header).rows(rows))))
+}
+
+fn guarantees(_: &Report, page: &mut Page<'_>) -> Blocks {
+    let cells = |reads: &ClientReads| {
+        let cell = |result: &GuaranteeResult| {
+            observation(result) + if reads.is_documented(result.guarantee) { " (documented)" } else { "" }
+        };
+        [grouped(reads.reads as u64)].into_iter().chain(reads.observed.iter().map(cell)).collect()
+    };
+    let headings = [&["Reads"][..], &GUARANTEE_HEADINGS].concat();
+    Ok(table("Observed violations of each guarantee.", read_table(page.inputs.reads, &headings, cells)))
+}
+
+fn latency(_: &Report, page: &mut Page<'_>) -> Blocks {
+    let cells = |reads: &ClientReads| {
+        let latencies = [reads.mean_ms, reads.median_ms, reads.p99_ms].map(|value| maybe(value, ms));
+        let counts = [Some(reads.failed), reads.behind_by_version].map(|count| maybe(count, |n| grouped(n as u64)));
+        latencies.into_iter().chain(counts).collect()
+    };
+    let headings = ["Mean (ms)", "Median (ms)", "p99 (ms)", "Failed reads", "Behind by version"];
+    Ok(table("Latency of successful reads.", read_table(page.inputs.reads, &headings, cells)))
+}
+
+fn heat_map(_: &Report, page: &mut Page<'_>) -> Blocks {
+    const READING: &str = "Percentages are stale reads. Blue cells had no stale read but were not linearizable.";
+    let all = page.inputs.reads;
+    let (ws, rs): (BTreeSet<u32>, BTreeSet<u32>) = all.iter().map(|reads| (reads.quorum, reads.read_quorum)).unzip();
+    if rs.len() < 2 {
+        return Ok(Vec::new());
+    }
+    let map = HeatMap {
+        columns: ws.iter().map(|w| format!("W = {w}")).collect(),
+        rows: rs.iter().map(|r| (format!("R = {r}"), ws.iter().map(|w| heat_cell(all, *r, *w)).collect())).collect(),
+    };
+    page.set_caption("Stale reads and linearizability by read and write quorum");
+    Ok(vec![page.figure(READING, READING, Table::default(), |title| map.scene(title))?])
+}
+
+/// Sums the rounds of one combination of R and W.
+fn heat_cell(all: &[&ClientReads], r: u32, w: u32) -> Cell {
+    let rounds = all.iter().filter(|reads| (reads.read_quorum, reads.quorum) == (r, w));
+    let results = |guarantee| rounds.clone().map(move |reads| reads.result(guarantee));
+    let stale: usize = results(Guarantee::NoStaleReads).map(|result| result.violations).sum();
+    let eligible: usize = results(Guarantee::NoStaleReads).map(|result| result.eligible_reads).sum();
+    let fraction = (eligible > 0).then(|| stale as f64 / eligible as f64);
+    let (note, fill) = match fraction {
+        Some(fraction) if stale > 0 => ("stale reads", Some((Hue::Vermillion, 0.2 + 0.5 * fraction))),
+        _ if results(Guarantee::Linearizable).any(|result| result.violations > 0) => {
+            ("not linearizable", Some((Hue::Sky, 0.35)))
+        }
+        Some(_) => ("no violation", None),
+        None => ("not tested", None),
+    };
+    Cell { value: maybe(fraction, share), note, fill }
+}
+
+/// Prefers a violation of a documented guarantee, and then one from the strongest configuration that still failed.
+fn choose_example<'a>(all: &[&'a ClientReads]) -> Option<(&'a ClientReads, Guarantee, &'a Counterexample)> {
+    let examples = all.iter().flat_map(|reads| {
+        reads.observed.iter().filter_map(|result| Some((*reads, result.guarantee, result.counterexample.as_ref()?)))
+    });
+    examples.min_by_key(|(reads, guarantee, example)| {
+        let is_stale = reads.result(Guarantee::NoStaleReads).violations > 0;
+        (!reads.is_documented(*guarantee), is_stale, reads.quorum.max(reads.read_quorum), example.operations.len())
+    })
+}
+
+fn counterexample(_: &Report, page: &mut Page<'_>) -> Blocks {
+    const READING: &str = "Each bar spans one request and its response. The violating read is orange.";
+    let Some((reads, guarantee, example)) = choose_example(page.inputs.reads) else { return Ok(Vec::new()) };
+    let bars = Timeline::new(example).bars.into_iter().map(|bar| {
+        let hue = match bar.kind {
+            _ if bar.is_violation => Hue::Vermillion,
+            Kind::Write => Hue::Blue,
+            Kind::Read => Hue::Green,
+        };
+        intervals::Row { label: bar.label, span: bar.span, hue }
+    });
+    let bars: Vec<_> = bars.collect();
+    let round = if reads.round > 1 { format!(" in round {}", reads.round) } else { String::new() };
+    page.set_caption(format!(
+        "A violation of {} at W = {}, R = {}{round}",
+        guarantee.noun(),
+        reads.quorum,
+        reads.read_quorum
+    ));
+    let steps = (1..).zip(example.steps()).map(|(number, step)| format!("Operation {number}: {step}"));
+    Ok(vec![
+        page.figure(READING, READING, Table::default(), |title| intervals::scene(&bars, "Time (not to scale)", title))?,
+        Block::List { items: steps.collect() },
+        Block::paragraph(example.explanation.join(" ")),
+    ])
+}
