@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::sourced::Sourced;
 use crate::metrics::{LOST, Metric};
-use crate::model::RunReport;
+use crate::model::{Report, RunReport};
 
 /// Acknowledged writes that were lost, or that a leader failure would have lost.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
@@ -28,7 +28,10 @@ pub enum LossScope {
 }
 
 /// Returns the loss over all rounds of one W. An estimate or a guarantee is used only if the leader never failed.
-pub(super) fn lost_writes(rounds: &[&RunReport]) -> Sourced<LostWrites> {
+pub(super) fn lost_writes(report: &Report, rounds: &[&RunReport]) -> Sourced<LostWrites> {
+    // If any run lost writes while its leader was alive, as in a rollback, the other runs show the same measurement.
+    let has_rollback = report.all_rounds().any(|run| run.lost_acknowledged_writes() && !run.leader_failed());
+    let measured = |run: &RunReport| measured_loss(run, has_rollback);
     let add = |total: LostWrites, round: LostWrites| LostWrites {
         writes: sum(total.writes, round.writes),
         acknowledged: total.acknowledged + round.acknowledged,
@@ -43,7 +46,7 @@ pub(super) fn lost_writes(rounds: &[&RunReport]) -> Sourced<LostWrites> {
     }
 }
 
-fn measured(run: &RunReport) -> Option<LostWrites> {
+fn measured_loss(run: &RunReport, has_rollback: bool) -> Option<LostWrites> {
     let counted = |writes: Bounds<u64>, acknowledged, scope| LostWrites {
         writes: writes.map(|count| count as f64),
         acknowledged,
@@ -61,7 +64,7 @@ fn measured(run: &RunReport) -> Option<LostWrites> {
             acknowledged: loss.acknowledged,
             scope: LossScope::Successor,
         }),
-        (None, None) => on_no_node.filter(|_| run.leader_failed()),
+        (None, None) => on_no_node.filter(|lost| run.leader_failed() || (has_rollback && lost.writes.lower == 0.0)),
     };
     // A later fault can destroy writes that survived the leader failure itself.
     certain_loss.filter(|later| at_failure.is_none_or(|first| later.writes.lower > first.writes.lower)).or(at_failure)

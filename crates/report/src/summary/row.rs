@@ -97,7 +97,7 @@ pub(crate) fn summarize(report: &Report, details: &[RunDetails]) -> Vec<SummaryR
             convergence: details.first().and_then(|run| run.mechanism).filter(|_| is_consistent),
             failures_tolerated: failures_tolerated(first, &rounds),
             leader_failed: rounds.iter().any(|run| run.leader_failed()),
-            lost_writes: lost_writes(&rounds),
+            lost_writes: lost_writes(report, &rounds),
             lost_with_random_successor: hypothetical(&rounds, &LOST_RANDOM),
             has_durability_guarantee: report.none_lost_from(first).is_some_and(|minimum| first.quorum >= minimum)
                 || first.failover.as_ref().is_some_and(FailoverFigures::promises_none_lost),
