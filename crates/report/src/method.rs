@@ -125,7 +125,7 @@ pub(super) fn system(runs: &[RunReport]) -> Option<String> {
         let unread = "It cannot be read while writes are in flight, so the followers were not polled.";
         sentences.push(unread.to_owned());
     }
-    sentences.extend(unreported(capabilities, runs.iter().any(|run| run.is_polled)));
+    sentences.extend(unreported(capabilities, runs.iter().any(|run| run.is_outside)));
     Some(sentences.join(" "))
 }
 

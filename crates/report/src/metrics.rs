@@ -248,9 +248,9 @@ fn between(range: Bounds<f64>, samples: u64) -> MetricValue {
     let value = range.exact();
     MetricValue {
         value,
-        range: value.is_guaranteed().then_some(Range::Bounds(range)),
+        range: value.is_none().then_some(Range::Bounds(range)),
         samples: Some(samples),
-        why_not: value.is_guaranteed().then(|| "the recorded data give only a lower and an upper bound".to_owned()),
+        why_not: value.is_none().then(|| "the recorded data give only a lower and an upper bound".to_owned()),
         predicted: None,
     }
 }
@@ -279,7 +279,7 @@ fn lag(
 ) -> MetricValue {
     let Some(lag) = run.lag().filter(|lag| lag.n > 0) else { return without(run, &[Need::Arrivals]) };
     let predicted = lag.predicted.as_ref().and_then(prediction);
-    let result = match lag.range(|result| Some(statistic(result)?.0)) {
+    let result = match lag.ends(|result| Some(statistic(result)?.0)) {
         (Some(lower), Some(upper)) if lower == upper => {
             let range = statistic(&lag.figures).map(|(_, interval)| Range::Interval(interval));
             MetricValue { value: Some(lower), range, samples: Some(lag.n), ..MetricValue::default() }
@@ -319,7 +319,7 @@ fn latency(run: &RunReport, value: Option<(f64, Interval)>, prediction: fn(&Pred
         range: value.map(|(_, interval)| Range::Interval(interval)),
         predicted: run.latency.predicted.as_ref().map(prediction),
         samples: Some(run.latency.n),
-        why_not: value.is_guaranteed().then_some(why),
+        why_not: value.is_none().then_some(why),
     }
 }
 
@@ -353,7 +353,6 @@ fn follower_values(run: &RunReport, number: Option<u64>, predicted: Option<f64>)
         range: None,
         predicted,
         samples: Some(run.consistency.settled.total.pairs()),
-        why_not: (number.is_guaranteed() || is_unknown)
-            .then(|| "not every follower value could be compared".to_owned()),
+        why_not: (number.is_none() || is_unknown).then(|| "not every follower value could be compared".to_owned()),
     }
 }

@@ -13,7 +13,7 @@ use labctl_metrics::{Bounds, Durability, Exposure, Interval, Loss, LossExpectati
 
 /// The label, colour and loss metric for each choice of new leader.
 const SUCCESSORS: [(&str, Hue, Metric); 2] =
-    [("random", Hue::Vermillion, LOST_RANDOM), ("most up-to-date", Hue::Blue, LOST)];
+    [("random", Hue::Vermillion, LOST_RANDOM), ("up-to-date", Hue::Blue, LOST)];
 
 /// Maximum number of replica-count columns.
 const MAX_COPIES: usize = 8;
