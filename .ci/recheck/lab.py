@@ -119,7 +119,7 @@ def check_answer(report, lines):
     for row, line in zip(rows(report / "answer.csv"), lines, strict=True):
         about = f"answer.csv at W = {line['quorum']}"
         expect(row["quorum"] == line["quorum"], f"{about}: it is about W = {row['quorum']}")
-        for column in ("median_ms", "p99_ms"):
+        for column in ("mean_ms", "median_ms", "p95_ms", "p99_ms"):
             expect(same(row[column], Fraction(line[column])), f"{about}: {column} is {row[column]}, and {line[column]} elsewhere")
         spare = str(5 - int(line["quorum"]))
         expect(row["followers_that_may_be_down"] == spare, f"{about}: {spare} followers may be down")

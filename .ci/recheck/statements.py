@@ -39,7 +39,7 @@ class Runs:
 
 def differs(what: str, text: str, value: Fraction | float | int) -> Wrong:
     """Whether a printed number is not this value, to its last digit, or `2.5 to 3.1` not around it."""
-    ends = [end.strip().replace(",", "").removesuffix(" %") for end in text.split(" to ")]
+    ends = [end.strip().replace(",", "").removesuffix("%") for end in text.split(" to ")]
     half = Fraction(1, 2 * 10 ** len(ends[0].partition(".")[2])) + Fraction(1, 10**6)
     if not Fraction(ends[0]) - half <= Fraction(value) <= Fraction(ends[-1]) + half:
         yield f"{what} is {text}, recomputed {float(value):.6g}"
@@ -55,7 +55,7 @@ def mean_ms(run: Run) -> Fraction:
 
 
 def means(found: re.Match, of: Runs) -> Wrong:
-    for quorum, text in re.findall(r"\(W = (\d+)\),(?: a write took)? ([\d.]+) ms", found[0]):
+    for quorum, text in re.findall(r"\(W = (\d+)\), (?:a write|it) took ([\d.]+) ms", found[0]):
         run = of.at(quorum).run
         yield from differs(f"mean latency at W = {quorum}", text, mean_ms(run))
         if faults.cut_off(run):
@@ -71,7 +71,7 @@ def cost_per_ack(found: re.Match, of: Runs) -> Wrong:
 
 
 def cut_off(found: re.Match, of: Runs) -> Wrong:
-    items = re.findall(r"([\d,]+) writes? at W = (\d+) \(with them the mean would be ([\d.]+) ms", found[0])
+    items = re.findall(r"([\d,]+) writes? at W = (\d+) \(including them, the mean would be at least ([\d.]+) ms", found[0])
     told = {quorum for _, quorum, _ in items}
     if told != {str(run.quorum) for run in of.runs if faults.cut_off(run)}:
         yield f"writes were not cut off at W = {told} alone"
@@ -93,7 +93,7 @@ def spared(found: re.Match, of: Runs) -> Wrong:
 def failures(found: re.Match, of: Runs) -> Wrong:
     writes = [write for run in of.runs for write in run.writes]
     yield from differs("writes", found[1], len(writes))
-    for name, outcome in (("missed the quorum", "failed"), ("got no answer", "unknown")):
+    for name, outcome in (("missed the quorum", "failed"), ("received no response", "unknown")):
         text = re.search(rf"([\d,]+) {name}", found[0])
         yield from differs(name, text[1] if text else "0", sum(write.outcome == outcome for write in writes))
 
@@ -107,7 +107,7 @@ def met_a_fault(found: re.Match, of: Runs) -> Wrong:
 
 
 def leader_loss(found: re.Match, of: Runs) -> Wrong:
-    item = r"W = (\d+) ([\d.]+) of \d+ with the most advanced survivor in its place, ([\d.]+) on average with a random one, (\d+) if"
+    item = r"W = (\d+), ([\d.]+) of \d+ with the most up-to-date [a-z ]+, ([\d.]+) on average with a random survivor, and (\d+) with"
     for quorum, *told in re.findall(item, found[0]):
         account = of.at(quorum)
         end = durability.instants(account)[-1]
@@ -116,7 +116,7 @@ def leader_loss(found: re.Match, of: Runs) -> Wrong:
 
 
 def caught_up(found: re.Match, of: Runs) -> Wrong:
-    expected = {" made good": True, " did not make good": False}[found[1]]
+    expected = {" caught up": True, " did not catch up": False}[found[1]]
     named = quorums_in(found[2] or "") or [str(run.quorum) for run in of.runs]
     for quorum in named:
         figures = faults.of(of.at(quorum))
@@ -190,12 +190,12 @@ def lost_on_average(found: re.Match, of: Runs) -> Wrong:
 
 def wrong_at_each(found: re.Match, of: Runs) -> Wrong:
     counts = {str(run.quorum): sum(pair.state != "match" for pair in consistency.pairs(run, run.settled)) for run in of.runs}
-    if dict(zip(quorums_in(found[2]), quorums_in(found[1]))) != {quorum: str(count) for quorum, count in counts.items()}:
+    if re.findall(r"([\d,]+) of [\d,]+ at W = (\d+)", found[0]) != [(f"{n:,}", quorum) for quorum, n in counts.items() if n]:
         yield f"the wrong copies are {counts}"
 
 
 def stale(found: re.Match, of: Runs) -> Wrong:
-    item = r"missed the write in ([^a]+?)(?: and returned something older in ([^a]+?))? at W = (\d+)"
+    item = r"missed the write in ([^a]+?) of cases(?: and been stale in ([^a]+?))? at W = (\d+)"
     for missed, older, quorum in re.findall(item, found[0]):
         account = of.at(quorum)
         if "request_delay" in account.run.config.get("reads", {}):
@@ -282,54 +282,54 @@ def no_delays(_: re.Match, of: Runs) -> Wrong:
 NUMBER = r"([\d,]+(?:\.\d+)?)"
 AT = r"(?P<at> at W = [\d, and]+)?"
 STATEMENTS: list[tuple[str, Callable[[re.Match, Runs], Wrong]]] = [
-    (r"Waiting for [^.;]*\(W = \d+\), a write took .*? (?:a quorum\)|writes\)).*?\.(?= |$)", means),
-    (rf"Each further acknowledgement cost the same writes {NUMBER} ms .*?\.(?= |$)", cost_per_ack),
-    (r"A fault cut off writes under way, .*? at least\)\.", cut_off),
-    (r"At ([W=\d, and]+) these are the writes that the faults spared\.", spared),
-    (rf"Of {NUMBER} writes, .*?; no latency figure includes them\.", failures),
-    (r"Writes that met a fault and were not acknowledged: .*?\.", met_a_fault),
-    (r"The leader's death cost acknowledged writes: .*? put together\.", leader_loss),
-    (r"A follower that came back( made good| did not make good) what it had missed(?: at W = ([\d, and]+))?\.", caught_up),
-    (r"Where it differs because an older write arrived last, that is not the fault's doing\.", anything),
-    (r"After the leader's death acknowledged writes that the most advanced follower does not hold: .*?\.", lost_to_the_next),
+    (r"Waiting for [^.;]*\(W = \d+\), a write took .*? (?:per quorum|writes\)).*?\.(?= |$)", means),
+    (rf"Each additional acknowledgement delayed the same writes by {NUMBER} ms .*?\.(?= |$)", cost_per_ack),
+    (r"Latency over the whole run is unknown where a fault interrupted .*? ms\)\.", cut_off),
+    (r"At ([W=\d, and]+) the latency covers only the writes that succeeded despite the faults\.", spared),
+    (rf"Of {NUMBER} writes, .*?; they are excluded from the latency statistics\.", failures),
+    (r"Failed writes among those that overlapped a fault: .*?\.", met_a_fault),
+    (r"Acknowledged writes lost in the leader failure: .*? data combined\.", leader_loss),
+    (r"(?:A|The) recovered followers?( caught up| did not catch up) on the writes \w+ had missed(?: at W = ([\d, and]+))?\.", caught_up),
+    (r"Differences caused by out-of-order writes are not attributed to the fault\.", anything),
+    (r"Acknowledged writes missing from the most up-to-date follower after the leader failure: .*?\.", lost_to_the_next),
     (
-        r"After every message had arrived, (?:every follower held what the leader held|(?P<wrong>\d+(?: to \d+)?) of \d+ copies "
-        rf"\(one follower's value for one key\) were wrong for good){AT}(?:; in the model .*?)?\.(?= |$)",
+        r"After replication had finished, (?:every follower matched the leader|(?P<wrong>\d+(?: to \d+)?) of \d+ "
+        rf"follower values differed from the leader's){AT}(?:; in simulation, .*?)?\.(?= |$)",
         in_the_end,
     ),
-    (r"Whether followers ended with what the leader held is not known\.", not_known),
-    (r"Acknowledged writes that no node held in the end: .*?\.", lost),
+    (r"It is unknown whether the followers converged\.", not_known),
+    (r"Acknowledged writes that no node held at the end: .*?\.", lost),
     (
-        rf"If the leader had died at a random moment of the load at W = (\d+), {NUMBER} acknowledged writes would have been lost on "
-        rf"average with the most advanced follower in its place, {NUMBER} with a random one, and {NUMBER} with what all followers "
-        r"held put together.*?\.(?= |$)",
+        rf"If the leader had failed at a random instant at W = (\d+), the mean loss would have been {NUMBER} acknowledged writes "
+        rf"with the most up-to-date follower promoted, {NUMBER} with a random follower, and {NUMBER} with all followers' "
+        r"data combined.*?\.(?= |$)",
         if_the_leader_had_died,
     ),
     (
-        rf"If the leader had died at a random moment of the load at W = (\d+), no acknowledged write would have been lost with the most "
-        rf"advanced follower in its place, and {NUMBER}(?: to [\d,.]+)? on average with a random one\.",
+        rf"If the leader had failed at a random instant at W = (\d+), promoting the most up-to-date follower would have lost no "
+        rf"acknowledged write, and promoting a random follower would have lost {NUMBER}(?: to [\d,.]+)? on average\.",
         none_with_the_best,
     ),
     (r"A read from a random follower at the moment of the acknowledgement would have .*? at W = \d+\.", stale),
-    (r"The software added ([\d. to]+) ms to a write( that met no fault)? \(median at each W\)\.", added),
+    (r"Beyond the injected delays, the median overhead was ([\d. to]+) ms per write( outside fault periods)?\.", added),
     (r"No delay was injected.*?\.(?= |$)", anything),
 ]
 
 
 # Sentences of the page that were false once.
 ELSEWHERE: list[tuple[str, Callable[[re.Match, Runs], Wrong]]] = [
-    (r"[^.]* wait for each other[^.]*\.", never),
-    (r"[^.]*was saturated[^.]*\.", never),
-    (r"The slowest write of all, at W = (\d+), took ([\d.]+) ms(?:: it waited for (f\d+))?", slowest),
-    (r"The latency at a W that this needs is not known\.", unknown_latency),
+    (r"(?:wait for each other|competed for CPU time|queueing behind other writes)[^.]*\.", never),
+    (r"was saturated[^.]*\.", never),
+    (r"The slowest write, at W = (\d+), took ([\d.]+) ms(?:: it waited for (f\d+))?", slowest),
+    (r"Latency was not measured at all the quorums needed to test this claim\.", unknown_latency),
     (r"Mean latency rises at every step from W = (\d+) to W = (\d+)", rises),
-    (r"(?m)^The runs? at ([W=\d, and]+) ha(?:s|ve) no usable trace[^\n]*\n\n(?:(?!## |<details id=)[^\n]*\n)*", left_out),
-    (r"an older write may have replaced it there", replaced),
+    (r"(?m)^There is no usable trace at ([W=\d, and]+) so [^\n]*\n\n(?:(?!##)[^\n]*\n)*", left_out),
+    (r"an older write may have overwritten it", replaced),
     (r"Acknowledged writes that never reached every follower: [^.*]*", never_everywhere),
-    (r"Every acknowledged write met a fault, so the software's cost is unknown", all_met_a_fault),
+    (r"Every acknowledged write overlapped a fault, so the overhead is unknown", all_met_a_fault),
     (r"No acknowledged write has all its delays in the trace", no_delays),
-    (r"Acknowledged writes lost( if a random follower takes over)?, on average: [^*\]]+", lost_on_average),
-    (r"So ([\d, and]+) of \d+ copies ended wrong at W = ([\d, and]+)\.", wrong_at_each),
+    (r"Estimated mean number of lost writes( if a random follower is promoted)?: [^*\]]+", lost_on_average),
+    (r"The check found divergent values: [^.]+\.", wrong_at_each),
 ]
 
 

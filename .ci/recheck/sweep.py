@@ -13,6 +13,7 @@ from pathlib import Path
 from . import figures, statements
 from .compare import Value, differences
 from .copies import Account
+from .summary import check as check_summary
 
 CONFIG = Path(__file__).resolve().parents[2] / "experiments.toml"
 # Every figure of these is recomputed.
@@ -58,6 +59,7 @@ def recheck(labctl: str, experiment: str, seed: int) -> tuple[int, int, list[str
         runs, summary = figures.read_runs(data), json.loads((report / "summary.json").read_text("utf-8"))
         ours = figures.of(runs) if experiment in EXPERIMENTS else {}
         checked, wrong = statements.check([Account(run) for run in runs], summary, (report / "report.md").read_text("utf-8"))
+        wrong += check_summary(runs, (report / "report.md").read_text("utf-8"))
     return len(runs), len(ours) + checked, [*map(str, differences(ours, summary)), *wrong]
 
 
