@@ -126,7 +126,7 @@ fn saved_runs_are_checked_against_the_current_limits() {
     let before = sha256(&lab);
     write(&lab, "experiments.toml", &format!("{ordered}[experiment.small.expect]\nsurvive = 1\n"));
     let output = lab.ok(&["report"]);
-    assert!(output.contains("Wait for 1 follower (W = 1): that passes your limits"), "{output}");
+    assert!(output.contains("Recommended: W = 1."), "{output}");
     // Limits are not part of the configuration hash, so the saved runs remain valid.
     let resumed = lab.run(&["run", "all", "--backend", "sim", "--resume"]);
     assert_eq!((resumed.code, sha256(&lab)), (Some(0), before), "{resumed:?}");
@@ -134,6 +134,6 @@ fn saved_runs_are_checked_against_the_current_limits() {
     write(&lab, "experiments.toml", &format!("{ordered}[experiment.small.expect]\nsurvive = 3\n"));
     let result = lab.run(&["report"]);
     assert_eq!(result.code, Some(1), "{result:?}");
-    assert!(result.stdout.contains("No W passes your limits."), "{}", result.stdout);
-    assert!(lab.read("report/answer.csv").lines().nth(1).unwrap().ends_with(",fails"));
+    assert!(result.stdout.contains("No W meets your limits."), "{}", result.stdout);
+    assert!(lab.read("report/answer.csv").lines().nth(1).unwrap().split(',').nth(7) == Some("fails"));
 }

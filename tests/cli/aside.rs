@@ -79,7 +79,7 @@ fn handwritten_report_is_archived() {
     fs::write(lab.path("report/report.md"), "my thesis").unwrap();
     let ended = lab.run(&["run", "1", "--backend", "sim"]);
     assert_eq!(ended.code, Some(0), "{ended:?}");
-    assert!(ended.stderr.contains("set aside in report/aside.1: the earlier report"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("archived the previous report in report/aside.1"), "{}", ended.stderr);
     assert_eq!(lab.read("report/aside.1/report.md"), "my thesis");
     assert!(lab.run(&["aside", "--remove", "all"]).stderr.contains("kept report/aside.1: it contains report.md"));
     assert_eq!(lab.read("report/aside.1/report.md"), "my thesis");

@@ -153,7 +153,7 @@ fn dump_that_contradicts_the_trace_gives_no_verdict() {
     assert!(csv.lines().nth(1).unwrap().contains(",,,"), "neither count of pairs is given: {csv}");
     let report = lab.read("report/report.md");
     assert!(report.contains("At W = 1 the files of the run contradict each other"), "{report}");
-    assert!(!report.contains("did not answer at the end"), "{report}");
+    assert!(!report.contains("did not respond at the end"), "{report}");
 }
 
 #[test]
@@ -166,7 +166,7 @@ fn run_with_contradictory_writes_is_excluded() {
     let expected = "writes.csv:2: k0: write 0 is `ok` with 2 acknowledgements where W = 3";
     assert!(ended.stderr.contains(&format!("data/W3/{expected}")), "{}", ended.stderr);
     let report = lab.read("report/report.md");
-    assert!(report.contains(&format!("W = 3 is left out: its files contradict each other: {expected}.")), "{report}");
+    assert!(report.contains(&format!("W = 3 is excluded: its files contradict each other: {expected}.")), "{report}");
     assert_eq!(lab.read("report/summary.csv").lines().count(), 2, "W = 1 alone");
     // Without a valid run there is no report.
     fs::remove_dir_all(lab.path("data/W1")).unwrap();
@@ -192,8 +192,8 @@ fn early_acknowledgements_are_reported() {
     let report = lab.read("report/report.md");
     let expected = "1 of the 20 acknowledged writes that could be checked had reached fewer than W = 3 followers when acknowledged";
     assert!(report.matches(expected).count() >= 2, "{report}");
-    assert!(report.contains("or writes.csv is not of the same run as the trace"), "{report}");
-    assert!(!report.contains("The figures show no sign"), "{report}");
+    assert!(report.contains("or writes.csv and the trace come from different runs"), "{report}");
+    assert!(!report.contains("No leader defect was detected"), "{report}");
 }
 
 #[test]
@@ -237,7 +237,7 @@ fn impossible_quorum_is_excluded_from_later_reports() {
     let summary = lab.read("report/summary.csv");
     let quorums: Vec<&str> = summary.lines().skip(1).map(|line| line.split(',').next().unwrap()).collect();
     assert_eq!(quorums, ["1", "3"]);
-    assert!(lab.read("report/report.md").contains("W = 4 is left out of the report: 3 followers can never"));
+    assert!(lab.read("report/report.md").contains("W = 4 is excluded from the report: 3 followers can never"));
     assert!(lab.ok(&["check-consistency"]).contains("W=4  "), "its databases are there to be compared");
 }
 
@@ -295,9 +295,8 @@ fn recipe_reproduces_a_custom_experiment() {
         after.split("\n```").next().unwrap().to_owned()
     };
     let (command, recipe) = (block("sh"), block("toml"));
-    let elsewhere = Lab::new("");
-    fs::write(elsewhere.path("recipe.toml"), recipe).unwrap();
-    let args: Vec<&str> = command.lines().last().unwrap().strip_prefix("labctl ").unwrap().split(' ').collect();
-    elsewhere.ok(&args);
-    assert_eq!(files(&elsewhere.path("data/W3")), files(&lab.path("data/W3")));
+    assert_eq!(lab.read("report/recipe.toml").trim_end(), recipe);
+    fs::remove_file(lab.path("experiments.toml")).unwrap();
+    lab.ok(&command.strip_prefix("labctl ").unwrap().split(' ').collect::<Vec<_>>());
+    assert_eq!(files(&lab.path("rerun/data/W3")), files(&lab.path("data/W3")));
 }

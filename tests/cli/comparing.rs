@@ -60,8 +60,8 @@ fn three_directories_are_compared_as_systems() {
     lab.ok(&["run", "1", "-e", "versioned", "--backend", "sim", "--no-report"]);
     let text = lab.ok(&["compare", "data", "b", "data/versioned", "--figure", "figures/three.png"]);
     assert!(text.contains("B labnode = b (0.1.0, experiment small)"), "{text}");
-    assert!(text.contains("Another seed than that of A labnode: B labnode."), "{text}");
-    assert!(text.contains("Another network than that of A labnode: C labnode."), "{text}");
+    assert!(text.contains("The seed differs from that of A labnode for B labnode."), "{text}");
+    assert!(text.contains("The network differs from that of A labnode for C labnode."), "{text}");
     assert!(text.contains("[*] not comparable with A labnode"), "{text}");
     assert!(text.contains("this system has no run at this W without delays and with at least 1000 writes."), "{text}");
     assert!(lab.path("figures/three.png").is_file());

@@ -78,7 +78,7 @@ fn check_report(lab: &Lab) {
         assert!(!text.contains("NaN") && !text.contains("inf,"), "{file}");
     }
     lab.ok(&["report", "--report", "again"]);
-    assert_eq!(lab.read("report/report.md"), lab.read("again/report.md"));
+    assert_eq!(lab.read("report/report.md"), lab.read("again/report.md").replace("again/recipe", "report/recipe"));
 }
 
 fn killed_follower_restarts_empty(backend: &str) {
@@ -268,8 +268,11 @@ fn fault_scheduled_after_the_workload_is_reported(backend: &str) {
     assert!(ended.stderr.contains("skipped `kill f1 at 60s`"), "{}", ended.stderr);
     assert!(!lab.path("data/W1/faults.csv").exists());
     let report = lab.read("report/report.md");
-    assert!(report.contains("Planned faults: kill f1 at 60s; none came up before the load was over."), "{report}");
-    assert!(report.contains("At W = 1 the load was over before `kill f1 at 60s`"), "{report}");
+    assert!(
+        report.contains("Planned faults: kill f1 at 60s; the workload finished before any of them took effect."),
+        "{report}"
+    );
+    assert!(report.contains("At W = 1 the workload finished before `kill f1 at 60s`"), "{report}");
 }
 
 #[test]

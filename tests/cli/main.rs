@@ -23,6 +23,7 @@ mod overrides;
 mod processes;
 mod proxies;
 mod released;
+mod reporting;
 mod running;
 mod simulation;
 mod staleness;

@@ -29,11 +29,12 @@ fn run_all_saves_every_dump_and_a_report() {
     }
     assert!(printed.contains("\n  report/report.html\n"), "{printed}");
     let answer = printed.lines().rev().find(|line| line.starts_with(" 3 ")).unwrap();
-    assert!(answer.contains(" ms ") && answer.contains(" none"), "{printed}");
+    assert!(answer.split_whitespace().count() == 8 && answer.ends_with(" 0"), "{printed}");
     for file in [
         "report.md",
         "report.html",
         "answer.csv",
+        "recipe.toml",
         "metrics.csv",
         "summary.csv",
         "summary.json",
@@ -51,8 +52,9 @@ fn the_same_data_give_the_same_report() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all"]);
     let first = files(&lab.path("report"));
-    lab.ok(&["report", "--report", "again"]);
-    assert_eq!(first, files(&lab.path("again")));
+    std::fs::remove_dir_all(lab.path("report")).unwrap();
+    lab.ok(&["report"]);
+    assert_eq!(first, files(&lab.path("report")));
 }
 
 #[test]
@@ -124,7 +126,7 @@ fn parallel_quorums_overlap_and_draw_the_same_delays() {
     assert!(second_began < first_ended);
     assert_eq!(delays(&lab, "data/W1"), delays(&lab, "data/W3"));
     assert!(lab.read("data/W3/manifest.json").contains("\"jobs\": 2"));
-    assert!(lab.read("report/report.md").contains("| runs at a time | 2 |"));
+    assert!(lab.read("report/report.md").contains("| parallel runs | 2 |"));
 }
 
 #[test]

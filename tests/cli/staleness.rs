@@ -12,7 +12,7 @@ fn read_quorums_and_times_are_computed_from_saved_runs() {
     assert_eq!((ended.code, ended.stdout.as_str()), (Some(2), ""));
     assert!(ended.stderr.contains("--replicas must be at most 3, the follower count of "), "{}", ended.stderr);
     let text = lab.ok(&["staleness", "--replicas", "1,3", "--at-ms", "5,20.5"]);
-    assert!(text.contains("20.5 ms") && text.contains("66.7 % (66.7 %)"), "{text}");
+    assert!(text.contains("20.5 ms") && text.contains("66.7% (66.7%)"), "{text}");
 
     let json = lab.ok(&["staleness", "--replicas", "1,3", "--at-ms", "5,20.5", "--format", "json"]);
     let runs: Value = serde_json::from_str(&json).unwrap();

@@ -43,7 +43,7 @@ fn a_run_of_schema_1_is_read_checked_and_reported() {
     let broken = lab.ok(&["check-consistency", "-e", "broken"]);
     assert!(broken.contains("f3"), "{broken}");
     lab.ok(&["report", "-e", "all"]);
-    let lacks = "W = 1, 3: saved by an older labctl (schema 1), which did not store the version of what was measured.";
+    let lacks = "W = 1, 3: saved by an older labctl (schema 1), which did not record the system's version.";
     let report = lab.read("report/report.md");
     assert!(report.contains(lacks), "{report}");
     assert!(lab.read("report/broken/report.md").contains("W = 1: saved by an older labctl (schema 1)"));

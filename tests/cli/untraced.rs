@@ -51,7 +51,7 @@ fn a_report_is_written_and_two_systems_are_compared() {
     let lab = lab();
     lab.ok(&["report", "--data", "store", "--report", "of-store"]);
     let page = std::fs::read_to_string(lab.path("of-store/report.md")).unwrap();
-    assert!(page.contains("Measured: `store` 7.2.4."), "{page}");
+    assert!(page.contains("System under test: `store` 7.2.4."), "{page}");
     let text = lab.ok(&["compare", "data", "store"]);
     assert!(text.contains("system.name") && text.contains("No intervals at W = 1, 3"), "{text}");
     let ended = lab.run(&["compare", "store", "--sim"]);

@@ -1,5 +1,4 @@
-//! The page in a real browser, where one is installed: Chromium in the PATH, or what the
-//! variable CHROMIUM names.
+//! Checks the page layout in Chromium, found through `CHROMIUM` or the `PATH`.
 
 use std::fs;
 use std::io::Read as _;
@@ -15,11 +14,10 @@ use serde_json::Value;
 
 use crate::sample;
 
-/// What a browser may take to show a page on a busy machine.
+/// The browser timeout, which allows for a busy machine.
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// Shows the page in a frame of the given width and looks for what is cut off, covered or
-/// fetched. `{{width}}` and `{{page}}` are put in.
+/// Loads `{{page}}` in a frame of `{{width}}` pixels and reports layout defects and network requests.
 const HARNESS: &str = include_str!("browser.html");
 
 fn browser() -> Option<PathBuf> {
@@ -31,7 +29,7 @@ fn browser() -> Option<PathBuf> {
     names.iter().flat_map(|name| folders.iter().map(move |folder| folder.join(name))).find(|path| path.is_file())
 }
 
-/// What the page looks like at a width, as the harness says.
+/// Returns the harness's measurements of the page at one width.
 fn look(browser: &Path, page: &str, width: u32, is_dark: bool) -> Value {
     let folder = tempfile::tempdir().unwrap();
     let harness = folder.path().join("harness.html");
@@ -46,7 +44,7 @@ fn look(browser: &Path, page: &str, width: u32, is_dark: bool) -> Value {
     seen
 }
 
-/// The document after everything in it has run, and what the console said meanwhile.
+/// Returns the final DOM and the console messages.
 fn dump(browser: &Path, folder: &Path, page: &Path, is_dark: bool) -> (String, Vec<String>) {
     let scheme = if is_dark { 0 } else { 1 };
     let (out, err) = (folder.join("dom"), folder.join("log"));
@@ -78,9 +76,9 @@ fn dump(browser: &Path, folder: &Path, page: &Path, is_dark: bool) -> (String, V
     (fs::read_to_string(&out).unwrap(), console)
 }
 
-/// What is wrong with a page whatever it shows.
+/// Lists the defects that the harness found.
 fn faults(seen: &Value) -> Vec<String> {
-    let lists = ["beyond", "cut", "covered", "fetched", "headings", "nameless", "console"];
+    let lists = ["beyond", "cut", "covered", "illegible", "fetched", "headings", "nameless", "console"];
     let listed = lists.iter().filter(|name| seen[**name] != Value::Array(Vec::new()));
     let mut faults: Vec<String> = listed.map(|name| format!("{name}: {}", seen[*name])).collect();
     if seen["scrollWidth"] != seen["width"] {
@@ -122,13 +120,14 @@ fn unusual_runs_fit_too() {
 
 #[test]
 #[ignore = "needs chromium"]
-fn the_harness_sees_what_is_wrong() {
+fn the_harness_detects_each_defect() {
     let browser = require_browser();
     let page = "<!DOCTYPE html><body><h1>One</h1><h3>Three</h3><div style='width:2000px'>wide</div>\
                 <img src='http://127.0.0.1:9/'><script>console.error(1)</script><svg viewBox='0 0 100 40' width='100'>\
-                <text x='10' y='20'>one</text><text x='12' y='20'>two</text><text x='95' y='20'>cut</text></svg>";
+                <text x='10' y='20'>one</text><text x='12' y='20'>two</text><text font-size='8' x='95' y='20'>cut</text></svg>";
     let seen = look(&browser, page, 390, false);
-    for fault in ["beyond", "cut", "covered", "fetched", "headings", "nameless", "console", "the page is"] {
+    for fault in ["beyond", "cut", "covered", "illegible", "fetched", "headings", "nameless", "console", "the page is"]
+    {
         assert!(faults(&seen).iter().any(|found| found.starts_with(fault)), "{fault} goes unseen: {seen}");
     }
 }

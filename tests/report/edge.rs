@@ -1,4 +1,4 @@
-//! Runs that are not as one would wish still get a sensible report.
+//! Reports on unusual, incomplete and faulty runs.
 
 use labctl::config::{Experiment, Network, Workload};
 use labctl::data::{FaultEvent, FaultRow, ReplicationOutcome, RunData, WriteOutcome};
@@ -16,14 +16,17 @@ pub(crate) fn with_quorums(quorums: &[i64]) -> Experiment {
     Experiment { quorums: quorums.iter().map(|w| quorum(*w)).collect(), ..Experiment::default() }
 }
 
-/// Renders and checks what holds for every report.
+/// Renders a report and checks the invariants that every report must satisfy.
 pub(crate) fn render(runs: &[RunData]) -> Rendered {
     check(runs, report::render(runs, &[]).unwrap())
 }
 
 fn check(runs: &[RunData], rendered: Rendered) -> Rendered {
     for text in [&rendered.html, &rendered.markdown, &rendered.csv, &rendered.json] {
-        for bad in ["NaN", "inf,", "-inf", " inf", "None", "Some(", "n/a ms", "{{", "{%", "1 writes", "1 pairs"] {
+        for bad in [
+            "NaN", "inf,", "-inf", " inf ", " inf.", " inf)", " inf<", " inf%", " inf\n", "None", "Some(", "n/a ms",
+            "{{", "{%", "1 writes", "1 pairs",
+        ] {
             assert!(!text.contains(bad), "`{bad}` in {}", around(text, bad));
         }
     }
@@ -56,11 +59,11 @@ fn the_lab() {
     let rendered = render(&sample::runs("quorum", &Experiment::default()));
     let answer = answer(&rendered);
     assert!(answer.starts_with("Waiting for 1 of 5 followers (W = 1), a write took 1"), "{answer}");
-    assert!(answer.contains("waiting for all 5 (W = 5), 8"), "{answer}");
-    assert!(answer.contains("(100 acknowledged writes a quorum)"), "{answer}");
+    assert!(answer.contains("waiting for all 5 (W = 5), it took 8"), "{answer}");
+    assert!(answer.contains("based on 100 acknowledged writes per quorum"), "{answer}");
     assert_eq!(warnings(&rendered), Vec::<String>::new());
     assert!(
-        rendered.markdown.replace("\n- ", " ").contains(&answer)
+        answer.split(". ").all(|sentence| rendered.markdown.contains(sentence))
             && rendered.markdown.contains("quorum_vs_latency_full.png")
     );
 }
@@ -76,7 +79,7 @@ fn a_single_quorum() {
     let answer = answer(&rendered);
     assert!(answer.starts_with("Waiting for 3 of 5 followers (W = 3), a write took "), "{answer}");
     assert!(answer.contains("where the injected delays alone predict 500.0 ms."), "{answer}");
-    assert!(!answer.contains("further acknowledgement"), "{answer}");
+    assert!(!answer.contains("additional acknowledgement"), "{answer}");
     assert!(rendered.markdown.contains("labctl run all -e quorum"));
 }
 
@@ -86,7 +89,9 @@ fn asynchronous_replication_and_a_quorum_beyond_the_followers() {
     let answer = answer(&rendered);
     assert!(answer.starts_with("Waiting for no follower (W = 0), a write took 0.3 ms on average"), "{answer}");
     assert!(
-        answer.contains("Of 200 writes, 100 missed the quorum; no latency figure includes them. W = 6 is more than"),
+        answer.contains(
+            "Of 200 writes, 100 missed the quorum; they are excluded from the latency statistics. W = 6 exceeds"
+        ),
         "{answer}"
     );
     assert!(rendered.csv.lines().nth(2).unwrap().starts_with("6,0,100,0,,,,,,,,,,,"), "{}", rendered.csv);
@@ -109,8 +114,8 @@ fn some_writes_failed_and_some_had_no_answer() {
     }
     let rendered = render(&runs);
     let answer = answer(&rendered);
-    assert!(answer.contains("(97 to 100 acknowledged writes a quorum)"), "{answer}");
-    assert!(answer.contains("Of 200 writes, 2 missed the quorum and 1 got no answer"), "{answer}");
+    assert!(answer.contains("based on 97 to 100 acknowledged writes per quorum"), "{answer}");
+    assert!(answer.contains("Of 200 writes, 2 missed the quorum and 1 received no response"), "{answer}");
     assert!(rendered.csv.lines().nth(1).unwrap().starts_with("1,97,2,1,"));
 }
 
@@ -132,7 +137,7 @@ fn a_lost_copy_is_explained() {
     }
     let rendered = render(&runs);
     assert!(rendered.html.contains("the replication of version 100 timed out"));
-    assert!(rendered.html.contains("lost: the leader"));
+    assert!(rendered.html.contains("lost: replication of the leader"));
 }
 
 #[test]
@@ -145,11 +150,11 @@ fn nodes_that_did_not_answer_are_named() {
     assert_eq!(
         warnings,
         [
-            "At W = 1 f3 did not answer at the end and was not compared.",
-            "At W = 2 the leader did not answer at the end and was not compared."
+            "At W = 1 f3 did not respond at the end and was not compared.",
+            "At W = 2 the leader did not respond at the end and was not compared."
         ]
     );
-    assert!(rendered.html.contains("did not answer</td>"));
+    assert!(rendered.html.contains("did not respond</td>"));
 }
 
 #[test]
@@ -158,23 +163,23 @@ fn a_run_that_did_not_settle_claims_nothing() {
     runs[0].manifest.settled = false;
     runs[0].manifest.trace_dropped = 1;
     let rendered = render(&runs);
-    assert!(answer(&rendered).contains("Whether followers ended with what the leader held is not known."));
+    assert!(answer(&rendered).contains("It is unknown whether the followers converged."));
     assert_eq!(warnings(&rendered).len(), 2);
-    assert!(warnings(&rendered)[1].contains("1 trace record for"));
+    assert!(warnings(&rendered)[1].contains("1 trace record because"));
 }
 
 #[test]
-fn without_a_trace_nothing_is_said_of_causes() {
+fn causes_are_unknown_without_a_trace() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1]));
     runs[0].replication.clear();
     runs[0].arrivals.clear();
     let rendered = render(&runs);
-    assert!(rendered.html.contains("no trace says why"));
+    assert!(rendered.html.contains("the recorded data do not show the cause"));
     assert!(rendered.html.contains("has all its delays in the trace"));
 }
 
 #[test]
-fn an_acknowledgement_without_its_copies_is_an_error_in_front() {
+fn a_quorum_violation_precedes_the_summary() {
     let mut runs = sample::runs("quorum", &with_quorums(&[3]));
     runs[0].writes[4].latency_us = TimeSpan::new(5);
     let rendered = render(&runs);
@@ -185,20 +190,20 @@ fn an_acknowledgement_without_its_copies_is_an_error_in_front() {
         ),
         "{warnings:?}"
     );
-    assert!(rendered.html.find("fewer than").unwrap() < rendered.html.find("class=\"opening\"").unwrap());
+    assert!(rendered.html.find("fewer than").unwrap() < rendered.html.find("id=\"summary\"").unwrap());
 }
 
 #[test]
-fn what_is_true_of_several_runs_is_said_once() {
+fn identical_warnings_are_merged() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1, 2, 3]));
     runs[0].manifest.settled = false;
     runs[2].manifest.settled = false;
     let warnings = warnings(&render(&runs));
     assert_eq!(warnings.len(), 1);
-    assert!(warnings[0].starts_with("At W = 1 and 3 replications were still in flight"), "{warnings:?}");
+    assert!(warnings[0].starts_with("At W = 1 and 3 replication messages were still in flight"), "{warnings:?}");
 }
 
-/// The followers' last one dies after 300 ms and comes back empty after 900 ms.
+/// Records that f5 was killed at 300 ms and restarted empty at 900 ms.
 pub(crate) fn with_faults(runs: &mut [RunData]) {
     for run in runs {
         let config = &mut run.manifest.config;
@@ -218,7 +223,7 @@ pub(crate) fn with_faults(runs: &mut [RunData]) {
 }
 
 #[test]
-fn faults_are_told_with_what_came_of_them() {
+fn faults_and_their_effects_are_reported() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1, 5]));
     with_faults(&mut runs);
     for row in runs[1].writes.iter_mut().filter(|row| (300_000..900_000).contains(&row.start_us.get())) {
@@ -231,16 +236,16 @@ fn faults_are_told_with_what_came_of_them() {
     }
     let rendered = render(&runs);
     assert!(rendered.markdown.contains("Planned faults: kill f5 at write 30 until write 70."));
-    assert!(rendered.html.contains("What was broken, and what came of it?</h2>"));
+    assert!(rendered.html.contains("Injected faults</h2>"));
     let answer = answer(&rendered);
-    assert!(answer.contains("Writes that met a fault and were not acknowledged: 0 of "), "{answer}");
-    assert!(answer.contains("A follower that came back made good what it had missed at W = 5. A follower that came back did not make good what it \
+    assert!(answer.contains("Failed writes among those that overlapped a fault: 0 of "), "{answer}");
+    assert!(answer.contains("The recovered followers caught up on the writes they had missed at W = 5. A recovered follower did not catch up on the writes it \
                          had missed at W = 1."), "{answer}");
     assert!(!answer.contains("alone predict"), "{answer}");
 }
 
 #[test]
-fn a_leader_that_died_is_no_surprise() {
+fn a_planned_leader_failure_causes_no_warning() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1]));
     with_faults(&mut runs);
     let run = &mut runs[0];
@@ -254,12 +259,15 @@ fn a_leader_that_died_is_no_surprise() {
     let rendered = render(&runs);
     assert_eq!(warnings(&rendered), Vec::<String>::new());
     let answer = answer(&rendered);
-    assert!(answer.contains("The leader's death cost acknowledged writes: at W = 1 "), "{answer}");
-    assert!(answer.contains(" on average with a random one, 0 if what all hold is put together."), "{answer}");
+    assert!(answer.contains("Acknowledged writes lost in the leader failure: at W = 1, "), "{answer}");
+    assert!(
+        answer.contains(" on average with a random survivor, and 0 with all survivors' data combined."),
+        "{answer}"
+    );
 }
 
 #[test]
-fn mixed_runs_are_called_so() {
+fn mixed_conditions_cause_a_warning() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1, 2]));
     runs[1].manifest.seed = 7;
     runs[1].manifest.backend.name = "process".to_owned();
@@ -298,7 +306,7 @@ fn many_followers_keys_and_quorums() {
         ..Experiment::default()
     };
     let rendered = render(&sample::runs("quorum", &config));
-    assert!(rendered.html.contains("Of the many keys, the maps show those on which a follower differs."));
+    assert!(rendered.html.contains("The maps show only an excerpt of the keys on which a follower differs."));
 }
 
 #[test]
@@ -323,7 +331,7 @@ fn twenty_thousand_writes() {
     };
     let config = Experiment { workload, ..with_quorums(&[1, 5]) };
     let rendered = render(&sample::runs("throughput", &config));
-    assert!(answer(&rendered).contains("(20,000 acknowledged writes a quorum)"));
+    assert!(answer(&rendered).contains("based on 20,000 acknowledged writes per quorum"));
     assert!(rendered.html.len() < 1_000_000, "{} bytes", rendered.html.len());
 }
 
@@ -342,8 +350,8 @@ fn other_experiments_are_compared() {
     let network = Network { order: ReplicationOrder::Version, ..Experiment::default().network };
     let versioned = sample::runs("versioned", &Experiment { network, ..Experiment::default() });
     let rendered = report::render(&quorum, &[("versioned".parse().unwrap(), versioned)]).unwrap();
-    assert!(rendered.html.contains("How does it compare?</h2>"));
+    assert!(rendered.html.contains("Comparison with other experiments</h2>"));
     assert!(rendered.markdown.contains("| versioned |"));
     let alone = report::render(&quorum, &[]).unwrap();
-    assert!(!alone.html.contains("How does it compare?"));
+    assert!(!alone.html.contains("Comparison with other experiments"));
 }

@@ -1,6 +1,6 @@
-//! A small committed data set and what is written from it, character by character.
+//! Compares the reports on a small committed data set with their expected text.
 //!
-//! After a wanted change, run this with `UPDATE_GOLDEN=1` and read the difference.
+//! After an intended change, run these tests with `UPDATE_GOLDEN=1` and review the diff.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -52,12 +52,12 @@ fn the_small_data_set_gives_the_committed_report() {
 }
 
 #[test]
-fn the_same_runs_of_a_system_that_tells_less_give_the_committed_report() {
+fn the_runs_without_a_trace_give_the_committed_report() {
     let runs: Vec<RunData> = runs().into_iter().map(sample::without_trace).collect();
     compare("report-without-trace", &report::render(&runs, &[]).unwrap());
 }
 
-/// Holds a report against the committed one in this folder.
+/// Compares a report with the committed one in this folder.
 fn compare(folder: &str, rendered: &report::Rendered) {
     let files = [("report.md", &rendered.markdown), ("summary.json", &rendered.json), ("summary.csv", &rendered.csv)];
     for (name, text) in files {

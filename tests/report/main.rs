@@ -1,11 +1,13 @@
-//! The report, from whole runs to whole files.
+//! End-to-end tests of report rendering.
 #![expect(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test may panic")]
 
-mod answer;
 mod browser;
 mod edge;
+mod fault_schedules;
 mod golden;
+mod lab_report;
 mod networks;
 mod sample;
 mod schema;
+mod summary;
 mod untraced;

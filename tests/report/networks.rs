@@ -8,12 +8,12 @@ use tokio_util::sync::CancellationToken;
 
 use crate::schema::Schema;
 
-/// The report of a committed experiment with so few writes, simulated.
-fn rendered(name: &str) -> Rendered {
+/// Renders the report of a shortened built-in experiment.
+pub(crate) fn rendered(name: &str) -> Rendered {
     report::render(&simulated(name).1, &[]).unwrap()
 }
 
-/// Runs of a committed experiment with so few writes, in virtual time.
+/// Simulates a built-in experiment with 60 writes per run.
 fn simulated(name: &str) -> (ExperimentName, Vec<RunData>) {
     let name: ExperimentName = name.parse().unwrap();
     let config = labctl::catalog::config().unwrap();
@@ -25,7 +25,7 @@ fn simulated(name: &str) -> (ExperimentName, Vec<RunData>) {
 }
 
 #[test]
-fn predictions_that_were_drawn_say_so() {
+fn simulated_predictions_are_labelled() {
     for (name, delays) in [
         ("pbs-disk", "injected delay 38 % Pareto (from 1.05 ms, shape 1.51) or 62 % exponential (mean 5.4645 ms), ack"),
         ("three-regions", "sigma 0.2) each way; f5: log-normal (median 90 ms, sigma 0.1) each way; followers apply"),
@@ -33,7 +33,7 @@ fn predictions_that_were_drawn_say_so() {
         let Rendered { markdown, json, .. } = rendered(name);
         assert!(markdown.contains(delays), "{markdown:.2000}");
         assert!(markdown.contains("predicted from the injected delays alone, by simulation of 100,000 writes"));
-        assert!(markdown.contains("A dashed line is the acknowledgement's way back."));
+        assert!(markdown.contains("A dashed line is an acknowledgement in transit."));
         let summary: serde_json::Value = serde_json::from_str(&json).unwrap();
         assert_eq!(Schema::committed().problems(&summary), Vec::<String>::new(), "{name}");
         let figures = &summary["runs"][0]["latency"]["predicted"];
@@ -42,7 +42,7 @@ fn predictions_that_were_drawn_say_so() {
 }
 
 #[test]
-fn predictions_over_ordered_links_say_how_far_runs_differ() {
+fn predictions_over_ordered_links_include_the_spread_between_runs() {
     let Rendered { markdown, json, .. } = rendered("lab-ordered-jitter");
     assert!(markdown.contains("by simulation of 30,000 writes in 500 runs over ordered links"), "{markdown:.3000}");
     let summary: serde_json::Value = serde_json::from_str(&json).unwrap();

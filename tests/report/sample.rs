@@ -1,5 +1,4 @@
-//! Runs for tests, played in virtual time by a model of the cluster: a client that keeps its
-//! window full, uniform delays, and followers that apply what arrives.
+//! Synthetic runs from a simple model: a closed-loop client, uniform delays, and followers that apply every message.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -20,7 +19,7 @@ use rand::{RngExt as _, SeedableRng as _};
 
 pub(crate) use labctl::data::without_trace;
 
-/// What a request costs beyond the injected delay, in microseconds, at least and at most.
+/// The minimum and maximum overhead of a request, in microseconds.
 const COST_US: std::ops::Range<u64> = 400..1800;
 
 /// The runs of an experiment, by W.
@@ -28,7 +27,7 @@ pub(crate) fn runs(name: &str, experiment: &Experiment) -> Vec<RunData> {
     experiment.quorums.iter().map(|quorum| run(name, experiment, *quorum)).collect()
 }
 
-/// Experiments that are not like the lab's, by what is unusual.
+/// Experiments with extreme settings, each with a description.
 pub(crate) fn unusual() -> Vec<(&'static str, Experiment)> {
     let quorums = |quorums: &[i64]| quorums.iter().map(|w| Quorum::try_from(*w).unwrap()).collect();
     let lab = Experiment::default;
@@ -56,7 +55,6 @@ pub(crate) fn unusual() -> Vec<(&'static str, Experiment)> {
     ]
 }
 
-/// One run.
 pub(crate) fn run(name: &str, config: &Experiment, quorum: Quorum) -> RunData {
     let mut rng = ChaCha8Rng::seed_from_u64(config.seed);
     let mut played = Played::new(config, quorum);
@@ -101,7 +99,7 @@ impl Played {
         }
     }
 
-    /// Plays one write and answers when its client heard.
+    /// Simulates one write and returns the time of its response.
     fn play(&mut self, write: u64, start_us: u64, rng: &mut ChaCha8Rng) -> u64 {
         let key = Key::from(format!("k{}", write % self.keys));
         let version = Version::new(write + 1);

@@ -1,4 +1,4 @@
-//! `summary.json` is what `schema/summary.schema.json` says it is.
+//! Validates `summary.json` against `schema/summary.schema.json`.
 
 use labctl::config::{Experiment, Network};
 use labctl::data::{GapFacts, GapKind, WriteOutcome};
@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 
 use crate::sample;
 
-/// What the schema says against a value: the keywords that it uses, and no others.
+/// A validator for the JSON Schema keywords that the committed schema uses.
 pub(crate) struct Schema {
     root: Value,
 }
@@ -91,7 +91,7 @@ impl Schema {
         }
     }
 
-    /// Those of some schemas that a value fits.
+    /// Returns the schemas that accept a value.
     fn fitting<'a>(&'a self, schemas: &'a Value, value: &'a Value) -> impl Iterator<Item = &'a Value> {
         schemas.as_array().unwrap().iter().filter(|option| {
             let mut inside = Vec::new();
@@ -186,7 +186,7 @@ fn a_run_whose_files_contradict_each_other_is_within_the_schema() {
 }
 
 #[test]
-fn the_check_sees_what_is_wrong() {
+fn the_validator_rejects_invalid_values() {
     let schema = Schema::committed();
     let runs = sample::runs("quorum", &Experiment { quorums: vec![1.try_into().unwrap()], ..Experiment::default() });
     let summary: Value = serde_json::from_str(&report::render(&runs, &[]).unwrap().json).unwrap();

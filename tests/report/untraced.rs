@@ -1,5 +1,5 @@
-//! Reports on systems that keep no trace, number no writes and draw no delays themselves: what can be
-//! told is told with the same numbers, and each other place says why it is empty.
+//! Reports on systems without traces, versions or built-in delays. Available results must be unchanged, and each
+//! missing result must have an explanation.
 
 use labctl::config::{Experiment, ExperimentName};
 use labctl::data::{FaultEvent, FaultRow, RunData};
@@ -10,8 +10,8 @@ use serde_json::Value;
 use crate::schema::Schema;
 use crate::{edge, sample};
 
-/// The sections that rest on a trace.
-const OF_A_TRACE: [&str; 5] = ["timelines", "lag", "durability", "guarantee", "staleness"];
+/// The sections that require a trace.
+const TRACE_TOPICS: [&str; 5] = ["timelines", "lag", "durability", "guarantee", "staleness"];
 
 fn untraced(config: &Experiment) -> Vec<RunData> {
     sample::runs("store", config).into_iter().map(sample::without_trace).collect()
@@ -25,46 +25,47 @@ fn json(rendered: &Rendered) -> Value {
 
 /// The text of one part of the report in Markdown, by its heading.
 fn section(rendered: &Rendered, heading: &str) -> String {
-    let summary = format!("<summary>{heading}</summary>");
+    let summary = format!(" {heading}\n");
     let (_, text) = rendered.markdown.split_once(&summary).unwrap_or_else(|| panic!("no section {heading}"));
-    let end = ["\n## ", "\n<details id="].iter().filter_map(|next| text.find(next)).min();
+    let end = ["\n## ", "\n### "].iter().filter_map(|next| text.find(next)).min();
     text[..end.unwrap_or(text.len())].to_owned()
 }
 
 #[test]
-fn each_place_says_why_it_is_empty_and_nothing_else() {
+fn each_missing_result_is_explained() {
     for (name, config) in sample::unusual() {
         let rendered = edge::render(&untraced(&config));
         let summary = json(&rendered);
-        for id in OF_A_TRACE {
+        for id in TRACE_TOPICS {
             let finding = summary["findings"][id].as_str().unwrap();
-            // Each but the timelines of copies could also be seen from outside.
-            let unasked = if id == "timelines" { "" } else { " and its followers were not polled" };
-            let untold = "Not known here: `store` provides no replication trace";
-            assert_eq!(finding, format!("{untold}{unasked}"), "{id}, {name}");
+            // Polling could provide all of these except the timelines.
+            let unpolled = if id == "timelines" { "" } else { " and its followers were not polled" };
+            let reason = "Not available: `store` provides no replication trace";
+            assert_eq!(finding, format!("{reason}{unpolled}"), "{id}, {name}");
         }
         assert_eq!(
-            section(&rendered, "How far followers lag").trim(),
-            "Not known here: `store` does not tell when a copy was sent, arrived or was \
-             acknowledged, and its followers were not asked.\n\n</details>"
+            section(&rendered, "Replication lag").trim(),
+            "Not available: `store` provides no replication trace and its followers were not polled."
         );
         for (file, of) in [("lag.png", "lag"), ("staleness.png", "staleness"), ("durability.png", "durability")] {
             assert!(!rendered.markdown.contains(file), "{of}, {name}");
             assert_eq!(summary["runs"][0][of], Value::Null, "{name}");
         }
-        // No column without a figure.
+        // Empty columns are dropped.
         let mut headings = rendered.markdown.lines().filter(|line| line.starts_with("| "));
         assert_eq!(headings.find(|line| line.contains("predicted")), None, "{name}");
-        let head = section(&rendered, "How this was measured");
+        let head = section(&rendered, "Method");
         assert!(
-            head.contains("Measured: `store` 7.2.4. W is sent with each write. It does not tell when a copy"),
+            head.contains(
+                "System under test: `store` 7.2.4. W is sent with each write. It does not report replication times"
+            ),
             "{head}"
         );
     }
 }
 
 #[test]
-fn what_both_can_tell_are_the_same_numbers() {
+fn results_that_need_no_trace_are_unchanged() {
     let config = Experiment::default();
     let (whole, own) = (sample::runs("store", &config), untraced(&config));
     let (whole, own) = (json(&report::render(&whole, &[]).unwrap()), json(&report::render(&own, &[]).unwrap()));
@@ -93,7 +94,7 @@ fn what_both_can_tell_are_the_same_numbers() {
             assert_eq!((&own["total"], &own["followers"]), (&whole["total"], &whole["followers"]));
         }
         assert_eq!(own["consistency"]["verdict"], whole["consistency"]["verdict"]);
-        // And nothing that rests on unknown facts.
+        // Results that need the delays are absent.
         for name in ["overhead_p50_ms", "predicted_mean_ms"] {
             assert_eq!(own["summary"][name], Value::Null, "{name}");
         }
@@ -103,7 +104,7 @@ fn what_both_can_tell_are_the_same_numbers() {
     assert_eq!(own["cost_per_ack"], Value::Null);
 }
 
-/// A leader that comes back empty after its last write, and its followers take over what it holds.
+/// Records that the leader restarted empty after the last write and that its followers copied the empty state.
 fn emptied(runs: &mut [RunData]) {
     for run in runs {
         let at_us = run.manifest.last_ack_us();
@@ -126,26 +127,24 @@ fn a_leader_that_empties_its_followers_is_found_though_all_copies_match() {
     let rendered = edge::render(&runs);
     let summary = json(&rendered);
     assert_eq!(summary["runs"][0]["consistency"]["settled"]["total"]["stale"], 0);
-    let lost = "Acknowledged writes that no node held in the end: 100 of 100 at W = 1";
+    let lost = "Acknowledged writes that no node held at the end: 100 of 100 at W = 1";
     assert_eq!(summary["findings"]["survival"], lost);
     let answer = summary["answer"].as_str().unwrap();
-    let told = format!(
-        "{lost}. At W = 1 the leader was restarted: it came back empty, and its followers took over that empty state."
-    );
+    let told = format!("{lost}. At W = 1 the leader restarted empty, and its followers copied the empty state.");
     assert!(answer.contains(&told), "{answer}");
-    let faults = section(&rendered, "What was broken, and what came of it");
+    let faults = section(&rendered, "Effects of the faults");
     assert!(
-        faults.contains("What the leader's death cost at that moment is not known here: `store` does not"),
+        faults.contains("The loss at the moment of the leader failure is unknown: `store` provides no"),
         "{faults}"
     );
-    assert!(!faults.contains("copies refused") && !faults.contains("n/a |\n"), "{faults}");
+    assert!(!rendered.markdown.contains("messages refused") && !faults.contains("n/a |\n"), "{faults}");
     let section = section(&rendered, "Acknowledged writes that were lost");
     assert!(section.contains("| 1 | 100 | 100 | 100 | 100 | 100 | 100 | 100 | 100 |"), "{section}");
     assert!(section.contains("| 2 | 100 | 0 | 0 | "), "{section}");
 }
 
 #[test]
-fn systems_in_one_network_stand_side_by_side() {
+fn systems_in_one_network_are_compared() {
     let config = Experiment { quorums: (1..=2).map(|w| w.try_into().unwrap()).collect(), ..Experiment::default() };
     let (own, mut other) = (sample::runs("lab", &config), untraced(&config));
     other.iter_mut().flat_map(|run| &mut run.writes).for_each(|row| row.latency_us += TimeSpan::new(3_000));
@@ -158,13 +157,13 @@ fn systems_in_one_network_stand_side_by_side() {
     let mean = |of: usize| systems[of]["runs"][0]["mean_ms"].as_f64().unwrap();
     assert!((mean(1) - mean(0) - 3.0).abs() < 1e-6);
     assert_eq!(systems[0]["runs"][1]["diverged"], systems[1]["runs"][1]["diverged"]);
-    let text = rendered.markdown.split("## How does it compare?").nth(1).unwrap();
+    let text = rendered.markdown.split("### Comparison of systems").nth(1).unwrap();
     assert!(
-        text.contains("**Mean latency in the same network at W = 2: ")
+        text.contains(". Mean latency in the same network at W = 2: ")
             && text.contains("| 2 | store 7.2.4 | 345.7 | 755.5 | n/a "),
         "{text}"
     );
-    // Another network is no side by side, and neither is the same system.
+    // Neither a different network nor the same system is compared.
     other.iter_mut().for_each(|run| run.manifest.config.network.delay = labctl::model::uniform_ms(0, 500).unwrap());
     for others in [vec![("store".parse().unwrap(), other)], vec![("lab-again".parse().unwrap(), own.clone())]] {
         let summary = json(&report::render(&own, &others).unwrap());
@@ -173,9 +172,9 @@ fn systems_in_one_network_stand_side_by_side() {
     }
 }
 
-/// A student's node: it draws its own delays for each copy, and does not tell them.
+/// A student's node: it injects per-message delays but does not report them.
 #[test]
-fn where_delays_are_drawn_and_not_told_theory_holds_and_the_softwares_part_is_not_known() {
+fn unreported_delays_allow_predictions_but_no_overhead() {
     let mut runs = untraced(&Experiment::default());
     let system = |run: &mut RunData| run.manifest.system.as_mut().unwrap().capabilities.own_delays = true;
     runs.iter_mut().for_each(system);
@@ -184,9 +183,9 @@ fn where_delays_are_drawn_and_not_told_theory_holds_and_the_softwares_part_is_no
         assert!(run["latency"]["predicted"].is_object() && run["expected"].is_object(), "{run}");
         assert_eq!(run["summary"]["overhead_p50_ms"], Value::Null);
     }
-    let text = section(&rendered, "Time the software added");
-    assert!(text.contains("Not known here: `store` does not report the delays of individual writes."), "{text}");
-    let latency = section(&rendered, "Latency against the quorum");
-    assert!(latency.contains("is not compared from one W to the next: `store` does not tell the delays"), "{latency}");
-    assert!(rendered.markdown.contains("No check found anything"), "{}", rendered.markdown);
+    let text = section(&rendered, "Overhead");
+    assert!(text.contains("Not available: `store` does not report the delays of individual writes."), "{text}");
+    let latency = section(&rendered, "Latency by quorum");
+    assert!(latency.contains("cannot be compared across quorums: `store` does not report the delays"), "{latency}");
+    assert!(rendered.markdown.contains("No leader defect was detected"), "{}", rendered.markdown);
 }

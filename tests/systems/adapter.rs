@@ -304,7 +304,10 @@ fn reads_false_disables_polling() {
     assert_eq!(result.code, Some(0), "{}", result.stderr);
     assert_eq!(json(&lab, "data/W1/manifest.json")["system"]["capabilities"]["reads"], false);
     assert!(!lab.path("data/W1/reads.csv").exists());
-    assert!(lab.read("report/report.md").contains("It cannot be read while writes are under way, so no reader asked"));
+    assert!(
+        lab.read("report/report.md")
+            .contains("It cannot be read while writes are in flight, so the followers were not polled")
+    );
     let probed = lab.run_cleanly(&["probe", "mine"]);
     assert_eq!(probed.code, Some(0), "{}{}", probed.stdout, probed.stderr);
     lab.edit("experiments.toml", |text| {

@@ -59,8 +59,8 @@ fn assert_delayed(lab: &Lab) {
     }
     assert!(lab.ok(&["check-consistency"]).contains("W=2  consistent: all 16 follower values match"));
     let report = lab.read("report/report.md");
-    assert!(report.contains("one leader, 2 to 4 followers (2 W at each W)"), "{report}");
-    assert!(report.contains("a follower of `etcd` acknowledges a write before it shows it"), "{report}");
+    assert!(report.contains("one leader, 2 to 4 followers (twice W)"), "{report}");
+    assert!(report.contains("a follower of `etcd` acknowledges a write before making it visible"), "{report}");
     assert!(!report.contains("had reached fewer than W"), "{report}");
 }
 
@@ -130,7 +130,7 @@ fn election_after_a_leader_crash_is_reported() {
     // A write with an unknown outcome may not exist, so the number of values varies.
     assert!(verdicts.contains("W=1  consistent: all "), "{verdicts}");
     let report = render_report(&lab);
-    assert!(report.contains(&format!("ms on {elected} was the leader")), "{report}");
+    assert!(report.contains(&format!("ms, {elected} became the leader")), "{report}");
 }
 
 #[test]

@@ -66,7 +66,7 @@ fn values_from_an_earlier_run_are_ignored() {
     let token = manifest["run_token"].as_str().unwrap();
     assert!(final_values(&lab, 1, "leader").values().all(|value| value.ends_with(token)));
     assert_eq!((final_values(&lab, 1, "f2").len(), manifest["held_before"]["f2"].as_u64()), (0, Some(20)));
-    assert!(!lab.read("report/report.md").contains("contradict"));
+    assert!(!lab.read("report/report.md").contains("contradict each other"));
 }
 
 #[test]
@@ -87,8 +87,11 @@ fn run_without_a_successful_write_reports_the_first_error() {
     assert!(ended.stdout.starts_with(&line), "{}", ended.stdout);
     assert!(ended.stderr.contains("`labctl probe mine` shows one write"), "{}", ended.stderr);
     let report = lab.read("report/report.md");
-    let first = report.lines().find(|line| line.starts_with("- ")).unwrap();
-    assert!(first.starts_with("- At W = 1 none of 20 writes succeeded.") && first.contains(reason), "{first}");
+    let first = report.lines().find(|line| line.starts_with("> ")).unwrap();
+    assert!(
+        first.starts_with("> **Warning:** At W = 1 none of 20 writes succeeded.") && first.contains(reason),
+        "{first}"
+    );
     assert!(lab.read("report/report.html").contains("&lt;b&gt;no"));
 }
 

@@ -76,7 +76,7 @@ pub(crate) fn assert_elected(lab: &Lab) {
         }
     }
     let report = lab.read("report/report.md");
-    assert!(report.contains("the elected leader does not hold: 0 of "), "{report}");
+    assert!(report.contains("the elected leader after the leader failure: 0 of "), "{report}");
 }
 
 #[test]
@@ -199,7 +199,7 @@ pub(crate) fn assert_loss_only_at_w0(lab: &Lab) {
         assert!(metrics["leaderless_ms"].as_f64() >= metrics["promoted_after_ms"].as_f64());
     }
     let report = lab.read("report/report.md");
-    assert!(report.contains("the promoted follower does not hold: "), "{report}");
+    assert!(report.contains("the promoted follower after the leader failure: "), "{report}");
     assert!(report.contains("at W = 0 and 0 of "), "{report}");
 }
 
@@ -226,5 +226,5 @@ pub(crate) fn assert_read_back(lab: &Lab) {
         let lost = metrics["lost"]["lower"].as_u64().unwrap();
         assert_eq!(lost > 0, quorum == 0, "{metrics}");
     }
-    assert!(lab.read("report/report.md").contains("From W = 1 on none may be lost"));
+    assert!(lab.read("report/report.md").contains("loses no acknowledged write if W is at least 1"));
 }

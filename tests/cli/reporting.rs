@@ -1,0 +1,28 @@
+//! The report's title, author, templates and links.
+
+use std::fs;
+
+use labctl_test_support::lab::{Lab, SMALL, files};
+
+#[test]
+fn markup_stays_text_and_a_broken_template_loses_nothing() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "1", "--backend", "sim", "--title", "<b>Lab</b> *4* {{ x }}", "--author", "[Group](7) <i>"]);
+    let (html, markdown) = (lab.read("report/report.html"), lab.read("report/report.md"));
+    assert!(html.contains("<h1>&lt;b&gt;Lab") && html.contains("[Group](7) &lt;i&gt;"));
+    assert!(
+        markdown.starts_with("# &lt;b>Lab&lt;/b> \\*4\\* {{ x }}\n\nAuthor: [Group]\\(7) &lt;i>\n"),
+        "{markdown:.200}"
+    );
+    assert!(markdown.contains("[f1](../data/W1/f1.json)") && lab.path("report/../data/W1/f1.json").is_file());
+
+    let saved = || ["data", "report"].map(|dir| files(&lab.path(dir)));
+    let before = saved();
+    fs::create_dir(lab.path("course")).unwrap();
+    for (template, command) in [("{% if %}", &["run", "3", "--backend", "sim"][..]), ("{{ missing }}", &["report"])] {
+        fs::write(lab.path("course/outline.md"), template).unwrap();
+        let result = lab.run(&[command, &["--templates", "course"]].concat());
+        assert!(result.code == Some(2) && result.stderr.contains("outline.md:1"), "{result:?}");
+        assert!(saved() == before, "{template} changed the saved results");
+    }
+}

@@ -1,0 +1,93 @@
+//! The outline of the report, its value tables and custom templates.
+
+use std::fs;
+
+use labctl::data::RunData;
+use labctl::model::NodeId;
+use labctl::report::{self, Extras, Presentation, Rendered, ReportError, ReportedRuns, Templates};
+
+use crate::{edge, sample};
+
+fn runs() -> Vec<RunData> {
+    let mut experiment = edge::with_quorums(&[1]);
+    experiment.followers = 3.try_into().unwrap();
+    experiment.workload.writes = 20.try_into().unwrap();
+    experiment.workload.keys = 4.try_into().unwrap();
+    sample::runs("quorum", &experiment)
+}
+
+fn with_template(name: &str, contents: &[u8]) -> Result<Rendered, ReportError> {
+    let dir = tempfile::tempdir().unwrap();
+    fs::create_dir(dir.path().join("sections")).unwrap();
+    fs::write(dir.path().join(name), contents).unwrap();
+    let mut presentation = Presentation::default();
+    presentation.templates = Templates::load(dir.path())?;
+    report::render_with(ReportedRuns::new(&runs(), &[]), Extras::default(), &presentation)
+}
+
+#[test]
+fn the_required_content_precedes_the_first_collapsed_element() {
+    let rendered = edge::render(&runs());
+    let mut visible = rendered.html.split("<details").next().unwrap();
+    let divergent = rendered.summary[0].divergence.measured().unwrap().divergent;
+    assert_eq!(visible.matches("<mark>").count() as u64, divergent);
+    for expected in [
+        "<h2>1. Summary",
+        "p95",
+        "latency-figure",
+        "3 followers",
+        "topology-figure",
+        "PUT /kv/",
+        "semi-synchronous",
+        "Interpretation",
+        "Final values",
+        "overtaking-figure",
+        "(estimated)",
+        "Correctness checks",
+        "A single quorum cannot show",
+    ] {
+        visible = visible.split_once(expected).unwrap_or_else(|| panic!("`{expected}` is missing or out of order")).1;
+    }
+    assert_eq!(rendered.html.matches("<details").count(), rendered.html.matches("<details class=\"appendix\"").count());
+}
+
+#[test]
+fn the_value_table_is_a_bounded_and_escaped_excerpt() {
+    let mut runs = runs();
+    for dump in runs[0].settled.values_mut() {
+        dump.store.extend((4..2000).map(|number| (format!("k{number}"), "same".to_owned())));
+    }
+    let value = format!("<script>|\n{}", "x".repeat(5000));
+    runs[0].settled.get_mut(&NodeId::Follower(0)).unwrap().store.insert("k1999".to_owned(), value);
+    let Rendered { markdown, html, .. } = edge::render(&runs);
+    assert!(markdown.contains("Excerpt: 12 of 2,000 keys."));
+    assert!(markdown.contains("| k1999 | same | **&lt;script>\\| xxxxxxxxxxxxxx…** | same | same |"));
+    assert!(html.contains("<mark>&lt;script&gt;|"));
+}
+
+#[test]
+fn a_template_saved_on_windows_replaces_one_section() {
+    let template = "\u{feff}## Discussion\r\n\r\nWe used\r\n{{ setup.followers }}.\r\n";
+    let rendered = with_template("sections/conclusions.md", template.as_bytes()).unwrap();
+    assert!(rendered.markdown.contains("## 7. Discussion\n\nWe used 3 followers.\n"));
+    assert!(rendered.html.contains("<p>We used 3 followers.</p>") && rendered.html.contains("1. Summary"));
+}
+
+#[test]
+fn broken_templates_are_explained() {
+    let cases: [(&str, &[u8], &str); 9] = [
+        ("report.html", b"\n{% if %}", "report.html:2"),
+        ("outline.md", b"## A\n{{ setup.folowers }}", "folowers"),
+        ("outline.md", b"{% include \"outline.md\" %}", "outline.md"),
+        ("outline.md", b"## A\n:: figure latensy", "`:: figure latensy`: expected results, latency"),
+        ("outline.md", b"## A\n| a | b |\n| 1 |", "must have 2 cells"),
+        ("outline.md", b"Hello", "must start with a `## Heading`"),
+        ("outline.md", b"\xff\xfe#\0", "UTF-8"),
+        ("outline.md", &vec![b'x'; 2 << 20], "at most 1 MiB"),
+        ("raport.html", b"", "expected at least one of report.html"),
+    ];
+    for (name, contents, expected) in cases {
+        let error = with_template(name, contents).err().unwrap().to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+}
