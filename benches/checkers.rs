@@ -13,7 +13,7 @@ use divan::{Bencher, Divan};
 use labctl::config::Probing;
 use labctl::data::RunData;
 use labctl::metrics::{
-    ArrivalFigures, Durability, Expected, ExperimentFigures, Lag, Latency, Outside, Overhead, RunConsistency,
+    ArrivalFigures, Durability, Expected, ExperimentFigures, Lag, Latency, Overhead, PollingResults, RunConsistency,
     Staleness, Survival, claims,
 };
 use labctl::model::Quorum;
@@ -115,7 +115,7 @@ fn outside(bencher: Bencher<'_, '_>) {
     let mut experiment = input::lab(100);
     experiment.reads.probe = Probing::On;
     let run = input::simulated(&experiment, QUORUM);
-    bencher.bench_local(|| Outside::of(&run).unwrap());
+    bencher.bench_local(|| PollingResults::of(&run).unwrap());
 }
 
 /// Computes all metrics of five runs, including predictions and paired comparisons.

@@ -8,13 +8,13 @@ use indicatif::DecimalBytes;
 use super::output::{note, say, say_json, table_of_words};
 use super::report;
 use crate::commands::cli::{Aside, Exit, Format, Paths};
-use crate::data::{DataFolder, SetAside};
+use crate::data::{Archive, DataFolder};
 
 /// Lists or removes archived runs and reports.
 pub(super) fn aside(paths: &Paths, args: &Aside) -> anyhow::Result<Exit> {
-    let mut found = SetAside::list(&paths.data)?;
+    let mut found = Archive::list(&paths.data)?;
     if normalize(&paths.report) != normalize(&paths.data) {
-        found.extend(SetAside::list(&paths.report)?);
+        found.extend(Archive::list(&paths.report)?);
     }
     let is_done = |name: &PathBuf| found.is_empty() && name == Path::new("all");
     let Some(name) = args.remove.as_ref().filter(|name| !is_done(name)) else {
@@ -41,7 +41,7 @@ pub(super) fn aside(paths: &Paths, args: &Aside) -> anyhow::Result<Exit> {
 }
 
 /// The archives that `--remove` selects. An archive that contains the user's own files must be named explicitly.
-fn choose(found: Vec<SetAside>, name: &Path) -> anyhow::Result<Vec<SetAside>> {
+fn choose(found: Vec<Archive>, name: &Path) -> anyhow::Result<Vec<Archive>> {
     if name != Path::new("all") {
         let chosen: Vec<_> = found.into_iter().filter(|archive| normalize(&archive.path) == normalize(name)).collect();
         if chosen.is_empty() {
@@ -50,7 +50,7 @@ fn choose(found: Vec<SetAside>, name: &Path) -> anyhow::Result<Vec<SetAside>> {
         return Ok(chosen);
     }
     let (chosen, kept): (Vec<_>, Vec<_>) = found.into_iter().partition(|archive| archive.foreign_files.is_empty());
-    for SetAside { path, foreign_files, .. } in kept {
+    for Archive { path, foreign_files, .. } in kept {
         let (path, files) = (path.display(), foreign_files.join(", "));
         note!(
             "kept {path}: it contains {files}, which labctl did not write; `labctl aside --remove {path}` \
@@ -65,12 +65,12 @@ fn normalize(path: &Path) -> PathBuf {
     path.components().filter(|part| *part != Component::CurDir).collect()
 }
 
-fn list(paths: &Paths, found: &[SetAside]) {
+fn list(paths: &Paths, found: &[Archive]) {
     if found.is_empty() {
         say!("no archives in {} or {}", paths.data.display(), paths.report.display());
         return;
     }
-    let row = |archive: &SetAside| {
+    let row = |archive: &Archive| {
         let foreign = match archive.foreign_files.join(", ") {
             files if files.is_empty() => String::new(),
             files => format!("; with {files}, which labctl did not write"),

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use labctl::clusters::{Cluster, ClusterSpec, ProcessCluster};
 use labctl::config::{Experiment, Network};
-use labctl::model::{Act, Dialer, NodeId};
+use labctl::model::{Dialer, NodeAction, NodeId};
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
 use labctl_test_support::wait::wait_until;
@@ -63,7 +63,7 @@ fn read_response(mut stream: TcpStream, timeout: Duration) -> std::io::Result<us
 
 #[test]
 fn kill_or_stop_discards_queued_messages() {
-    for act in [Act::Kill, Act::Stop] {
+    for act in [NodeAction::Kill, NodeAction::Stop] {
         for node in [NodeId::Leader, NodeId::Follower(0)] {
             let mut cluster = cluster();
             let (f1, f2) = (send_request(&mut cluster, "link-f1"), send_request(&mut cluster, "link-f2"));

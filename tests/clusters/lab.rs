@@ -10,7 +10,7 @@ use labctl::clusters::{Cluster, ClusterSpec, ComposeCluster, ProcessCluster};
 use labctl::config::Experiment;
 use labctl::data::{WriteOutcome, WriteRow};
 use labctl::load::{NoFaults, Progress, await_ready, record};
-use labctl::model::{Act, NodeId, ReplicationOrder, Version, WriteId, uniform_ms};
+use labctl::model::{NodeAction, NodeId, ReplicationOrder, Version, WriteId, uniform_ms};
 use labctl::systems::labnode::{Client, LabNode, LabNodeClient, LabSession};
 use labctl::systems::{PlannedWrite, System as _, WriteAnswer};
 use labctl_test_support::{program, require};
@@ -140,7 +140,8 @@ async fn stopped_follower_fails_w5_but_not_w4() {
     for (quorum, expected) in [(5, WriteOutcome::Failed), (4, WriteOutcome::Ok)] {
         let mut lab = Lab::start(quorum, &experiment()).await;
         assert_eq!(lab.write(0).await.outcome, WriteOutcome::Ok);
-        block_in_place(|| lab.cluster.inject(NodeId::Follower(2), &[Act::Stop], &CancellationToken::new())).unwrap();
+        block_in_place(|| lab.cluster.inject(NodeId::Follower(2), &[NodeAction::Stop], &CancellationToken::new()))
+            .unwrap();
         let response = lab.write(1).await;
         assert_eq!(response.outcome, expected, "W = {quorum}: {response:?}");
         // The write fails as soon as the quorum is unreachable, possibly before the other four followers respond.

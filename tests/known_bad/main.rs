@@ -19,7 +19,7 @@ use labctl::conformance::{CHECKS, Check, CheckVerdict, NodeControl, TestCluster}
 use labctl::data::{BackendFacts, Manifest, RunData, WriteRow};
 use labctl::load::{NoFaults, Progress, RunRecord, await_ready, record};
 use labctl::metrics::{Latency, LeaderDefect, LeaderEvidence, RunConsistency, diagnose};
-use labctl::model::{Act, NodeId, Quorum, ReplicationOrder, uniform_ms};
+use labctl::model::{NodeAction, NodeId, Quorum, ReplicationOrder, uniform_ms};
 use labctl::report::{Report, ReportedRuns, warnings};
 use labctl::sim::{SimulatedNodes, simulate, simulate_altered};
 use labctl::systems::System as _;
@@ -92,7 +92,7 @@ fn report_findings(runs: &[RunData]) -> (Vec<LeaderDefect>, Vec<String>) {
 struct SimulatedControl<'a>(&'a SimulatedNodes);
 
 impl NodeControl for SimulatedControl<'_> {
-    fn apply(&self, node: NodeId, act: Act) -> BoxFuture<'_, Result<(), String>> {
+    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>> {
         ready(self.0.apply(node, act).map_err(|error| error.to_string())).boxed()
     }
 }

@@ -1,7 +1,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use labctl::config::*;
-use labctl::model::Act;
+use labctl::model::NodeAction;
 
 const HEAD: &str = "default = \"a\"\n[experiment.a]\n";
 
@@ -176,29 +176,50 @@ fn ending_a_fault_undoes_its_actions_in_reverse() {
     let detail = |text: &str| Some(text.to_owned());
     assert_eq!(
         ended(r#""kill""#),
-        (describe("kill"), detail("SIGKILL"), vec![Act::Kill], describe("restart"), detail("empty"), vec![Act::Start])
+        (
+            describe("kill"),
+            detail("SIGKILL"),
+            vec![NodeAction::Kill],
+            describe("restart"),
+            detail("empty"),
+            vec![NodeAction::Start]
+        )
     );
     assert_eq!(
         ended(r#""stop""#),
-        (describe("stop"), detail("SIGTERM"), vec![Act::Stop], describe("restart"), detail("empty"), vec![Act::Start])
+        (
+            describe("stop"),
+            detail("SIGTERM"),
+            vec![NodeAction::Stop],
+            describe("restart"),
+            detail("empty"),
+            vec![NodeAction::Start]
+        )
     );
     assert_eq!(
         ended(r#""pause""#),
-        (describe("pause"), None, vec![Act::Freeze], describe("resume"), None, vec![Act::Thaw])
+        (describe("pause"), None, vec![NodeAction::Freeze], describe("resume"), None, vec![NodeAction::Thaw])
     );
-    let (from, cut) = (detail("from leader"), vec![Act::Cut]);
+    let (from, cut) = (detail("from leader"), vec![NodeAction::Cut]);
     assert_eq!(
         ended(r#""partition","from":"leader""#),
-        (describe("partition"), from.clone(), cut, describe("heal"), from, vec![Act::Pass])
+        (describe("partition"), from.clone(), cut, describe("heal"), from, vec![NodeAction::Pass])
     );
-    let (from, cut) = (detail("from all"), vec![Act::Cut, Act::Hide]);
+    let (from, cut) = (detail("from all"), vec![NodeAction::Cut, NodeAction::Hide]);
     assert_eq!(
         ended(r#""partition","from":"all""#),
-        (describe("partition"), from.clone(), cut, describe("heal"), from, vec![Act::Show, Act::Pass])
+        (describe("partition"), from.clone(), cut, describe("heal"), from, vec![NodeAction::Show, NodeAction::Pass])
     );
     assert_eq!(
         ended(r#""slow","delay_ms":9"#),
-        (describe("slow"), detail("+9 ms"), vec![Act::Slow { added_ms: 9 }], describe("heal"), None, vec![Act::Pass])
+        (
+            describe("slow"),
+            detail("+9 ms"),
+            vec![NodeAction::Slow { added_ms: 9 }],
+            describe("heal"),
+            None,
+            vec![NodeAction::Pass]
+        )
     );
 }
 

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select};
 
 use labctl::data::{DataError, RunData};
-use labctl::metrics::{Account, Durability, Lag, LeaderEvidence, RunFigures, diagnose, write_lives};
+use labctl::metrics::{Durability, Lag, LeaderEvidence, ReplicationHistory, RunFigures, diagnose, write_lives};
 
 const FILES: [&str; 6] = ["writes.csv", "replication.csv", "arrivals.csv", "faults.csv", "manifest.json", "f1.json"];
 
@@ -65,7 +65,7 @@ fn analyse(run: &RunData) {
     serde_json::to_string(&figures).unwrap();
     let evidence = LeaderEvidence::of(run, &figures.latency, &figures.consistency);
     let _ = diagnose(&run.manifest.config, &[evidence]);
-    serde_json::to_string(&(Lag::of(run), Durability::of(run), write_lives(&Account::of(run)))).unwrap();
+    serde_json::to_string(&(Lag::of(run), Durability::of(run), write_lives(&ReplicationHistory::of(run)))).unwrap();
     serde_json::to_string(&run.contradictions).unwrap();
 }
 

@@ -40,7 +40,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::network::{ProxiedLink, link_between, proxied_links};
 use labctl_core::config::{Experiment, ExperimentName};
-use labctl_core::model::{Act, BackendFacts, Dialer, Endpoints, NodeId, NodeSpec, Quorum, Zones};
+use labctl_core::model::{BackendFacts, Dialer, Endpoints, NodeAction, NodeId, NodeSpec, Quorum, Zones};
 
 #[doc(hidden)]
 pub use self::{
@@ -153,7 +153,12 @@ pub trait Cluster: Send {
     ///
     /// # Errors
     /// If an action fails, or `cancel` is cancelled.
-    fn inject(&mut self, node: NodeId, acts: &[Act], cancel: &CancellationToken) -> Result<Endpoints, ClusterError>;
+    fn inject(
+        &mut self,
+        node: NodeId,
+        acts: &[NodeAction],
+        cancel: &CancellationToken,
+    ) -> Result<Endpoints, ClusterError>;
 
     /// Starts a load generator in the nodes' network. Returns `None` if this process can reach the nodes directly.
     fn remote_driver(&mut self) -> Result<Option<RemoteDriver>, ClusterError> {

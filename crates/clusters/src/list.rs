@@ -9,7 +9,7 @@ use super::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
 use super::docker::set_variables;
 use super::{Cluster, ClusterError, ClusterSpec};
 use labctl_core::config::{BackendChoice, backends};
-use labctl_core::model::{Act, BackendFacts, Endpoints, Hosting, NodeId, NodeProgram, RunsAs};
+use labctl_core::model::{BackendFacts, Endpoints, Hosting, NodeAction, NodeId, NodeProgram, RunsAs};
 use labctl_core::platform;
 
 macro_rules! kinds {
@@ -160,7 +160,7 @@ impl Cluster for RunningNodes {
     }
 
     /// Always fails: labctl only injects faults into nodes that it started.
-    fn inject(&mut self, node: NodeId, _: &[Act], _: &CancellationToken) -> Result<Endpoints, ClusterError> {
+    fn inject(&mut self, node: NodeId, _: &[NodeAction], _: &CancellationToken) -> Result<Endpoints, ClusterError> {
         Err(ClusterError::Setup(format!("cannot inject a fault into {node}, because labctl did not start it")))
     }
 

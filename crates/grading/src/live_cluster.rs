@@ -7,7 +7,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName, FaultAction, FaultEvent};
-use labctl_core::model::{Act, NodeId, Quorum, StopRequest};
+use labctl_core::model::{NodeAction, NodeId, Quorum, StopRequest};
 use labctl_run::load::{Injector as _, await_ready};
 use labctl_run::nodes::{FaultInjector, SharedCluster, check_nodes, end_of_a_node, explain};
 use labctl_run::systems::{Clock, system_of};
@@ -117,11 +117,11 @@ impl LiveCluster {
 }
 
 impl NodeControl for FaultInjector {
-    fn apply(&self, node: NodeId, act: Act) -> BoxFuture<'_, Result<(), String>> {
+    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>> {
         let event = match act {
-            Act::Kill => FaultEvent::Kill,
-            Act::Freeze => FaultEvent::Pause,
-            Act::Thaw => FaultEvent::Resume,
+            NodeAction::Kill => FaultEvent::Kill,
+            NodeAction::Freeze => FaultEvent::Pause,
+            NodeAction::Thaw => FaultEvent::Resume,
             _ => FaultEvent::Restart,
         };
         let action = FaultAction { node, event, detail: None, acts: vec![act] };

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, try_join_all};
 use labctl_core::config::Experiment;
-use labctl_core::model::{Act, NodeId, Quorum, WriteId, WriteOutcome, named_stream};
+use labctl_core::model::{NodeAction, NodeId, Quorum, WriteId, WriteOutcome, named_stream};
 use labctl_run::systems::{Clock, PlannedWrite, ProbeStep, Session};
 use rand::RngExt as _;
 
@@ -18,7 +18,7 @@ const ARRIVAL_POLL: Duration = Duration::from_millis(50);
 /// Injects faults into nodes and undoes them.
 pub trait NodeControl: Sync {
     /// Applies `act` to a node. A resumed or restarted node responds by the time this returns.
-    fn apply(&self, node: NodeId, act: Act) -> BoxFuture<'_, Result<(), String>>;
+    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>>;
 }
 
 /// A running cluster at one W, real or simulated.
@@ -134,7 +134,7 @@ impl TestCluster<'_> {
         }
     }
 
-    pub(crate) async fn apply(&self, nodes: &[NodeId], act: Act) -> Checked {
+    pub(crate) async fn apply(&self, nodes: &[NodeId], act: NodeAction) -> Checked {
         for node in nodes {
             self.power.apply(*node, act).await.map_err(Finding::NotJudged)?;
         }
@@ -143,9 +143,9 @@ impl TestCluster<'_> {
 
     /// Runs `step` with `nodes` paused, and resumes them whatever its result.
     pub(crate) async fn while_paused<T>(&self, nodes: &[NodeId], step: impl Future<Output = Checked<T>>) -> Checked<T> {
-        self.apply(nodes, Act::Freeze).await?;
+        self.apply(nodes, NodeAction::Freeze).await?;
         let result = step.await.map_err(|finding| finding.when(&format!("with {} paused", list(nodes))));
-        let resumed = self.apply(nodes, Act::Thaw).await;
+        let resumed = self.apply(nodes, NodeAction::Thaw).await;
         result.and_then(|value| resumed.map(|()| value))
     }
 }

@@ -11,7 +11,7 @@ use tempfile::NamedTempFile;
 
 use super::ReportError;
 use labctl_core::config::ExperimentName;
-use labctl_core::data::{Conditions, DataError, Earlier, Manifest, sync_folder};
+use labctl_core::data::{ArchiveRequest, Conditions, DataError, Manifest, sync_folder};
 
 /// Writes files to `folder`, creating it if necessary. No file is replaced until all new files have been written.
 ///
@@ -126,5 +126,5 @@ fn set_aside(folder: &Path, names: &[PathBuf], summary: &str) -> Result<Option<P
         },
         None => "files not written by labctl".to_owned(),
     };
-    Earlier { folder, names, is_own: earlier.is_some(), what: &what }.set_aside().map(Some)
+    ArchiveRequest { folder, names, is_own: earlier.is_some(), what: &what }.set_aside().map(Some)
 }

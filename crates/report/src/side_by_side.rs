@@ -11,7 +11,7 @@ use super::figures::whiskers;
 use super::labels;
 use super::number::{NONE, bounds, fixed, grouped, interval, listed, ms, percent, share, short_ms};
 use labctl_metrics::{
-    Bounds, ComparedSystem, Concern, Interval, Known, OwnCostBasis, PredictedFigures, SideBySide, SystemLatency,
+    Bounds, ComparedSystem, Concern, Interval, Known, OverheadBasis, PredictedFigures, SideBySide, SystemLatency,
     SystemRun, Throughput,
 };
 
@@ -289,11 +289,11 @@ const DIFFERENCES: [(Concern, &str); 5] = [
     ),
 ];
 
-const fn basis_in_words(basis: OwnCostBasis) -> &'static str {
+const fn basis_in_words(basis: OverheadBasis) -> &'static str {
     match basis {
-        OwnCostBasis::ConstantDelay => "with constant delays, the median latency minus the W-th smallest delay",
-        OwnCostBasis::WriteByWrite => "the median of each write's latency minus its W-th smallest delay",
-        OwnCostBasis::SimulatedRuns => {
+        OverheadBasis::ConstantDelay => "with constant delays, the median latency minus the W-th smallest delay",
+        OverheadBasis::WriteByWrite => "the median of each write's latency minus its W-th smallest delay",
+        OverheadBasis::SimulatedRuns => {
             "with ordered links of varying delay, the mean latency minus the central 95% of simulated means"
         }
     }

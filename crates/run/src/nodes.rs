@@ -13,7 +13,7 @@ use crate::systems::{Presence, Session, SessionError, System, presence_of};
 use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Orphans, choose, end_orphans};
 use labctl_core::config::{Experiment, FaultAction, SwarmSettings};
 use labctl_core::data::LEADER;
-use labctl_core::model::{Act, Endpoints, Hosting, NodeId, NodeSpec, RestartState, StopSignal, ignore_poison};
+use labctl_core::model::{Endpoints, Hosting, NodeAction, NodeId, NodeSpec, RestartState, StopSignal, ignore_poison};
 
 /// How long to wait for an exit status after a failed request. The kernel closes a dying process's sockets before the
 /// parent can reap it, and Docker takes longer still.
@@ -138,11 +138,11 @@ impl Injector for FaultInjector {
         let (what, cancel) = (action.clone(), self.cancel.clone());
         let endpoints = self.cluster.with(move |cluster| cluster.inject(what.node, &what.acts, &cancel)).await?;
         self.session.redirect(&endpoints);
-        if Act::leave_reachable(&action.acts) != Some(true) {
+        if NodeAction::leave_reachable(&action.acts) != Some(true) {
             return Ok(());
         }
         self.await_response(action.node).await?;
-        if action.acts.contains(&Act::Start) {
+        if action.acts.contains(&NodeAction::Start) {
             let configured = self.session.restarted(action.node).await;
             configured.map_err(|error| {
                 recovery_error(action.node, &format!("cannot configure the restarted node: {error}"))
@@ -153,8 +153,8 @@ impl Injector for FaultInjector {
 
     fn detail(&self, action: &FaultAction) -> Option<String> {
         match action.acts.as_slice() {
-            [Act::Stop] => Some(self.stop_signal.to_string()),
-            [Act::Start] if self.restart == RestartState::Durable => Some("with its data".to_owned()),
+            [NodeAction::Stop] => Some(self.stop_signal.to_string()),
+            [NodeAction::Start] if self.restart == RestartState::Durable => Some("with its data".to_owned()),
             _ => action.detail.clone(),
         }
     }

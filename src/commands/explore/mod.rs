@@ -18,7 +18,7 @@ use super::output::{bar_style, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
 use crate::commands::cli::{Exit, Explore, Format, Paths};
 use crate::config::{Experiment, ExperimentName, Network, Pacing, SystemConfig, refuse_values};
-use crate::data::{Earlier, Lock};
+use crate::data::{ArchiveRequest, Lock};
 use crate::explore::{
     Grid, MergeError, NAME, Point, PointConditions, PointRow, ResultsFile, ShardMetadata, Work, explore, merged,
     part_file, write_exploration,
@@ -221,7 +221,7 @@ fn archive_unrelated_report(folder: &Path) -> anyhow::Result<()> {
         return Ok(());
     }
     let aside =
-        Earlier { folder, names: &names, is_own: false, what: "a report not written by explore" }.set_aside()?;
+        ArchiveRequest { folder, names: &names, is_own: false, what: "a report not written by explore" }.set_aside()?;
     note!("moved an unrelated report to {}", aside.display());
     Ok(())
 }

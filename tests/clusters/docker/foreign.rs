@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use labctl::clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment};
 use labctl::config::Experiment;
 use labctl::model::{
-    Act, ContainerSpec, Dialer, ImageSource, ImageSpec, Lifecycle, NodeId, NodeProgram, NodeSpec, Place, Readiness,
-    Text, uniform_ms,
+    ContainerSpec, Dialer, ImageSource, ImageSpec, Lifecycle, NodeAction, NodeId, NodeProgram, NodeSpec, Place,
+    Readiness, Text, uniform_ms,
 };
 use labctl_test_support::docker::{assert_nothing_left, build_image, project_label};
 use labctl_test_support::require;
@@ -99,8 +99,8 @@ fn nodes_and_proxies_start_accept_faults_and_are_removed() {
     let put = "PUT /kv/k HTTP/1.1\r\nhost: x\r\ncontent-type: application/json\r\nconnection: close\r\ncontent-length: 13\r\n\r\n{\"value\":\"1\"}";
     poll(&endpoints.leader, put, |response| response.starts_with("HTTP/1.1 200 "));
     cluster.start_epoch().unwrap();
-    cluster.inject(F1, &[Act::Cut, Act::Pass, Act::Kill], &cancel).unwrap();
-    let endpoints = cluster.inject(F1, &[Act::Start], &cancel).unwrap();
+    cluster.inject(F1, &[NodeAction::Cut, NodeAction::Pass, NodeAction::Kill], &cancel).unwrap();
+    let endpoints = cluster.inject(F1, &[NodeAction::Start], &cancel).unwrap();
     poll(&endpoints.followers[0], health, |response| response.contains("\"role\":\"follower\""));
     cluster.check(&cancel).unwrap();
     assert_eq!(cluster.logs().keys().collect::<Vec<_>>(), ["f1", "leader", "link-f1"]);
@@ -207,10 +207,10 @@ fn redis_replicates_through_a_proxy() {
     poll(leader, "INFO replication\r\nQUIT\r\n", |response| response.contains("state=online"));
     poll(leader, "SET k v\r\nWAIT 1 9000\r\nQUIT\r\n", |response| response == "+OK\r\n:1\r\n+OK\r\n");
     poll(f1, "GET k\r\nQUIT\r\n", |response| response.starts_with("$1\r\nv\r\n"));
-    cluster.inject(F1, &[Act::Cut], &cancel).unwrap();
+    cluster.inject(F1, &[NodeAction::Cut], &cancel).unwrap();
     poll(leader, "SET k w\r\nWAIT 1 200\r\nQUIT\r\n", |response| response == "+OK\r\n:0\r\n+OK\r\n");
     poll(f1, "GET k\r\nQUIT\r\n", |response| response.starts_with("$1\r\nv\r\n"));
-    cluster.inject(F1, &[Act::Pass], &cancel).unwrap();
+    cluster.inject(F1, &[NodeAction::Pass], &cancel).unwrap();
     poll(f1, "GET k\r\nQUIT\r\n", |response| response.starts_with("$1\r\nw\r\n"));
     cluster.down().unwrap();
     assert_nothing_left(&project_label(cluster.project()));

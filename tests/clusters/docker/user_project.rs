@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use labctl::clusters::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, Programs};
 use labctl::config::Experiment;
 use labctl::model::{
-    Act, ContainerSpec, Dialer, Lifecycle, NodeId, NodeProgram, NodeSpec, Place, ProjectSpec, Readiness, Text,
+    ContainerSpec, Dialer, Lifecycle, NodeAction, NodeId, NodeProgram, NodeSpec, Place, ProjectSpec, Readiness, Text,
     uniform_ms,
 };
 use labctl_test_support::docker::{assert_nothing_left, project_label};
@@ -197,11 +197,17 @@ fn unmodified_compose_file_runs_with_proxies() {
             cluster.start_epoch().unwrap();
         }
         let cluster = &mut clusters[0];
-        cluster.inject(F1, &[Act::Cut, Act::Hide, Act::Show, Act::Pass, Act::Kill], &cancel).unwrap();
+        cluster
+            .inject(
+                F1,
+                &[NodeAction::Cut, NodeAction::Hide, NodeAction::Show, NodeAction::Pass, NodeAction::Kill],
+                &cancel,
+            )
+            .unwrap();
         // Give the file's restart policy time to act, in case labctl failed to disable it.
         thread::sleep(Duration::from_secs(1));
-        cluster.inject(F1, &[Act::Start], &cancel).unwrap();
-        let endpoints = cluster.inject(F2, &[Act::Pass], &cancel).unwrap();
+        cluster.inject(F1, &[NodeAction::Start], &cancel).unwrap();
+        let endpoints = cluster.inject(F2, &[NodeAction::Pass], &cancel).unwrap();
         poll(&endpoints.followers[0], "GET /health", |text| text.contains(r#""node":"a$b""#));
         cluster.check(&cancel).unwrap();
         for mut cluster in clusters {

@@ -10,7 +10,7 @@ use std::thread;
 use std::time::Duration;
 
 use labctl::clusters::{Cluster, ClusterError, ProcessCluster};
-use labctl::model::{Act, NodeProgram, NodeSpec, Place, Text};
+use labctl::model::{NodeAction, NodeProgram, NodeSpec, Place, Text};
 use labctl_test_support::program;
 use labctl_test_support::wait::wait_until;
 use rustix::process::{Pid, Signal, kill_process};
@@ -32,7 +32,7 @@ fn start_with_descendants(scripts: &Scripts) -> ProcessCluster {
     cluster
 }
 
-fn inject(cluster: &mut ProcessCluster, act: Act) {
+fn inject(cluster: &mut ProcessCluster, act: NodeAction) {
     cluster.inject(LEADER, &[act], &no_cancel()).unwrap();
 }
 
@@ -75,10 +75,10 @@ fn kill_reaches_all_descendants_and_restart_keeps_the_address() {
     for process in ["child", "session", "daemon"] {
         wait_for_log(&mut cluster, "leader", &format!("{process} lives\n"));
     }
-    inject(&mut cluster, Act::Kill);
+    inject(&mut cluster, NodeAction::Kill);
     assert!(scripts.marked().is_empty());
     cluster.check(&no_cancel()).unwrap();
-    inject(&mut cluster, Act::Start);
+    inject(&mut cluster, NodeAction::Start);
     scripts.await_marked(DESCENDANTS);
     let mut after = String::new();
     wait_until("both lives in the log", || {
@@ -94,13 +94,13 @@ fn kill_reaches_all_descendants_and_restart_keeps_the_address() {
 fn pause_reaches_all_descendants() {
     let scripts = Scripts::new();
     let mut cluster = start_with_descendants(&scripts);
-    inject(&mut cluster, Act::Freeze);
+    inject(&mut cluster, NodeAction::Freeze);
     let states: Vec<_> = scripts.marked().iter().map(|process| state(process)).collect();
     assert_eq!(states, [Some('T'); DESCENDANTS]);
-    inject(&mut cluster, Act::Thaw);
+    inject(&mut cluster, NodeAction::Thaw);
     assert!(scripts.marked().iter().all(|process| state(process) != Some('T')));
     // Shutdown also terminates a paused node.
-    inject(&mut cluster, Act::Freeze);
+    inject(&mut cluster, NodeAction::Freeze);
     cluster.down().unwrap();
     assert!(scripts.marked().is_empty());
 }
@@ -112,7 +112,7 @@ fn stop_signals_the_node_and_kills_its_descendants() {
     let mut cluster = cluster(vec![scripts.listening(LEADER, &format!("{SPAWN_DESCENDANTS}\ntrap - TERM"))], true);
     cluster.up(&no_cancel()).unwrap();
     scripts.await_marked(DESCENDANTS);
-    inject(&mut cluster, Act::Stop);
+    inject(&mut cluster, NodeAction::Stop);
     assert!(scripts.marked().is_empty());
     wait_for_log(&mut cluster, "leader", "stops: SIGTERM");
 }
@@ -338,7 +338,7 @@ fn own_a_cluster_until_killed(folder: OsString) {
     let mut cluster =
         cluster(vec![scripts.listening(LEADER, SPAWN_DESCENDANTS), scripts.listening(F1, SPAWN_DESCENDANTS)], false);
     cluster.up(&no_cancel()).unwrap();
-    inject(&mut cluster, Act::Freeze);
+    inject(&mut cluster, NodeAction::Freeze);
     thread::sleep(LONG);
 }
 

@@ -9,37 +9,42 @@ use super::user_file::JoinedNetwork;
 use crate::ClusterError;
 use crate::docker::Call;
 use crate::network::ProxyError;
-use labctl_core::model::{Act, NodeId, ProxyOrder};
+use labctl_core::model::{NodeAction, NodeId, ProxyOrder};
 
 const ACTION_LIMIT: Duration = Duration::from_secs(30);
 
 impl ComposeCluster {
     /// Applies one action to a node's container or links.
-    pub(super) fn apply(&mut self, node: NodeId, act: Act, cancel: &CancellationToken) -> Result<(), ClusterError> {
+    pub(super) fn apply(
+        &mut self,
+        node: NodeId,
+        act: NodeAction,
+        cancel: &CancellationToken,
+    ) -> Result<(), ClusterError> {
         let name = &*node.to_string();
         match act {
-            Act::Kill => {
+            NodeAction::Kill => {
                 self.proxies.hold(node).map_err(|error| self.proxy_error(error))?;
                 self.container(&["kill"], name, cancel)?;
                 self.proxies.drop_held(node).map_err(|error| self.proxy_error(error))?;
             }
-            Act::Stop => {
+            NodeAction::Stop => {
                 let spec = self.spec.nodes.iter().find(|spec| spec.node == node);
                 let limit_s = spec.map_or(0, |spec| spec.lifecycle.stop.limit.as_secs()).to_string();
                 self.container(&["stop", "-t", &limit_s], name, cancel)?;
                 self.order(node, ProxyOrder::Drop)?;
             }
-            Act::Start => self.container(&["start"], name, cancel)?,
-            Act::Freeze => self.container(&["pause"], name, cancel)?,
-            Act::Thaw => self.container(&["unpause"], name, cancel)?,
-            Act::Cut => self.order(node, ProxyOrder::Cut)?,
-            Act::Mute => self.order(node, ProxyOrder::Mute)?,
-            Act::Slow { added_ms } => self.order(node, ProxyOrder::Slow { added_ms })?,
-            Act::Pass => self.order(node, ProxyOrder::Pass)?,
+            NodeAction::Start => self.container(&["start"], name, cancel)?,
+            NodeAction::Freeze => self.container(&["pause"], name, cancel)?,
+            NodeAction::Thaw => self.container(&["unpause"], name, cancel)?,
+            NodeAction::Cut => self.order(node, ProxyOrder::Cut)?,
+            NodeAction::Mute => self.order(node, ProxyOrder::Mute)?,
+            NodeAction::Slow { added_ms } => self.order(node, ProxyOrder::Slow { added_ms })?,
+            NodeAction::Pass => self.order(node, ProxyOrder::Pass)?,
             // Clients reach the leader through a proxy, so cutting its links already hides it.
-            Act::Hide | Act::Show if node.is_leader() => {}
-            Act::Hide => self.network("disconnect", name, cancel)?,
-            Act::Show => self.network("connect", name, cancel)?,
+            NodeAction::Hide | NodeAction::Show if node.is_leader() => {}
+            NodeAction::Hide => self.network("disconnect", name, cancel)?,
+            NodeAction::Show => self.network("connect", name, cancel)?,
         }
         match act.leaves_reachable() {
             Some(true) => drop(self.faulty.remove(name)),

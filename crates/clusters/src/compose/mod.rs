@@ -37,7 +37,7 @@ use super::docker::Call;
 use super::folder::OwnedFolder;
 use super::network::{ProxiedLink, Proxies};
 use super::{Cluster, ClusterError, ClusterSpec, FIRST_PLAY_PORT, Owner, port_after};
-use labctl_core::model::{Act, BackendFacts, ContainerSpec, Endpoints, NodeId, ProxyOrder};
+use labctl_core::model::{BackendFacts, ContainerSpec, Endpoints, NodeAction, NodeId, ProxyOrder};
 
 /// The timeout for creating and starting all containers.
 const UP_LIMIT: Duration = Duration::from_mins(2);
@@ -240,10 +240,15 @@ impl Cluster for ComposeCluster {
         self.locate(&running)
     }
 
-    fn inject(&mut self, node: NodeId, acts: &[Act], cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
+    fn inject(
+        &mut self,
+        node: NodeId,
+        acts: &[NodeAction],
+        cancel: &CancellationToken,
+    ) -> Result<Endpoints, ClusterError> {
         acts.iter().try_for_each(|act| self.apply(node, *act, cancel))?;
         // A port can change only when a container is restarted or reconnected.
-        let back = Act::leave_reachable(acts) == Some(true);
+        let back = NodeAction::leave_reachable(acts) == Some(true);
         let mut running = if back { self.running(cancel)? } else { BTreeMap::new() };
         self.join(&mut running, cancel)?;
         self.locate(&running)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use labctl_core::config::{BackendChoice, Experiment, Fault};
-use labctl_core::model::{Act, Dialer, Distribution, LinkDelays, NodeId};
+use labctl_core::model::{Dialer, Distribution, LinkDelays, NodeAction, NodeId};
 
 /// A link that passes through a proxy. If nodes connect [in both directions](Dialer::Both), the leader advertises a
 /// single address, so one proxy serves all of its links.
@@ -135,7 +135,7 @@ pub fn link_between(links: &[ProxiedLink], from: Option<NodeId>, to: NodeId) -> 
 
 /// Whether a fault needs a proxy on a node's link. On a swarm a kill takes seconds, so the link is cut first.
 fn affects_link(fault: &Fault, node: NodeId, backend: BackendChoice) -> bool {
-    let is_slow_kill = backend.spans_machines() && fault.kind.acts().contains(&Act::Kill);
+    let is_slow_kill = backend.spans_machines() && fault.kind.acts().contains(&NodeAction::Kill);
     (fault.kind.works_on_links() || is_slow_kill) && (fault.node.is_leader() || fault.node == node)
 }
 

@@ -35,7 +35,7 @@ use super::network::{self, ProxiedLink, Proxies, ProxyError};
 use super::setup::{StepWriter, shell_arguments};
 use super::{Cluster, ClusterError, ClusterSpec, port_after};
 use labctl_core::model::{
-    Act, BackendFacts, Endpoints, NodeId, NodeProgram, NodeSpec, Place, ProxyOrder, Readiness, Text,
+    BackendFacts, Endpoints, NodeAction, NodeId, NodeProgram, NodeSpec, Place, ProxyOrder, Readiness, Text,
 };
 use labctl_core::platform;
 use labctl_core::programs::find_program;
@@ -278,32 +278,32 @@ impl ProcessCluster {
     }
 
     /// Applies one action to a node or its links.
-    fn apply(&mut self, node: NodeId, act: Act, cancel: &CancellationToken) -> Result<(), ClusterError> {
+    fn apply(&mut self, node: NodeId, act: NodeAction, cancel: &CancellationToken) -> Result<(), ClusterError> {
         let name = &*node.to_string();
         match act {
-            Act::Kill => {
+            NodeAction::Kill => {
                 self.proxies.hold(node).map_err(|error| self.proxy_error(error))?;
                 self.find(name)?.kill()?;
                 self.proxies.drop_held(node).map_err(|error| self.proxy_error(error))
             }
-            Act::Stop => {
+            NodeAction::Stop => {
                 let limit = self.spec_of(node)?.lifecycle.stop.limit;
                 self.find(name)?.stop(Instant::now() + limit)?;
                 self.order(node, ProxyOrder::Drop)
             }
             // The node keeps its previous address.
-            Act::Start => {
+            NodeAction::Start => {
                 let spec = self.spec_of(node)?.clone();
                 self.start_node(&spec, cancel)
             }
-            Act::Freeze => self.find(name)?.pause(),
-            Act::Thaw => self.find(name)?.resume(),
-            Act::Cut => self.order(node, ProxyOrder::Cut),
-            Act::Mute => self.order(node, ProxyOrder::Mute),
-            Act::Slow { added_ms } => self.order(node, ProxyOrder::Slow { added_ms }),
-            Act::Pass => self.order(node, ProxyOrder::Pass),
+            NodeAction::Freeze => self.find(name)?.pause(),
+            NodeAction::Thaw => self.find(name)?.resume(),
+            NodeAction::Cut => self.order(node, ProxyOrder::Cut),
+            NodeAction::Mute => self.order(node, ProxyOrder::Mute),
+            NodeAction::Slow { added_ms } => self.order(node, ProxyOrder::Slow { added_ms }),
+            NodeAction::Pass => self.order(node, ProxyOrder::Pass),
             // labctl is the only client, and it does not contact hidden nodes.
-            Act::Hide | Act::Show => Ok(()),
+            NodeAction::Hide | NodeAction::Show => Ok(()),
         }
     }
 
@@ -335,7 +335,12 @@ impl Cluster for ProcessCluster {
         }
     }
 
-    fn inject(&mut self, node: NodeId, acts: &[Act], cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
+    fn inject(
+        &mut self,
+        node: NodeId,
+        acts: &[NodeAction],
+        cancel: &CancellationToken,
+    ) -> Result<Endpoints, ClusterError> {
         acts.iter().try_for_each(|act| self.apply(node, *act, cancel))?;
         Ok(self.endpoints())
     }

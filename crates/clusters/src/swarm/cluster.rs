@@ -12,7 +12,7 @@ use super::stack_file::{NETWORK, StackFile, StackPlan};
 use crate::compose::control_port;
 use crate::network::ProxiedLink;
 use crate::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, RemoteDriver};
-use labctl_core::model::{Act, BackendFacts, Endpoints, NodeId, sha256};
+use labctl_core::model::{BackendFacts, Endpoints, NodeAction, NodeId, sha256};
 
 pub(super) const NAME: &str = "swarm";
 /// The timeout for pulling the images and starting all containers.
@@ -136,12 +136,17 @@ impl Cluster for SwarmCluster {
     }
 
     /// Stops and starts containers. Link faults are applied by the remote driver, which alone can reach the proxies.
-    fn inject(&mut self, node: NodeId, acts: &[Act], cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
+    fn inject(
+        &mut self,
+        node: NodeId,
+        acts: &[NodeAction],
+        cancel: &CancellationToken,
+    ) -> Result<Endpoints, ClusterError> {
         let service = self.service(node);
         let has_data = self.spec.nodes.iter().any(|spec| spec.node == node && spec.lifecycle.storage.is_some());
         for act in acts {
             match act {
-                Act::Kill | Act::Stop => {
+                NodeAction::Kill | NodeAction::Stop => {
                     self.ended.insert(node.to_string());
                     self.stack.scale(&service, 0)?;
                     wait(CHANGE_LIMIT, || {
@@ -149,7 +154,7 @@ impl Cluster for SwarmCluster {
                         Ok(is_running.then(|| format!("{node} still runs")))
                     })?;
                 }
-                Act::Start if !has_data => {
+                NodeAction::Start if !has_data => {
                     // The swarm does not create a new task while the old one is still listed.
                     wait(CHANGE_LIMIT, || {
                         Ok(self.stack.tasks(cancel)?.get(&service).map(|_| format!("{node} is still being removed")))

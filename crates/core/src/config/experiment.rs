@@ -15,7 +15,7 @@ use super::reads::{ProbeInterval, Reads};
 use super::setting::{Setting, choice, is_default, settings};
 use super::system::SystemConfig;
 use super::workload::Workload;
-use crate::model::{Act, Followers, LinkOrder, NodeId, Quorum};
+use crate::model::{Followers, LinkOrder, NodeAction, NodeId, Quorum};
 
 /// The largest seed: TOML has no larger integers.
 pub const MAX_SEED: u64 = i64::MAX.cast_unsigned();
@@ -101,7 +101,7 @@ impl Experiment {
 
     /// The nodes that faults kill with SIGKILL.
     pub fn killed(&self) -> impl Iterator<Item = NodeId> {
-        self.faults.iter().filter(|fault| fault.kind.acts().contains(&Act::Kill)).map(|fault| fault.node)
+        self.faults.iter().filter(|fault| fault.kind.acts().contains(&NodeAction::Kill)).map(|fault| fault.node)
     }
 
     /// Whether a fault stops the leader permanently.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// An action on a node or its links. Faults are composed of these actions, and every backend implements all of them,
 /// including the simulator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum FaultAction {
+pub enum NodeAction {
     /// Kill the process with SIGKILL. Its messages still queued in proxies are dropped.
     Kill,
     /// Send the stop signal (SIGTERM by default) and wait for the process to exit. Its queued messages are dropped.
@@ -33,7 +33,7 @@ pub enum FaultAction {
     Show,
 }
 
-impl FaultAction {
+impl NodeAction {
     /// The action that reverses this one, or `None` if this is itself a recovery action.
     pub const fn undone_by(self) -> Option<Self> {
         match self {

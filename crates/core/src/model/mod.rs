@@ -29,7 +29,7 @@ mod zones;
 pub(crate) use accepted::ranged_number;
 pub use accepted::{Accepted, either, one_of};
 pub use accepted::{accepts, ranged_integer, refusal};
-pub use act::FaultAction;
+pub use act::NodeAction;
 pub use clock::{ClockExchange, ClockFacts, NodeClock};
 pub(crate) use columns::{Columns, Plain, csv_row};
 pub use hosting::{BackendFacts, ContainerSpec, Hosting, ImageSource, ImageSpec, ProjectSpec, RunsAs, VIRTUAL_TIME};
@@ -63,7 +63,7 @@ pub use zones::Zones;
 
 // Former names, kept for compatibility.
 #[doc(hidden)]
-pub use self::FaultAction as Act;
+pub use self::NodeAction as Act;
 
 /// SHA-256 in hexadecimal.
 pub fn sha256(bytes: &[u8]) -> String {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::select_ok;
-use labctl_core::model::{Act, NodeId};
+use labctl_core::model::{NodeAction, NodeId};
 
 use super::waiting::without_waiting;
 use crate::finding::{Checked, Finding};
@@ -123,7 +123,7 @@ async fn kill_last_follower(cluster: &TestCluster<'_>) -> Checked<NodeId> {
     // A later failure says something about the kill only if writes worked before it.
     cluster.write_new_key().await?;
     let last = NodeId::Follower(cluster.experiment.followers.get() - 1);
-    cluster.apply(&[last], Act::Kill).await?;
+    cluster.apply(&[last], NodeAction::Kill).await?;
     match cluster.session.ready(last).await {
         Ok(()) => {
             Err(Finding::NotJudged(format!("labctl cannot stop these nodes: {last} responds after being killed")))
@@ -145,7 +145,7 @@ pub(crate) async fn no_quorum(cluster: &TestCluster<'_>) -> Checked {
         return Err(Finding::proven(sent, "success", "a write must fail while fewer than W followers are running")
             .hint("the leader counts errors as acknowledgements, or responds before counting"));
     }
-    cluster.apply(&[killed], Act::Start).await?;
+    cluster.apply(&[killed], NodeAction::Start).await?;
     await_recovery(cluster, &format!("after {killed} was restarted")).await
 }
 

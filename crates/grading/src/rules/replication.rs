@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
 use futures_util::future::try_join_all;
-use labctl_core::model::{Act, NodeId};
+use labctl_core::model::{NodeAction, NodeId};
 use labctl_run::systems::PlannedWrite;
 
 use crate::finding::{Checked, Finding};
@@ -78,7 +78,7 @@ pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
 
 pub(crate) async fn own_copies(cluster: &TestCluster<'_>) -> Checked {
     let (write, followers) = replicated_write(cluster).await?;
-    cluster.apply(&[NodeId::Leader], Act::Kill).await?;
+    cluster.apply(&[NodeId::Leader], NodeAction::Kill).await?;
     for node in followers {
         if !cluster.session.holds(node, &write).await.unwrap_or(false) {
             let sent = format!("a read of {} from {node}, before and after the leader was killed", write.key);

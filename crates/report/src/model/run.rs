@@ -6,9 +6,9 @@ use super::details::RunDetails;
 use super::excerpts::{ConsistencyReport, DistributionCurves, PlottedWrite, WriteSeries, downsample};
 use labctl_core::data::{Contradiction, Manifest, RunData};
 use labctl_metrics::{
-    Account, ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, Lag, Latency, LeaderEvidence, Load,
-    Need, NothingWritten, Outside, Overhead, Overtaking, RunFigures, Sample, Staleness, Summary, Survival, Withheld,
-    WriteLife, keeps_order, ok_latencies, write_lives, write_overheads,
+    ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, Lag, Latency, LeaderEvidence, Load, Need,
+    NothingWritten, Overhead, Overtaking, PollingResults, ReplicationHistory, RunFigures, Sample, Staleness, Summary,
+    Survival, Withheld, WriteTimeline, keeps_order, ok_latencies, write_lives, write_overheads,
 };
 
 /// Maximum number of simulations for an experiment that appears only in comparisons.
@@ -48,11 +48,11 @@ pub struct RunReport {
     pub arrivals: Option<ArrivalFigures>,
     /// The results of polling the followers, if they were polled.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub outside: Option<Outside>,
+    pub outside: Option<PollingResults>,
     /// Acknowledged writes that are missing from the final dumps.
     pub survival: Survival,
     /// Timelines of the median and the slowest write. Empty without a trace.
-    pub lives: Vec<WriteLife>,
+    pub lives: Vec<WriteTimeline>,
     /// The model's predictions. Absent if the workload is too large to simulate.
     pub expected: Option<Expected>,
     /// The configuration and environment of the run.
@@ -116,11 +116,11 @@ pub struct FaultReport {
 }
 
 impl RunReport {
-    fn from_run(run: &RunData, account: &Account<'_>, figures: &RunFigures) -> Self {
+    fn from_run(run: &RunData, account: &ReplicationHistory<'_>, figures: &RunFigures) -> Self {
         let withheld = figures.withheld.clone();
         let keeps_trace = withheld.iter().all(|missing| missing.need() != Need::Trace);
         let keeps_arrivals = withheld.iter().all(|missing| missing.need() != Need::Arrivals);
-        let mut outside = Outside::of(run);
+        let mut outside = PollingResults::of(run);
         let arrivals = if keeps_trace {
             Some(ArrivalFigures::by_account(account).with_model(run))
         } else {
@@ -243,7 +243,7 @@ impl AnalysedRun {
     /// Analyses a run. The model is simulated only for the first round, because its predictions apply to every round.
     #[must_use]
     pub fn of(run: &RunData) -> Self {
-        let (account, trials) = (Account::of(run), Expected::affordable_trials(&run.manifest.config));
+        let (account, trials) = (ReplicationHistory::of(run), Expected::affordable_trials(&run.manifest.config));
         let figures = RunFigures::by(&account, trials.filter(|_| run.round == 1));
         let report = RunReport::from_run(run, &account, &figures);
         // Free the index of the trace first, so that the details do not add to peak memory.

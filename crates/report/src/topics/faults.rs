@@ -7,7 +7,7 @@ use crate::model::{FaultReport, Report, RunReport};
 use crate::number::{NONE, bounds, fixed, grouped, listed, maybe, ms};
 use crate::several_runs::{evenly, first_and_last};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::{Bounds, LostCopies, Need, Returned, Spell, Spread};
+use labctl_metrics::{Bounds, FaultPeriod, LostCopies, Need, RecoveredFollower, Spread};
 
 /// Maximum number of lost writes listed.
 const MAX_WRITES: usize = 200;
@@ -21,7 +21,7 @@ pub(super) const TOPIC: Topic = Topic {
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let faults: Vec<&FaultReport> = report.runs.iter().filter_map(|run| run.faults.as_ref()).collect();
-    let shade = |spell: &Spell| Shade {
+    let shade = |spell: &FaultPeriod| Shade {
         name: format!("{} {}", spell.node, spell.kind),
         from: spell.begun_ms / 1000.0,
         to: spell.ended_ms.map(|ms| ms / 1000.0),
@@ -33,7 +33,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \
         rejected writes, and rings received no response. Shading marks the duration of a fault.";
     let subtitle = "Dot: acknowledged. Cross: rejected. Ring: no response. Shading: fault in effect.";
-    let all: Vec<(u32, &Spell)> = faults
+    let all: Vec<(u32, &FaultPeriod)> = faults
         .iter()
         .flat_map(|fault| fault.figures.spells.iter().map(|spell| (fault.figures.quorum, spell)))
         .collect();
@@ -88,9 +88,9 @@ fn leader_loss(runs: &[RunReport]) -> Option<String> {
 fn caught_up(runs: &[RunReport]) -> Option<String> {
     let recovered =
         |run: &RunReport| run.faults.as_ref().map(|faults| faults.figures.returned.clone()).unwrap_or_default();
-    let recovered: Vec<(u32, Vec<Returned>)> =
+    let recovered: Vec<(u32, Vec<RecoveredFollower>)> =
         runs.iter().map(|run| (run.quorum, recovered(run))).filter(|(_, recovered)| !recovered.is_empty()).collect();
-    let caught_up = |recovered: &[Returned]| {
+    let caught_up = |recovered: &[RecoveredFollower]| {
         let any_has = |outcome| recovered.iter().any(|recovered| recovered.caught_up == outcome);
         if any_has(Some(false)) { Some(false) } else { (!any_has(None)).then_some(true) }
     };
@@ -116,9 +116,9 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
 }
 
 /// Tabulates every fault of every run.
-fn spells(all: &[(u32, &Spell)]) -> Table {
+fn spells(all: &[(u32, &FaultPeriod)]) -> Table {
     let seconds = |ms: f64| fixed(ms / 1000.0, 2);
-    let row = |(quorum, spell): &(u32, &Spell)| {
+    let row = |(quorum, spell): &(u32, &FaultPeriod)| {
         let writes = spell.writes;
         let copies = |field: fn(LostCopies) -> u64| maybe(spell.lost_copies, |lost| grouped(field(lost)));
         vec![
@@ -148,13 +148,13 @@ fn spells(all: &[(u32, &Spell)]) -> Table {
     .rows(all.iter().map(row))
 }
 
-fn has_copies(all: &[(u32, &Spell)]) -> bool {
+fn has_copies(all: &[(u32, &FaultPeriod)]) -> bool {
     all.iter().any(|(_, spell)| spell.lost_copies.is_some())
 }
 
 /// Tabulates how many writes failed during each fault, and how quickly.
-fn missed(all: &[(u32, &Spell)]) -> Table {
-    let row = |(quorum, spell): &(u32, &Spell)| {
+fn missed(all: &[(u32, &FaultPeriod)]) -> Table {
+    let row = |(quorum, spell): &(u32, &FaultPeriod)| {
         let writes = spell.writes;
         vec![
             quorum.to_string(),
@@ -189,7 +189,7 @@ fn spread(spread: Spread) -> String {
 
 /// Tabulates the final state of the recovered followers.
 fn returned(faults: &[&FaultReport]) -> Option<Table> {
-    let row = |quorum: u32, recovered: &Returned| {
+    let row = |quorum: u32, recovered: &RecoveredFollower| {
         let caught_up = match recovered.caught_up {
             Some(true) => "yes",
             Some(false) => "no",

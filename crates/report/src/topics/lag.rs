@@ -14,7 +14,7 @@ use crate::several_runs::{evenly, first_and_last};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::model::NodeId;
 use labctl_metrics::{
-    Bounds, EarlyFollower, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, Outside, PredictedLagFigures,
+    Bounds, EarlyFollower, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, PollingResults, PredictedLagFigures,
 };
 
 /// Bounds wider than this are not plotted as a single value.
@@ -166,7 +166,7 @@ fn time(lag: &Lag, never: &str, figure: fn(&LagFigures) -> Option<f64>) -> Strin
 }
 
 fn outside_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let runs: Vec<(&RunReport, &Outside)> =
+    let runs: Vec<(&RunReport, &PollingResults)> =
         report.runs.iter().filter_map(|run| Some((run, run.outside.as_ref()?))).collect();
     let is_traced = runs.iter().any(|(run, _)| !run.is_outside);
     let dashed = if is_traced { " Dashed: from the system's trace." } else { "" };
@@ -206,7 +206,7 @@ fn outside_finding(runs: &[RunReport]) -> Option<String> {
 }
 
 /// The distribution of lags at one W.
-fn curve(quorum: u32, outside: &Outside) -> ShareCurve {
+fn curve(quorum: u32, outside: &PollingResults) -> ShareCurve {
     let line = |share: fn(&LagPoint) -> Option<f64>| -> Vec<(f64, f64)> {
         outside.lag_curve.iter().filter_map(|point| Some((point.ms, share(point)?))).collect()
     };
@@ -219,8 +219,8 @@ fn curve(quorum: u32, outside: &Outside) -> ShareCurve {
 }
 
 /// Tabulates the polling statistics.
-fn polling_table(runs: &[(&RunReport, &Outside)]) -> Table {
-    let row = |(run, polls): &(&RunReport, &Outside)| {
+fn polling_table(runs: &[(&RunReport, &PollingResults)]) -> Table {
+    let row = |(run, polls): &(&RunReport, &PollingResults)| {
         vec![
             run.quorum.to_string(),
             maybe(polls.asked_every_ms, |ms| fixed(ms, 1)),
@@ -234,7 +234,7 @@ fn polling_table(runs: &[(&RunReport, &Outside)]) -> Table {
         ]
     };
     let planned = runs.first().map_or(0.0, |(_, polls)| polls.probe_ms);
-    let is_slower = |polls: &Outside| polls.asked_every_ms.is_some_and(|ms| ms > planned * SLOWER);
+    let is_slower = |polls: &PollingResults| polls.asked_every_ms.is_some_and(|ms| ms > planned * SLOWER);
     let slower = if runs.iter().any(|(_, polls)| is_slower(polls)) {
         format!(
             " The configured interval was {} ms, but polling is limited to 4,000 requests/s in total and each \
@@ -266,7 +266,7 @@ fn polling_table(runs: &[(&RunReport, &Outside)]) -> Table {
 }
 
 /// Tabulates the followers that returned writes implausibly early, if any.
-fn early(runs: &[(&RunReport, &Outside)]) -> Option<Table> {
+fn early(runs: &[(&RunReport, &PollingResults)]) -> Option<Table> {
     let row = |quorum: u32, suspect: &EarlyFollower| {
         vec![
             quorum.to_string(),
@@ -293,13 +293,13 @@ fn early(runs: &[(&RunReport, &Outside)]) -> Option<Table> {
 }
 
 /// Tabulates the lag percentiles measured by polling.
-fn polled_lags(runs: &[(&RunReport, &Outside)]) -> Table {
+fn polled_lags(runs: &[(&RunReport, &PollingResults)]) -> Table {
     let cell = |polls: &LagEstimate| match (polls.bounds_ms.lower, polls.bounds_ms.upper) {
         (Some(lower), Some(upper)) => bounds(Bounds { lower, upper }, |ms| fixed(ms, 1)),
         (Some(lower), None) => format!("at least {}", fixed(lower, 1)),
         (None, _) => "never".to_owned(),
     };
-    let row = |(run, polls): &(&RunReport, &Outside)| {
+    let row = |(run, polls): &(&RunReport, &PollingResults)| {
         let lags = (0..3).map(|index| maybe(polls.lag_estimates.get(index), cell));
         std::iter::once(run.quorum.to_string()).chain(lags).collect()
     };

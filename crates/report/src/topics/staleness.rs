@@ -10,7 +10,7 @@ use crate::number::{bounds, count, fixed, grouped, interval, maybe, share};
 use crate::several_runs::{evenly, first_and_last};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{
-    Basis, Bounds, Chance, CurvePoint, ModelLatency, Need, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness,
+    Basis, Bounds, CurvePoint, ModelLatency, Need, Probability, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness,
     Visibility, VisibleAfter, can_be_replaced,
 };
 
@@ -260,7 +260,7 @@ fn stale_at_ack(read: &ReadStaleness) -> String {
 }
 
 /// Formats a probability with its confidence interval, unless the interval has zero width.
-fn with_interval(chance: Chance) -> String {
+fn with_interval(chance: Probability) -> String {
     // This also covers an interval with no bounds.
     if chance.interval.lower.map(share) == chance.interval.upper.map(share) {
         return share(chance.value);
@@ -333,7 +333,7 @@ fn named_times(runs: &[RunReport]) -> Option<Table> {
 }
 
 /// Formats an estimated probability with the prediction in parentheses.
-fn with_prediction(from_trace: Option<Bounds<f64>>, predicted: Option<Chance>) -> String {
+fn with_prediction(from_trace: Option<Bounds<f64>>, predicted: Option<Probability>) -> String {
     let from_trace = maybe(from_trace, |chance| bounds(chance, share));
     format!("{from_trace} ({})", maybe(predicted, |chance| share(chance.value)))
 }

@@ -11,7 +11,7 @@ use crate::number::{NONE, grouped, maybe, ms, percent};
 use crate::several_runs::{evenly, first_and_last};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::data::WriteOutcome;
-use labctl_metrics::{Exemplar, FollowerLeg, Need, WriteLife};
+use labctl_metrics::{Exemplar, FollowerLeg, Need, WriteTimeline};
 
 /// Maximum number of quorums in the distribution plot.
 const MAX_CURVES: usize = 8;
@@ -150,7 +150,7 @@ pub(super) fn panel(quorum: u32, writes: &[PlottedWrite], shaded: Vec<Shade>) ->
 
 fn timelines(report: &Report, page: &mut Page<'_>) -> Blocks {
     let shown = evenly(&report.runs, MAX_PANELS);
-    let lives: Vec<&WriteLife> =
+    let lives: Vec<&WriteTimeline> =
         shown.iter().flat_map(|run| &run.lives).filter(|timeline| timeline.followers.len() <= MAX_FOLLOWERS).collect();
     if lives.is_empty() {
         let text = "No timeline is shown, because no acknowledged write was traced or there are too many followers.";
@@ -189,14 +189,14 @@ fn slowest(report: &Report) -> String {
 }
 
 /// A row for each W: the median write at the left, the slowest at the right.
-fn lanes(lives: &[&WriteLife]) -> Lanes {
-    let panel = |timeline: &&WriteLife| LanePanel {
+fn lanes(lives: &[&WriteTimeline]) -> Lanes {
+    let panel = |timeline: &&WriteTimeline| LanePanel {
         name: "leader",
         end: timeline.latency_ms,
         end_label: format!("response {:.1} ms", timeline.latency_ms),
         lanes: timeline.followers.iter().map(|leg| (leg.follower.to_string(), mark(leg))).collect(),
     };
-    let row = |group: &[&WriteLife]| {
+    let row = |group: &[&WriteTimeline]| {
         let quorum = group[0].quorum;
         let panels = [Exemplar::Median, Exemplar::Worst]
             .map(|exemplar| group.iter().find(|timeline| timeline.exemplar == exemplar).map(panel));
@@ -226,8 +226,8 @@ fn mark(leg: &FollowerLeg) -> Option<LaneMark> {
     })
 }
 
-fn timeline_table(lives: &[&WriteLife]) -> Table {
-    let row = |timeline: &&WriteLife| {
+fn timeline_table(lives: &[&WriteTimeline]) -> Table {
+    let row = |timeline: &&WriteTimeline| {
         let which = match timeline.exemplar {
             Exemplar::Median => "median",
             Exemplar::Worst => "slowest",

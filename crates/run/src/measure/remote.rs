@@ -27,7 +27,7 @@ use labctl_clusters::network::{Proxies, ProxyError};
 use labctl_clusters::{Cluster, ClusterError, RemoteDriver};
 use labctl_core::config::Experiment;
 use labctl_core::data::{ArrivalRow, ReplicationRow, WriteOutcome, WriteRow};
-use labctl_core::model::{Act, BackendFacts, Endpoints, NodeId, Packed, ProxyOrder, TimeSpan, ignore_poison};
+use labctl_core::model::{BackendFacts, Endpoints, NodeAction, NodeId, Packed, ProxyOrder, TimeSpan, ignore_poison};
 
 /// labctl's exit code for output that cannot be written.
 const EXIT_OUTPUT_FAILED: i32 = 5;
@@ -43,7 +43,7 @@ const NAME_LIMIT: Duration = Duration::from_secs(30);
 enum Message {
     MayMeasure,
     Check,
-    Inject(NodeId, Act),
+    Inject(NodeId, NodeAction),
     /// The writes completed since the previous progress message.
     Progress(Vec<(WriteOutcome, TimeSpan)>),
     Copy(ReplicationRow),
@@ -242,22 +242,25 @@ struct DrivenCluster {
 }
 
 impl DrivenCluster {
-    fn perform(&mut self, node: NodeId, act: Act) -> Result<(), ProxyError> {
+    fn perform(&mut self, node: NodeId, act: NodeAction) -> Result<(), ProxyError> {
         // A swarm takes seconds to kill a container. Hold the node's messages so that none is delivered meanwhile.
-        if act == Act::Kill {
+        if act == NodeAction::Kill {
             self.proxies.hold(node)?;
         }
-        if matches!(act, Act::Kill | Act::Stop | Act::Start | Act::Freeze | Act::Thaw) {
+        if matches!(
+            act,
+            NodeAction::Kill | NodeAction::Stop | NodeAction::Start | NodeAction::Freeze | NodeAction::Thaw
+        ) {
             self.caller.request(Message::Inject(node, act));
         }
         match act {
-            Act::Kill | Act::Stop => self.proxies.drop_held(node),
-            Act::Cut => self.proxies.order(node, ProxyOrder::Cut),
-            Act::Mute => self.proxies.order(node, ProxyOrder::Mute),
-            Act::Slow { added_ms } => self.proxies.order(node, ProxyOrder::Slow { added_ms }),
-            Act::Pass => self.proxies.order(node, ProxyOrder::Pass),
+            NodeAction::Kill | NodeAction::Stop => self.proxies.drop_held(node),
+            NodeAction::Cut => self.proxies.order(node, ProxyOrder::Cut),
+            NodeAction::Mute => self.proxies.order(node, ProxyOrder::Mute),
+            NodeAction::Slow { added_ms } => self.proxies.order(node, ProxyOrder::Slow { added_ms }),
+            NodeAction::Pass => self.proxies.order(node, ProxyOrder::Pass),
             // As with local processes, the load generator hides a node by not contacting it.
-            Act::Start | Act::Freeze | Act::Thaw | Act::Hide | Act::Show => Ok(()),
+            NodeAction::Start | NodeAction::Freeze | NodeAction::Thaw | NodeAction::Hide | NodeAction::Show => Ok(()),
         }
     }
 }
@@ -271,7 +274,7 @@ impl Cluster for DrivenCluster {
         Ok(self.endpoints.clone())
     }
 
-    fn inject(&mut self, node: NodeId, acts: &[Act], _: &CancellationToken) -> Result<Endpoints, ClusterError> {
+    fn inject(&mut self, node: NodeId, acts: &[NodeAction], _: &CancellationToken) -> Result<Endpoints, ClusterError> {
         acts.iter().try_for_each(|act| self.perform(node, *act)).map_err(proxy_error)?;
         Ok(self.endpoints.clone())
     }

@@ -10,7 +10,8 @@ use labctl_core::config::{
     AfterLeaderDeath, BackendChoice, Experiment, FollowersByQuorum, Network, Probing, UnsupportedSettings,
 };
 use labctl_core::model::{
-    Act, Capabilities, CatchUp, Hosting, LinkOrder, QuorumControl, ReplicationOrder, RestartState, RunsAs, either,
+    Capabilities, CatchUp, Hosting, LinkOrder, NodeAction, QuorumControl, ReplicationOrder, RestartState, RunsAs,
+    either,
 };
 
 /// Reports every setting that the capabilities of `system` rule out.
@@ -55,9 +56,9 @@ pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &
 fn check_swarm_faults(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
     for (index, fault) in experiment.faults.iter().enumerate() {
         let (acts, is_durable) = (fault.kind.acts(), system.capabilities().restart == RestartState::Durable);
-        let why = if acts.contains(&Act::Freeze) {
+        let why = if acts.contains(&NodeAction::Freeze) {
             "a swarm cannot pause a container; use kind = \"partition\""
-        } else if acts.contains(&Act::Stop) && experiment.killed().any(|node| node == fault.node) {
+        } else if acts.contains(&NodeAction::Stop) && experiment.killed().any(|node| node == fault.node) {
             "a swarm service has only one stop signal; either kill this node or stop it"
         } else if fault.kind.ends_the_node() && fault.until.is_some() && is_durable {
             "a swarm restarts a node in a new container, without its data; remove until"

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::event::FaultEvent;
 use crate::config::setting::choice;
-use crate::model::Act;
+use crate::model::NodeAction;
 
 /// A kind of fault with its settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,17 +106,17 @@ impl FaultKind {
     }
 
     /// The actions that start the fault. Ending the fault undoes them in reverse order.
-    pub fn acts(&self) -> Vec<Act> {
+    pub fn acts(&self) -> Vec<NodeAction> {
         match *self {
-            Self::Kill(_) => vec![Act::Kill],
-            Self::Stop(_) => vec![Act::Stop],
-            Self::Pause(_) => vec![Act::Freeze],
-            Self::Partition(Partition { from: CutFrom::Leader }) => vec![Act::Cut],
+            Self::Kill(_) => vec![NodeAction::Kill],
+            Self::Stop(_) => vec![NodeAction::Stop],
+            Self::Pause(_) => vec![NodeAction::Freeze],
+            Self::Partition(Partition { from: CutFrom::Leader }) => vec![NodeAction::Cut],
             // Cut the leader's link first. A partition should drop traffic silently, but a container that has been
             // disconnected from its network refuses connections.
-            Self::Partition(Partition { from: CutFrom::All }) => vec![Act::Cut, Act::Hide],
-            Self::Slow(Slow { delay_ms }) => vec![Act::Slow { added_ms: delay_ms }],
-            Self::Mute(_) => vec![Act::Mute],
+            Self::Partition(Partition { from: CutFrom::All }) => vec![NodeAction::Cut, NodeAction::Hide],
+            Self::Slow(Slow { delay_ms }) => vec![NodeAction::Slow { added_ms: delay_ms }],
+            Self::Mute(_) => vec![NodeAction::Mute],
         }
     }
 
@@ -164,17 +164,17 @@ impl FaultKind {
 
     /// Whether the fault terminates the node.
     pub fn ends_the_node(&self) -> bool {
-        self.acts().iter().any(|act| matches!(act, Act::Kill | Act::Stop))
+        self.acts().iter().any(|act| matches!(act, NodeAction::Kill | NodeAction::Stop))
     }
 
     /// Whether the fault makes the node unreachable for clients.
     pub fn hides_the_node(&self) -> bool {
-        Act::leave_reachable(&self.acts()) == Some(false)
+        NodeAction::leave_reachable(&self.acts()) == Some(false)
     }
 
     /// Whether the fault affects links, which must then be routed through proxies.
     pub fn works_on_links(&self) -> bool {
-        self.acts().iter().any(|act| act.undone_by() == Some(Act::Pass))
+        self.acts().iter().any(|act| act.undone_by() == Some(NodeAction::Pass))
     }
 
     /// The delay added by a `slow` fault, or `None` for other kinds.

@@ -1,6 +1,6 @@
 //! The faults to inject during an experiment.
 //!
-//! Each [`FaultKind`] expands to primitive actions ([`Act`]). Backends and the simulator implement only those actions,
+//! Each [`FaultKind`] expands to primitive actions ([`NodeAction`]). Backends and the simulator implement only those actions,
 //! so a new kind of fault does not require changes to them.
 
 mod event;
@@ -12,7 +12,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::{Act, NodeId};
+use crate::model::{NodeAction, NodeId};
 
 pub use event::FaultEvent;
 pub use kinds::{CutFrom, FaultKind, Kill, Partition, Pause, Slow, Stop};
@@ -42,7 +42,7 @@ pub struct FaultAction {
     /// The `detail` column of `faults.csv`.
     pub detail: Option<String>,
     /// The actions to perform, in order.
-    pub acts: Vec<Act>,
+    pub acts: Vec<NodeAction>,
 }
 
 impl Fault {

@@ -16,7 +16,7 @@ use crate::systems::Clock;
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Fault, FaultAction, Trigger};
 use labctl_core::data::FaultRow;
-use labctl_core::model::{Act, Micros, NodeId, TimeSpan, WriteId};
+use labctl_core::model::{Micros, NodeAction, NodeId, TimeSpan, WriteId};
 
 /// Applies fault actions to a cluster.
 pub trait Injector: Sync {
@@ -180,7 +180,7 @@ impl<'a> FaultRun<'a> {
         let begun_us = self.now();
         self.injector.apply(&action).await?;
         let ended_us = self.now();
-        match Act::leave_reachable(&action.acts) {
+        match NodeAction::leave_reachable(&action.acts) {
             Some(true) => drop(self.hidden.remove(&action.node)),
             Some(false) => drop(self.hidden.insert(action.node)),
             None => {}

@@ -9,7 +9,7 @@ use super::transport::BreakableTransport;
 use crate::sim::cluster::{SimCluster, SimSpec, direct, new_follower, new_leader};
 use crate::sim::error::SimError;
 use crate::systems::labnode::DirectClient;
-use labctl_core::model::{Act, NodeId, ignore_poison};
+use labctl_core::model::{NodeAction, NodeId, ignore_poison};
 
 /// A [`SimCluster`] on which faults have the same effects as on local processes.
 pub(super) struct BreakableCluster {
@@ -51,18 +51,18 @@ impl BreakableCluster {
     ///
     /// # Errors
     /// Fails if the node does not exist, or rejects its configuration on restart.
-    pub(super) fn apply(&self, node: NodeId, act: Act) -> Result<(), SimError> {
+    pub(super) fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), SimError> {
         match act {
-            Act::Kill | Act::Stop => self.change(node, NodeState::die),
-            Act::Start => self.restart(node),
-            Act::Freeze => self.change(node, |current| current.frozen = true),
-            Act::Thaw => self.change(node, |current| current.frozen = false),
-            Act::Cut => self.change_links(node, LinkMode::Cut),
-            Act::Mute => self.change_links(node, LinkMode::Mute),
-            Act::Slow { added_ms } => self.change_links(node, LinkMode::Slow { added_ms }),
-            Act::Pass => self.change_links(node, LinkMode::Pass),
-            Act::Hide => self.change_link(node, |current| current.hidden = true),
-            Act::Show => self.change_link(node, |current| current.hidden = false),
+            NodeAction::Kill | NodeAction::Stop => self.change(node, NodeState::die),
+            NodeAction::Start => self.restart(node),
+            NodeAction::Freeze => self.change(node, |current| current.frozen = true),
+            NodeAction::Thaw => self.change(node, |current| current.frozen = false),
+            NodeAction::Cut => self.change_links(node, LinkMode::Cut),
+            NodeAction::Mute => self.change_links(node, LinkMode::Mute),
+            NodeAction::Slow { added_ms } => self.change_links(node, LinkMode::Slow { added_ms }),
+            NodeAction::Pass => self.change_links(node, LinkMode::Pass),
+            NodeAction::Hide => self.change_link(node, |current| current.hidden = true),
+            NodeAction::Show => self.change_link(node, |current| current.hidden = false),
         }
     }
 

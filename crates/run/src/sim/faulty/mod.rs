@@ -24,7 +24,7 @@ use crate::systems::labnode::{ANSWER_MARGIN, Client, DirectClient, LabSession, R
 use crate::systems::{PlannedWrite, Session, SessionError, WriteAnswer};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, ExperimentName, FaultAction};
-use labctl_core::model::{Act, NodeId, Quorum, ignore_poison};
+use labctl_core::model::{NodeAction, NodeId, Quorum, ignore_poison};
 
 /// Records a run with the experiment's faults.
 pub(super) async fn run(
@@ -83,7 +83,7 @@ impl SimulatedNodes {
     ///
     /// # Errors
     /// Fails if the node does not exist.
-    pub fn apply(&self, node: NodeId, act: Act) -> Result<(), SimError> {
+    pub fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), SimError> {
         self.injector.apply(node, act)
     }
 }
@@ -95,7 +95,7 @@ struct SimFaultInjector {
 }
 
 impl SimFaultInjector {
-    fn apply(&self, node: NodeId, act: Act) -> Result<(), SimError> {
+    fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), SimError> {
         self.cluster.apply(node, act)?;
         self.client.replace(self.cluster.client());
         Ok(())
