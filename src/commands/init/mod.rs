@@ -12,6 +12,7 @@ use std::io::{self, ErrorKind, IsTerminal, Write as _};
 use std::path::Path;
 
 use anyhow::{Context, anyhow, bail};
+use labctl_core::input::without_passwords;
 
 use self::ask::collect;
 use self::questions::Questions;
@@ -113,7 +114,7 @@ fn already_exists(file: &Path) -> anyhow::Error {
 
 /// Validates the generated file before it is written.
 fn check(text: &str) -> anyhow::Result<()> {
-    let describe = |problem: &Problem| format!("{} (in `{}`)", problem.message, problem.text.trim());
+    let describe = |problem: &Problem| format!("{} (in `{}`)", problem.message, without_passwords(problem.text.trim()));
     let found = parse(text, &|_| Err(ErrorKind::NotFound.into()), &KINDS).map(drop);
     found.map_err(|problems| {
         anyhow!("{}; nothing was written", problems.iter().map(describe).collect::<Vec<_>>().join("; also "))

@@ -171,3 +171,9 @@ fn flags_configure_custom_variables_and_a_node_without_reads() {
     let wrong = collect(&args(&["--roles", "yes"]), &mut Questions::non_interactive()).unwrap_err().to_string();
     assert_eq!(wrong, "--roles yes: must be 2 comma-separated words");
 }
+
+#[test]
+fn an_error_does_not_repeat_a_password() {
+    let message = check("default = \"postgres://me:hunter2@127.0.0.1/app\" x").unwrap_err().to_string();
+    assert!(message.contains("postgres://***@") && !message.contains("hunter2"), "{message}");
+}
