@@ -14,7 +14,8 @@ use labctl_core::model::Quorum;
 const VERSIONED: &str = "network.order = 'version'";
 /// Many quick reads per write, so that reads often overlap a write that is still being replicated.
 const BUSY: &str = "workload = { writes = 40, keys = 1, concurrency = 5 }; clients.read_share = 0.7; \
-    clients.read_back = true; clients.read_again = true; clients.read_delay = 'uniform(0,20)'";
+    clients.read_back = true; clients.read_again = true; \
+    clients.read_delay = { kind = 'uniform', min_ms = 0, max_ms = 20 }";
 
 /// Parses settings that are separated by semicolons. The first setting is on line 3.
 fn experiment(settings: &str) -> Result<Experiment, Vec<Problem>> {
