@@ -32,8 +32,8 @@ jobs:
         if: always()
         run: |
           if [ -f report/report.md ]; then
-            # A job summary cannot display local images.
-            grep -v '^!\[' report/report.md >> "$GITHUB_STEP_SUMMARY"
+            # The first section, without its plot: a job summary cannot display local images.
+            sed -e '/^## 2\. /,$d' -e '/^!\[/d' -e '/^\*\*Figure /d' report/report.md >> "$GITHUB_STEP_SUMMARY"
           else
             echo 'The run wrote no report.' >> "$GITHUB_STEP_SUMMARY"
           fi
