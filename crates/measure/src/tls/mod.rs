@@ -71,6 +71,7 @@ pub(crate) struct Tls {
 impl Tls {
     /// As in libpq, the certificate chain is verified in every mode if there is a CA file.
     pub(crate) fn new(host: &str, mode: SslMode, url: &Url, options: &ConnectOptions) -> Result<Self, Error> {
+        #[allow(deprecated, reason = "ring has no post-quantum key exchange, but builds much faster than aws-lc")]
         let provider = Arc::new(ring::default_provider());
         let verifier = Verifier::new(
             trusted_certificates(mode, url, options)?,
