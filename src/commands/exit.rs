@@ -32,6 +32,12 @@ pub fn code(error: &anyhow::Error) -> Exit {
                 SimError::System(_) => Exit::Usage,
                 _ => Exit::Cluster,
             })
+        } else if let Some(error) = cause.downcast_ref::<labctl_measure::Error>() {
+            Some(match error {
+                labctl_measure::Error::Invalid(_) => Exit::Usage,
+                labctl_measure::Error::Unavailable(_) => Exit::Cluster,
+                labctl_measure::Error::Interrupted => Exit::Interrupted,
+            })
         } else if cause.is::<SessionError>() || cause.is::<RecordError>() {
             Some(Exit::Cluster)
         } else {

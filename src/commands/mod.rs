@@ -12,6 +12,7 @@ pub mod exit;
 mod experiments;
 mod explore;
 mod init;
+mod measure;
 mod nodes;
 mod output;
 mod probe;
@@ -67,6 +68,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Init(args) => init::init(&cli.paths, &args),
         Command::Probe(args) => block_on(probe::probe(&cli.paths, &args))?,
         Command::Conformance(args) => block_on(conformance::conformance(&cli.paths, &args))?,
+        Command::Measure(args) => block_on(measure::run(&cli.paths, &args))?,
         Command::Advise(args) => advise::run(&cli.paths, &args),
         Command::Run(args) => block_on(run::run(&cli.paths, &args))?,
         Command::CheckConsistency(args) => check_consistency::check_consistency(&cli.paths, &args),

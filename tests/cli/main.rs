@@ -17,6 +17,7 @@ mod histories;
 mod installed;
 #[cfg(target_os = "linux")]
 mod interruption;
+mod measuring;
 mod output;
 mod overrides;
 #[cfg(target_os = "linux")]

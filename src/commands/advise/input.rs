@@ -6,6 +6,7 @@ use anyhow::{Context, bail};
 use labctl_advice::sources::{self, ProbeFile};
 use labctl_advice::{Basis, MeasuredRun, Question};
 use labctl_core::input::without_passwords;
+use labctl_measure::{MEASUREMENT_FILE, Measurement};
 
 use crate::commands::cli::{Advise, Paths};
 use crate::commands::{experiments, saved};
@@ -34,9 +35,12 @@ pub(super) fn question(paths: &Paths, args: &Advise) -> anyhow::Result<Question>
 
 fn network(paths: &Paths, args: &Advise) -> anyhow::Result<Question> {
     if args.experiment.iter().chain(&args.ping).any(|path| is_connection_string(&path.to_string_lossy())) {
-        bail!("`labctl advise` does not connect to a database; pass a file of round trips with --ping");
+        bail!(
+            "`labctl advise` does not connect to a database; use `labctl measure`, or pass a file of round trips with --ping"
+        );
     }
     Ok(match &args.experiment {
+        Some(directory) if directory.join(MEASUREMENT_FILE).exists() => Measurement::load(directory)?.question(),
         Some(directory) if directory.is_dir() => saved_runs(paths, directory)?,
         Some(name) => {
             let name: ExperimentName = name.to_string_lossy().parse().map_err(anyhow::Error::msg)?;

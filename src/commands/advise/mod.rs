@@ -65,7 +65,8 @@ fn add_hints(advice: &mut Advice, question: &Question, args: &Advise) {
     if advice.is_measured {
         return;
     }
-    if args.work.is_none() {
+    // A saved measurement already includes the time on every node.
+    if args.work.is_none() && !args.experiment.as_deref().is_some_and(Path::is_dir) {
         let missing = if question.includes_disk { "the leader" } else { "the leader and the followers" };
         advice.notes.push(format!("Disk and processing time on {missing} is not included; add it with --work."));
     }

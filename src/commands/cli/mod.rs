@@ -4,6 +4,7 @@ mod advise;
 mod conformance;
 mod history;
 mod init;
+mod measure;
 mod overrides;
 mod predict;
 mod report;
@@ -23,6 +24,7 @@ pub use self::advise::Advise;
 pub use self::conformance::Conformance;
 pub use self::history::CheckHistory;
 pub use self::init::{DelayUnit, DelayedBy, Init, Interface, QuorumTold};
+pub use self::measure::{DatabaseUrl, Measure};
 pub use self::overrides::OverrideArgs;
 pub use self::predict::Explore;
 pub use self::report::ReportOptions;
@@ -116,6 +118,8 @@ pub enum Command {
     Probe(Probe),
     /// Check that a node implementation meets the lab's requirements
     Conformance(Conformance),
+    /// Check the replication setting of a running PostgreSQL, Redis or Valkey database
+    Measure(Box<Measure>),
     /// Recommend a write quorum for your network and limits, without running a cluster
     Advise(Box<Advise>),
     /// List or remove archived runs and reports

@@ -1,0 +1,88 @@
+//! The arguments of `labctl measure`.
+
+use std::convert::Infallible;
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use clap::{ArgGroup, Args};
+
+use super::Format;
+use super::advise::time;
+use crate::config::{Successor, Survive};
+use crate::model::Millis;
+
+/// `labctl measure`.
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("limit").multiple(true))]
+pub struct Measure {
+    /// URL of the primary, such as postgres://user@host/database, redis://host or rediss://host
+    pub url: DatabaseUrl,
+    /// Maximum median write latency, such as 20ms
+    #[arg(long, value_name = "TIME", value_parser = time, group = "limit")]
+    pub median: Option<Millis>,
+    /// Maximum p99 write latency, such as 60ms
+    #[arg(long, value_name = "TIME", value_parser = time, group = "limit")]
+    pub p99: Option<Millis>,
+    /// Simultaneous node failures, including the primary, that must not lose an acknowledged write; or a whole zone
+    #[arg(long, value_name = "N|zone", group = "limit")]
+    pub survive: Option<Survive>,
+    /// Allow writes to stop until a failed node recovers
+    #[arg(long, requires = "survive")]
+    pub writes_may_pause: bool,
+    /// Which replica is promoted when the primary fails
+    #[arg(long, value_enum, default_value_t, requires = "survive")]
+    pub successor: Successor,
+    /// Zone of a node, such as leader=east for the primary or db2=west; repeat it for every node
+    #[arg(long, value_name = "NODE=ZONE")]
+    pub zone: Vec<String>,
+    /// Exit with 0 only if the current setting meets the limits
+    #[arg(long, requires = "limit")]
+    pub check: bool,
+    /// Number of replicas that your application passes to WAIT (Redis and Valkey)
+    #[arg(long, value_name = "N")]
+    pub wait: Option<u32>,
+    /// How long to measure, such as 30s or 5m; at most 1h
+    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "60s")]
+    pub duration: Duration,
+    /// Maximum writes per second, from 1 to 100
+    #[arg(long, value_name = "N", default_value_t = 10)]
+    pub rate: u32,
+    /// Verify the server's TLS certificate against the CA certificates in this PEM file
+    #[arg(long, value_name = "FILE")]
+    pub cacert: Option<String>,
+    /// List every statement that would be sent, without connecting
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Do not save the samples or a report
+    #[arg(long)]
+    pub no_save: bool,
+    /// Output format
+    #[arg(long, value_enum, default_value_t)]
+    pub format: Format,
+}
+
+/// A URL that may contain a password. It is validated later, because clap quotes a rejected value in its error.
+#[derive(Clone)]
+pub struct DatabaseUrl(pub String);
+
+impl FromStr for DatabaseUrl {
+    type Err = Infallible;
+
+    fn from_str(text: &str) -> Result<Self, Infallible> {
+        Ok(Self(text.to_owned()))
+    }
+}
+
+impl fmt::Debug for DatabaseUrl {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_tuple("DatabaseUrl").finish_non_exhaustive()
+    }
+}
+
+/// Parses a duration. The default unit is seconds.
+fn duration(text: &str) -> Result<Duration, &'static str> {
+    let unit = if text.ends_with(|c: char| c.is_ascii_digit()) { "s" } else { "" };
+    let duration = format!("{text}{unit}").parse::<jiff::SignedDuration>().and_then(Duration::try_from);
+    duration.map_err(|_| "expected a duration such as 30s or 5m")
+}

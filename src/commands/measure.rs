@@ -1,0 +1,129 @@
+//! `labctl measure`: checks the replication setting of a running database.
+
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use anyhow::Context;
+use indicatif::ProgressBar;
+use labctl_measure::{Assessment, ConnectOptions, Database, Error, Measurement, Sampler, Schedule};
+use serde_json::json;
+use tokio_util::sync::CancellationToken;
+
+use super::advise;
+use super::output::{bar_style, bars, note, say, say_json};
+use super::signals::{Activity, cancel_on_signal};
+use crate::commands::cli::{Exit, Format, Measure, Paths};
+use crate::config::Expect;
+use crate::metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
+use crate::programs::shell_word;
+
+/// The subdirectory of the data and report directories that holds one directory per measurement.
+const DIRECTORY: &str = "measure";
+
+pub(super) async fn run(paths: &Paths, args: &Measure) -> anyhow::Result<Exit> {
+    let schedule = Schedule::new(args.duration, args.rate)?;
+    let database = labctl_measure::database(&args.url.0, &connect_options(args))?;
+    if args.dry_run {
+        let [once, per_write, per_poll] = database.statements();
+        match args.format {
+            Format::Text => say!("{}", schedule.describe(&*database)),
+            Format::Json => say_json(&json!({ "once": once, "per_write": per_write, "per_poll": per_poll }))?,
+        }
+        return Ok(Exit::Success);
+    }
+    let cancel = cancel_on_signal(Activity::new("evaluating the samples taken so far"))?;
+    tokio::task::block_in_place(|| measure(paths, args, &*database, schedule, cancel))
+}
+
+fn measure(
+    paths: &Paths,
+    args: &Measure,
+    database: &dyn Database,
+    schedule: Schedule,
+    cancel: CancellationToken,
+) -> anyhow::Result<Exit> {
+    let sampler = Sampler::connect(database, cancel).with_context(|| database.address())?;
+    Assessment::check_arguments(sampler.measurement(), &limits(args), &args.zone)?;
+    if !args.no_save {
+        [&paths.data, &paths.report].into_iter().try_for_each(|root| check_writable(&root.join(DIRECTORY)))?;
+    }
+    let (measurement, outcome) = sample(sampler, schedule, args);
+    let has_samples = !measurement.rounds.is_empty();
+    let saved = (has_samples && !args.no_save).then(|| save(&measurement, paths)).transpose()?;
+    let is_interrupted = has_samples && outcome == Err(Error::Interrupted);
+    if !is_interrupted {
+        outcome.with_context(|| database.address())?;
+    }
+
+    let assessment = Assessment::new(&measurement, &limits(args), &args.zone)?;
+    present(&assessment, saved.as_deref(), paths, args.format)?;
+    Ok(match assessment.current.verdict() {
+        _ if is_interrupted => Exit::Interrupted,
+        _ if !args.check => advise::exit_code(&assessment.advice),
+        Some(LimitVerdict::Passes) => Exit::Success,
+        Some(LimitVerdict::Fails(_)) => Exit::Expectation,
+        Some(LimitVerdict::NotJudged(_)) | None => Exit::Incomplete,
+    })
+}
+
+fn connect_options(args: &Measure) -> ConnectOptions {
+    let variables = env::vars_os().map(|(name, value)| (name.display().to_string(), value.display().to_string()));
+    ConnectOptions { environment: variables.collect(), ca_file: args.cacert.clone(), wait: args.wait }
+}
+
+fn limits(args: &Measure) -> Expect {
+    let Measure { median: median_ms, p99: p99_ms, survive, writes_may_pause, successor, .. } = *args;
+    Expect { median_ms, p99_ms, survive, writes_may_pause, successor, ..Expect::default() }
+}
+
+/// Fails before the run if its results could not be saved afterwards.
+fn check_writable(directory: &Path) -> anyhow::Result<()> {
+    let probe = fs::create_dir_all(directory).and_then(|()| tempfile::tempfile_in(directory));
+    probe
+        .map(drop)
+        .with_context(|| format!("cannot write to {} (see --data, --report and --no-save)", directory.display()))
+}
+
+fn sample(sampler: Sampler, schedule: Schedule, args: &Measure) -> (Measurement, Result<(), Error>) {
+    let seconds = args.duration.as_secs_f64();
+    note!("measuring {} for {seconds} s; Ctrl-C stops early", sampler.measurement().cluster.address);
+    if args.p99.is_some() && seconds * f64::from(args.rate) < LEAST_SAMPLES_FOR_P99 as f64 {
+        note!("warning: --p99 needs {LEAST_SAMPLES_FOR_P99} writes to pass; raise --duration or --rate");
+    }
+    let style = bar_style("{bar:30} {percent:>3}% {msg}");
+    let bar = bars().add(ProgressBar::new(args.duration.as_millis() as u64).with_style(style));
+    let result = sampler.run(schedule, |elapsed, writes| {
+        bar.set_position(elapsed.as_millis() as u64);
+        bar.set_message(format!("writes: {writes}"));
+    });
+    bar.finish_and_clear();
+    result
+}
+
+fn save(measurement: &Measurement, paths: &Paths) -> anyhow::Result<PathBuf> {
+    let directory = measurement.save(&paths.data.join(DIRECTORY)).context("cannot save the samples")?;
+    note!("saved the samples in {}", directory.display());
+    Ok(directory)
+}
+
+/// Prints the result, and writes the report if the samples were saved.
+fn present(assessment: &Assessment<'_>, data: Option<&Path>, paths: &Paths, format: Format) -> anyhow::Result<()> {
+    let report = data.and_then(Path::file_name).map(|name| paths.report.join(DIRECTORY).join(name));
+    report.iter().try_for_each(|directory| assessment.write_report(directory))?;
+    let page = report.map(|directory| directory.join("report.html").display().to_string());
+    let data = data.map(|directory| directory.display().to_string());
+    match format {
+        Format::Text => {
+            say!("{}", assessment.to_text());
+            if let Some((page, data)) = page.zip(data) {
+                say!("\nReport: {page}\nTo try other limits, add them to: labctl advise {}", shell_word(&data));
+            }
+        }
+        Format::Json => {
+            let mut json = assessment.to_json();
+            (json["data"], json["report"]) = (data.into(), page.into());
+            say_json(&json)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,77 @@
+//! `labctl measure`. The tests of `labctl-measure` cover connections, discovery and sampling.
+
+use std::process::Stdio;
+
+use labctl_test_support::lab::{Ended, Lab, files};
+use labctl_test_support::servers::{PASSWORD, Redis, Site, free_port};
+use labctl_test_support::wait::wait_until;
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+
+/// Runs `labctl measure`, checks the exit code and that the password is not printed, and returns the output.
+#[track_caller]
+fn measure(lab: &Lab, arguments: &str, code: i32) -> Ended {
+    let ended = lab.run(&["measure"].into_iter().chain(arguments.split(' ')).collect::<Vec<_>>());
+    assert_eq!(ended.code, Some(code), "{arguments}: {ended:?}");
+    assert!(!format!("{ended:?}").contains(PASSWORD), "{ended:?}");
+    ended
+}
+
+#[test]
+fn errors_and_dry_runs_do_not_print_the_password() {
+    let (lab, url) = (Lab::new(""), format!("redis://probe:{PASSWORD}@127.0.0.1:{}", free_port()));
+    for (arguments, code, expected) in [
+        ("URL --dry-run", 0, "AUTH ***"),
+        ("URL", 3, "cannot connect"),
+        ("URL --rate 101", 2, "from 1 to 100"),
+        ("URL --duration 2h", 2, "at most 3600s"),
+        ("URL --check", 2, "--survive"),
+        ("URL URL", 2, "unexpected argument"),
+        ("--p99 URL", 2, "invalid value"),
+    ] {
+        let ended = measure(&lab, &arguments.replace("URL", &url), code);
+        assert!(format!("{ended:?}").contains(expected), "{ended:?}");
+    }
+    assert!(!lab.path("data").exists());
+}
+
+#[test]
+#[ignore = "needs redis"]
+fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
+    let (lab, site) = (Lab::new(""), Site::default());
+    let primary = Redis::start(&site, "");
+    let _replicas = [primary.add_replica(0), primary.add_replica(5)];
+    let url = primary.tls_url();
+    for (arguments, code) in [
+        ("--survive 1", 0),
+        ("--survive 2", 1),
+        ("--survive 1 --check", 1),
+        ("--survive 1 --check --wait 1", 0),
+        ("--p99 9s --check", 4),
+        ("--survive zone", 2),
+    ] {
+        measure(&lab, &format!("{url} --duration 0.1s --no-save {arguments}"), code);
+    }
+    assert!(!lab.path("data").exists());
+
+    primary.cli("CONFIG RESETSTAT");
+    let mut command = lab.command(&["measure", &url, "--survive=1", "--format=json"]);
+    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    wait_until("a second write", || {
+        primary
+            .cli("INFO commandstats")
+            .split_once("cmdstat_set:calls=")
+            .is_some_and(|(_, calls)| !calls.starts_with("1,"))
+    });
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+    let ended = Ended::from(child.wait_with_output().unwrap());
+    assert_eq!(ended.code, Some(130), "{ended:?}");
+
+    let measured: Value = serde_json::from_str(&ended.stdout).unwrap();
+    let advised = lab.ok(&["advise", measured["data"].as_str().unwrap(), "--survive=1", "--format=json"]);
+    let advised: Value = serde_json::from_str(&advised).unwrap();
+    assert_eq!((&advised["quorums"], &advised["setting"]), (&measured["quorums"], &measured["setting"]));
+    let page = lab.read(measured["report"].as_str().unwrap());
+    assert!(page.contains("<svg") && page.contains("stopped early: interrupted"));
+    assert!(files(&lab.path("")).iter().all(|(_, content)| !String::from_utf8_lossy(content).contains(PASSWORD)));
+}
