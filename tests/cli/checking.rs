@@ -152,7 +152,7 @@ fn dump_that_contradicts_the_trace_gives_no_verdict() {
     let csv = lab.read("report/summary.csv");
     assert!(csv.lines().nth(1).unwrap().contains(",,,"), "neither count of pairs is given: {csv}");
     let report = lab.read("report/report.md");
-    assert!(report.contains("At W = 1 the files of the run contradict each other"), "{report}");
+    assert!(report.contains("At W = 1, the files of the run contradict each other"), "{report}");
     assert!(!report.contains("did not respond at the end"), "{report}");
 }
 

@@ -272,7 +272,7 @@ fn fault_scheduled_after_the_workload_is_reported(backend: &str) {
         report.contains("Planned faults: kill f1 at 60s; the workload finished before any of them took effect."),
         "{report}"
     );
-    assert!(report.contains("At W = 1 the workload finished before `kill f1 at 60s`"), "{report}");
+    assert!(report.contains("At W = 1, the workload finished before `kill f1 at 60s`"), "{report}");
 }
 
 #[test]

@@ -150,8 +150,8 @@ fn nodes_that_did_not_answer_are_named() {
     assert_eq!(
         warnings,
         [
-            "At W = 1 f3 did not respond at the end and was not compared.",
-            "At W = 2 the leader did not respond at the end and was not compared."
+            "At W = 1, f3 did not respond at the end and was not compared.",
+            "At W = 2, the leader did not respond at the end and was not compared."
         ]
     );
     assert!(rendered.html.contains("did not respond</td>"));
@@ -200,7 +200,7 @@ fn identical_warnings_are_merged() {
     runs[2].manifest.settled = false;
     let warnings = warnings(&render(&runs));
     assert_eq!(warnings.len(), 1);
-    assert!(warnings[0].starts_with("At W = 1 and 3 replication messages were still in flight"), "{warnings:?}");
+    assert!(warnings[0].starts_with("At W = 1 and 3, replication messages were still in flight"), "{warnings:?}");
 }
 
 /// Records that f5 was killed at 300 ms and restarted empty at 900 ms.

@@ -130,8 +130,8 @@ fn a_leader_that_empties_its_followers_is_found_though_all_copies_match() {
     let lost = "Acknowledged writes that no node held at the end: 100 of 100 at W = 1";
     assert_eq!(summary["findings"]["survival"], lost);
     let answer = summary["answer"].as_str().unwrap();
-    let told = format!("{lost}. At W = 1 the leader restarted empty, and its followers copied the empty state.");
-    assert!(answer.contains(&told), "{answer}");
+    let expected = format!("{lost}. At W = 1 the leader restarted empty, and its followers copied the empty state.");
+    assert!(answer.contains(&expected), "{answer}");
     let faults = section(&rendered, "Effects of the faults");
     assert!(
         faults.contains("The loss at the moment of the leader failure is unknown: `store` provides no"),

@@ -30,7 +30,7 @@ pub fn warnings(report: &Report) -> Vec<String> {
 /// Collects per-run warnings, merging those that are identical at several quorums.
 fn merge_by_quorum(runs: &[RunReport], run_warnings: fn(&RunReport) -> Vec<String>) -> Vec<String> {
     let all = runs.iter().flat_map(|run| run_warnings(run).into_iter().map(|text| (run.quorum, text)));
-    group_quorums(all).into_iter().map(|(text, quorums)| format!("At W = {} {text}", listed(quorums))).collect()
+    group_quorums(all).into_iter().map(|(text, quorums)| format!("At W = {}, {text}", listed(quorums))).collect()
 }
 
 fn run_warnings(run: &RunReport) -> Vec<String> {

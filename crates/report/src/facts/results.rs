@@ -8,6 +8,10 @@ use crate::model::{Report, RunReport};
 use crate::number::{bounds, compact_ms, fixed, grouped, listed, maybe, percent, share};
 use crate::summary::{LatencySummary, LostWrites, Sourced, SummaryRow};
 
+/// The relative uncertainty assumed for a mean that has no confidence interval, so that a small difference between two
+/// runs is not described as a trend.
+const ASSUMED_NOISE: f64 = 0.1;
+
 /// Lists the quorums that satisfy a condition: `1, 2 and 4`.
 fn quorums(rows: &[SummaryRow], condition: impl Fn(&SummaryRow) -> bool) -> String {
     listed(rows.iter().filter(|row| condition(row)).map(|row| row.quorum))
@@ -31,7 +35,7 @@ pub(super) struct Latency {
     /// The results at the lowest and the highest W that have a latency.
     first: LatencyAt,
     last: LatencyAt,
-    /// Whether the mean is higher at the highest W and the confidence intervals, if any, do not overlap.
+    /// Whether the mean is higher at the highest W by more than the uncertainty of both means.
     rises: bool,
     /// The change in the mean per additional acknowledgement.
     step_ms: String,
@@ -56,8 +60,10 @@ impl Latency {
             report.runs.iter().zip(rows).filter_map(|(run, row)| Some((run, row.latency.value()?))).collect();
         let (&(low_run, low), &(high_run, high)) = (known.first()?, known.last()?);
         let interval = |run| MEAN.measure(run).estimate().map(|(_, interval)| interval);
-        let low_end = interval(low_run).and_then(|interval| interval.upper).unwrap_or(low.mean_ms);
-        let high_start = interval(high_run).and_then(|interval| interval.lower).unwrap_or(high.mean_ms);
+        let low_end =
+            interval(low_run).and_then(|interval| interval.upper).unwrap_or(low.mean_ms * (1.0 + ASSUMED_NOISE));
+        let high_start =
+            interval(high_run).and_then(|interval| interval.lower).unwrap_or(high.mean_ms * (1.0 - ASSUMED_NOISE));
         let at = |run: &RunReport, latency: &LatencySummary| {
             let [mean, median, p95, p99] = latency.statistics().map(compact_ms);
             LatencyAt { quorum: run.quorum, mean, median, p95, p99 }

@@ -118,12 +118,12 @@ fn correlation_note(all: &[Statistics]) -> String {
     match simulated_runs(all) {
         _ if at.is_empty() => String::new(),
         Some(runs) => format!(
-            " At {at} writes are correlated, so one run gives no confidence interval. The range shown is the \
+            " At {at}, writes are correlated, so one run gives no confidence interval. The range shown is the \
              central 95% of {} with other seeds.",
             count(u64::from(runs), "simulated run")
         ),
         None => {
-            format!(" At {at} writes are correlated, so a confidence interval requires several runs (`--rounds`).")
+            format!(" At {at}, writes are correlated, so a confidence interval requires several runs (`--rounds`).")
         }
     }
 }

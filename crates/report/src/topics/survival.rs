@@ -132,7 +132,7 @@ fn failover_table(all: &[&FailoverFigures]) -> Table {
         }
         let numbers = failover.lost_writes.iter().take(MAX_NUMBERS).map(|lost| lost.write.to_string());
         let more = failover.lost_writes.len().saturating_sub(MAX_NUMBERS) as u64;
-        let more = (more > 0).then(|| format!("{} more", grouped(more)));
+        let more = (more > 0).then(|| format!("and {} more", grouped(more)));
         numbers.chain(more).collect::<Vec<_>>().join(", ")
     };
     let row = |failover: &&FailoverFigures| {
