@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::process::ExitCode;
 
 use clap::Parser;
-use clap::error::{ContextKind, ContextValue};
+use clap::error::ContextValue;
 use labctl::commands::cli::Cli;
 use labctl::commands::{self, exit};
 use labctl_core::input::without_passwords;
@@ -24,12 +24,12 @@ fn main() -> ExitCode {
     }
 }
 
-/// clap quotes the argument that it rejects, which may be a misplaced database URL.
-fn mask_passwords(mut error: clap::Error) -> clap::Error {
-    for kind in [ContextKind::InvalidArg, ContextKind::InvalidValue, ContextKind::InvalidSubcommand] {
-        if let Some(ContextValue::String(argument)) = error.get(kind) {
-            error.insert(kind, ContextValue::String(without_passwords(argument)));
-        }
-    }
-    error
+/// clap and the value parsers quote the argument that they reject, which may be a misplaced database URL.
+fn mask_passwords(error: clap::Error) -> clap::Error {
+    let original = error.to_string();
+    let masked = error.context().fold(original.clone(), |message, (_, value)| match value {
+        ContextValue::String(argument) => message.replace(argument, &without_passwords(argument)),
+        _ => message,
+    });
+    if masked == original { error } else { clap::Error::raw(error.kind(), masked.trim_start_matches("error: ")) }
 }

@@ -27,7 +27,7 @@ fn errors_and_dry_runs_do_not_print_the_password() {
         ("URL --duration 2h", 2, "at most 3600s"),
         ("URL --check", 2, "--survive"),
         ("URL URL", 2, "unexpected argument"),
-        ("--p99 URL", 2, "invalid value"),
+        ("--survive URL", 2, "invalid value"),
     ] {
         let ended = measure(&lab, &arguments.replace("URL", &url), code);
         assert!(format!("{ended:?}").contains(expected), "{ended:?}");
