@@ -18,7 +18,7 @@ use crate::metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
 use crate::programs::shell_word;
 
 /// The subdirectory of the data and report directories that holds one directory per measurement.
-const DIRECTORY: &str = "measure";
+pub(super) const DIRECTORY: &str = "measure";
 
 pub(super) async fn run(paths: &Paths, args: &Measure) -> anyhow::Result<Exit> {
     let schedule = Schedule::new(args.duration, args.rate)?;

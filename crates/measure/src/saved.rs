@@ -37,6 +37,13 @@ impl Measurement {
         Ok(directory)
     }
 
+    /// Returns `directory` if it holds a measurement, or else its latest subdirectory that does.
+    pub fn find(directory: &Path) -> Option<PathBuf> {
+        let children = fs::read_dir(directory).ok()?.flatten().map(|entry| entry.path());
+        let is_saved = |path: &PathBuf| path.join(MEASUREMENT_FILE).exists();
+        Some(directory.to_owned()).filter(is_saved).or_else(|| children.filter(is_saved).max())
+    }
+
     /// Reads a directory that [`Self::save`] created.
     ///
     /// # Errors

@@ -165,7 +165,9 @@ fn both_saved_files_give_the_same_advice_and_are_never_overwritten() {
     let (parent, mut measurement) = (tempfile::tempdir().unwrap(), measurement(1, "abc", false));
     measurement.rounds[7].acknowledged_ms[1] = None;
     let directory = measurement.save(parent.path()).unwrap();
-    assert_ne!(measurement.save(parent.path()).unwrap(), directory);
+    let later = measurement.save(parent.path()).unwrap();
+    assert_ne!(later, directory);
+    assert_eq!(Measurement::find(parent.path()), Some(later));
     assert_eq!(Measurement::load(&directory).unwrap(), measurement);
 
     let from_csv = from_probe_files(&[ProbeFile::read(&directory.join("samples.csv")).unwrap()], &[], None).unwrap();

@@ -6,7 +6,7 @@ use anyhow::{Context, bail};
 use labctl_advice::sources::{self, ProbeFile};
 use labctl_advice::{Basis, MeasuredRun, Question};
 use labctl_core::input::without_passwords;
-use labctl_measure::{MEASUREMENT_FILE, Measurement};
+use labctl_measure::Measurement;
 
 use crate::commands::cli::{Advise, Paths};
 use crate::commands::{experiments, saved};
@@ -39,8 +39,13 @@ fn network(paths: &Paths, args: &Advise) -> anyhow::Result<Question> {
             "`labctl advise` does not connect to a database; use `labctl measure`, or pass a file of round trips with --ping"
         );
     }
+    if let Some(directory) = args.experiment.as_deref().and_then(Measurement::find) {
+        let measurement = Measurement::load(&directory)?;
+        let mut question = measurement.question();
+        question.notes.insert(0, format!("Read {} ({}).", directory.display(), measurement.headline()));
+        return Ok(question);
+    }
     Ok(match &args.experiment {
-        Some(directory) if directory.join(MEASUREMENT_FILE).exists() => Measurement::load(directory)?.question(),
         Some(directory) if directory.is_dir() => saved_runs(paths, directory)?,
         Some(name) => {
             let name: ExperimentName = name.to_string_lossy().parse().map_err(anyhow::Error::msg)?;

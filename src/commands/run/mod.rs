@@ -81,7 +81,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
         return Ok(Exit::Success);
     }
     machine::raise_open_files();
-    if let Some(others) = DataFolder::at(&paths.data).other_files() {
+    if let Some(others) = DataFolder::at(&paths.data).other_files().filter(|names| names != super::measure::DIRECTORY) {
         note!("{} contains {others}, which labctl did not write and will not change", paths.data.display());
     }
     let _lock = DataFolder::lock(&paths.data)?;
