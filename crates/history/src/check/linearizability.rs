@@ -17,13 +17,13 @@ pub(super) fn check<'a>(entries: &[&'a Entry], zones: &Zones<'a>) -> Tally<'a> {
     let example = reads().find_map(|read| zones.invalid_read(read)).or_else(|| {
         let initial = reads().find(|read| read.is_absent);
         let writes = entries.iter().filter(|entry| entry.kind == Kind::Write && entry.outcome != Outcome::Fail);
-        let [a, b] = find_conflict(initial.into_iter().chain(writes).filter_map(|entry| zones.get(entry)))?;
-        [old_value(a, b), old_value(b, a)].into_iter().flatten().min_by_key(Anomaly::rank)
+        let [old, new] = find_conflict(initial.into_iter().chain(writes).filter_map(|entry| zones.get(entry)))?;
+        old_value(old, new)
     });
     Tally { violations: usize::from(example.is_some()), eligible_reads: reads().count(), example }
 }
 
-/// Finds two values that must each come before the other.
+/// Finds two values that must each come before the other. The first has a forward zone and the earlier `min_end`.
 ///
 /// The value of a forward zone is current throughout the zone, so forward zones must not overlap. The value of a backward
 /// zone needs only one instant within the zone, so it conflicts only with a forward zone that encloses it.
@@ -40,8 +40,7 @@ fn find_conflict<'z, 'a>(zones: impl Iterator<Item = &'z Zone<'a>>) -> Option<[&
 
 /// Expresses a conflict as a late read of the value of `old`, using as few of the zones' operations as possible.
 ///
-/// This succeeds for at least one order of the arguments: if each write started after an operation on the other value
-/// ended, some read would precede its own write, and such reads were already reported as invalid.
+/// Such a read always exists, because the last operation to start in a forward zone is a read.
 fn old_value<'a>(old: &Zone<'a>, new: &Zone<'a>) -> Option<Anomaly<'a>> {
     let writes = [old.write, Some(new.write?)];
     let orders = match old.write {

@@ -37,6 +37,13 @@ fn new_then_old_across_sessions_violates_only_linearizability() {
 }
 
 #[test]
+fn counterexample_blames_the_read_of_the_old_value() {
+    let analysis = analyse("1,write,k,a,0,1,ok 1,write,k,b,2,99,ok 2,read,k,b,3,4,ok 3,read,k,a,5,6,ok").unwrap();
+    let example = analysis.result(Guarantee::Linearizable).counterexample.as_ref().unwrap();
+    assert_eq!(example.violating_operation, 4);
+}
+
+#[test]
 fn alternating_between_concurrent_values_counts_once() {
     let rows = "1,write,k,a,0,99,ok 2,write,k,b,0,99,ok 3,read,k,a,1,2,ok 3,read,k,b,3,4,ok 3,read,k,a,5,6,ok";
     assert_eq!(violations(rows), [1, 0, 0, 1]);
