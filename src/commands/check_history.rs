@@ -10,7 +10,7 @@ use labctl_history::{Analysis, Counterexample, Guarantee, GuaranteeResult, Histo
 use super::output::{note, say, say_json, table_of_words, write_file};
 use crate::commands::cli::{CheckHistory, Exit, Format};
 use crate::metrics::UnmetGuarantee;
-use crate::report::number::{count, grouped, listed};
+use crate::report::number::{count, listed};
 
 pub(super) fn run(args: &CheckHistory) -> anyhow::Result<Exit> {
     let history = read_history(&args.file).with_context(|| args.file.display().to_string())?;
@@ -85,8 +85,7 @@ fn print(analysis: &Analysis) {
 }
 
 fn table(analysis: &Analysis) -> Table {
-    let row = |result: &GuaranteeResult| {
-        [result.guarantee.to_string(), result.verdict(), grouped(result.eligible_reads as u64)]
-    };
+    let row =
+        |result: &GuaranteeResult| [result.guarantee.to_string(), result.verdict(), result.eligible_reads.to_string()];
     table_of_words(["Guarantee", "Result", "Eligible reads"], analysis.guarantees.iter().map(row))
 }

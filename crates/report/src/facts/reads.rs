@@ -23,7 +23,7 @@ pub(super) struct Reads {
     contradicted: String,
     /// Whether labctl knows which guarantees the system documents.
     has_documentation: bool,
-    /// Whether the runs with R + W > N had no stale read but were not all linearizable.
+    /// Whether the runs with R + W > N had no stale read, as documented, but were not all linearizable.
     overlap_is_insufficient: bool,
 }
 
@@ -50,7 +50,8 @@ impl Reads {
             violated: listed(violated.map(Guarantee::noun)),
             contradicted: listed(Guarantee::ALL.into_iter().filter_map(contradiction)),
             has_documentation: all.iter().any(|reads| reads.documented.is_some()),
-            overlap_is_insufficient: despite_overlap(Guarantee::Linearizable)
+            overlap_is_insufficient: all.iter().any(|reads| reads.is_documented(Guarantee::NoStaleReads))
+                && despite_overlap(Guarantee::Linearizable)
                 && !despite_overlap(Guarantee::NoStaleReads),
         })
     }
