@@ -6,7 +6,7 @@ use labctl_test_support::require;
 use labctl_test_support::results::{column, final_values, json};
 
 use crate::compose::Image;
-use crate::refusals::{error_and_log, run_with_script};
+use crate::refusals::run_with_script;
 
 const CONFIG: &str = r#"
 default = "set"
@@ -108,12 +108,12 @@ fn unsupported_experiments_are_rejected_before_startup() {
 fn an_unusable_server_is_reported() {
     let full_disk =
         r#"[ "$1" = --version ] && exec echo db version v8.0.0; echo '{"msg":"No space left on device"}'; exit 14"#;
-    for (script, expected) in [
-        ("echo db version v4.2.1", "is version 4.2.1, but labctl requires 7.0 or later"),
-        ("echo hello", "is not a MongoDB server"),
-        (full_disk, "No space left on device"),
+    for (script, code, expected) in [
+        ("echo db version v4.2.1", 3, "is version 4.2.1, but labctl requires 7.0 or later"),
+        ("echo hello", 3, "is not a MongoDB server"),
+        (full_disk, 5, "No space left on device"),
     ] {
-        let (line, _) = error_and_log(&run_with_script(CONFIG, "mongodb", script));
-        assert!(line.contains(expected), "{line}");
+        let ended = run_with_script(CONFIG, "mongodb", script);
+        assert!(ended.code == Some(code) && ended.stderr.contains(expected), "{expected}: {ended:?}");
     }
 }

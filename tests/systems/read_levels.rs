@@ -2,13 +2,15 @@
 
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
+use labctl_test_support::results::column;
 
 /// Runs a built-in experiment at W=1 and checks that its history provides `guarantees`.
 fn assert_provides(experiment: &str, guarantees: &str) {
     let lab = Lab::new(labctl::catalog::LAB);
     lab.ok(&["run", "1", "-e", experiment, "--writes", "20", "--backend", "process", "--no-report"]);
     let history = format!("data/{experiment}/W1/history.csv");
-    assert!(lab.read(&history).lines().skip(1).all(|row| row.ends_with(",ok")), "{}", lab.read(&history));
+    let outcomes = column(&lab.read(&history), "outcome");
+    assert!(outcomes.len() > 20 && outcomes.iter().all(|outcome| outcome == "ok"), "{outcomes:?}");
     lab.ok(&["check-history", &history, "--require", guarantees]);
 }
 
