@@ -176,6 +176,7 @@ fn causes_are_unknown_without_a_trace() {
     let rendered = render(&runs);
     assert!(rendered.html.contains("the recorded data do not show the cause"));
     assert!(rendered.html.contains("has all its delays in the trace"));
+    assert!(!rendered.markdown.contains("timelines.png"));
 }
 
 #[test]

@@ -149,7 +149,9 @@ pub(super) fn panel(quorum: u32, writes: &[PlottedWrite], shaded: Vec<Shade>) ->
 }
 
 fn timelines(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let shown = evenly(&report.runs, MAX_PANELS);
+    // Without the leader's trace, it is unknown which arrivals counted towards the quorum.
+    let traced: Vec<&RunReport> = report.runs.iter().filter(|run| run.has_trace).collect();
+    let shown = evenly(&traced, MAX_PANELS);
     let lives: Vec<&WriteTimeline> =
         shown.iter().flat_map(|run| &run.lives).filter(|timeline| timeline.followers.len() <= MAX_FOLLOWERS).collect();
     if lives.is_empty() {
