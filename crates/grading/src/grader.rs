@@ -188,7 +188,7 @@ impl GradingRun<'_> {
                 let nodes = system.nodes(&experiment, quorum);
                 let backend = choose_backend(system.as_ref(), &experiment, &nodes, None, notify, &self.stop).await?;
                 let delays = experiment.network.common_delays_in_words();
-                notify(&format!("{name}: system {}, backend {}, {delays}", experiment.system, backend.name()));
+                notify(&format!("{name}: system {}, backend {}, delay {delays}", experiment.system, backend.name()));
                 self.backend.insert(backend)
             }
         };
