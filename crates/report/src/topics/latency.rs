@@ -13,6 +13,7 @@ use crate::model::{Report, RunReport};
 use crate::number::{capitalized, count, grouped, interval, listed, maybe, ms};
 use crate::several_runs::{first_and_last, quorums_where};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use labctl_core::model::store::StoreModel;
 use labctl_metrics::{CostPerAck, Need, NotPredicted, Paired};
 
 pub(super) const TOPIC: Topic = Topic {
@@ -72,7 +73,7 @@ fn answer(report: &Report) -> Option<String> {
     let bias_note = quorums_where(runs, is_biased);
     let bias_note = (!bias_note.is_empty())
         .then(|| format!("At {bias_note} the latency covers only the writes that succeeded despite the faults."));
-    let parts = [means(runs), cost, cut_off(runs), bias_note, failures(runs)];
+    let parts = [means(runs), predicted_range(runs), cost, cut_off(runs), bias_note, failures(runs)];
     let sentences: Vec<String> = parts.into_iter().flatten().collect();
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }
@@ -168,6 +169,26 @@ fn failures(runs: &[RunReport]) -> Option<String> {
         format!(" {impossible} exceeds the number of followers, so every write fails.")
     };
     Some(format!("Of {}, {parts}; they are excluded from the latency statistics.{reason}", count(all, "write")))
+}
+
+/// States the prediction as a range if the store can need several round trips per write.
+fn predicted_range(runs: &[RunReport]) -> Option<String> {
+    let config = &runs.first()?.manifest.config;
+    let (store, followers) = (StoreModel::named(config.system.kind.as_str())?, config.followers.get());
+    // The store's model assumes the cheapest setting for each W, which the run may not have used.
+    let trips =
+        (0..=followers).map(|quorum| (store.max_round_trips)(quorum, followers)).max().filter(|trips| *trips > 1)?;
+    let range = |run: &RunReport| {
+        let low = MEAN.measure(run).predicted.filter(|low| *low > 0.0)?;
+        Some(format!("{} to {} ms at W = {}", ms(low), ms(low * f64::from(trips)), run.quorum))
+    };
+    let ranges: Vec<String> = runs.iter().filter_map(range).collect();
+    (!ranges.is_empty()).then(|| {
+        format!(
+            "This database needs up to {trips} round trips per write, so the network accounts for about {}.",
+            listed(ranges)
+        )
+    })
 }
 
 /// Explains why some runs have no prediction.
