@@ -1,6 +1,6 @@
-//! What a write costs without sockets: `cargo bench -p labnode`.
+//! Benchmarks the write path without sockets: `cargo bench -p labnode`.
 //!
-//! With sockets it is measured by the example `write_load`.
+//! The `write_load` example measures it over TCP.
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 use std::sync::Arc;
@@ -43,7 +43,7 @@ fn follower() -> Arc<Follower> {
     Arc::new(Follower::new(config("follower", 0), Clock::monotonic()))
 }
 
-/// A leader whose followers are called by their own code.
+/// Creates a leader that calls its followers directly.
 fn leader(followers: usize) -> Arc<Leader> {
     let nodes = (0..followers).map(|_| follower()).collect();
     let config = config("leader", followers);
@@ -51,7 +51,7 @@ fn leader(followers: usize) -> Arc<Leader> {
     Arc::new(Leader::new(config, Clock::monotonic(), Arc::new(DirectTransport::new(nodes))))
 }
 
-/// Numbering a write, replicating it to this many followers, and counting all their acknowledgements.
+/// Measures one write, from version assignment to the last acknowledgement, by follower count.
 #[divan::bench(args = [1, 5, 20])]
 fn put(bencher: Bencher<'_, '_>, followers: usize) {
     let (runtime, leader) = (runtime(), leader(followers));
@@ -61,7 +61,7 @@ fn put(bencher: Bencher<'_, '_>, followers: usize) {
     });
 }
 
-/// The same with a value of this many bytes.
+/// Like `put` with five followers, by value size.
 #[divan::bench(args = [16, 1_024, 65_536])]
 fn put_bytes(bencher: Bencher<'_, '_>, bytes: usize) {
     let (runtime, leader, value) = (runtime(), leader(5), "v".repeat(bytes));
@@ -71,15 +71,15 @@ fn put_bytes(bencher: Bencher<'_, '_>, bytes: usize) {
     });
 }
 
-/// `PUT /kv/k1` from the request's head to the answer's body.
+/// Measures `PUT /kv/k1` through the router.
 #[divan::bench]
 fn put_request(bencher: Bencher<'_, '_>) {
     let (runtime, router) = (runtime(), api::router(Arc::new(Node::Leader(leader(5)))));
     let request = || Request::put("/kv/k1").body(Body::from(r#"{"value":"value"}"#)).unwrap();
-    bencher.with_inputs(request).bench_local_values(|request| ask(&runtime, &router, request));
+    bencher.with_inputs(request).bench_local_values(|request| send(&runtime, &router, request));
 }
 
-/// `POST /replicate` with this many copies.
+/// Measures `POST /replicate` by batch size.
 #[divan::bench(args = [2, 16, 256])]
 fn replicate_request(bencher: Bencher<'_, '_>, copies: usize) {
     let (runtime, router) = (runtime(), api::router(Arc::new(Node::Follower(follower()))));
@@ -87,10 +87,10 @@ fn replicate_request(bencher: Bencher<'_, '_>, copies: usize) {
         (0..copies).map(|copy| format!(r#"{{"key":"k{}","value":"value","version":{copy}}}"#, copy % 10)).collect();
     let body = format!(r#"{{"copies":[{}]}}"#, copies.join(","));
     let request = || Request::post("/replicate").body(Body::from(body.clone())).unwrap();
-    bencher.with_inputs(request).bench_local_values(|request| ask(&runtime, &router, request));
+    bencher.with_inputs(request).bench_local_values(|request| send(&runtime, &router, request));
 }
 
-fn ask(runtime: &Runtime, router: &Router, request: Request<Body>) {
-    let answer = runtime.block_on(router.clone().oneshot(request)).unwrap();
-    assert_eq!(answer.status(), StatusCode::OK);
+fn send(runtime: &Runtime, router: &Router, request: Request<Body>) {
+    let response = runtime.block_on(router.clone().oneshot(request)).unwrap();
+    assert_eq!(response.status(), StatusCode::OK);
 }

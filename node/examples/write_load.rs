@@ -29,8 +29,9 @@ fn main() -> Result<(), Failure> {
     let program =
         args.next().ok_or("usage: write_load NODE [SECONDS [CONNECTIONS,... [W,... [N,... [BYTES,...]]]]]")?;
     let seconds = args.next().map_or(Ok(5), |text| text.parse())?;
-    let mut given = |otherwise: &str| list(&args.next().unwrap_or_else(|| otherwise.to_owned()));
-    let (connections, quorums, followers, sizes) = (given("10,64")?, given("1,3,5")?, given("5")?, given("16")?);
+    let mut next_list = |default: &str| list(&args.next().unwrap_or_else(|| default.to_owned()));
+    let (connections, quorums, followers, sizes) =
+        (next_list("10,64")?, next_list("1,3,5")?, next_list("5")?, next_list("16")?);
     println!(
         "{:>2} {:>2} {:>6} {:>11} {:>9} {:>8} {:>8} {:>8}  {:>6} {:>8} {:>6}  {:>8}",
         "N",
@@ -65,29 +66,29 @@ fn list(text: &str) -> Result<Vec<usize>, Failure> {
 }
 
 /// Runs the load and returns one table row: throughput, latency and CPU time per write.
-fn measure(cluster: &Cluster, connections: usize, length: Duration, size: usize) -> Result<String, Failure> {
+fn measure(cluster: &Cluster, connections: usize, duration: Duration, size: usize) -> Result<String, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let leader = cluster.leader.address.clone();
     // Warm up the connections and caches before measuring.
     runtime.block_on(load(&leader, connections, Duration::from_millis(500), size))?;
-    let (leader_before, follower_before, own_before) =
+    let (leader_before, follower_before, client_before) =
         (cluster.leader.cpu_s()?, cluster.followers_cpu_s()?, cpu_s("self")?);
     let start = Instant::now();
-    let mut latencies_us = runtime.block_on(load(&leader, connections, length, size))?;
-    let took_s = start.elapsed().as_secs_f64();
+    let mut latencies_us = runtime.block_on(load(&leader, connections, duration, size))?;
+    let elapsed_s = start.elapsed().as_secs_f64();
     let writes = latencies_us.len();
-    let each_us = |before: f64, after: f64| (after - before) * 1e6 / writes as f64;
-    let leader_us = each_us(leader_before, cluster.leader.cpu_s()?);
-    let follower_us = each_us(follower_before, cluster.followers_cpu_s()?) / cluster.followers.len() as f64;
-    let client_us = each_us(own_before, cpu_s("self")?);
+    let per_write_us = |before: f64, after: f64| (after - before) * 1e6 / writes as f64;
+    let leader_us = per_write_us(leader_before, cluster.leader.cpu_s()?);
+    let follower_us = per_write_us(follower_before, cluster.followers_cpu_s()?) / cluster.followers.len() as f64;
+    let client_us = per_write_us(client_before, cpu_s("self")?);
     latencies_us.sort_unstable();
-    let ms = |share: f64| {
-        let index = (share * writes as f64) as usize;
+    let ms = |quantile: f64| {
+        let index = (quantile * writes as f64) as usize;
         latencies_us.get(index.min(writes.saturating_sub(1))).map_or(f64::NAN, |us| f64::from(*us) / 1e3)
     };
     Ok(format!(
         "{:>9.0} {:>8.3} {:>8.3} {:>8.3}  {leader_us:>6.1} {follower_us:>8.1} {client_us:>6.1}  {:>8.1}",
-        writes as f64 / took_s,
+        writes as f64 / elapsed_s,
         ms(0.5),
         ms(0.99),
         ms(1.0),
@@ -95,9 +96,9 @@ fn measure(cluster: &Cluster, connections: usize, length: Duration, size: usize)
     ))
 }
 
-/// Latencies in microseconds of all writes that were sent within `length`.
-async fn load(leader: &str, connections: usize, length: Duration, size: usize) -> Result<Vec<u32>, Failure> {
-    let end = Instant::now() + length;
+/// Sends writes for `duration` and returns their latencies in microseconds.
+async fn load(leader: &str, connections: usize, duration: Duration, size: usize) -> Result<Vec<u32>, Failure> {
+    let end = Instant::now() + duration;
     let mut clients = JoinSet::new();
     for client in 0..connections {
         let stream = TcpStream::connect(leader).await?;
@@ -112,7 +113,7 @@ async fn load(leader: &str, connections: usize, length: Duration, size: usize) -
 }
 
 async fn write_until(end: Instant, mut stream: TcpStream, client: usize, size: usize) -> Result<Vec<u32>, Failure> {
-    let (mut latencies_us, mut answer) = (Vec::new(), Vec::with_capacity(1_024));
+    let (mut latencies_us, mut response) = (Vec::new(), Vec::with_capacity(1_024));
     let mut write = client;
     loop {
         let start = Instant::now();
@@ -125,9 +126,9 @@ async fn write_until(end: Instant, mut stream: TcpStream, client: usize, size: u
         let request =
             format!("PUT /kv/k{key} HTTP/1.1\r\nhost: leader\r\ncontent-length: {}\r\n\r\n{body}", body.len());
         stream.write_all(request.as_bytes()).await?;
-        answer.clear();
-        while !is_whole(&answer)? {
-            if stream.read_buf(&mut answer).await? == 0 {
+        response.clear();
+        while !is_complete(&response)? {
+            if stream.read_buf(&mut response).await? == 0 {
                 return Err("the leader closed a connection".into());
             }
         }
@@ -137,17 +138,17 @@ async fn write_until(end: Instant, mut stream: TcpStream, client: usize, size: u
 }
 
 /// Whether a response is complete. Only successful responses are accepted.
-fn is_whole(answer: &[u8]) -> Result<bool, Failure> {
-    let Some(head_end) = answer.windows(4).position(|bytes| bytes == b"\r\n\r\n") else {
+fn is_complete(response: &[u8]) -> Result<bool, Failure> {
+    let Some(head_end) = response.windows(4).position(|bytes| bytes == b"\r\n\r\n") else {
         return Ok(false);
     };
-    let head = std::str::from_utf8(&answer[..head_end])?;
+    let head = std::str::from_utf8(&response[..head_end])?;
     if !head.starts_with("HTTP/1.1 200 ") {
-        return Err(String::from_utf8_lossy(answer).into());
+        return Err(String::from_utf8_lossy(response).into());
     }
     let length = head.split("\r\n").find_map(|line| line.strip_prefix("content-length: "));
-    let length: usize = length.ok_or("the answer does not say its length")?.parse()?;
-    Ok(answer.len() >= head_end + 4 + length)
+    let length: usize = length.ok_or("the response has no Content-Length header")?.parse()?;
+    Ok(response.len() >= head_end + 4 + length)
 }
 
 /// A leader and its followers. Each node exits when its stdin closes.
@@ -196,7 +197,8 @@ impl Node {
             .spawn()?;
         let mut line = String::new();
         BufReader::new(process.stdout.take().ok_or("no output")?).read_line(&mut line)?;
-        let address = line.trim().strip_prefix("listening on ").ok_or("the node does not listen")?.to_owned();
+        let address =
+            line.trim().strip_prefix("listening on ").ok_or("the node did not print its listen address")?.to_owned();
         Ok(Self { _stdin: process.stdin.take(), process, address })
     }
 

@@ -1,9 +1,8 @@
-//! Waits that are exact to a tenth of a millisecond, on Linux.
+//! Timers with an accuracy of about 0.1 ms, for Linux.
 //!
-//! tokio's timers fire one to two milliseconds late: it rounds a deadline up to the next
-//! millisecond and then hands whole milliseconds to the system. A timer descriptor (timerfd_create(2))
-//! has no such granularity. Each runtime has one, which is armed for the earliest deadline of all
-//! its waits; it wakes the runtime where sockets do, so no other thread is involved.
+//! Tokio's timers fire 1 to 2 ms late, because Tokio rounds each deadline up and passes whole milliseconds to the
+//! kernel. A timerfd (see timerfd_create(2)) has no such granularity. Each runtime gets one timerfd, armed for its
+//! earliest deadline. The runtime polls it along with its sockets, so no extra thread is needed.
 
 use std::collections::{BTreeMap, HashMap};
 use std::future::Future;
@@ -21,28 +20,28 @@ use tokio::runtime::{Handle, Id};
 
 use crate::poison::ignore_poison;
 
-/// The timers of all runtimes of this process.
+/// The alarms of each runtime in this process.
 static RUNTIMES: LazyLock<Mutex<HashMap<Id, Arc<Alarms>>>> = LazyLock::new(Mutex::default);
 
-/// The waits of one runtime.
+/// The pending alarms of one runtime.
 #[derive(Debug)]
 pub(crate) struct Alarms {
     pending: Mutex<Pending>,
-    /// The timer. tokio registers no other descriptors without unsafe code than those of sockets and
-    /// pipes; what it does with this one is to wait until it can be read, and to read it.
+    /// The timerfd, wrapped as a pipe so that Tokio can register it without unsafe code. Tokio only polls it for
+    /// readability and reads from it.
     timer: pipe::Receiver,
 }
 
 #[derive(Debug, Default)]
 struct Pending {
-    /// Tells equal deadlines apart.
+    /// Distinguishes alarms that have the same deadline.
     next_number: u64,
     wakers: BTreeMap<(Instant, u64), Waker>,
 }
 
 impl Alarms {
-    /// The waits of the runtime that runs this task. The first call starts the task that ends them.
-    pub(crate) fn of_this_runtime() -> io::Result<Arc<Self>> {
+    /// Returns the alarms of the current runtime. The first call spawns the task that fires them.
+    pub(crate) fn for_current_runtime() -> io::Result<Arc<Self>> {
         let id = Handle::current().id();
         let mut runtimes = ignore_poison(RUNTIMES.lock());
         if let Some(alarms) = runtimes.get(&id) {
@@ -52,7 +51,7 @@ impl Alarms {
         let timer = pipe::Receiver::from_owned_fd_unchecked(timer)?;
         let alarms = Arc::new(Self { pending: Mutex::default(), timer });
         runtimes.insert(id, Arc::clone(&alarms));
-        tokio::spawn(Registered { id, alarms: Arc::clone(&alarms) }.run());
+        tokio::spawn(TimerDriver { id, alarms: Arc::clone(&alarms) }.run());
         Ok(alarms)
     }
 
@@ -62,24 +61,27 @@ impl Alarms {
         let number = pending.next_number;
         pending.next_number += 1;
         drop(pending);
-        Alarm { alarms: self, place: (Instant::now() + delay, number) }
+        Alarm { alarms: self, key: (Instant::now() + delay, number) }
     }
 
-    /// Lets the timer expire at the earliest deadline, which is later than `now`.
+    /// Arms the timer for the earliest deadline, which must be later than `now`.
     fn arm(&self, pending: &Pending, now: Instant) {
         let Some(((deadline, _), _)) = pending.wakers.first_key_value() else { return };
-        let left = deadline.saturating_duration_since(now);
+        let remaining = deadline.saturating_duration_since(now);
         let once = Itimerspec {
             it_interval: Timespec { tv_sec: 0, tv_nsec: 0 },
-            // Zero would disarm it. No delay has more seconds than fit.
-            it_value: Timespec { tv_sec: left.as_secs() as i64, tv_nsec: i64::from(left.subsec_nanos().max(1)) },
+            // A zero value would disarm the timer. Delays are too short to overflow the cast.
+            it_value: Timespec {
+                tv_sec: remaining.as_secs() as i64,
+                tv_nsec: i64::from(remaining.subsec_nanos().max(1)),
+            },
         };
-        // It fails for a bad descriptor and for bad times only: these are neither.
+        // This call fails only if the descriptor or the time is invalid, and both are valid here.
         let _ = timerfd_settime(&self.timer, TimerfdTimerFlags::empty(), &once);
     }
 
-    /// Wakes those whose time has come.
-    fn ring(&self) {
+    /// Wakes the tasks whose deadlines have passed.
+    fn wake_expired(&self) {
         let mut pending = self.lock();
         let now = Instant::now();
         let mut due = Vec::new();
@@ -87,7 +89,7 @@ impl Alarms {
             due.push(first.remove());
         }
         self.arm(&pending, now);
-        // What a waker wakes may want the lock.
+        // Release the lock first, because a woken task may need it.
         drop(pending);
         due.into_iter().for_each(Waker::wake);
     }
@@ -97,34 +99,34 @@ impl Alarms {
     }
 }
 
-/// The task that ends the waits of a runtime. It is dropped with its runtime, and with it the timer.
-struct Registered {
+/// The task that fires a runtime's alarms. Dropping the runtime drops this task and closes the timer.
+struct TimerDriver {
     id: Id,
     alarms: Arc<Alarms>,
 }
 
-impl Registered {
+impl TimerDriver {
     async fn run(self) {
         let timer = &self.alarms.timer;
         while timer.readable().await.is_ok() {
-            // How often it expired, or that another wake-up had already read that.
+            // Clear the readiness. Neither the expiration count nor a spurious wake-up matters.
             let _ = timer.try_read(&mut [0; 8]);
-            self.alarms.ring();
+            self.alarms.wake_expired();
         }
     }
 }
 
-impl Drop for Registered {
+impl Drop for TimerDriver {
     fn drop(&mut self) {
         ignore_poison(RUNTIMES.lock()).remove(&self.id);
     }
 }
 
-/// One wait; one that is given up leaves nothing behind.
+/// A future that completes at its deadline. Dropping it unregisters its waker.
 #[derive(Debug)]
 pub(crate) struct Alarm {
     alarms: Arc<Alarms>,
-    place: (Instant, u64),
+    key: (Instant, u64),
 }
 
 impl Future for Alarm {
@@ -132,12 +134,12 @@ impl Future for Alarm {
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         let now = Instant::now();
-        if now >= self.place.0 {
+        if now >= self.key.0 {
             return Poll::Ready(());
         }
         let mut pending = self.alarms.lock();
-        pending.wakers.insert(self.place, cx.waker().clone());
-        if pending.wakers.first_key_value().is_some_and(|(first, _)| *first == self.place) {
+        pending.wakers.insert(self.key, cx.waker().clone());
+        if pending.wakers.first_key_value().is_some_and(|(first, _)| *first == self.key) {
             self.alarms.arm(&pending, now);
         }
         Poll::Pending
@@ -146,7 +148,7 @@ impl Future for Alarm {
 
 impl Drop for Alarm {
     fn drop(&mut self) {
-        self.alarms.lock().wakers.remove(&self.place);
+        self.alarms.lock().wakers.remove(&self.key);
     }
 }
 
@@ -158,8 +160,8 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_wait_that_is_given_up_leaves_nothing_behind() {
-        let alarms = Alarms::of_this_runtime().unwrap();
+    async fn dropping_an_alarm_unregisters_its_waker() {
+        let alarms = Alarms::for_current_runtime().unwrap();
         let mut alarm = Arc::clone(&alarms).wait(Duration::from_secs(60));
         assert_eq!((&mut alarm).now_or_never(), None);
         assert_eq!(alarms.lock().wakers.len(), 1);
@@ -168,11 +170,11 @@ mod tests {
     }
 
     #[test]
-    fn a_timer_goes_with_its_runtime() {
+    fn the_timer_is_dropped_with_its_runtime() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let alarms = runtime.block_on(async {
-            Alarms::of_this_runtime().unwrap().wait(Duration::from_millis(1)).await;
-            Arc::downgrade(&Alarms::of_this_runtime().unwrap())
+            Alarms::for_current_runtime().unwrap().wait(Duration::from_millis(1)).await;
+            Arc::downgrade(&Alarms::for_current_runtime().unwrap())
         });
         drop(runtime);
         assert_eq!(alarms.strong_count(), 0);

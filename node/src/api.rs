@@ -24,7 +24,7 @@ use crate::wire::{
 use error::ApiError;
 use request::{App, KeyInPath, MAX_PUT_BYTES, MAX_REPLICATE_BYTES};
 
-/// The routes of `node`, with an answer in JSON to every request.
+/// Builds the router for `node`. Every response, including errors, has a JSON body.
 pub fn router(node: Arc<Node>) -> Router {
     Router::new()
         .route("/health", get(health))
@@ -40,7 +40,7 @@ pub fn router(node: Arc<Node>) -> Router {
         .with_state(App::new(node))
 }
 
-/// The answer to a write that missed its quorum.
+/// Returns the error response for a write that missed its quorum.
 pub fn quorum_refusal(error: QuorumError) -> (StatusCode, ErrorBody) {
     let ApiError { status, body } = error.into();
     (status, body)
@@ -52,7 +52,7 @@ async fn health(State(app): State<App>) -> Response {
 
 async fn read(State(app): State<App>, KeyInPath(key): KeyInPath) -> Result<Json<Value>, ApiError> {
     let unknown =
-        || ApiError::new(StatusCode::NOT_FOUND, "unknown_key", format!("nothing was written to {}", clip(&key)));
+        || ApiError::new(StatusCode::NOT_FOUND, "unknown_key", format!("nothing was written to {}", truncate(&key)));
     let entry = app.node.store().get(&key).ok_or_else(unknown)?;
     Ok(Json(Value {
         key,
@@ -83,7 +83,7 @@ async fn replicate(
     Ok(Json(follower.replicate(&key, &body)))
 }
 
-/// Several copies, applied in their order. Each is refused or applied by itself.
+/// Applies a batch in order. Each message is accepted or rejected independently.
 async fn replicate_batch(State(app): State<App>, request: Request) -> Result<Json<BatchReplicated>, ApiError> {
     let follower = follower(&app)?;
     let bytes = app.body(request, MAX_REPLICATE_BYTES).await?;
@@ -127,18 +127,18 @@ async fn empty_key() -> ApiError {
 }
 
 async fn unknown_route(request: Request) -> ApiError {
-    ApiError::new(StatusCode::NOT_FOUND, "unknown_route", format!("no such path: {}", clip(request.uri().path())))
+    ApiError::new(StatusCode::NOT_FOUND, "unknown_route", format!("no such path: {}", truncate(request.uri().path())))
 }
 
 async fn wrong_method(method: Method, uri: Uri) -> ApiError {
     ApiError::new(
         StatusCode::METHOD_NOT_ALLOWED,
         "method_not_allowed",
-        format!("{} is not a method of {}", clip(method.as_str()), clip(uri.path())),
+        format!("{} is not a method of {}", truncate(method.as_str()), truncate(uri.path())),
     )
 }
 
-/// The beginning of what a client sent, short enough to be sent back.
-fn clip(text: &str) -> String {
+/// Truncates client input for use in an error message.
+fn truncate(text: &str) -> String {
     text.chars().take(100).collect()
 }

@@ -1,4 +1,4 @@
-//! The one source of time in a node.
+//! The node's time source, which is either real or virtual.
 
 use std::future::Future;
 use std::time::Duration;
@@ -7,108 +7,104 @@ use rustix::time::{ClockId, clock_gettime};
 use tokio::time::Instant;
 use tokio::time::error::Elapsed;
 
-/// The longest injected delay and the longest timeout: one hour, so that either fits 32 bits
-/// of microseconds.
+/// The maximum injected delay or timeout. One hour in microseconds fits in a `u32`.
 pub const MAX_DURATION: Duration = Duration::from_secs(3_600);
 
-/// The time between two moments, all in microseconds; zero if the second is the earlier one. A node measures only
-/// delays and what a timeout ends: none is longer than [`MAX_DURATION`].
+/// Returns `to_us - from_us`, or zero if that is negative. The node measures only intervals bounded by a delay or a
+/// timeout, so the result is at most [`MAX_DURATION`].
 pub(crate) fn elapsed_us(from_us: u64, to_us: u64) -> u32 {
     u32::try_from(to_us.saturating_sub(from_us)).unwrap_or(u32::MAX)
 }
 
-/// A monotonic clock that counts microseconds: the machine's, or tokio's, real or paused.
+/// A monotonic microsecond clock, backed by system time or by Tokio's time, which can be paused.
 ///
-/// Every wait of a node goes through it. That makes injected delays exact on a real machine,
-/// and lets a simulation stretch time: tokio's timers have a resolution of one millisecond,
-/// and with a stretch of 1000 one of those is one microsecond of this clock.
+/// The node sleeps through this clock, which keeps injected delays precise in real time and lets a simulation stretch
+/// time. Tokio's timers have a resolution of 1 ms, so a stretch of 1000 gives this clock a resolution of 1 µs.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock {
     origin: Instant,
     base_us: u64,
-    pace: Pace,
+    timer: TimerKind,
 }
 
-/// Which timer a clock waits with.
+/// The timer implementation used for sleeping.
 #[derive(Debug, Clone, Copy)]
-enum Pace {
-    /// The system's clock, see [`sleep_exactly`].
+enum TimerKind {
+    /// A high-resolution system timer; see [`sleep_exactly`].
     Exact,
-    /// tokio's: one unit of this clock is `stretch` units of tokio's.
+    /// Tokio's timer. One unit of this clock lasts `stretch` units of Tokio time.
     Tokio { stretch: u32 },
 }
 
 impl Clock {
-    /// The machine's monotonic clock: processes of one machine share its time line.
+    /// Returns the system's monotonic clock, whose timestamps are comparable across processes on one machine.
     ///
-    /// Its waits need a tokio runtime with I/O enabled, and panic in any other.
+    /// Sleeping on this clock panics unless the Tokio runtime has I/O enabled.
     pub fn monotonic() -> Self {
-        // Since the machine was started: never negative.
+        // This is the time since boot, so it is never negative.
         let now = Duration::try_from(clock_gettime(ClockId::Monotonic)).unwrap_or_default();
-        Self { origin: Instant::now(), base_us: now.as_micros() as u64, pace: Pace::Exact }
+        Self { origin: Instant::now(), base_us: now.as_micros() as u64, timer: TimerKind::Exact }
     }
 
-    /// A clock that reads 0 now. Every node of a simulation gets a copy of the same one.
+    /// Returns a clock that starts at zero. All nodes of a simulation share one such clock.
     pub fn at_zero() -> Self {
-        Self { origin: Instant::now(), base_us: 0, pace: Pace::Tokio { stretch: 1 } }
+        Self { origin: Instant::now(), base_us: 0, timer: TimerKind::Tokio { stretch: 1 } }
     }
 
-    /// The same clock, for which `stretch` units of tokio's time are one unit.
+    /// Slows the clock so that one unit lasts `stretch` units of Tokio time.
     ///
-    /// Only of use with tokio's clock paused. A stretch of 0 counts as 1.
+    /// This is useful only while Tokio's clock is paused. A stretch of 0 is treated as 1.
     #[must_use]
     pub fn stretched(self, stretch: u32) -> Self {
         let stretch = stretch.max(1);
-        Self { pace: Pace::Tokio { stretch }, ..self }
+        Self { timer: TimerKind::Tokio { stretch }, ..self }
     }
 
-    /// Microseconds on this clock.
+    /// Returns the current time in microseconds.
     pub fn now_us(&self) -> u64 {
         let elapsed = self.origin.elapsed().as_micros() / u128::from(self.stretch());
-        // 64 bits hold more than half a million years.
+        // A `u64` of microseconds covers more than 500,000 years.
         self.base_us + elapsed as u64
     }
 
-    /// Waits until `delay` has passed; returns at once, without yielding, when it is zero.
+    /// Sleeps for at least `delay`. A zero delay returns immediately, without yielding.
     ///
-    /// On the machine's clock the wait is some ten microseconds too long, on tokio's
-    /// one or two of its milliseconds; never too short.
+    /// The system timer overshoots by tens of microseconds, and Tokio's timer by 1 to 2 ms of Tokio time.
     pub async fn sleep(&self, delay: Duration) {
-        match self.pace {
-            // tokio would round a wait of nothing up to its next millisecond.
+        match self.timer {
+            // Tokio would round a zero delay up to the next millisecond.
             _ if delay.is_zero() => {}
-            Pace::Exact => sleep_exactly(delay).await,
-            Pace::Tokio { stretch } => tokio::time::sleep(delay.saturating_mul(stretch)).await,
+            TimerKind::Exact => sleep_exactly(delay).await,
+            TimerKind::Tokio { stretch } => tokio::time::sleep(delay.saturating_mul(stretch)).await,
         }
     }
 
-    /// Waits until this clock reads `at_us`; returns at once if it does already.
+    /// Sleeps until `at_us`, or returns immediately if that time has passed.
     pub async fn sleep_until_us(&self, at_us: u64) {
         self.sleep(Duration::from_micros(at_us.saturating_sub(self.now_us()))).await;
     }
 
-    /// Runs `future` for at most `limit`; a future that is ready at the deadline wins.
+    /// Runs `future` with a timeout. A future that becomes ready exactly at the deadline succeeds.
     ///
     /// # Errors
-    /// [`Elapsed`] if the limit passed first; the future is dropped.
+    /// Returns [`Elapsed`] and drops the future if `limit` expires first.
     pub fn timeout<F: Future>(&self, limit: Duration, future: F) -> impl Future<Output = Result<F::Output, Elapsed>> {
-        // Not an `async fn`: that would keep room for the future twice.
+        // An `async fn` would reserve space for the future twice.
         tokio::time::timeout(limit.saturating_mul(self.stretch()), future)
     }
 
     fn stretch(&self) -> u32 {
-        match self.pace {
-            Pace::Exact => 1,
-            Pace::Tokio { stretch } => stretch,
+        match self.timer {
+            TimerKind::Exact => 1,
+            TimerKind::Tokio { stretch } => stretch,
         }
     }
 }
 
-/// Waits until `delay` has passed on the system's clock: with a timer descriptor, or where there is none with tokio's
-/// timers.
+/// Sleeps on a timerfd, or on Tokio's timer if no timerfd is available.
 async fn sleep_exactly(delay: Duration) {
     #[cfg(target_os = "linux")]
-    match crate::alarm::Alarms::of_this_runtime() {
+    match crate::alarm::Alarms::for_current_runtime() {
         Ok(alarms) => return alarms.wait(delay).await,
         Err(error) => crate::limits::note("making a timer", &error),
     }
@@ -152,7 +148,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_sleep_is_never_too_short_and_sleeps_end_in_the_order_of_their_deadlines() {
+    async fn sleeps_finish_in_deadline_order_and_never_early() {
         let (sender, mut ends) = tokio::sync::mpsc::unbounded_channel();
         let start = std::time::Instant::now();
         for ms in [60_u64, 1, 30] {
@@ -166,7 +162,7 @@ mod tests {
         for expected in [1, 30, 60] {
             let ended = ends.recv().await;
             assert!(
-                ended.is_some_and(|(ms, took)| ms == expected && took >= Duration::from_millis(ms)),
+                ended.is_some_and(|(ms, elapsed)| ms == expected && elapsed >= Duration::from_millis(ms)),
                 "{expected}: {ended:?}"
             );
         }

@@ -1,4 +1,4 @@
-//! The environment variables that make a node, parsed once into typed settings.
+//! Parses the node's environment variables into typed settings.
 
 mod choices;
 #[cfg(test)]
@@ -26,15 +26,15 @@ pub struct NodeConfig {
     pub listen: SocketAddr,
     /// `FOLLOWERS`, in index order; empty on a follower.
     pub followers: Vec<BaseUrl>,
-    /// `WRITE_QUORUM`; may be more than there are followers.
+    /// `WRITE_QUORUM`. It may exceed the number of followers.
     pub write_quorum: u32,
-    /// `MIN_DELAY_MS` and `MAX_DELAY_MS` or else `DELAY`, `ACK_DELAY`, `FOLLOWER_DELAYS` and
-    /// `FOLLOWER_ACK_DELAYS`: one a follower; empty on a follower.
+    /// The delays of each follower's link; empty on a follower. They are set by `DELAY` (or `MIN_DELAY_MS` and
+    /// `MAX_DELAY_MS`), `ACK_DELAY`, `FOLLOWER_DELAYS` and `FOLLOWER_ACK_DELAYS`.
     pub links: Vec<LinkDelays>,
     /// `REPLICATION_LINK`.
     pub link_order: LinkOrder,
-    /// `REPLICATION_COHERENCE_MS`, only of ordered links. `None`: as
-    /// [`OrderedDirection::default_coherence`](crate::delay::OrderedDirection::default_coherence) says.
+    /// `REPLICATION_COHERENCE_MS`, which applies only to ordered links. `None` selects
+    /// [`OrderedDirection::default_coherence`](crate::delay::OrderedDirection::default_coherence).
     pub coherence: Option<Duration>,
     /// `DELAY_SEED`.
     pub delay_seed: Option<u64>,
@@ -51,11 +51,11 @@ pub struct NodeConfig {
 }
 
 impl NodeConfig {
-    /// Reads and checks every variable; `var` returns a variable's value if it is set. A value
-    /// that is empty or blank counts as not set, as Compose files produce them.
+    /// Reads and validates the variables, using `var` to look them up. Blank values are treated as unset, because
+    /// Compose substitutes an empty string for an undefined variable.
     ///
     /// # Errors
-    /// The first variable that is missing or not accepted.
+    /// Reports the first missing or invalid variable.
     pub fn from_vars(var: impl Fn(&str) -> Option<String>) -> Result<Self, VariableError> {
         const ROLES: &str = "leader or follower";
         let vars = Variables(&var);
@@ -83,12 +83,12 @@ impl NodeConfig {
         })
     }
 
-    /// A warning about settings that are accepted but hardly meant.
+    /// Returns a warning if the settings are valid but probably unintended.
     pub fn warning(&self) -> Option<String> {
         let followers = self.followers.len();
-        let beyond =
+        let impossible =
             self.role == Role::Leader && usize::try_from(self.write_quorum).is_ok_and(|quorum| quorum > followers);
-        beyond.then(|| {
+        impossible.then(|| {
             format!(
                 "WRITE_QUORUM={} is more than the {followers} FOLLOWERS: every write will be refused with 503",
                 self.write_quorum
@@ -97,26 +97,26 @@ impl NodeConfig {
     }
 }
 
-/// Reads `LISTEN_ADDR` alone.
+/// Reads `LISTEN_ADDR`.
 ///
 /// # Errors
-/// If it is not accepted.
+/// Fails if the value is not a socket address.
 pub fn listen_addr(var: impl Fn(&str) -> Option<String>) -> Result<SocketAddr, VariableError> {
     Ok(Variables(&var).address("LISTEN_ADDR")?.unwrap_or(SocketAddr::from(([0, 0, 0, 0], 8000))))
 }
 
-/// Reads `CONTROL_ADDR`, where a proxy takes orders: by default only from its own machine.
+/// Reads `CONTROL_ADDR`, on which a proxy accepts commands. The default is a loopback address.
 ///
 /// # Errors
-/// If it is not accepted.
+/// Fails if the value is not a socket address.
 pub fn control_addr(var: impl Fn(&str) -> Option<String>) -> Result<SocketAddr, VariableError> {
     Ok(Variables(&var).address("CONTROL_ADDR")?.unwrap_or(SocketAddr::from(([127, 0, 0, 1], 9000))))
 }
 
-/// Reads a switch: `1` is on; `0`, blank or unset is off.
+/// Reads a Boolean variable: `1` is true, and `0`, blank or unset is false.
 ///
 /// # Errors
-/// If the variable has any other value.
+/// Fails on any other value.
 pub fn switch(name: &str, var: impl Fn(&str) -> Option<String>) -> Result<bool, VariableError> {
     let parsed = Variables(&var).get(name, "0 or 1", |text| match text {
         "0" => Some(false),
@@ -152,19 +152,18 @@ fn followers(vars: &Variables<'_>) -> Result<Vec<BaseUrl>, VariableError> {
     list.iter().flat_map(|list| list.split(',')).map(parse).collect()
 }
 
-/// The links to this many followers. On a follower there are none, and the variables are
-/// checked as far as possible.
+/// Reads the delays of each link. A follower has no links, but still validates the variables as far as possible.
 fn links(vars: &Variables<'_>, followers: usize) -> Result<Vec<LinkDelays>, VariableError> {
     let write = match vars.distribution("DELAY")? {
         Some(distribution) => distribution,
         None => delay_range(vars)?.into(),
     };
     let ack = vars.distribution("ACK_DELAY")?;
-    let mut own_write = delays_by_follower(vars, "FOLLOWER_DELAYS", followers)?;
-    let mut own_ack = delays_by_follower(vars, "FOLLOWER_ACK_DELAYS", followers)?;
+    let mut write_overrides = delays_by_follower(vars, "FOLLOWER_DELAYS", followers)?;
+    let mut ack_overrides = delays_by_follower(vars, "FOLLOWER_ACK_DELAYS", followers)?;
     let link = |follower| LinkDelays {
-        write: own_write.remove(&follower).unwrap_or_else(|| write.clone()),
-        ack: own_ack.remove(&follower).or_else(|| ack.clone()),
+        write: write_overrides.remove(&follower).unwrap_or_else(|| write.clone()),
+        ack: ack_overrides.remove(&follower).or_else(|| ack.clone()),
     };
     Ok((0..followers).map(link).collect())
 }
@@ -180,32 +179,32 @@ fn delay_range(vars: &Variables<'_>) -> Result<Uniform, VariableError> {
     })
 }
 
-/// `f1=DISTRIBUTION;f3=DISTRIBUTION`, by follower index.
+/// Parses `f1=DISTRIBUTION;f3=DISTRIBUTION` into a map keyed by follower index.
 fn delays_by_follower(
     vars: &Variables<'_>,
     name: &str,
     followers: usize,
 ) -> Result<BTreeMap<usize, Distribution>, VariableError> {
-    let mut found = BTreeMap::new();
+    let mut delays = BTreeMap::new();
     let list = vars.text(name);
-    let known = if followers > 0 { followers } else { usize::from(MAX_FOLLOWERS) };
+    let max_follower = if followers > 0 { followers } else { usize::from(MAX_FOLLOWERS) };
     for part in list.iter().flat_map(|list| list.split(';')) {
-        let refuse = |reason: String| VariableError::delay(name, part, &reason);
-        let (follower, text) = part
-            .split_once('=')
-            .ok_or_else(|| refuse("expected a follower, = and a distribution, as in f3=1500+uniform(0,1000)".into()))?;
+        let invalid = |reason: String| VariableError::delay(name, part, &reason);
+        let (follower, text) = part.split_once('=').ok_or_else(|| {
+            invalid("expected a follower, = and a distribution, as in f3=1500+uniform(0,1000)".into())
+        })?;
         let index = follower.trim().strip_prefix('f').and_then(|number| number.parse::<usize>().ok());
         let index = index
-            .filter(|number| (1..=known).contains(number))
-            .ok_or_else(|| refuse(format!("the followers are f1 to f{known}")))?;
-        if found.insert(index - 1, text.parse().map_err(refuse)?).is_some() {
-            return Err(refuse(format!("f{index} is there twice")));
+            .filter(|number| (1..=max_follower).contains(number))
+            .ok_or_else(|| invalid(format!("the followers are f1 to f{max_follower}")))?;
+        if delays.insert(index - 1, text.parse().map_err(invalid)?).is_some() {
+            return Err(invalid(format!("f{index} is there twice")));
         }
     }
-    Ok(found)
+    Ok(delays)
 }
 
-/// How long an ordered link keeps a delay. `None` if no variable says so.
+/// Reads the coherence time, which is valid only for ordered links.
 fn coherence(vars: &Variables<'_>, link: LinkOrder) -> Result<Option<Duration>, VariableError> {
     let coherence = vars.coherence()?;
     if coherence.is_some() && link == LinkOrder::Independent {

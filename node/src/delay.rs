@@ -1,4 +1,4 @@
-//! The injected network delay of each replication.
+//! Delay distributions and reproducible sampling of injected network delays.
 
 mod distribution;
 mod empirical;
@@ -24,10 +24,10 @@ pub use ordered::{OrderedDirection, OrderedLink};
 pub use parameter::{Millis, Number};
 pub use uniform::Uniform;
 
-/// Words of key stream in a ChaCha block. Each follower has its block.
+/// The number of 32-bit words in a ChaCha block. Each follower draws from a separate block.
 const WORDS_PER_BLOCK: u128 = 16;
 
-/// The most followers of a leader. The blocks after theirs are for catch-up passes.
+/// The maximum number of followers. ChaCha blocks at this index and above are reserved for catch-up passes.
 pub const MAX_FOLLOWERS: u16 = 1_000;
 
 /// A direction of the link between a leader and a follower.
@@ -35,17 +35,15 @@ pub const MAX_FOLLOWERS: u16 = 1_000;
 pub enum LinkPath {
     /// The write, from the leader to the follower.
     Write,
-    /// Its acknowledgement, back again.
+    /// The acknowledgement, from the follower to the leader.
     Ack,
 }
 
-/// The delay in microseconds of write `write_id` on a `path` between the leader and the follower
-/// with index `follower`, from 0.
+/// Returns the delay in microseconds of write `write_id` in one direction of a link. `follower` is a zero-based index.
 ///
-/// A pure function of its arguments: it does not depend on the order of calls, the quorum,
-/// the platform or the version of any library. The bits are 64 of block `follower` of the
-/// ChaCha8 stream `write_id` whose key comes from `seed`: the first of them for the write, the
-/// next for the acknowledgement.
+/// The result depends only on the arguments, and not on call order, quorum, platform or library versions. `seed`
+/// selects the ChaCha8 key, `write_id` the stream and `follower` the block. The first 64 bits of the block determine
+/// the write delay, and the next 64 bits the acknowledgement delay.
 pub fn seeded_delay_us(seed: u64, write_id: u64, follower: u32, path: LinkPath, distribution: &Distribution) -> u32 {
     let word = match path {
         LinkPath::Write => 0,
@@ -57,10 +55,10 @@ pub fn seeded_delay_us(seed: u64, write_id: u64, follower: u32, path: LinkPath, 
     distribution.pick_us(rng.next_u64())
 }
 
-/// The ChaCha8 stream of this name under `seed`: the same numbers anywhere.
+/// Returns the ChaCha8 stream for `seed` and `name`, which is identical on every platform.
 ///
-/// The stream's number is the name's 64-bit FNV-1a hash (Fowler, Noll and Vo, RFC 9923): far
-/// from the small numbers of the writes, whose delays are drawn under the same seed.
+/// The stream number is the 64-bit FNV-1a hash of the name (RFC 9923). This keeps it apart from the small write IDs
+/// that select the delay streams of the same seed.
 pub fn named_stream(seed: u64, name: &str) -> ChaCha8Rng {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     rng.set_stream(fnv_1a(name));
@@ -73,27 +71,27 @@ fn fnv_1a(name: &str) -> u64 {
     name.bytes().fold(OFFSET_BASIS, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(PRIME))
 }
 
-/// How long messages between a leader and one follower take.
+/// The delay distributions of the link between the leader and one follower.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LinkDelays {
-    /// The write, on its way there.
+    /// The delay from the leader to the follower.
     pub write: Distribution,
-    /// The acknowledgement, on its way back. `None` takes no time.
+    /// The acknowledgement delay. `None` means no delay.
     pub ack: Option<Distribution>,
 }
 
 /// The delays of one write to one follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Delays {
-    /// On its way there, in microseconds.
+    /// The delay from the leader to the follower, in microseconds.
     pub write_us: u32,
-    /// Of its acknowledgement, on its way back, in microseconds.
+    /// The acknowledgement delay, in microseconds.
     pub ack_us: u32,
 }
 
 impl LinkDelays {
-    /// The delays of write `write_id` to the follower with index `follower`, and of its
-    /// acknowledgement: reproducible with a seed, different every time without.
+    /// Samples the write and acknowledgement delays for one write and follower. The result is reproducible only if
+    /// `seed` is set.
     pub fn draw(&self, seed: Option<u64>, write_id: u64, follower: u16) -> Delays {
         let draw = |delay: &Distribution, path| draw_us(delay, seed, write_id, follower.into(), path);
         Delays {
@@ -102,8 +100,7 @@ impl LinkDelays {
         }
     }
 
-    /// The delay of catch-up pass `pass`, from 0, to the follower with index `follower`. No write
-    /// has the same draw.
+    /// Samples the delay of a follower's catch-up pass, independently of all write delays. `pass` counts from 0.
     pub fn draw_for_pass(&self, seed: Option<u64>, pass: u64, follower: u16) -> Duration {
         let block = u32::from(MAX_FOLLOWERS) + u32::from(follower);
         Duration::from_micros(draw_us(&self.write, seed, pass, block, LinkPath::Write).into())

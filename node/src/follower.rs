@@ -1,4 +1,4 @@
-//! The follower: applies what the leader sends.
+//! The follower, which applies writes replicated by the leader.
 
 use crate::clock::Clock;
 use crate::config::{NodeConfig, ReplicationOrder};
@@ -6,22 +6,22 @@ use crate::store::Store;
 use crate::trace::{Arrived, Trace};
 use crate::wire::{FollowerRecord, Replicate, Replicated};
 
-/// A follower and everything it holds.
+/// The state of a follower.
 #[derive(Debug)]
 pub struct Follower {
-    /// What the follower was started with.
+    /// The startup configuration.
     pub config: NodeConfig,
     /// The follower's clock.
     pub clock: Clock,
-    /// When the follower was made, on its clock.
+    /// The follower's start time on `clock`.
     pub started_us: u64,
-    /// What the follower holds.
+    /// The follower's replica of the data.
     pub store: Store,
     trace: Trace<Arrived>,
 }
 
 impl Follower {
-    /// A follower with nothing in its store.
+    /// Creates a follower with an empty store.
     pub fn new(config: NodeConfig, clock: Clock) -> Self {
         Self {
             started_us: clock.now_us(),
@@ -32,9 +32,8 @@ impl Follower {
         }
     }
 
-    /// Applies a write, or keeps what is held, as the replication order says, or, when the
-    /// leader brings this follower up to date, if it is newer. Arrivals stand in the trace in
-    /// the order in which they took effect.
+    /// Applies or ignores a write according to the replication order. A catch-up write is applied only if it is newer
+    /// than the stored version. The trace records arrivals in the order in which the store processed them.
     pub fn replicate(&self, key: &str, body: &Replicate) -> Replicated {
         let order = if body.catch_up { ReplicationOrder::Version } else { self.config.order };
         let arrival = self.store.replicate(key, &body.value, body.version, order, |arrival| {
@@ -49,8 +48,7 @@ impl Follower {
         Replicated { applied: arrival.applied, version: arrival.held, started_us: Some(self.started_us) }
     }
 
-    /// Up to `limit` records of the trace from number `from` to before `end`, and the number
-    /// of the first, see [`Trace::read`].
+    /// Returns the first sequence number and up to `limit` trace records in `from..end`; see [`Trace::read`].
     pub fn records(&self, from: u64, end: u64, limit: usize) -> (u64, Vec<FollowerRecord>) {
         let (first, records) = self.trace.read(from, end, limit);
         let keys = self.store.keys(records.iter().map(|record| record.key));
@@ -64,7 +62,7 @@ impl Follower {
         (first, records.collect())
     }
 
-    /// Every arrival.
+    /// The trace of received writes.
     pub fn trace(&self) -> &Trace<Arrived> {
         &self.trace
     }

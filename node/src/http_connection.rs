@@ -1,7 +1,7 @@
-//! HTTP/1.1 connections that carry one request at a time.
+//! A minimal HTTP/1.1 client whose connections carry one request at a time.
 //!
-//! The task that waits for an answer drives the connection meanwhile: no other task, and no pool that is shared with other
-//! peers, stands between a request and its socket, as they do in an ordinary client.
+//! The task that awaits a response also drives the connection. This avoids the background task and the shared pool that
+//! a general-purpose client puts between a request and its socket.
 
 use std::collections::VecDeque;
 use std::error::Error;
@@ -22,11 +22,10 @@ use tokio::time::Instant;
 use crate::limits;
 use crate::poison::ignore_poison;
 
-/// The most that a connection reads at a time: the answer to some two hundred copies. hyper's own choice
-/// grows with what is read.
+/// A fixed buffer size, enough for the response to a batch of about 200 messages. By default, hyper grows the buffer.
 const READ_BUFFER_BYTES: usize = 8 * 1_024;
 
-/// The longest answer that is read: room for a value of 64 KiB, whose JSON may be three times as long.
+/// The maximum response body size. It allows for a 64 KiB value that triples in size when encoded as JSON.
 pub const MAX_ANSWER_BYTES: usize = 256 * 1_024;
 
 type Driver = http1::Connection<TokioIo<TcpStream>, Full<Bytes>>;
@@ -35,12 +34,12 @@ type Driver = http1::Connection<TokioIo<TcpStream>, Full<Bytes>>;
 #[derive(Debug)]
 pub struct HttpConnection {
     requests: SendRequest<Full<Bytes>>,
-    /// `None` once it has ended: hyper lets a request wait for its connection as long as this exists.
+    /// Set to `None` when the connection ends, because hyper keeps requests waiting for as long as the driver exists.
     driver: Option<Driver>,
     purpose: &'static str,
 }
 
-/// A whole answer.
+/// A complete HTTP response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpAnswer {
     /// The status, 100 to 999.
@@ -49,88 +48,88 @@ pub struct HttpAnswer {
     pub body: Bytes,
 }
 
-/// Why there is no whole answer.
+/// A failure to receive a complete HTTP response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct NoHttpAnswer {
-    /// The status, if the head of the answer came.
+    /// The status, if the response headers arrived.
     pub status: Option<u16>,
-    /// What went wrong, with its causes.
+    /// The error message, including its causes.
     pub reason: String,
 }
 
 impl NoHttpAnswer {
-    fn before_any(reason: String) -> Self {
+    fn without_status(reason: String) -> Self {
         Self { status: None, reason }
     }
 }
 
 impl HttpConnection {
-    /// Connects to `HOST:PORT`. `purpose` says what the connection serves, such as `reaching a follower`, where a limit of the
-    /// machine is met.
+    /// Connects to `HOST:PORT`. `purpose`, such as `reaching a follower`, labels any resource exhaustion error.
     ///
     /// # Errors
-    /// [`NoHttpAnswer`] if there is no connection.
+    /// Fails if the connection cannot be established.
     pub async fn open(address: &str, purpose: &'static str) -> Result<Self, NoHttpAnswer> {
-        let refused =
-            |error: &dyn Error| NoHttpAnswer::before_any(format!("cannot connect to {address}: {}", chain(error)));
+        let connect_error = |error: &dyn Error| {
+            NoHttpAnswer::without_status(format!("cannot connect to {address}: {}", error_chain(error)))
+        };
         let stream = TcpStream::connect(address).await.map_err(|error| {
             limits::note(purpose, &error);
-            refused(&error)
+            connect_error(&error)
         })?;
-        // Requests are whole: waiting for more to send would only delay them.
-        stream.set_nodelay(true).map_err(|error| refused(&error))?;
-        let shaken =
+        // Each request is written in full, so Nagle's algorithm would only add latency.
+        stream.set_nodelay(true).map_err(|error| connect_error(&error))?;
+        let handshake =
             http1::Builder::new().read_buf_exact_size(Some(READ_BUFFER_BYTES)).handshake(TokioIo::new(stream)).await;
-        let (requests, driver) = shaken.map_err(|error| refused(&error))?;
+        let (requests, driver) = handshake.map_err(|error| connect_error(&error))?;
         Ok(Self { requests, driver: Some(driver), purpose })
     }
 
-    /// Sends a request and waits for the whole answer. A connection on which this is given up is of no use any more.
+    /// Sends a request and waits for the complete response. Cancelling this future makes the connection unusable.
     ///
     /// # Errors
-    /// [`NoHttpAnswer`] if none came, or not all of it; the request is not sent again.
+    /// Fails if the response is missing or incomplete. The request is not retried.
     pub async fn exchange(&mut self, request: Request<Full<Bytes>>) -> Result<HttpAnswer, NoHttpAnswer> {
         let Self { requests, driver, purpose } = self;
-        let told = |error: &(dyn Error + 'static)| {
+        let describe = |error: &(dyn Error + 'static)| {
             limits::note(purpose, error);
-            chain(error)
+            error_chain(error)
         };
-        let mut answered = pin!(async {
+        let mut pending = pin!(async {
             let sent = requests.send_request(request).await;
-            let (head, body) = sent.map_err(|error| NoHttpAnswer::before_any(told(&error)))?.into_parts();
+            let (head, body) = sent.map_err(|error| NoHttpAnswer::without_status(describe(&error)))?.into_parts();
             let status = head.status.as_u16();
             let body = Limited::new(body, MAX_ANSWER_BYTES).collect().await;
-            let body = body.map_err(|error| NoHttpAnswer { status: Some(status), reason: told(&*error) })?;
+            let body = body.map_err(|error| NoHttpAnswer { status: Some(status), reason: describe(&*error) })?;
             Ok(HttpAnswer { status, body: body.to_bytes() })
         });
         poll_fn(|context| {
-            // Before, since there may be a request for the connection, and after, since something may have come.
-            if let Poll::Ready(answer) = answered.as_mut().poll(context) {
-                return Poll::Ready(answer);
+            // Poll before driving the connection to queue the request, and afterwards to collect the response.
+            if let Poll::Ready(response) = pending.as_mut().poll(context) {
+                return Poll::Ready(response);
             }
             drive(driver, context);
-            answered.as_mut().poll(context)
+            pending.as_mut().poll(context)
         })
         .await
     }
 
-    /// Whether it can take a request: the peer has neither closed it nor said that it would.
+    /// Whether the connection can be reused: the peer has neither closed it nor announced that it will.
     fn is_open(&mut self) -> bool {
         drive(&mut self.driver, &mut Context::from_waker(Waker::noop()));
         self.driver.is_some() && self.requests.is_ready()
     }
 }
 
-/// Lets a connection do what it can. What is wrong with one that ends then, its request is told as well.
+/// Polls the connection once. Errors are ignored here because hyper also reports them to the pending request.
 fn drive(driver: &mut Option<Driver>, context: &mut Context<'_>) {
     if driver.as_mut().is_some_and(|driver| pin!(driver).poll(context).is_ready()) {
         *driver = None;
     }
 }
 
-/// An error and its causes on one line.
-fn chain(error: &dyn Error) -> String {
+/// Formats an error and its causes on one line.
+fn error_chain(error: &dyn Error) -> String {
     let mut line = error.to_string();
     let mut cause = error.source();
     while let Some(error) = cause {
@@ -141,30 +140,30 @@ fn chain(error: &dyn Error) -> String {
     line
 }
 
-/// Connections to one peer that wait for their next request. Clones share them.
+/// A pool of idle connections to one peer. Clones share the pool.
 #[derive(Debug, Clone)]
 pub struct IdleConnections {
     idle: Arc<Mutex<Idle>>,
-    /// How long one is kept, and may be used again.
+    /// The idle timeout.
     limit: Duration,
 }
 
 #[derive(Debug, Default)]
 struct Idle {
-    /// The one used last is the last.
+    /// Ordered from least to most recently used.
     connections: VecDeque<(Instant, HttpConnection)>,
-    /// Whether a task closes those that are not used.
-    is_watched: bool,
+    /// Whether the task that closes expired connections is running.
+    has_reaper: bool,
 }
 
 impl IdleConnections {
-    /// There are none yet; each is kept for `limit`.
+    /// Creates an empty pool with an idle timeout of `limit`.
     #[must_use]
     pub fn new(limit: Duration) -> Self {
         Self { idle: Arc::default(), limit }
     }
 
-    /// The connection that was used last, if one is open.
+    /// Removes and returns the most recently used connection that is still open.
     #[must_use]
     pub fn take(&self) -> Option<HttpConnection> {
         let mut idle = self.lock();
@@ -176,19 +175,19 @@ impl IdleConnections {
         }
     }
 
-    /// Keeps a connection, if it takes another request. Within a runtime.
+    /// Returns a connection to the pool if it is reusable. Must be called within a Tokio runtime.
     pub fn put(&self, mut connection: HttpConnection) {
         if !connection.is_open() {
             return;
         }
         let mut idle = self.lock();
         idle.connections.push_back((Instant::now(), connection));
-        if !std::mem::replace(&mut idle.is_watched, true) {
+        if !std::mem::replace(&mut idle.has_reaper, true) {
             tokio::spawn(close_unused(Arc::downgrade(&self.idle), self.limit));
         }
     }
 
-    /// Closes all of them.
+    /// Closes all idle connections.
     pub fn clear(&self) {
         self.lock().connections.clear();
     }
@@ -198,7 +197,7 @@ impl IdleConnections {
     }
 }
 
-/// Closes connections that have not been used for some time, until there are none.
+/// Periodically closes expired connections until the pool is empty.
 async fn close_unused(idle: Weak<Mutex<Idle>>, limit: Duration) {
     loop {
         tokio::time::sleep(limit / 2).await;
@@ -206,7 +205,7 @@ async fn close_unused(idle: Weak<Mutex<Idle>>, limit: Duration) {
         let mut idle = ignore_poison(idle.lock());
         idle.connections.retain(|(since, _)| since.elapsed() < limit);
         if idle.connections.is_empty() {
-            idle.is_watched = false;
+            idle.has_reaper = false;
             return;
         }
     }
@@ -224,9 +223,9 @@ mod tests {
 
     const OK: &str = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok";
 
-    /// A peer that answers each request on a connection with the next of these texts, and closes it after the last.
-    /// Returns its address and counts its connections.
-    async fn peer(answers: &'static [&'static str]) -> (String, Arc<AtomicUsize>) {
+    /// Starts a server that sends `responses` in order on each connection, one per request, and then closes it. Returns
+    /// the server's address and a counter of accepted connections.
+    async fn peer(responses: &'static [&'static str]) -> (String, Arc<AtomicUsize>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let accepted = Arc::new(AtomicUsize::new(0));
@@ -236,11 +235,11 @@ mod tests {
                 count.fetch_add(1, Ordering::Relaxed);
                 tokio::spawn(async move {
                     let mut buffer = [0; 4_096];
-                    for answer in answers {
+                    for response in responses {
                         if !matches!(stream.read(&mut buffer).await, Ok(1..)) {
                             return;
                         }
-                        stream.write_all(answer.as_bytes()).await.unwrap();
+                        stream.write_all(response.as_bytes()).await.unwrap();
                     }
                 });
             }
@@ -248,16 +247,16 @@ mod tests {
         (address, accepted)
     }
 
-    /// What is answered to a request over a connection that is idle, or else a new one.
-    async fn asked(idle: &IdleConnections, address: &str) -> Result<HttpAnswer, NoHttpAnswer> {
+    /// Sends a request over an idle connection, or over a new connection if none is idle.
+    async fn get(idle: &IdleConnections, address: &str) -> Result<HttpAnswer, NoHttpAnswer> {
         let mut connection = match idle.take() {
             Some(connection) => connection,
             None => HttpConnection::open(address, "asking a peer").await?,
         };
-        let answer =
+        let response =
             connection.exchange(Request::get("/").header("host", address).body(Full::default()).unwrap()).await?;
         idle.put(connection);
-        Ok(answer)
+        Ok(response)
     }
 
     fn ok() -> Result<HttpAnswer, NoHttpAnswer> {
@@ -269,30 +268,30 @@ mod tests {
         let (address, accepted) = peer(&[OK, OK, OK]).await;
         let idle = IdleConnections::new(Duration::from_secs(10));
         for _ in 0..3 {
-            assert_eq!(asked(&idle, &address).await, ok());
+            assert_eq!(get(&idle, &address).await, ok());
         }
         assert_eq!(accepted.load(Ordering::Relaxed), 1);
     }
 
     #[tokio::test]
-    async fn one_that_the_peer_has_closed_or_that_was_idle_for_too_long_is_not_used_again() {
+    async fn closed_and_expired_connections_are_not_reused() {
         let (address, accepted) = peer(&[OK]).await;
         let idle = IdleConnections::new(Duration::from_secs(10));
         for sent in 1..=3 {
-            assert_eq!(asked(&idle, &address).await, ok());
+            assert_eq!(get(&idle, &address).await, ok());
             assert_eq!(accepted.load(Ordering::Relaxed), sent);
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
         let (address, accepted) = peer(&[OK, OK]).await;
         let idle = IdleConnections::new(Duration::ZERO);
         for _ in 0..2 {
-            assert_eq!(asked(&idle, &address).await, ok());
+            assert_eq!(get(&idle, &address).await, ok());
         }
         assert_eq!(accepted.load(Ordering::Relaxed), 2);
     }
 
     #[tokio::test]
-    async fn a_request_over_a_connection_that_has_ended_is_told_so() {
+    async fn a_request_on_a_closed_connection_fails() {
         let (address, _) = peer(&[OK]).await;
         let mut connection = HttpConnection::open(&address, "asking a peer").await.unwrap();
         let request = || Request::get("/").header("host", &address).body(Full::default()).unwrap();
@@ -302,21 +301,21 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_answer_that_is_cut_off_keeps_its_status() {
+    async fn a_truncated_response_keeps_its_status() {
         let (address, _) = peer(&["HTTP/1.1 503 Service Unavailable\r\ncontent-length: 5\r\n\r\nno"]).await;
-        let error = asked(&IdleConnections::new(Duration::ZERO), &address).await.unwrap_err();
+        let error = get(&IdleConnections::new(Duration::ZERO), &address).await.unwrap_err();
         assert_eq!(error.status, Some(503), "{error}");
     }
 
     #[tokio::test]
-    async fn a_peer_that_closes_instead_of_answering_is_told() {
+    async fn closing_without_a_response_is_an_error() {
         let (address, _) = peer(&[""]).await;
-        let error = asked(&IdleConnections::new(Duration::ZERO), &address).await.unwrap_err();
-        assert_eq!(error, NoHttpAnswer::before_any("connection closed before message completed".to_owned()));
+        let error = get(&IdleConnections::new(Duration::ZERO), &address).await.unwrap_err();
+        assert_eq!(error, NoHttpAnswer::without_status("connection closed before message completed".to_owned()));
     }
 
     #[tokio::test]
-    async fn nobody_listening_is_told() {
+    async fn a_refused_connection_is_an_error() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         drop(listener);

@@ -1,7 +1,7 @@
-//! The leader: numbers and applies writes, sends them to its followers, and waits for a quorum.
+//! The leader, which versions and applies writes, replicates them and waits for a quorum.
 //!
-//! [`Leader::put`] is the way of a write. Its copies travel each by itself (`replication.rs`) or over links that keep their
-//! order (`ordered.rs`). What a follower lacks is sent to it again (`catch_up.rs`).
+//! The write path starts at [`Leader::put`]. Replication messages are sent either independently (`replication.rs`) or
+//! over FIFO links (`ordered.rs`). `catch_up.rs` resends writes that a follower missed.
 
 mod catch_up;
 mod ordered;
@@ -33,28 +33,27 @@ pub struct Write {
     pub key: String,
     /// The value.
     pub value: String,
-    /// The client's number of this write. `None` stands for its version.
+    /// The client's ID for this write. It defaults to the write's version.
     pub id: Option<u64>,
 }
 
-/// A leader and everything it holds.
+/// The state of a leader.
 pub struct Leader {
-    /// What the leader was started with.
+    /// The startup configuration.
     pub config: Arc<NodeConfig>,
     /// The leader's clock.
     pub clock: Clock,
-    /// When the leader was made, on its clock.
+    /// The leader's start time on `clock`.
     pub started_us: u64,
-    /// What the leader holds.
+    /// The authoritative data.
     pub store: Arc<Store>,
     replicator: Arc<Replicator>,
-    /// The links to followers if they are ordered. Set by the first write, see [`Leader::begin`].
+    /// The ordered links, if configured. The first write initializes them; see [`Leader::start_tasks`].
     ordered: OnceLock<Option<OrderedLinks>>,
 }
 
 impl Leader {
-    /// A leader with nothing in its store, whose followers, as many as `config` names, are
-    /// reached through `transport`.
+    /// Creates a leader with an empty store. It reaches the followers listed in `config` through `transport`.
     pub fn new(config: NodeConfig, clock: Clock, transport: Arc<dyn Transport>) -> Self {
         let config = Arc::new(config);
         Self {
@@ -67,22 +66,19 @@ impl Leader {
         }
     }
 
-    /// Applies and numbers a write, sends it to every follower, and waits for the quorum, but
-    /// for no longer than what is left of the request timeout since `started_us` on the
-    /// leader's clock.
+    /// Applies a write, sends it to every follower and waits for the quorum. The request timeout runs from `started_us`
+    /// on the leader's clock.
     ///
-    /// Replication does not depend on the caller: it goes on when the quorum is reached, is
-    /// missed, or when this future is dropped.
+    /// Replication continues in the background after this future completes, fails or is dropped.
     ///
     /// # Errors
-    /// If the quorum is out of reach or late. The write stays applied here and is still
-    /// replicated as far as possible.
+    /// Fails if the quorum becomes unreachable or the request times out. The write is not rolled back.
     pub async fn put(&self, write: Write, started_us: u64) -> Result<PutDone, QuorumError> {
         let (version, results) = self.replicate(&write);
         let required = self.config.write_quorum;
-        let spent = Duration::from_micros(self.clock.now_us().saturating_sub(started_us));
-        let left = self.config.request_timeout.saturating_sub(spent);
-        let (acks, reached) = wait_for_quorum(&self.clock, left, results, required).await;
+        let elapsed = Duration::from_micros(self.clock.now_us().saturating_sub(started_us));
+        let remaining = self.config.request_timeout.saturating_sub(elapsed);
+        let (acks, reached) = wait_for_quorum(&self.clock, remaining, results, required).await;
         match reached {
             Ok(()) => {
                 Ok(PutDone { status: "ok".to_owned(), key: write.key, value: write.value, version, acks, required })
@@ -91,21 +87,21 @@ impl Leader {
         }
     }
 
-    /// Applies a write and starts its replications; returns its number and where each of them
-    /// will tell whether it was acknowledged.
+    /// Applies a write and starts replicating it. Returns its version and a channel that reports, for each follower,
+    /// whether the write was acknowledged.
     fn replicate(&self, write: &Write) -> (u64, mpsc::Receiver<bool>) {
-        let ordered = self.ordered.get_or_init(|| self.begin()).as_ref();
+        let ordered = self.ordered.get_or_init(|| self.start_tasks()).as_ref();
         let (results, receiver) = mpsc::channel(self.config.followers.len().max(1));
         let key: Arc<str> = Arc::from(write.key.as_str());
-        // While the store is locked, so that copies enter ordered links in the order of versions.
-        let (version, copies) = self.store.write(&write.key, &write.value, |key_id, version| {
+        // Send while the store is locked, so that messages enter ordered links in version order.
+        let (version, messages) = self.store.write(&write.key, &write.value, |key_id, version| {
             let id = write.id.unwrap_or(version);
             let body = Arc::new(Replicate { value: write.value.clone(), version: Some(version), catch_up: false });
             let send = |(follower, link): (u16, &LinkDelays)| {
                 let (key, body) = (Arc::clone(&key), Arc::clone(&body));
                 let sending = |delays| Sending::new(id, version, key_id, follower, delays);
                 match ordered {
-                    // How late it is depends on what is ahead of it.
+                    // The link computes the delay, which depends on the messages already queued.
                     Some(links) => links.send(sending(Delays::default()), key, body),
                     None => {
                         let delays = link.draw(self.config.delay_seed, id, follower);
@@ -115,35 +111,34 @@ impl Leader {
             };
             (version, (0..).zip(&self.config.links).map(send).collect())
         });
-        tokio::spawn(Arc::clone(&self.replicator).finish(copies, results));
+        tokio::spawn(Arc::clone(&self.replicator).finish(messages, results));
         (version, receiver)
     }
 
-    /// Begins with the first write, before which there is nothing that a follower could lack: starts the tasks that bring
-    /// followers up to date, and the links if they are ordered, whose slots count from now.
-    fn begin(&self) -> Option<OrderedLinks> {
+    /// Starts the catch-up workers and any ordered links, whose epoch is the current time. This runs on the first
+    /// write, because no follower can be behind before then.
+    fn start_tasks(&self) -> Option<OrderedLinks> {
         self.replicator.start_catching_up(&self.store);
         (self.config.link_order == LinkOrder::Ordered).then(|| OrderedLinks::start(&self.replicator))
     }
 
-    /// What may still change a follower that can be reached: replications begun and not yet
-    /// finished, and entries that bring followers up to date. An [unreachable](Self::unreachable)
-    /// follower does not count, so this becomes 0 whatever fails: at most `CATCH_UP_ATTEMPTS` + 1
-    /// replication timeouts after the last write, or a little later. On an ordered link a copy that
-    /// has left counts until it is answered, at most for one more timeout.
+    /// Returns the number of unfinished replications and pending catch-up entries.
+    ///
+    /// Catch-up entries for [unreachable](Self::unreachable) followers are excluded, so the count reaches zero despite
+    /// failures. That takes up to about `CATCH_UP_ATTEMPTS` + 1 replication timeouts after the last write. On an
+    /// ordered link, a sent message counts until its response arrives, which can add one more timeout.
     pub fn in_flight(&self) -> u64 {
         self.replicator.in_flight()
     }
 
-    /// Followers that lack something and did not answer `CATCH_UP_ATTEMPTS` times in a row. They
-    /// are tried again, and count as in flight again once they answer. Empty if followers are not
-    /// brought up to date: then nothing is held back for them.
+    /// Returns the followers for which catch-up has failed `CATCH_UP_ATTEMPTS` times in a row. The leader keeps
+    /// retrying them, and their entries count as in flight again once they respond. The list is empty if catch-up is
+    /// disabled.
     pub fn unreachable(&self) -> Vec<String> {
         self.replicator.unreachable()
     }
 
-    /// Up to `limit` records of the trace from number `from` to before `end`, and the number
-    /// of the first, see [`Trace::read`].
+    /// Returns the first sequence number and up to `limit` trace records in `from..end`; see [`Trace::read`].
     pub fn records(&self, from: u64, end: u64, limit: usize) -> (u64, Vec<LeaderRecord>) {
         let (first, records) = self.replicator.trace.read(from, end, limit);
         let keys = self.store.keys(records.iter().map(|record| record.key));
@@ -161,7 +156,7 @@ impl Leader {
         (first, records.collect())
     }
 
-    /// Every replication.
+    /// The trace of replication messages.
     pub fn trace(&self) -> &Trace<Sending> {
         &self.replicator.trace
     }
@@ -176,9 +171,9 @@ impl fmt::Debug for Leader {
 /// Why a write's quorum was missed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum QuorumFailure {
-    /// Too few replications are left that could still succeed.
+    /// Too few replications are still pending to reach the quorum.
     Unreachable,
-    /// The request timeout passed first.
+    /// The request timed out.
     Timeout,
 }
 
@@ -189,19 +184,21 @@ pub enum QuorumFailure {
     QuorumFailure::Timeout => "and the request timeout has passed",
 })]
 pub struct QuorumError {
-    /// What happened.
+    /// The cause of the failure.
     pub failure: QuorumFailure,
     /// Acknowledgements so far.
     pub acks: u32,
     /// Acknowledgements needed.
     pub required: u32,
-    /// The write's number.
+    /// The write's version.
     pub version: u64,
 }
 
-/// Counts acknowledgements out of `results`, which yields one item for each replication (true:
-/// acknowledged) and has as much capacity as there are replications, until there are `required`
-/// of them, or cannot be, or `limit` has passed. The count comes with every outcome.
+/// Waits until `required` acknowledgements arrive, the quorum becomes unreachable or `limit` expires. Returns the
+/// acknowledgement count along with the outcome.
+///
+/// `results` yields one item per replication, `true` if it was acknowledged. The channel's capacity must equal the
+/// number of replications.
 async fn wait_for_quorum(
     clock: &Clock,
     limit: Duration,

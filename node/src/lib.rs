@@ -1,10 +1,25 @@
-//! A key-value store with single-leader, semi-synchronous replication.
+//! An in-memory key-value store with single-leader, semi-synchronous replication.
 //!
-//! One program, two roles: the [leader] numbers and applies every write and sends it
-//! to the [followers](follower), each after a delay drawn for it; a client waits for as many
-//! acknowledgements as the write quorum says. How followers are reached is a
-//! [transport], and all time comes from one [clock], so the same code
-//! runs over HTTP in six processes and in virtual time inside one thread.
+//! This is the reference implementation that labctl measures. The leader gives each write a version, applies it and
+//! sends it to every follower after a random delay. It responds to the client once W followers have acknowledged the
+//! write, where W is the write quorum. In the wire format, the message that carries one write to one follower is called
+//! a *copy*.
+//!
+//! # Where to start
+//!
+//! [`leader::Leader::put`] is the write path, and [`follower::Follower::replicate`] is its receiving end. Both roles
+//! keep their data in a [`store::Store`] and record replication events in a [`trace::Trace`].
+//!
+//! [`program`] is the entry point of the executable. It reads a [`config::NodeConfig`] from the environment and serves
+//! the HTTP [`api`], whose JSON bodies are defined in [`wire`].
+//!
+//! # Simulation and fault injection
+//!
+//! The leader reaches followers through a [`transport::Transport`] and reads time from a [`clock::Clock`]. The same
+//! code can therefore run as separate processes over HTTP, or on one thread in virtual time.
+//!
+//! [`delay`] provides reproducible delay distributions. The TCP [`proxy`] applies these delays, and network faults, to
+//! the links of any system.
 #![warn(missing_docs)]
 
 #[cfg(target_os = "linux")]
@@ -26,12 +41,12 @@ pub mod trace;
 pub mod transport;
 pub mod wire;
 
-/// Locks that outlive a panic.
+/// Recovery from lock poisoning.
 pub mod poison {
     use std::sync::{LockResult, PoisonError};
 
-    /// The result of taking a lock, whether or not a thread panicked while it held the lock: no
-    /// code of the node or of labctl panics with locked data half changed.
+    /// Returns the guard even if the lock is poisoned. This is safe because neither labnode nor labctl panics while
+    /// locked data is partially updated.
     pub fn ignore_poison<T>(result: LockResult<T>) -> T {
         result.unwrap_or_else(PoisonError::into_inner)
     }

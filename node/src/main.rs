@@ -1,8 +1,8 @@
-//! The node's executable; everything is in [`labnode::program`].
+//! The labnode executable, a wrapper around [`labnode::program`].
 
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    // An argument that is no UTF-8 is none of ours either way.
+    // Lossy conversion is harmless, because every valid argument is UTF-8.
     labnode::program::main(std::env::args_os().skip(1).map(|arg| arg.to_string_lossy().into_owned()))
 }

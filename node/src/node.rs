@@ -1,4 +1,4 @@
-//! One node of either role.
+//! The interface common to leaders and followers.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::store::Store;
 use crate::transport::Transport;
 use crate::wire::{Health, Role};
 
-/// A leader or a follower, as its settings say.
+/// A leader or a follower, depending on the configured role.
 #[derive(Debug)]
 pub enum Node {
     /// Accepts writes.
@@ -21,7 +21,7 @@ pub enum Node {
 }
 
 impl Node {
-    /// A node with nothing in its store. A leader reaches its followers through `transport`; a follower needs none.
+    /// Creates a node with an empty store. Only a leader uses `transport`.
     pub fn new(config: NodeConfig, clock: Clock, transport: Arc<dyn Transport>) -> Self {
         match config.role {
             Role::Leader => Self::Leader(Arc::new(Leader::new(config, clock, transport))),
@@ -29,7 +29,7 @@ impl Node {
         }
     }
 
-    /// What the node was started with.
+    /// The startup configuration.
     pub fn config(&self) -> &NodeConfig {
         match self {
             Self::Leader(leader) => &leader.config,
@@ -45,7 +45,7 @@ impl Node {
         }
     }
 
-    /// What the node holds.
+    /// The node's data.
     pub fn store(&self) -> &Store {
         match self {
             Self::Leader(leader) => &leader.store,
@@ -53,7 +53,7 @@ impl Node {
         }
     }
 
-    /// The answer to `GET /health`.
+    /// Builds the response to `GET /health`.
     pub fn health(&self) -> Health {
         let config = self.config();
         let (in_flight, unreachable, started_us) = match self {

@@ -1,4 +1,4 @@
-//! The node and the proxy as programs: environment in, exit status out.
+//! Command-line entry points for the node and the proxy.
 
 mod health;
 mod startup;
@@ -25,12 +25,12 @@ const HELP: &str = "usage: labnode          serve as the environment says (ROLE,
        labnode proxy    pass connections on to PROXY_TO with delays; `pass`, `slow 20`, `cut`, `epoch` or `drop` sent
                         to CONTROL_ADDR changes how";
 
-/// Runs the program with these arguments, the program's own name not among them.
+/// Runs the program. `args` must not include the program name.
 pub fn main(args: impl IntoIterator<Item = String>) -> ExitCode {
     let args: Vec<String> = args.into_iter().collect();
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     match args.as_slice() {
-        // labctl calls it so, which is the same program in most of its images.
+        // labctl passes `node`, because most of its images run the node as the `labctl node` subcommand.
         [] | ["node"] => run(),
         ["health"] => health::run(),
         ["proxy"] => run_proxy(),
@@ -43,20 +43,20 @@ pub fn main(args: impl IntoIterator<Item = String>) -> ExitCode {
     }
 }
 
-/// Serves as the environment says, until SIGTERM or SIGINT, or, with `EXIT_WITH_PARENT=1`,
-/// until the end of standard input.
+/// Runs a node configured by environment variables until SIGTERM or SIGINT. With `EXIT_WITH_PARENT=1`, the node also
+/// stops when standard input is closed.
 ///
-/// Once it listens it prints one line to standard output, `listening on ADDRESS:PORT`, and
-/// nothing else ever; its log goes to standard error (filtered by `RUST_LOG`, `info` by default).
+/// The only line on standard output is `listening on ADDRESS:PORT`, printed once the port is bound. The log goes to
+/// standard error and is filtered by `RUST_LOG` (default `info`).
 pub fn run() -> ExitCode {
     run_altered(|_, _, transport| transport)
 }
 
-/// Makes a leader that breaks the rules, for tests: changes its settings, and returns the transport that it is to take instead of
-/// the right one.
+/// A test hook that makes a leader deliberately faulty. It may change the settings, and it returns the transport to
+/// use.
 pub type AlterLeader = fn(&mut NodeConfig, Clock, Arc<dyn Transport>) -> Arc<dyn Transport>;
 
-/// As [`run`], with a leader that is altered.
+/// Like [`run`], but applies `alter` if the node is a leader.
 pub fn run_altered(alter: AlterLeader) -> ExitCode {
     startup::run(NodeConfig::from_vars(env_var), move |config, shutdown| {
         if let Some(warning) = config.warning() {
@@ -80,9 +80,10 @@ async fn serve(mut config: NodeConfig, alter: AlterLeader, shutdown: Shutdown) -
     Ok(())
 }
 
-/// Passes connections on as the environment says ([`ProxyConfig`], `LISTEN_ADDR`, `EXIT_WITH_PARENT`) and as orders
-/// to `CONTROL_ADDR` say from then on ([`proxy::Order`]), until SIGTERM or SIGINT. Like a node it prints where it
-/// listens, after where it takes orders (`control on ADDRESS:PORT`), and logs to standard error.
+/// Runs a proxy until SIGTERM or SIGINT. It reads [`ProxyConfig`], `LISTEN_ADDR` and `EXIT_WITH_PARENT` from the
+/// environment and accepts [commands](proxy::Order) on `CONTROL_ADDR`.
+///
+/// The proxy prints `control on ADDRESS:PORT` and then `listening on ADDRESS:PORT`. It logs to standard error.
 pub fn run_proxy() -> ExitCode {
     startup::run(proxy_settings(), serve_proxy)
 }
@@ -107,7 +108,7 @@ async fn serve_proxy((link, mesh, listen, control): ProxySettings, shutdown: Shu
     let address = listener.local_addr()?;
     startup::announce(&format!("listening on {address}"))?;
     let name = link.name.clone();
-    // The target by which `RUST_LOG` has always known this line.
+    // The explicit target keeps existing `RUST_LOG` filters working.
     info!(target: "labnode::program::proxy", "{name} listens on {address} and leads to {}", link.to);
     match mesh {
         Some(mesh) => mesh::run(listener, control, mesh, shutdown.requested(&name)).await,

@@ -1,14 +1,13 @@
-//! A proxy: a network link with delays that can be cut or slowed while it is used.
+//! A TCP proxy that emulates a network link, which can be slowed or cut at run time.
 //!
-//! It passes TCP connections on to one node. It stands between a leader and a follower, or between clients and a
-//! leader, if that link has delays that the system does not inject itself, or if an experiment disturbs it. Orders
-//! come to a second port ([`Order`]), so nothing that a client sends can change the link.
+//! The proxy forwards connections to one node. labctl places it between a leader and a follower, or between clients and
+//! a leader, when a link needs faults or delays that the system cannot inject itself. Commands ([`Order`]) use a
+//! separate control port, so forwarded traffic cannot change the link.
 //!
-//! Each direction of the link has its own delays, drawn as [`OrderedDirection`](crate::delay::OrderedDirection)
-//! says. Slots and draws belong to the link: all connections share them. The order of arrival belongs to the
-//! connection, as in TCP: nothing overtakes what was sent before it over the same connection, and no connection waits
-//! for another. What is read in one piece is passed on in one piece. The end and the reset of a connection are
-//! messages too: they take the link's delay and come after what was sent before them. Connecting takes no delay.
+//! Each direction is delayed according to an [`OrderedDirection`](crate::delay::OrderedDirection). All connections
+//! share the link's time slots and sampled delays. As in TCP, order is preserved within a connection, and connections
+//! do not block each other. Data read as one chunk is forwarded as one chunk. A close or reset is delayed like data and
+//! follows the data sent before it. Connection setup is not delayed.
 
 mod connection;
 mod control;
@@ -35,17 +34,16 @@ use tracing::warn;
 
 use crate::clock::Clock;
 
-/// How many orders may wait for those before them.
-const MAX_WAITING_ORDERS: usize = 16;
+const MAX_QUEUED_COMMANDS: usize = 16;
 
-/// Passes connections on, as the orders to `control` say, and returns at once when `shutdown` is ready.
+/// Forwards connections and accepts commands on `control`. Returns as soon as `shutdown` completes.
 pub async fn run(listener: TcpListener, control: TcpListener, config: ProxyConfig, shutdown: impl Future<Output = ()>) {
-    let (orders, received) = mpsc::channel(MAX_WAITING_ORDERS);
+    let (commands, received) = mpsc::channel(MAX_QUEUED_COMMANDS);
     tokio::select! {
         biased;
         () = shutdown => {}
         () = Proxy::new(listener, config).serve(received) => {}
-        () = control::serve(control, orders) => {}
+        () = control::serve(control, commands) => {}
     }
 }
 
@@ -53,7 +51,8 @@ struct Proxy {
     listener: TcpListener,
     link: Link,
     state: watch::Sender<LinkState>,
-    /// Closed once all connections that have a copy of the sender are gone.
+    /// Each connection holds a clone of the sender, so the channel can be used to wait until all connections have
+    /// ended.
     open: (mpsc::Sender<Infallible>, mpsc::Receiver<Infallible>),
 }
 
@@ -65,47 +64,47 @@ impl Proxy {
         Self { listener, link, state: sender, open: mpsc::channel(1) }
     }
 
-    /// Passes connections on and carries orders out, for ever.
-    async fn serve(mut self, mut orders: mpsc::Receiver<control::Request<Order>>) {
+    /// Forwards connections and applies commands. Never returns.
+    async fn serve(mut self, mut commands: mpsc::Receiver<control::Request<Order>>) {
         loop {
             tokio::select! {
                 biased;
-                Some((order, in_force)) = orders.recv() => {
-                    self.obey(order).await;
-                    // The connection over which it came may be gone.
-                    let _ = in_force.send(());
+                Some((command, confirm)) = commands.recv() => {
+                    self.apply(command).await;
+                    // The control client may have disconnected.
+                    let _ = confirm.send(());
                 }
-                dialer = control::accept(&self.listener) => self.pass_on(dialer),
+                dialer = control::accept(&self.listener) => self.spawn_connection(dialer),
             }
         }
     }
 
-    fn pass_on(&self, dialer: TcpStream) {
+    fn spawn_connection(&self, dialer: TcpStream) {
         if let Err(error) = dialer.set_nodelay(true) {
             warn!("a connection may be slow: {error}");
         }
         let (link, open) = (self.link.clone(), self.open.0.clone());
         let connect = connection::connect(self.link.config.to.clone(), link.state.clone());
         tokio::spawn(async move {
-            connection::carry(dialer, connect, link).await;
+            connection::forward(dialer, connect, link).await;
             drop(open);
         });
     }
 
-    /// Carries an order out; it is in force when this returns.
-    async fn obey(&mut self, order: Order) {
+    /// Applies a command and returns once it has taken effect.
+    async fn apply(&mut self, command: Order) {
         let now_us = self.link.clock.now_us();
-        // Every connection looks at the state before it passes anything on.
-        self.state.send_modify(|state| state.obey(order, now_us));
-        if order == Order::Drop {
-            // Those that have not been accepted yet belong to the past as well.
+        // Every connection checks the state before it forwards data.
+        self.state.send_modify(|state| state.apply(command, now_us));
+        if command == Order::Drop {
+            // Also reset the connections that are still in the listen backlog.
             while let Some(Ok((dialer, _))) = self.listener.accept().now_or_never() {
                 dialer.reset();
             }
-            let (sender, mut gone) = std::mem::replace(&mut self.open, mpsc::channel(1));
+            let (sender, mut closed) = std::mem::replace(&mut self.open, mpsc::channel(1));
             drop(sender);
-            // Nothing is ever sent: it waits until the last copy of the sender is gone.
-            let _ = gone.recv().await;
+            // Nothing is sent on this channel. `recv` returns when the last sender is dropped.
+            let _ = closed.recv().await;
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Serving a router over TCP.
+//! The HTTP/1.1 server, with timeouts and buffer limits for each connection.
 
 #[cfg(test)]
 mod tests;
@@ -19,23 +19,20 @@ use tracing::{debug, warn};
 
 use crate::limits;
 
-/// How long a connection may be idle, and how long the head of a request may take. Clients
-/// that keep connections open should let them go before that.
+/// The timeout for idle connections and for reading request headers. Clients should use a shorter keep-alive timeout.
 pub const HEADER_DEADLINE: Duration = Duration::from_secs(30);
 
-/// How long a client may leave its answer unread before its connection is closed.
+/// A connection is closed if its client stops reading the response for this long.
 const WRITE_DEADLINE: Duration = Duration::from_secs(30);
 
-/// The most that a connection buffers, and so the largest head of a request. A key of 512
-/// bytes, every one percent-encoded, takes a tenth of it.
+/// The buffer limit per connection, which also limits the request line and headers. A fully percent-encoded 512-byte
+/// key uses a tenth of it.
 const MAX_BUFFERED_BYTES: usize = 16 * 1_024;
 
-/// The pause after a connection could not be accepted: most likely there are too many, and
-/// some have to end first.
+/// The back-off after a failed `accept`. The usual cause is too many open connections, so some must close first.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// Serves `router` on `listener` until `shutdown` is ready, and returns at once then: requests
-/// that are being answered are not waited for.
+/// Serves `router` on `listener` until `shutdown` completes. It does not wait for in-flight requests.
 pub async fn run(listener: TcpListener, router: Router, shutdown: impl Future<Output = ()>) {
     tokio::select! {
         biased;
@@ -50,7 +47,7 @@ async fn accept(listener: TcpListener, router: Router) {
             Ok((stream, _)) => {
                 tokio::spawn(connection(stream, router.clone()));
             }
-            Err(error) if is_of_one_connection(&error) => {}
+            Err(error) if is_connection_error(&error) => {}
             Err(error) => {
                 limits::note("accepting a connection", &error);
                 warn!("cannot accept a connection: {error}");
@@ -60,8 +57,8 @@ async fn accept(listener: TcpListener, router: Router) {
     }
 }
 
-/// Whether a peer was gone before it was accepted, which says nothing about the next one.
-fn is_of_one_connection(error: &io::Error) -> bool {
+/// Whether an `accept` error affects only one connection, whose peer has already disconnected.
+fn is_connection_error(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::ConnectionRefused | io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset
@@ -69,12 +66,11 @@ fn is_of_one_connection(error: &io::Error) -> bool {
 }
 
 async fn connection(stream: TcpStream, router: Router) {
-    // An idle connection costs its socket and this small task; hyper's ten kilobytes come with
-    // the first byte. Not `readable`: tokio takes accepted sockets to be that until it has
-    // tried.
+    // Wait for the first byte before allocating hyper's 10 kB of state, so that idle connections stay cheap. `readable`
+    // would not work, because Tokio assumes that a new socket is readable until a read fails.
     let first_byte = tokio::time::timeout(HEADER_DEADLINE, stream.peek(&mut [0])).await;
     if let Ok(Ok(1)) = first_byte {
-        // Answers are small and whole: waiting for more to send would only delay them.
+        // Responses are small and written in full, so Nagle's algorithm would only add latency.
         if let Err(error) = stream.set_nodelay(true) {
             debug!("cannot set TCP_NODELAY: {error}");
         }
@@ -83,7 +79,7 @@ async fn connection(stream: TcpStream, router: Router) {
 }
 
 async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin + Send, router: Router) {
-    // A client that never reads would otherwise hold its answer in memory for ever.
+    // Without a timeout, a client that never reads would keep its response in memory indefinitely.
     let mut stream = TimeoutWriter::new(stream);
     stream.set_timeout(Some(WRITE_DEADLINE));
     let stream = pin!(stream);
@@ -91,7 +87,7 @@ async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin + Send, router: Route
         .timer(TokioTimer::new())
         .header_read_timeout(HEADER_DEADLINE)
         .max_buf_size(MAX_BUFFERED_BYTES)
-        // A small answer is copied behind its head sooner than the kernel gathers the two.
+        // For small responses, copying the body into the header buffer is faster than a vectored write.
         .writev(false)
         .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router))
         .await;

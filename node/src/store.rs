@@ -1,4 +1,4 @@
-//! What a node holds: for every key its last value and the leader's number of that write.
+//! The in-memory store, which maps each key to a value and a version.
 
 #[cfg(test)]
 mod tests;
@@ -9,38 +9,38 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use crate::config::ReplicationOrder;
 use crate::poison::ignore_poison;
 
-/// A key's place in the store. Keys are never removed, so it stays valid.
+/// The index of a key in the store. Keys are never removed, so it stays valid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KeyId(u32);
 
-/// One key and what it holds; cheap to clone.
+/// A key with its value and version. Cloning is cheap.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
     /// The key.
     pub key: Arc<str>,
-    /// Its value.
+    /// The current value.
     pub value: Arc<str>,
-    /// The leader's number of the write that gave it this value.
+    /// The version that the leader assigned to the write of this value.
     pub version: u64,
 }
 
-/// What became of a write that a follower received.
+/// The outcome of a replicated write on a follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Received {
-    /// The key, if the store knows it; an arrival that is applied always makes it known.
+    /// The key's index in the store.
     pub key: KeyId,
-    /// The number of the write that arrived.
+    /// The version of the received write.
     pub version: u64,
-    /// Whether it was applied.
+    /// Whether the write was applied.
     pub applied: bool,
-    /// The version held afterwards.
+    /// The key's stored version after the write was processed.
     pub held: u64,
 }
 
-/// A store that one node's tasks share.
+/// A thread-safe key-value store.
 ///
-/// One lock covers applying a write, numbering it and telling an observer of it, so that the
-/// numbers, the values and the trace agree on one order.
+/// A write is versioned, applied and reported to its observer under one lock, so versions, values and the trace all
+/// reflect the same order.
 #[derive(Debug, Default)]
 pub struct Store {
     inner: Mutex<Inner>,
@@ -54,8 +54,8 @@ struct Inner {
 }
 
 impl Store {
-    /// On the leader: applies a write, gives it the next number (the first is 1), and passes
-    /// both to `observe` while the lock is held.
+    /// Applies a write on the leader and assigns the next version, starting at 1. Calls `observe` with the key's index
+    /// and the version while the lock is held.
     pub fn write<T>(&self, key: &str, value: &str, observe: impl FnOnce(KeyId, u64) -> T) -> T {
         let mut inner = self.lock();
         inner.last_version += 1;
@@ -64,11 +64,10 @@ impl Store {
         observe(id, version)
     }
 
-    /// On a follower: applies a write that arrived, or keeps what is held, as `order` says,
-    /// and passes the outcome to `observe` while the lock is held.
+    /// Applies or ignores a write on a follower, according to `order`. Calls `observe` with the outcome while the lock
+    /// is held.
     ///
-    /// A write without a number gets the one after the version held for its key, so it is
-    /// newer and is applied under either order.
+    /// A write without a version gets the key's stored version plus one, so it is applied in either order.
     pub fn replicate(
         &self,
         key: &str,
@@ -90,21 +89,20 @@ impl Store {
         arrival
     }
 
-    /// What `key` holds.
+    /// Returns the entry for `key`.
     pub fn get(&self, key: &str) -> Option<Entry> {
         let inner = self.lock();
         inner.ids.get(key).map(|&id| inner.at(id).clone())
     }
 
-    /// Everything the store holds at one moment, sorted by key.
+    /// Returns a consistent snapshot of all entries, sorted by key.
     pub fn snapshot(&self) -> Vec<Entry> {
         let mut entries = self.lock().entries.clone();
         entries.sort_unstable_by(|a, b| a.key.cmp(&b.key));
         entries
     }
 
-    /// Everything that was written by a write with number `version` or a later one, as it is
-    /// at one moment, in the order of the writes.
+    /// Returns a consistent snapshot of the entries whose version is at least `version`, sorted by version.
     pub fn since(&self, version: u64) -> Vec<Entry> {
         let mut entries: Vec<Entry> =
             self.lock().entries.iter().filter(|entry| entry.version >= version).cloned().collect();
@@ -112,7 +110,7 @@ impl Store {
         entries
     }
 
-    /// The keys with these places, in the same order.
+    /// Resolves key indexes to keys, preserving their order.
     pub fn keys(&self, ids: impl IntoIterator<Item = KeyId>) -> Vec<Arc<str>> {
         let inner = self.lock();
         ids.into_iter().map(|id| Arc::clone(&inner.at(id).key)).collect()
@@ -128,7 +126,7 @@ impl Inner {
         &self.entries[id.0 as usize]
     }
 
-    /// Gives a key, which may be new, this value.
+    /// Inserts or overwrites an entry.
     fn put(&mut self, key: &str, value: &str, version: u64) -> KeyId {
         let value = Arc::from(value);
         if let Some(&id) = self.ids.get(key) {
@@ -137,7 +135,7 @@ impl Inner {
             entry.version = version;
             return id;
         }
-        // Four thousand million keys do not fit into memory.
+        // Memory runs out long before the index overflows a `u32`.
         let id = KeyId(self.entries.len() as u32);
         let key: Arc<str> = Arc::from(key);
         self.ids.insert(Arc::clone(&key), id);

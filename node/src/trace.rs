@@ -1,7 +1,6 @@
-//! What happened to every replication, in bounded memory.
+//! A bounded in-memory log of replication events.
 //!
-//! A record is a few dozen bytes and names its key by its place in the [store](crate::store),
-//! so a hundred thousand of them take five megabytes.
+//! Records refer to keys by their index in the [store](crate::store), so 100,000 records need only about 5 MB.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard};
@@ -12,16 +11,16 @@ use crate::poison::ignore_poison;
 use crate::store::KeyId;
 use crate::wire::Outcome;
 
-/// The place of a record in its trace; stays valid, and harmless, when the record is forgotten.
+/// The sequence number of a record. Updates to a record that has been evicted are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Seq(u64);
 
-/// One write on its way to one follower.
+/// The leader's record of replicating one write to one follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sending {
-    /// The client's number.
+    /// The client's write ID.
     pub write: u64,
-    /// The leader's number.
+    /// The version assigned by the leader.
     pub version: u64,
     /// The key.
     pub key: KeyId,
@@ -33,15 +32,15 @@ pub struct Sending {
     pub ack_delay_us: u32,
     /// Index of the follower, from 0.
     pub follower: u16,
-    /// How it ended, if it has.
+    /// The current status of the replication.
     pub outcome: Outcome,
 }
 
-/// Stands for a request that has not left; no clock gets this far.
+/// The sentinel timestamp of a request that has not been sent.
 const NOT_SENT: u64 = u64::MAX;
 
 impl Sending {
-    /// A replication that has just begun.
+    /// Creates a pending record.
     pub fn new(write: u64, version: u64, key: KeyId, follower: u16, delays: Delays) -> Self {
         Self {
             write,
@@ -56,33 +55,33 @@ impl Sending {
         }
     }
 
-    /// When the request left.
+    /// The time at which the request was sent.
     pub fn sent_us(&self) -> Option<u64> {
         (self.sent_us != NOT_SENT).then_some(self.sent_us)
     }
 
-    /// When the acknowledgement came.
+    /// The time at which the acknowledgement arrived.
     pub fn acked_us(&self) -> Option<u64> {
         (self.outcome == Outcome::Acked).then(|| self.sent_us.saturating_add(u64::from(self.acked_after_us)))
     }
 }
 
-/// One arrival at a follower.
+/// A follower's record of one received write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Arrived {
-    /// The leader's number.
+    /// The version assigned by the leader.
     pub version: u64,
     /// The key.
     pub key: KeyId,
-    /// Whether it was applied.
+    /// Whether the write was applied.
     pub applied: bool,
-    /// Whether it came to bring the follower up to date.
+    /// Whether the write was part of a catch-up pass.
     pub catch_up: bool,
-    /// When it arrived.
+    /// The arrival time on the follower's clock.
     pub at_us: u64,
 }
 
-/// A bounded trace that tasks share.
+/// A thread-safe trace with a fixed capacity.
 #[derive(Debug)]
 pub struct Trace<R> {
     ring: Mutex<Ring<R>>,
@@ -94,20 +93,20 @@ impl<R: Copy> Trace<R> {
         Self { ring: Mutex::new(Ring::new(capacity)) }
     }
 
-    /// Adds a record, forgetting the oldest one if the trace is full.
+    /// Appends a record, evicting the oldest record if the trace is full.
     pub fn push(&self, record: R) -> Seq {
         Seq(self.lock().push(record))
     }
 
-    /// The numbers of the first record kept and of the next to come. Records have been
-    /// numbered from 0, so the first of the two is also how many were forgotten.
+    /// Returns the sequence numbers of the oldest retained record and of the next record. Numbering starts at 0, so the
+    /// first value is also the number of evicted records.
     pub fn bounds(&self) -> (u64, u64) {
         let ring = self.lock();
         (ring.first, ring.next)
     }
 
-    /// Up to `limit` records from number `from` on, without those from number `end` on, and
-    /// the number of the first one: later than `from` if that was forgotten.
+    /// Returns the first sequence number read and up to `limit` records in `from..end`. If record `from` has been
+    /// evicted, reading starts at the oldest retained record.
     pub fn read(&self, from: u64, end: u64, limit: usize) -> (u64, Vec<R>) {
         self.lock().read(from, end, limit)
     }
@@ -118,60 +117,59 @@ impl<R: Copy> Trace<R> {
 }
 
 impl Trace<Sending> {
-    /// Notes that the request left.
+    /// Records the time at which the request was sent.
     pub fn sent(&self, seq: Seq, now_us: u64) {
-        self.change(seq, |record| record.sent_us = now_us);
+        self.update(seq, |record| record.sent_us = now_us);
     }
 
-    /// Notes how late an ordered link makes the acknowledgement.
+    /// Records the acknowledgement delay on an ordered link.
     pub fn ack_delayed(&self, seq: Seq, delay_us: u32) {
-        self.change(seq, |record| record.ack_delay_us = delay_us);
+        self.update(seq, |record| record.ack_delay_us = delay_us);
     }
 
-    /// Notes how a replication ended.
+    /// Records the outcome of a replication.
     pub fn ended(&self, seq: Seq, outcome: Outcome, now_us: u64) {
-        self.change(seq, |record| {
+        self.update(seq, |record| {
             record.outcome = outcome;
             record.acked_after_us = elapsed_us(record.sent_us, now_us);
         });
     }
 
-    /// The number of the first record from number `from` on whose replication has not ended, or of the next to come.
+    /// Returns the sequence number of the first pending record at or after `from`, or the end of the trace if there is
+    /// none.
     pub fn first_pending(&self, from: u64) -> u64 {
         self.lock().position(from, |record| record.outcome == Outcome::Pending)
     }
 
-    fn change(&self, seq: Seq, change: impl FnOnce(&mut Sending)) {
+    fn update(&self, seq: Seq, update: impl FnOnce(&mut Sending)) {
         if let Some(record) = self.lock().get_mut(seq.0) {
-            change(record);
+            update(record);
         }
     }
 }
 
-/// Items in a segment.
 const SEGMENT_ITEMS: u64 = 1_024;
 
-/// The last items of a sequence, numbered from 0, up to a capacity.
+/// A ring buffer whose items are addressed by sequence number, starting at 0.
 ///
-/// Items lie in segments of fixed size, so growing copies nothing and old memory is given
-/// back: a ring takes at most one segment more than its items.
+/// Items are stored in fixed-size segments, so the buffer grows without copying and frees memory as items are evicted.
+/// Only the first and last segments can be partly unused.
 #[derive(Debug)]
 struct Ring<T> {
     segments: VecDeque<Vec<T>>,
-    /// The number of the oldest item kept, which is also how many were forgotten.
+    /// The sequence number of the oldest retained item.
     first: u64,
-    /// The number the next item will get.
+    /// The sequence number of the next item.
     next: u64,
     capacity: u64,
 }
 
 impl<T: Copy> Ring<T> {
-    /// A ring that keeps the last `capacity` items.
     fn new(capacity: usize) -> Self {
         Self { segments: VecDeque::new(), first: 0, next: 0, capacity: capacity as u64 }
     }
 
-    /// Adds an item and returns its number; forgets the oldest when there are too many.
+    /// Appends an item and returns its sequence number. Evicts the oldest item if the buffer is full.
     fn push(&mut self, item: T) -> u64 {
         let number = self.next;
         if number.is_multiple_of(SEGMENT_ITEMS) {
@@ -190,33 +188,32 @@ impl<T: Copy> Ring<T> {
         number
     }
 
-    /// The item with this number, unless it was forgotten.
+    /// Returns the item, unless it has been evicted.
     fn get(&self, number: u64) -> Option<&T> {
-        let (segment, offset) = self.place(number)?;
+        let (segment, offset) = self.locate(number)?;
         self.segments.get(segment)?.get(offset)
     }
 
     fn get_mut(&mut self, number: u64) -> Option<&mut T> {
-        let (segment, offset) = self.place(number)?;
+        let (segment, offset) = self.locate(number)?;
         self.segments.get_mut(segment)?.get_mut(offset)
     }
 
-    /// Up to `limit` items from number `from` (or the oldest kept, if later) to before number
-    /// `end`, and the number of the first.
+    /// See [`Trace::read`].
     fn read(&self, from: u64, end: u64, limit: usize) -> (u64, Vec<T>) {
         let from = from.max(self.first);
         let end = end.min(self.next).min(from.saturating_add(limit as u64));
         (from, (from..end).filter_map(|number| self.get(number).copied()).collect())
     }
 
-    /// The number of the first item from number `from` (or the oldest kept, if later) on for which `is_wanted` holds; if there
-    /// is none, that of the next item.
-    fn position(&self, from: u64, is_wanted: impl Fn(&T) -> bool) -> u64 {
+    /// Returns the sequence number of the first retained item at or after `from` that matches, or `self.next` if none
+    /// does.
+    fn position(&self, from: u64, predicate: impl Fn(&T) -> bool) -> u64 {
         let mut numbers = from.max(self.first)..self.next;
-        numbers.find(|number| self.get(*number).is_some_and(&is_wanted)).unwrap_or(self.next)
+        numbers.find(|number| self.get(*number).is_some_and(&predicate)).unwrap_or(self.next)
     }
 
-    fn place(&self, number: u64) -> Option<(usize, usize)> {
+    fn locate(&self, number: u64) -> Option<(usize, usize)> {
         (self.first..self.next).contains(&number).then(|| {
             let segment = number / SEGMENT_ITEMS - self.first / SEGMENT_ITEMS;
             (segment as usize, (number % SEGMENT_ITEMS) as usize)
@@ -260,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replication_that_timed_out_before_it_left_has_no_times() {
+    fn a_timeout_before_sending_leaves_no_timestamps() {
         let trace = Trace::new(10);
         let seq = trace.push(sending());
         trace.ended(seq, Outcome::Timeout, 2_000_000);
@@ -269,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_forgotten_record_is_not_confused_with_a_later_one() {
+    fn updating_an_evicted_record_has_no_effect() {
         let trace = Trace::new(1);
         let old = trace.push(sending());
         trace.push(sending());

@@ -1,4 +1,4 @@
-//! How a leader reaches its followers.
+//! The [`Transport`] trait, through which a leader reaches its followers, and its implementations.
 
 mod http;
 pub(crate) mod message;
@@ -18,15 +18,14 @@ use crate::follower::Follower;
 use crate::wire::{Replicate, Replicated};
 pub use http::{HttpTransport, MAX_IN_FLIGHT};
 
-/// A way to deliver one write to one follower, once.
+/// Delivers writes to followers at most once.
 ///
-/// An implementation does not retry, and does not bound the time: the leader does that by
-/// dropping the future.
+/// Implementations neither retry nor time out. The leader enforces its timeout by dropping the future.
 pub trait Transport: Send + Sync + 'static {
-    /// Delivers `body` for `key` to the follower with index `follower`, from 0.
+    /// Delivers a write to a follower, given its zero-based index.
     ///
     /// # Errors
-    /// If the follower did not confirm it. It may have applied it nevertheless.
+    /// Fails if the follower did not acknowledge the write. The write may still have been applied.
     fn replicate<'a>(
         &'a self,
         follower: usize,
@@ -34,59 +33,56 @@ pub trait Transport: Send + Sync + 'static {
         body: &'a Arc<Replicate>,
     ) -> BoxFuture<'a, Result<Replicated, TransportError>>;
 
-    /// Asks the follower with index `follower` when it was started, on its clock. `None`
-    /// if it does not say.
+    /// Returns the follower's start time on its own clock, or `None` if it does not report one.
     ///
     /// # Errors
-    /// If it did not answer.
+    /// Fails if the follower does not respond.
     fn started_us(&self, follower: usize) -> BoxFuture<'_, Result<Option<u64>, TransportError>>;
 
-    /// Opens a connection to the follower with index `follower`, from 0, on which what is sent
-    /// arrives in the order in which it was sent. If the follower cannot be reached, the answers say so.
+    /// Opens an ordered connection to a follower. Connection failures are reported through the result of each message.
     ///
-    /// By default it delivers one copy after the other: enough where a delivery takes no time.
+    /// The default implementation delivers one message at a time, which is sufficient if delivery is instantaneous.
     fn connect(self: Arc<Self>, follower: usize) -> Arc<dyn Connection> {
         SerialConnection::open(self, follower)
     }
 }
 
-/// Why a delivery is not known to have succeeded.
+/// The reason why a delivery was not acknowledged.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum TransportError {
     /// There is no follower with this index.
     #[error("no follower has index {0}")]
     UnknownFollower(usize),
-    /// The request could not be sent or the connection broke before the answer was whole.
+    /// The request could not be sent, or the connection broke before the response was complete.
     #[error("no answer: {0}")]
     NoAnswer(String),
-    /// The follower answered, but not with success.
+    /// The follower responded with a status other than 2xx.
     #[error("answered {status}: {body}")]
     Refused {
         /// The HTTP status.
         status: u16,
-        /// The beginning of the answer's body.
+        /// The start of the response body.
         body: String,
     },
-    /// The follower answered with success and a body that is not a
-    /// [`Replicated`].
+    /// The follower responded with a 2xx status, but the body is not a valid [`Replicated`].
     #[error("answered with an unexpected body: {0}")]
     BadAnswer(String),
 }
 
-/// Calls followers in this process by their own code, where only speed matters: what they do is the same.
+/// Calls followers in the same process directly. It runs the same replication logic without the cost of HTTP.
 #[derive(Debug)]
 pub struct DirectTransport {
     followers: Vec<Arc<Follower>>,
 }
 
 impl DirectTransport {
-    /// A transport to these followers.
+    /// Creates a transport to `followers`.
     pub fn new(followers: Vec<Arc<Follower>>) -> Self {
         Self { followers }
     }
 
-    fn ask<T: Send>(&self, follower: usize, ask: impl FnOnce(&Follower) -> T) -> Result<T, TransportError> {
-        self.followers.get(follower).map(|node| ask(node)).ok_or(TransportError::UnknownFollower(follower))
+    fn call<T: Send>(&self, follower: usize, call: impl FnOnce(&Follower) -> T) -> Result<T, TransportError> {
+        self.followers.get(follower).map(|node| call(node)).ok_or(TransportError::UnknownFollower(follower))
     }
 }
 
@@ -97,31 +93,31 @@ impl Transport for DirectTransport {
         key: &'a Arc<str>,
         body: &'a Arc<Replicate>,
     ) -> BoxFuture<'a, Result<Replicated, TransportError>> {
-        ready(self.ask(follower, |node| node.replicate(key, body))).boxed()
+        ready(self.call(follower, |node| node.replicate(key, body))).boxed()
     }
 
     fn started_us(&self, follower: usize) -> BoxFuture<'_, Result<Option<u64>, TransportError>> {
-        ready(self.ask(follower, |node| Some(node.started_us))).boxed()
+        ready(self.call(follower, |node| Some(node.started_us))).boxed()
     }
 }
 
-/// A connection to one follower: what is sent arrives in the order in which it was sent.
+/// A connection that delivers messages to one follower in order.
 pub trait Connection: Send + Sync + 'static {
-    /// Waits until there is room for a copy and sends it. The copy does not wait for the answers to
-    /// those before it. If this future is dropped before it is ready, nothing was sent.
+    /// Waits for queue capacity and sends a message, without waiting for earlier responses. If this future is dropped
+    /// before it completes, nothing is sent.
     ///
     /// # Errors
-    /// If the connection is closed: nothing was sent.
+    /// Fails without sending if the connection is closed.
     fn send<'a>(&'a self, key: &'a str, body: &'a Replicate) -> BoxFuture<'a, Result<Answer, Closed>>;
 
-    /// Closes the connection. What has not arrived yet is lost.
+    /// Closes the connection. Undelivered messages are lost.
     fn close(&self);
 }
 
-/// What becomes of one copy that was sent.
+/// A future that resolves to the follower's response to one message.
 pub type Answer = BoxFuture<'static, Result<Replicated, TransportError>>;
 
-/// The connection takes no more copies; another one may.
+/// The connection is closed. The caller may retry on a new connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the connection is closed")]
 pub struct Closed;
@@ -132,67 +128,68 @@ impl From<Closed> for TransportError {
     }
 }
 
-/// How long an unused connection is kept: well below the
-/// [time](crate::server::HEADER_DEADLINE) after which a node closes one, so that a request
-/// never meets a connection in the act of closing.
+/// The timeout for idle connections. It is well below the [server's timeout](crate::server::HEADER_DEADLINE), so that a
+/// request does not race with the server closing the connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How many copies wait inside a connection. More wait at their sender, which can still give them up.
+/// The capacity of a connection's queue. Further messages wait in the sender, which can still cancel them.
 const MAX_WAITING: usize = 32;
 
-/// Where the answer to a copy goes; its receiver is dropped when the copy is given up.
-type Answered = oneshot::Sender<Result<Replicated, TransportError>>;
+/// The channel for a message's result. Dropping the receiver cancels the message.
+type ReplySender = oneshot::Sender<Result<Replicated, TransportError>>;
 
-/// The sender's end of a connection, whose other end is a task. Dropping it closes the connection.
+/// The queue that feeds a connection's background task. Dropping it closes the connection.
 #[derive(Debug)]
-struct CopyQueue<C> {
-    copies: mpsc::Sender<(C, Answered)>,
+struct SendQueue<C> {
+    messages: mpsc::Sender<(C, ReplySender)>,
     is_closed: AtomicBool,
     task: AbortHandle,
 }
 
-impl<C> CopyQueue<C> {
-    /// Starts the task that `carry` makes of the copies to come.
-    fn start<F: Future<Output = ()> + Send + 'static>(carry: impl FnOnce(mpsc::Receiver<(C, Answered)>) -> F) -> Self {
-        let (copies, waiting) = mpsc::channel(MAX_WAITING);
-        Self { copies, is_closed: AtomicBool::new(false), task: tokio::spawn(carry(waiting)).abort_handle() }
+impl<C> SendQueue<C> {
+    /// Spawns `worker` with the receiving end of the queue.
+    fn start<F: Future<Output = ()> + Send + 'static>(
+        worker: impl FnOnce(mpsc::Receiver<(C, ReplySender)>) -> F,
+    ) -> Self {
+        let (messages, waiting) = mpsc::channel(MAX_WAITING);
+        Self { messages, is_closed: AtomicBool::new(false), task: tokio::spawn(worker(waiting)).abort_handle() }
     }
 
-    /// As [`Connection::send`].
-    async fn send(&self, copy: C) -> Result<Answer, Closed> {
-        let room = self.copies.reserve().await.map_err(|_ended| Closed)?;
+    /// See [`Connection::send`].
+    async fn send(&self, message: C) -> Result<Answer, Closed> {
+        let permit = self.messages.reserve().await.map_err(|_ended| Closed)?;
         if self.is_closed.load(Ordering::Acquire) {
             return Err(Closed);
         }
-        let (sender, answered) = oneshot::channel();
-        room.send((copy, sender));
-        Ok(async { answered.await.unwrap_or_else(|_ended| Err(Closed.into())) }.boxed())
+        let (sender, reply) = oneshot::channel();
+        permit.send((message, sender));
+        Ok(async { reply.await.unwrap_or_else(|_ended| Err(Closed.into())) }.boxed())
     }
 
     fn close(&self) {
-        // The task ends a little later.
+        // Aborting is asynchronous, so the flag is needed to reject new messages immediately.
         self.is_closed.store(true, Ordering::Release);
         self.task.abort();
     }
 }
 
-impl<C> Drop for CopyQueue<C> {
+impl<C> Drop for SendQueue<C> {
     fn drop(&mut self) {
         self.close();
     }
 }
 
-/// A connection over a transport whose exchanges take no time: it sends one copy after the other.
+/// A connection that delivers one message at a time, for transports with instantaneous delivery.
 #[derive(Debug)]
-pub struct SerialConnection(CopyQueue<(Arc<str>, Arc<Replicate>)>);
+pub struct SerialConnection(SendQueue<(Arc<str>, Arc<Replicate>)>);
 
 impl SerialConnection {
-    /// A connection to the follower with index `follower` over `transport`.
+    /// Opens a connection to `follower` over `transport`.
     pub fn open<T: Transport + ?Sized>(transport: Arc<T>, follower: usize) -> Arc<dyn Connection> {
-        Arc::new(Self(CopyQueue::start(|mut waiting| async move {
-            while let Some(((key, body), answered)) = waiting.recv().await {
-                // The copy may have been given up meanwhile.
-                let _ = answered.send(transport.replicate(follower, &key, &body).await);
+        Arc::new(Self(SendQueue::start(|mut waiting| async move {
+            while let Some(((key, body), reply)) = waiting.recv().await {
+                // The message may have been cancelled.
+                let _ = reply.send(transport.replicate(follower, &key, &body).await);
             }
         })))
     }

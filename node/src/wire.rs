@@ -1,7 +1,6 @@
-//! The JSON bodies that nodes and their clients exchange.
+//! The JSON bodies exchanged by nodes and clients.
 //!
-//! Every type here is public interface: a field is renamed only
-//! together with a schema version.
+//! These types are a public interface. Renaming a field requires a new schema version.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -10,49 +9,46 @@ use serde::{Deserialize, Serialize};
 
 pub use crate::config::Role;
 
-/// Header with which a client numbers its own write; without it the leader uses the version.
+/// The header that carries the client's write ID. Without it, the leader uses the version as the ID.
 pub const WRITE_ID_HEADER: &str = "x-write-id";
 
-/// `GET /health`.
+/// The response to `GET /health`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Health {
-    /// Always true: a node that answers is healthy.
+    /// Always true, because any node that responds is considered healthy.
     pub ok: bool,
-    /// What this node is.
+    /// The node's role.
     pub role: Role,
     /// `NODE_NAME`.
     pub node: String,
-    /// Acknowledgements a write waits for.
+    /// The number of acknowledgements that a write requires.
     pub write_quorum: u32,
     /// Base URLs of the followers, in index order; empty on a follower.
     pub followers: Vec<String>,
-    /// What may still change a follower that can be reached: replications started and not yet
-    /// finished, and entries that bring followers up to date; 0 on a follower.
+    /// The number of unfinished replications, plus catch-up entries for reachable followers. It is 0 on a follower.
     pub in_flight: u64,
-    /// Those of `followers` that lack something and do not answer; empty on a follower, and
-    /// where followers are not brought up to date.
+    /// The followers that need catch-up but do not respond. The list is empty on a follower or if catch-up is disabled.
     #[serde(default)]
     pub unreachable: Vec<String>,
-    /// The first limit of the machine that the node ran into, see [`crate::limits`]; absent
-    /// where it met none.
+    /// The node's first resource exhaustion error, if any; see [`crate::limits`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exhausted: Option<String>,
-    /// This node's clock when it started: another one after each restart.
+    /// The node's start time on its own clock. A change indicates a restart.
     pub started_us: u64,
-    /// This node's clock when it answered, see [`crate::clock::Clock`].
+    /// The time of the response on the node's [clock](crate::clock::Clock).
     pub now_us: u64,
 }
 
-/// `GET /kv/{key}`.
+/// The response to `GET /kv/{key}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Value {
-    /// The key asked for.
+    /// The requested key.
     pub key: String,
-    /// What this node holds, possibly stale on a follower.
+    /// The stored value, which may be stale on a follower.
     pub value: String,
-    /// The leader's number of that write.
+    /// The version of the stored value.
     pub version: u64,
-    /// Who answered.
+    /// The role of the responding node.
     pub role: Role,
 }
 
@@ -64,7 +60,7 @@ pub struct Put {
     pub value: String,
 }
 
-/// Answer 200 to `PUT /kv/{key}`.
+/// The 200 response to `PUT /kv/{key}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutDone {
     /// Always `ok`.
@@ -73,28 +69,28 @@ pub struct PutDone {
     pub key: String,
     /// The value written.
     pub value: String,
-    /// The number the leader gave this write; numbers are dense and start at 1.
+    /// The version assigned by the leader. Versions are consecutive and start at 1.
     pub version: u64,
-    /// Followers that had acknowledged when the answer was sent.
+    /// The number of acknowledgements received before the response was sent.
     pub acks: u32,
-    /// Acknowledgements that were needed.
+    /// The number of acknowledgements required.
     pub required: u32,
 }
 
-/// Every error answer; `acks` and `required` are there when a quorum was missed (503, 504).
+/// The body of every error response. `acks` and `required` are present if a quorum was missed (503 or 504).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ErrorBody {
     /// A `snake_case` code that programs may match on.
     pub error: String,
-    /// The same for people.
+    /// A human-readable description of the error.
     pub message: String,
-    /// Followers that had acknowledged.
+    /// The number of acknowledgements received.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acks: Option<u32>,
-    /// Acknowledgements that were needed.
+    /// The number of acknowledgements required.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub required: Option<u32>,
-    /// The number the leader gave the refused write, which stays applied on the leader.
+    /// The version of the failed write, which stays applied on the leader.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
 }
@@ -105,38 +101,37 @@ pub struct ErrorBody {
 pub struct Replicate {
     /// The value to store.
     pub value: String,
-    /// The leader's number; without one the follower counts on from what it holds.
+    /// The version assigned by the leader. If it is absent, the follower increments the key's stored version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
-    /// Whether this is no write under way but what the leader holds, sent to a follower that
-    /// may lack it: applied only where it is newer, whatever the replication order.
+    /// Marks a catch-up message. The follower applies it only if it is newer than the stored version, regardless of the
+    /// replication order.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub catch_up: bool,
 }
 
-/// Answer 200 to `POST /replicate/{key}`.
+/// The 200 response to `POST /replicate/{key}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replicated {
-    /// False when the follower keeps what it holds because that is newer.
+    /// False if the follower ignored the write because it was not newer than the stored version.
     pub applied: bool,
     /// The version the follower now holds.
     pub version: u64,
-    /// The follower's clock when it started: another one after each restart, which left it
-    /// empty. A follower need not say.
+    /// The follower's start time on its own clock (optional). A change means that it restarted with an empty store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_us: Option<u64>,
 }
 
-/// Body of `POST /replicate`: copies that left together. The follower applies them in this order.
+/// Body of `POST /replicate`: a batch of replication messages.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReplicateBatch<'a> {
-    /// The copies.
+    /// The messages, in the order in which the follower applies them.
     #[serde(borrow)]
     pub copies: Vec<ReplicateCopy<'a>>,
 }
 
-/// One of several copies, as [`Replicate`] with its key.
+/// One message of a batch: the fields of [`Replicate`] plus the key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReplicateCopy<'a> {
@@ -146,68 +141,67 @@ pub struct ReplicateCopy<'a> {
     /// The value to store.
     #[serde(borrow)]
     pub value: Cow<'a, str>,
-    /// As in [`Replicate`].
+    /// See [`Replicate::version`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
-    /// As in [`Replicate`].
+    /// See [`Replicate::catch_up`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub catch_up: bool,
 }
 
-/// Answer 200 to `POST /replicate`.
+/// The 200 response to `POST /replicate`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchReplicated {
-    /// What became of each copy, in their order.
+    /// One result per message, in request order.
     pub answers: Vec<CopyAnswer>,
-    /// As in [`Replicated`].
+    /// See [`Replicated::started_us`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_us: Option<u64>,
 }
 
-/// What became of one of several copies: `applied` and `version` as in [`Replicated`], or `error` and
-/// `message` as in [`ErrorBody`].
+/// The result of one message in a batch. It contains `applied` and `version` on success (see [`Replicated`]), or
+/// `error` and `message` on failure (see [`ErrorBody`]).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyAnswer {
-    /// False when the follower keeps what it holds because that is newer.
+    /// See [`Replicated::applied`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub applied: Option<bool>,
     /// The version the follower now holds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
-    /// Why the follower did not take this copy.
+    /// The error code, if the follower rejected the message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// The same for people.
+    /// A human-readable description of the error.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
 }
 
-/// `GET /debug/store`.
+/// The response to `GET /debug/store`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoreDump {
     /// `NODE_NAME`.
     pub node: String,
-    /// What this node is.
+    /// The node's role.
     pub role: Role,
     /// Every key and its value.
     pub store: BTreeMap<String, String>,
-    /// Every key and the leader's number of the write it holds. A store that does not number its
-    /// writes leaves it out.
+    /// The version of each key. Implementations without versions omit this field.
     #[serde(default)]
     pub versions: BTreeMap<String, u64>,
 }
 
-/// How one replication ended, or that it has not.
+/// The status of replicating one write to one follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// The follower answered.
+    /// The follower acknowledged the write.
     Acked,
-    /// `REPLICATION_TIMEOUT_S` passed first: this copy is lost (or arrived unacknowledged).
+    /// `REPLICATION_TIMEOUT_S` expired. The write may or may not have reached the follower.
     Timeout,
-    /// The follower refused or could not be reached.
+    /// The follower rejected the write or could not be reached.
     Failed,
-    /// Not over yet.
+    /// The replication is still in flight.
     Pending,
 }
 
@@ -215,82 +209,81 @@ fn is_zero(number: &u64) -> bool {
     *number == 0
 }
 
-/// One line of the leader's trace: one write on its way to one follower.
+/// A record in the leader's trace, describing the replication of one write to one follower.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaderRecord {
-    /// The client's `x-write-id`, or the version where there was none.
+    /// The client's `x-write-id`, or the version if the header was absent.
     pub write: u64,
-    /// The leader's number.
+    /// The version assigned by the leader.
     pub version: u64,
     /// The key written.
     pub key: String,
     /// Index into `followers`, from 0.
     pub follower: u32,
-    /// The injected delay that was drawn, in microseconds.
+    /// The injected write delay, in microseconds.
     pub delay_us: u64,
-    /// The injected delay of the acknowledgement, in microseconds; absent where there is none.
+    /// The injected acknowledgement delay, in microseconds. It is omitted if zero.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub ack_delay_us: u64,
-    /// When the request was handed to the transport, after the delay; absent while it was not.
+    /// The time at which the request was passed to the transport after its delay, if it has been sent.
     pub sent_us: Option<u64>,
-    /// When the acknowledgement came; absent without one.
+    /// The time at which the acknowledgement arrived, if any.
     pub acked_us: Option<u64>,
-    /// How it ended.
+    /// The status of the replication.
     pub outcome: Outcome,
 }
 
-/// One line of a follower's trace: one arrival.
+/// A record in a follower's trace, describing one received write.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FollowerRecord {
-    /// The leader's number.
+    /// The version assigned by the leader.
     pub version: u64,
     /// The key written.
     pub key: String,
-    /// False when the follower kept something newer.
+    /// See [`Replicated::applied`].
     pub applied: bool,
-    /// Whether it came to bring the follower up to date.
+    /// Whether the write was part of a catch-up pass.
     #[serde(default)]
     pub catch_up: bool,
-    /// When it arrived, on this node's clock.
+    /// The arrival time on the follower's clock.
     pub at_us: u64,
 }
 
-/// The query of `GET /debug/trace`: which records are asked for. Left out: all that there are.
+/// The query parameters of `GET /debug/trace`. By default, all retained records are returned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct TraceQuery {
-    /// The number of the first record. They are numbered from 0 in the order in which they began.
+    /// The sequence number of the first record to return. Records are numbered from 0 in creation order.
     #[serde(default)]
     pub from: u64,
-    /// Whether only those are asked for that come before the first replication that has not ended: nothing changes them
-    /// any more.
+    /// Whether to stop before the first pending replication, so that all returned records are final.
     #[serde(default)]
     pub ended: bool,
 }
 
 impl TraceQuery {
-    /// All records that are kept, ended or not.
+    /// Selects all retained records, including pending ones.
     pub const ALL: Self = Self { from: 0, ended: false };
 
-    /// The path of the request, with the query.
+    /// Returns the request path with its query string.
     pub fn path(self) -> String {
         format!("/debug/trace?from={}&ended={}", self.from, self.ended)
     }
 }
 
-/// `GET /debug/trace`. Records are in the order in which they began.
+/// The response to `GET /debug/trace`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TraceDump<R> {
     /// `NODE_NAME`.
     pub node: String,
-    /// What this node is, and so which records follow.
+    /// The node's role, which determines the record type.
     pub role: Role,
-    /// This node's clock when it answered; the records' times are on the same clock.
+    /// The time of the response, on the same clock as the records.
     pub now_us: u64,
-    /// Records from the first that was asked for on that are forgotten because the trace was full.
+    /// The number of requested records that were evicted because the trace was full.
     pub dropped: u64,
-    /// The number of the record after the last of these.
+    /// The value of `from` with which to continue reading.
     #[serde(default)]
     pub next: u64,
-    /// The trace.
+    /// The records, in creation order.
     pub records: Vec<R>,
 }

@@ -1,5 +1,7 @@
-//! Dumps of a node's memory, streamed in pieces: a trace of 100,000 replications is 20 MB of
-//! JSON, more than the node itself takes.
+//! The debug endpoints that dump the store and the trace.
+//!
+//! Dumps are streamed in chunks, because a trace of 100,000 records is 20 MB of JSON, which is more memory than the
+//! rest of the node uses.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -19,29 +21,28 @@ use crate::node::Node;
 use crate::store::Entry;
 use crate::wire::{Role, TraceQuery};
 
-/// Trace records in a piece.
-const RECORDS_PER_PIECE: usize = 256;
+const RECORDS_PER_CHUNK: usize = 256;
 
-/// A piece of the store dump is complete when it has this many bytes.
-const PIECE_BYTES: usize = 32 * 1_024;
+/// A chunk of the store dump is sent once it reaches this size.
+const CHUNK_BYTES: usize = 32 * 1_024;
 
-/// `GET /debug/store`: [`StoreDump`](crate::wire::StoreDump), all of one moment.
+/// `GET /debug/store`: returns a consistent snapshot as a [`StoreDump`](crate::wire::StoreDump).
 pub(super) async fn store(State(app): State<App>) -> Response {
     let config = app.node.config();
     let head = head(&config.name, config.role);
     let entries: Arc<[Entry]> = app.node.store().snapshot().into();
     let values = members(Arc::clone(&entries), |entry| json(&*entry.value));
     let versions = members(entries, |entry| json(&entry.version));
-    let pieces = std::iter::once(format!("{head},\"store\":{{"))
+    let chunks = std::iter::once(format!("{head},\"store\":{{"))
         .chain(values)
         .chain(std::iter::once("},\"versions\":{".to_owned()))
         .chain(versions)
         .chain(std::iter::once("}}".to_owned()));
-    streamed(pieces)
+    streamed(chunks)
 }
 
-/// `GET /debug/trace`: [`TraceDump`](crate::wire::TraceDump) of the records that there are
-/// when the request comes. Those that the trace forgets before their turn count as dropped.
+/// `GET /debug/trace`: returns the records that exist when the request arrives, as a
+/// [`TraceDump`](crate::wire::TraceDump). Records evicted before they are streamed count as dropped.
 pub(super) async fn trace(
     State(app): State<App>,
     query: Result<Query<TraceQuery>, QueryRejection>,
@@ -54,46 +55,46 @@ pub(super) async fn trace(
     Ok(streamed(std::iter::once(first).chain(records(app.node, query))))
 }
 
-/// The members of a JSON object, one for each entry, in pieces.
+/// Yields the members of a JSON object in chunks, with one member per entry.
 fn members(entries: Arc<[Entry]>, value: fn(&Entry) -> String) -> impl Iterator<Item = String> {
     let mut next = 0;
     std::iter::from_fn(move || {
-        let mut piece = String::new();
-        while let Some(entry) = entries.get(next).filter(|_| piece.len() < PIECE_BYTES) {
+        let mut chunk = String::new();
+        while let Some(entry) = entries.get(next).filter(|_| chunk.len() < CHUNK_BYTES) {
             let separator = if next > 0 { "," } else { "" };
-            piece.push_str(&format!("{separator}{}:{}", json(&*entry.key), value(entry)));
+            chunk.push_str(&format!("{separator}{}:{}", json(&*entry.key), value(entry)));
             next += 1;
         }
-        (!piece.is_empty()).then_some(piece)
+        (!chunk.is_empty()).then_some(chunk)
     })
 }
 
-/// The items of a trace in pieces, and after them the end of the dump.
+/// Yields the trace records in chunks, followed by the closing fields of the dump.
 fn records(node: Arc<Node>, query: TraceQuery) -> impl Iterator<Item = String> {
     let end = match node.as_ref() {
         Node::Leader(leader) if query.ended => leader.trace().first_pending(query.from),
         Node::Leader(leader) => leader.trace().bounds().1,
         Node::Follower(follower) => follower.trace().bounds().1,
     };
-    let (mut next, mut dropped, mut separator, mut is_over) = (query.from.min(end), 0, "", false);
+    let (mut next, mut dropped, mut separator, mut finished) = (query.from.min(end), 0, "", false);
     std::iter::from_fn(move || {
-        if is_over {
+        if finished {
             return None;
         }
         let (first, records) = match node.as_ref() {
-            Node::Leader(leader) => each_as_json(leader.records(next, end, RECORDS_PER_PIECE)),
-            Node::Follower(follower) => each_as_json(follower.records(next, end, RECORDS_PER_PIECE)),
+            Node::Leader(leader) => each_as_json(leader.records(next, end, RECORDS_PER_CHUNK)),
+            Node::Follower(follower) => each_as_json(follower.records(next, end, RECORDS_PER_CHUNK)),
         };
         let first = first.min(end);
         dropped += first - next;
         next = first + records.len() as u64;
         if records.is_empty() {
-            is_over = true;
+            finished = true;
             return Some(format!("],\"dropped\":{dropped},\"next\":{end}}}"));
         }
-        let piece = format!("{separator}{}", records.join(","));
+        let chunk = format!("{separator}{}", records.join(","));
         separator = ",";
-        Some(piece)
+        Some(chunk)
     })
 }
 
@@ -105,13 +106,13 @@ fn head(name: &str, role: Role) -> String {
     format!("{{\"node\":{},\"role\":{}", json(name), json(&role))
 }
 
-/// `value` as JSON. Numbers, strings and plain structs cannot fail to serialize.
+/// Serialization cannot fail for the numbers, strings and plain structs used here.
 fn json<T: Serialize + ?Sized>(value: &T) -> String {
     serde_json::to_string(value).unwrap_or_default()
 }
 
-fn streamed(pieces: impl Iterator<Item = String> + Send + 'static) -> Response {
-    let pieces = pieces.map(|piece| Ok::<_, Infallible>(Bytes::from(piece)));
-    let body = Body::from_stream(stream::iter(pieces));
+fn streamed(chunks: impl Iterator<Item = String> + Send + 'static) -> Response {
+    let chunks = chunks.map(|chunk| Ok::<_, Infallible>(Bytes::from(chunk)));
+    let body = Body::from_stream(stream::iter(chunks));
     ([(header::CONTENT_TYPE, "application/json")], body).into_response()
 }

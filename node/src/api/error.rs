@@ -1,4 +1,4 @@
-//! Error answers.
+//! Error responses.
 
 use axum::Json;
 use axum::http::StatusCode;
@@ -7,7 +7,7 @@ use axum::response::{IntoResponse, Response};
 use crate::leader::{QuorumError, QuorumFailure};
 use crate::wire::ErrorBody;
 
-/// A status and the JSON that goes with it.
+/// An HTTP error status with its JSON body.
 #[derive(Debug)]
 pub(super) struct ApiError {
     pub(super) status: StatusCode,

@@ -1,4 +1,4 @@
-//! What a request says: the key in its path, and its body, read within bounds of size, time and memory.
+//! Extracts the key and the body of a request, with limits on size, time and memory.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use super::error::ApiError;
 use crate::node::Node;
 
-/// The longest key, once decoded.
+/// The maximum key length after percent-decoding.
 const MAX_KEY_BYTES: usize = 512;
 
 /// The key in the path of a request: 1 to [`MAX_KEY_BYTES`] of UTF-8.
@@ -36,7 +36,7 @@ impl<S: Send + Sync> FromRequestParts<S> for KeyInPath {
     }
 }
 
-/// Checks a key for its length.
+/// Rejects a key that is empty or too long.
 pub(super) fn check_key(key: &str) -> Result<(), ApiError> {
     match key.len() {
         0 => Err(ApiError::bad_request("bad_key", "the key is empty")),
@@ -45,29 +45,27 @@ pub(super) fn check_key(key: &str) -> Result<(), ApiError> {
     }
 }
 
-/// How long a client may take over a body.
-const DEADLINE: Duration = Duration::from_secs(10);
+/// The time allowed for a client to send a body.
+const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Larger bodies need a permit, of which there are few.
+/// Reading a larger body requires one of the [`MAX_LARGE_BODIES`] permits.
 const MAX_SMALL_BYTES: usize = 16 * 1_024;
 
-/// How many large bodies are read at once. With a body limit of one mebibyte this bounds the
-/// memory that clients can hold by sending slowly.
+/// The maximum number of large bodies read concurrently. Together with the 1 MiB body limit, this bounds the memory
+/// that slow clients can occupy.
 const MAX_LARGE_BODIES: usize = 64;
 
-/// How much of a body that is too large is read and discarded, so that the client still reads
-/// the answer.
+/// An oversized body is drained up to this limit, so that the client can still read the error response.
 const MAX_DISCARDED_BYTES: usize = 8 * 1_024 * 1_024;
 
-/// The largest body of a client's write.
+/// The maximum body size of a client write.
 pub(super) const MAX_PUT_BYTES: usize = 1_024 * 1_024;
 
-/// The largest body of a replication, enough for any write that was accepted: the value takes no more room than it had
-/// in the client's body, for there is no shorter JSON for a string than the one serde
-/// writes, and the version takes at most 31 bytes more.
+/// The maximum body size of a replication request. Every accepted write fits: serde uses the shortest JSON encoding of
+/// a string, so the value cannot grow, and the version adds at most 31 bytes.
 pub(super) const MAX_REPLICATE_BYTES: usize = MAX_PUT_BYTES + 64;
 
-/// The node, and what bounds its requests together.
+/// The state shared by all request handlers.
 #[derive(Debug, Clone)]
 pub(super) struct App {
     pub(super) node: Arc<Node>,
@@ -81,16 +79,16 @@ impl App {
 
     /// Reads a body of at most `limit` bytes.
     pub(super) async fn body(&self, request: Request, limit: usize) -> Result<Bytes, ApiError> {
-        let mut read = pin!(self.read(announced(request.headers()), request.into_body(), limit));
-        // Nearly always the body came with the head: then it needs no timer.
+        let mut read = pin!(self.read(content_length(request.headers()), request.into_body(), limit));
+        // The body usually arrives with the headers, in which case no timer is needed.
         if let Some(read) = read.as_mut().now_or_never() {
             return read;
         }
-        self.node.clock().timeout(DEADLINE, read).await.map_err(|_elapsed| too_slow())?
+        self.node.clock().timeout(BODY_TIMEOUT, read).await.map_err(|_elapsed| too_slow())?
     }
 
-    async fn read(&self, announced: Option<usize>, mut body: Body, limit: usize) -> Result<Bytes, ApiError> {
-        if announced.is_some_and(|length| length > limit) {
+    async fn read(&self, content_length: Option<usize>, mut body: Body, limit: usize) -> Result<Bytes, ApiError> {
+        if content_length.is_some_and(|length| length > limit) {
             discard(body).await;
             return Err(too_large(limit));
         }
@@ -122,7 +120,7 @@ pub(super) fn parse<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, ApiErr
     serde_json::from_slice(bytes).map_err(|error| ApiError::bad_request("malformed_body", error.to_string()))
 }
 
-fn announced(headers: &HeaderMap) -> Option<usize> {
+fn content_length(headers: &HeaderMap) -> Option<usize> {
     headers.get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 
@@ -144,6 +142,6 @@ fn too_slow() -> ApiError {
     ApiError::new(
         StatusCode::REQUEST_TIMEOUT,
         "body_timeout",
-        format!("the body was not whole after {} s", DEADLINE.as_secs()),
+        format!("the body was not whole after {} s", BODY_TIMEOUT.as_secs()),
     )
 }

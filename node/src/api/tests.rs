@@ -1,4 +1,4 @@
-//! The router by itself: no socket, virtual time, and followers that do what a script says.
+//! Tests the router in virtual time, without sockets and with scripted followers.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod cluster;

@@ -1,17 +1,17 @@
-//! Settings that are a choice between words.
+//! Enumerated settings.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// What a node is to its cluster.
+/// A node's role in its cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
     /// Accepts client writes and replicates them.
     Leader,
-    /// Accepts replication and answers reads, possibly stale ones.
+    /// Accepts replicated writes and serves reads, which may be stale.
     Follower,
 }
 
@@ -19,42 +19,42 @@ pub enum Role {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ReplicationOrder {
-    /// The one that arrived last, as in the original lab.
+    /// Keep the write that arrived last, as in the original lab.
     Arrival,
-    /// The one with the higher version.
+    /// Keep the write with the higher version.
     Version,
 }
 
-/// Whether a link keeps what it carries in order.
+/// Whether a link preserves message order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LinkOrder {
-    /// Each copy has its own delay and may overtake others, as in the original lab.
+    /// Each message is delayed independently and may arrive out of order, as in the original lab.
     #[default]
     Independent,
-    /// Copies arrive in the order of their writes, as over one connection.
+    /// Messages arrive in write order, as they would over a single TCP connection.
     Ordered,
 }
 
-/// What a leader does for a follower that lacks writes.
+/// How the leader repairs a follower that missed writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CatchUp {
-    /// Nothing, as in the original lab.
+    /// Missed writes are never resent, as in the original lab.
     #[default]
     Off,
-    /// It sends every key it holds, as soon as the follower answers again.
+    /// The leader resends the current values as soon as the follower responds again.
     Snapshot,
 }
 
-/// Names the values of an enum, for display and parsing.
+/// Implements `Display` and `FromStr` for an enum, given the name of each variant.
 macro_rules! names {
     ($enum:ident { $($value:ident = $name:literal),+ }) => {
         impl $enum {
-            /// Every value.
+            /// All variants.
             pub const ALL: [Self; [$($name),+].len()] = [$(Self::$value),+];
 
-            /// The word for this value, in variables, files and on the command line.
+            /// The name used in environment variables, in files and on the command line.
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Self::$value => $name),+
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_choice_has_one_word_everywhere() {
+    fn display_parsing_and_json_use_the_same_names() {
         for role in Role::ALL {
             assert_eq!(role.to_string().parse(), Ok(role));
             assert_eq!(serde_json::to_string(&role).unwrap(), format!("{:?}", role.name()));

@@ -13,7 +13,7 @@ fn leader(name: &str, value: &str) -> Result<NodeConfig, VariableError> {
 }
 
 #[test]
-fn the_defaults_are_those_of_the_contract() {
+fn defaults_match_the_documentation() {
     let config = parse(&[("ROLE", "leader")]).unwrap();
     assert_eq!(
         config,
@@ -84,20 +84,23 @@ fn every_follower_has_its_link() {
     };
     assert_eq!(links(&[]), ["uniform(0,1000) -"; 3]);
     assert_eq!(links(&[("DELAY", "pareto(1,2)"), ("MAX_DELAY_MS", "5")]), ["pareto(1,2) -"; 3]);
-    let each = links(&[
+    let overridden = links(&[
         ("MAX_DELAY_MS", "10"),
         ("ACK_DELAY", "constant(1)"),
         ("FOLLOWER_DELAYS", "f3=1500+uniform(0,10); f1=constant(2)"),
         ("FOLLOWER_ACK_DELAYS", "f2=exponential(3)"),
     ]);
-    assert_eq!(each, ["constant(2) constant(1)", "uniform(0,10) exponential(3)", "1500+uniform(0,10) constant(1)"]);
-    // On a follower there are no followers; it accepts what a leader accepts.
+    assert_eq!(
+        overridden,
+        ["constant(2) constant(1)", "uniform(0,10) exponential(3)", "1500+uniform(0,10) constant(1)"]
+    );
+    // A follower has no links, but accepts the same variables as a leader.
     let vars = [("ROLE", "follower"), ("FOLLOWER_DELAYS", "f3=constant(1)")];
     assert_eq!(parse(&vars).unwrap().links, []);
 }
 
 #[test]
-fn a_bad_distribution_is_named_with_its_reason() {
+fn an_invalid_distribution_is_reported_with_a_reason() {
     for (name, value, expected) in [
         ("DELAY", "gamma(1)", "DELAY=\"gamma(1)\" is not accepted: a distribution must be constant, uniform"),
         ("ACK_DELAY", "pareto(1,0.5)", "shape of a Pareto distribution must be 1.01 to 1000, not 0.5"),
@@ -152,7 +155,7 @@ fn an_error_names_variable_value_and_what_is_accepted_on_one_line() {
 }
 
 #[test]
-fn delays_the_wrong_way_round_are_named_with_their_defaults() {
+fn the_error_for_reversed_bounds_includes_the_default_bound() {
     let message = leader("MIN_DELAY_MS", "1500").unwrap_err().to_string();
     assert_eq!(message, "MIN_DELAY_MS=1500 is not accepted: expected at most MAX_DELAY_MS=1000");
 }
@@ -180,10 +183,10 @@ fn the_bad_follower_of_a_list_is_named() {
 }
 
 #[test]
-fn the_follower_that_is_one_too_many_is_named() {
+fn the_first_follower_over_the_limit_is_reported() {
     let urls = |n: usize| -> Vec<String> { (1..=n).map(|i| format!("http://f{i}")).collect() };
-    let most = leader("FOLLOWERS", &urls(usize::from(MAX_FOLLOWERS)).join(",")).unwrap();
-    assert_eq!(most.followers.len(), usize::from(MAX_FOLLOWERS));
+    let largest = leader("FOLLOWERS", &urls(usize::from(MAX_FOLLOWERS)).join(",")).unwrap();
+    assert_eq!(largest.followers.len(), usize::from(MAX_FOLLOWERS));
     let error = leader("FOLLOWERS", &urls(usize::from(MAX_FOLLOWERS) + 1).join(",")).unwrap_err();
     assert!(error.to_string().starts_with("FOLLOWERS=\"http://f1001\" "), "{error}");
 }
@@ -200,16 +203,16 @@ fn a_quorum_beyond_the_followers_warns_on_the_leader_only() {
 
 #[test]
 fn a_switch_is_on_only_with_1() {
-    let of = |value: &'static str| switch("EXIT_WITH_PARENT", move |_| Some(value.to_owned()));
-    assert_eq!(of("1"), Ok(true));
-    assert_eq!(of("0"), Ok(false));
-    assert_eq!(of(""), Ok(false));
-    assert!(of("yes").is_err());
+    let parse_switch = |value: &'static str| switch("EXIT_WITH_PARENT", move |_| Some(value.to_owned()));
+    assert_eq!(parse_switch("1"), Ok(true));
+    assert_eq!(parse_switch("0"), Ok(false));
+    assert_eq!(parse_switch(""), Ok(false));
+    assert!(parse_switch("yes").is_err());
 }
 
 proptest! {
     #[test]
-    fn no_text_makes_the_parser_panic_or_break_a_bound(
+    fn arbitrary_input_never_panics_or_exceeds_a_limit(
         name in prop::sample::select(vec![
             "NODE_NAME", "LISTEN_ADDR", "FOLLOWERS", "WRITE_QUORUM", "MIN_DELAY_MS", "MAX_DELAY_MS",
             "DELAY", "ACK_DELAY", "FOLLOWER_DELAYS", "FOLLOWER_ACK_DELAYS", "DELAY_SEED", "REPLICATION_TIMEOUT_S", "GLOBAL_REQUEST_TIMEOUT_S", "TRACE_CAPACITY",

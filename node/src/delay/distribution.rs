@@ -1,4 +1,4 @@
-//! What a delay is drawn from.
+//! The [`Distribution`] type and the trait that each distribution family implements.
 
 use std::fmt;
 use std::sync::Arc;
@@ -7,9 +7,8 @@ use super::parameter::{Millis, Number};
 
 /// The distribution of a delay in milliseconds.
 ///
-/// Its functions use only additions, multiplications and the `libm` crate, so that they give
-/// the same bits on any machine. No delay is more than an hour: what is drawn above that
-/// becomes an hour.
+/// All methods use only basic arithmetic and the `libm` crate, so results are bit-identical across machines. Samples
+/// are capped at one hour.
 #[derive(Debug, Clone)]
 pub struct Distribution {
     family: &'static Family,
@@ -17,25 +16,25 @@ pub struct Distribution {
     extra: Millis,
 }
 
-/// A family of distributions. All formats, messages and limits follow from it.
+/// A family of distributions. Parsing, formatting and validation are all derived from this description.
 #[derive(Debug)]
 pub struct Family {
-    /// Its name in every format.
+    /// The name used in the text, TOML and JSON formats.
     pub name: &'static str,
-    /// What distinguishes its members, and how to make one.
+    /// The family's parameters and constructor.
     pub parameters: Parameters,
 }
 
-/// The parameters of a family, with the function that makes a member of them.
+/// The parameters of a family, with a constructor that builds a distribution from their values.
 #[derive(Debug)]
 pub enum Parameters {
     /// A fixed list of numbers.
     Numbers {
-        /// How many and what they are, e.g. `two parameters, the bounds in ms`.
+        /// A description for error messages, such as `two parameters, the bounds in ms`.
         in_words: &'static str,
-        /// In the order of the text form.
+        /// The parameters, in the order used by the text format.
         numbers: &'static [Number],
-        /// Takes as many checked values as there are `numbers`.
+        /// The constructor. It expects one validated value per entry of `numbers`.
         new: fn(&[f64]) -> Result<Distribution, String>,
     },
     /// A table of delays, called `quantiles_ms` in TOML and JSON.
@@ -44,18 +43,18 @@ pub enum Parameters {
     Parts(fn(Vec<Part>) -> Result<Distribution, String>),
 }
 
-/// The parameters of one distribution, as in [`Parameters`].
+/// The parameter values of one distribution. The variants mirror [`Parameters`].
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Values<'a> {
-    /// In the order of the family's numbers.
+    /// Values in the order in which the family declares its parameters.
     Numbers(Vec<f64>),
-    /// Ascending.
+    /// Quantiles in ascending order.
     Quantiles(&'a [Millis]),
-    /// In their given order.
+    /// Mixture components in input order.
     Parts(&'a [Part]),
 }
 
-/// One of a mixture's distributions.
+/// A weighted component of a mixture.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Part {
     weight: f64,
@@ -63,23 +62,23 @@ pub struct Part {
 }
 
 impl Part {
-    /// What [`Part::weight`] may be.
+    /// The valid range of [`Part::weight`].
     pub const WEIGHT: Number = Number::plain("weight", "a weight", 0.000_001, 1_000_000.0);
 
-    /// A distribution and how often it is chosen, relative to the other parts.
+    /// Creates a component. Its weight is relative to the other components.
     ///
     /// # Errors
-    /// If the weight is out of range.
+    /// Fails if the weight is out of range.
     pub fn new(weight: f64, distribution: Distribution) -> Result<Self, String> {
         Ok(Self { weight: Self::WEIGHT.check(weight)?, distribution })
     }
 
-    /// How often it is chosen, relative to the other parts.
+    /// The weight relative to the other components.
     pub fn weight(&self) -> f64 {
         self.weight
     }
 
-    /// What is chosen.
+    /// The component's distribution.
     pub fn distribution(&self) -> &Distribution {
         &self.distribution
     }
@@ -90,59 +89,57 @@ pub(super) trait Member: fmt::Debug + Send + Sync {
     /// The values of the family's parameters.
     fn values(&self) -> Values<'_>;
 
-    /// What it is, e.g. `log-normal (median 5 ms, sigma 0.5)`.
+    /// A short description, such as `log-normal (median 5 ms, sigma 0.5)`.
     fn in_words(&self) -> String;
 
-    /// The probability of at most `x_ms`.
+    /// Returns P(X <= `x_ms`).
     fn cdf(&self, x_ms: f64) -> f64;
 
-    /// The probability of more than `x_ms`. Overridden where 1 - cdf is inexact in the tail.
+    /// Returns P(X > `x_ms`). Override this if `1 - cdf` loses precision in the tail.
     fn survival(&self, x_ms: f64) -> f64 {
         1.0 - self.cdf(x_ms)
     }
 
-    /// The smallest delay whose cdf is at least `p`, 0 to 1.
+    /// Returns the smallest delay whose CDF is at least `p`, for `p` between 0 and 1.
     fn quantile_ms(&self, p: f64) -> f64;
 
-    /// The delay that is exceeded with probability `s`, 0 to 1. Overridden where the quantile of
-    /// 1 - `s` is inexact in the tail.
+    /// Returns the delay exceeded with probability `s`. Override this if `1 - s` loses precision in the tail.
     fn upper_quantile_ms(&self, s: f64) -> f64 {
         self.quantile_ms(1.0 - s)
     }
 
-    /// The greatest delay, or `None` if there is no bound.
+    /// The maximum delay, or `None` if the distribution is unbounded.
     fn upper_bound_ms(&self) -> Option<f64> {
         None
     }
 
-    /// Whether a single delay has a probability above zero.
+    /// Whether any single value has a nonzero probability.
     fn has_point_masses(&self) -> bool {
         false
     }
 
-    /// Where the cdf jumps or has a corner.
+    /// The points at which the CDF is not differentiable.
     fn corners_ms(&self) -> Vec<f64> {
         Vec::new()
     }
 
-    /// Its bounds, if it is uniform.
+    /// The bounds, if the distribution is uniform.
     fn as_uniform_ms(&self) -> Option<(f64, f64)> {
         None
     }
 
-    /// Maps a uniform number from (0, 1) to a delay. Overridden where there is a quicker way
-    /// than the quantile.
+    /// Maps a uniform sample from (0, 1) to a delay. Override this if there is a faster method than the inverse CDF.
     fn draw_ms(&self, unit: f64) -> f64 {
         self.quantile_ms(unit)
     }
 
-    /// Maps 64 uniform random bits to whole microseconds, or `None` if [`Member::draw_ms`] does.
+    /// Maps 64 random bits directly to microseconds. Returning `None` falls back to [`Member::draw_ms`].
     fn draw_us(&self, _bits: u64) -> Option<u32> {
         None
     }
 }
 
-/// An hour in microseconds; 32 bits hold it.
+/// One hour in microseconds.
 const MAX_US: u32 = 3_600_000_000;
 
 impl PartialEq for Distribution {
@@ -162,7 +159,7 @@ impl Distribution {
         Self { extra: self.extra.saturating_add(extra), ..self }
     }
 
-    /// The family it belongs to.
+    /// The distribution's family.
     pub fn family(&self) -> &'static Family {
         self.family
     }
@@ -172,12 +169,12 @@ impl Distribution {
         self.member.values()
     }
 
-    /// What is added to each delay.
+    /// The constant offset added to each delay.
     pub fn extra(&self) -> Millis {
         self.extra
     }
 
-    /// The distribution in a few words, e.g. `log-normal (median 5 ms, sigma 0.5) plus 2 ms`.
+    /// A short description, such as `log-normal (median 5 ms, sigma 0.5) plus 2 ms`.
     pub fn in_words(&self) -> String {
         if self.as_constant_ms() == Some(0.0) {
             return "no delay".to_owned();
@@ -186,7 +183,7 @@ impl Distribution {
         if self.extra.is_zero() { words } else { format!("{words} plus {} ms", self.extra) }
     }
 
-    /// The delay in milliseconds if it is always the same.
+    /// The delay in milliseconds, if it is constant.
     pub fn as_constant_ms(&self) -> Option<f64> {
         let (min, max) = (self.quantile_ms(0.0), self.upper_bound_ms()?);
         (min == max).then_some(min)
@@ -198,17 +195,17 @@ impl Distribution {
         Some((min + self.extra.get(), max + self.extra.get()))
     }
 
-    /// The greatest delay in milliseconds, or `None` if there is no bound.
+    /// The maximum delay in milliseconds, or `None` if the distribution is unbounded.
     pub fn upper_bound_ms(&self) -> Option<f64> {
         Some(self.member.upper_bound_ms()? + self.extra.get())
     }
 
-    /// Whether no single delay has a probability above zero.
+    /// Whether the distribution has no point masses.
     pub fn is_continuous(&self) -> bool {
         !self.member.has_point_masses()
     }
 
-    /// Where the cdf jumps or has a corner, in milliseconds.
+    /// The delays in milliseconds at which the CDF is not differentiable.
     pub fn corners_ms(&self) -> Vec<f64> {
         self.member.corners_ms().into_iter().map(|corner| corner + self.extra.get()).collect()
     }
@@ -223,15 +220,15 @@ impl Distribution {
         self.member.survival(x_ms - self.extra.get())
     }
 
-    /// The smallest delay in milliseconds whose cdf is at least `p`, 0 to 1.
+    /// The smallest delay in milliseconds whose CDF is at least `p`, for `p` between 0 and 1.
     pub fn quantile_ms(&self, p: f64) -> f64 {
-        self.delayed(self.member.quantile_ms(p.clamp(0.0, 1.0)))
+        self.with_offset(self.member.quantile_ms(p.clamp(0.0, 1.0)))
     }
 
-    /// The delay in milliseconds that is exceeded with probability `s`, 0 to 1: the quantile of
-    /// 1 - s, but exact in the tail.
+    /// The delay in milliseconds that is exceeded with probability `s`. This is more precise in the tail than
+    /// `quantile_ms(1.0 - s)`.
     pub fn upper_quantile_ms(&self, s: f64) -> f64 {
-        self.delayed(self.member.upper_quantile_ms(s.clamp(0.0, 1.0)))
+        self.with_offset(self.member.upper_quantile_ms(s.clamp(0.0, 1.0)))
     }
 
     /// Maps 64 uniform random bits to a delay in whole microseconds.
@@ -239,7 +236,7 @@ impl Distribution {
         if let Some(us) = self.member.draw_us(bits) {
             return self.extra.micros().saturating_add(us).min(MAX_US);
         }
-        // The upper 53 bits, each value in the middle of its share of (0, 1).
+        // The upper 53 bits select one of 2^53 equal subintervals of (0, 1). Use its midpoint.
         let unit = ((bits >> 11) as f64 + 0.5) / (1_u64 << 53) as f64;
         // The conversion saturates.
         (libm::round(self.draw_ms(unit) * 1_000.0) as u32).min(MAX_US)
@@ -247,15 +244,15 @@ impl Distribution {
 
     /// Maps a uniform number from (0, 1) to a delay.
     pub(super) fn draw_ms(&self, unit: f64) -> f64 {
-        self.delayed(self.member.draw_ms(unit))
+        self.with_offset(self.member.draw_ms(unit))
     }
 
-    fn delayed(&self, ms: f64) -> f64 {
+    fn with_offset(&self, ms: f64) -> f64 {
         (ms + self.extra.get()).min(Millis::MAX)
     }
 }
 
-/// A number for readers: at most four digits after the point, which are enough to tell networks apart.
+/// Formats a number with at most four decimal places, which is enough to distinguish network settings.
 pub(super) fn short(value: f64) -> String {
     let text = format!("{value:.4}");
     text.trim_end_matches('0').trim_end_matches('.').to_owned()

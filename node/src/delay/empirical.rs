@@ -1,4 +1,4 @@
-//! Delays as they were measured.
+//! The empirical distribution of measured delays.
 
 use super::distribution::{Distribution, Family, Member, Parameters, Values, short};
 use super::parameter::Millis;
@@ -8,27 +8,22 @@ pub(super) static FAMILY: Family = Family {
     parameters: Parameters::Quantiles(|quantiles| Ok(Distribution::new(&FAMILY, Empirical::new(quantiles)?))),
 };
 
-/// The most quantiles of a table, one each tenth of a per cent. The table goes through a node's
-/// environment, so it has to be small.
+/// Allows one quantile per 0.1%. The table must be small, because it is passed in an environment variable.
 const MAX_QUANTILES: usize = 1_001;
 
-/// A distribution given by its quantiles at evenly spaced probabilities, 0 and 1 included, with
-/// straight lines between them.
+/// A distribution that interpolates linearly between quantiles at evenly spaced probabilities from 0 to 1 inclusive.
 ///
 /// That is the usual interpolation between order statistics (type 7 of Hyndman and Fan,
 /// "Sample Quantiles in Statistical Packages" (1996)), so a sample of at most [`MAX_QUANTILES`]
 /// values is kept unchanged.
 #[derive(Debug)]
 struct Empirical {
-    /// Ascending; at least two.
+    /// At least two values, in ascending order.
     quantiles: Vec<Millis>,
 }
 
 impl Empirical {
-    /// The distribution with these quantiles.
-    ///
-    /// # Errors
-    /// If there are fewer than two or more than [`MAX_QUANTILES`], or if they do not ascend.
+    /// Fails unless there are 2 to [`MAX_QUANTILES`] quantiles in ascending order.
     fn new(quantiles: Vec<Millis>) -> Result<Self, String> {
         if !(2..=MAX_QUANTILES).contains(&quantiles.len()) {
             return Err(format!(
@@ -43,11 +38,10 @@ impl Empirical {
     }
 }
 
-/// The quantiles of measured delays, which may be in any order: the table of a distribution if
-/// there are at least two.
+/// Converts an unsorted sample to a quantile table. An empirical distribution needs at least two values.
 ///
 /// # Errors
-/// Never for valid delays.
+/// Does not fail for valid delays.
 pub fn quantiles_of(mut sample: Vec<Millis>) -> Result<Vec<Millis>, String> {
     sample.sort_unstable_by(|a, b| a.get().total_cmp(&b.get()));
     if sample.len() <= MAX_QUANTILES {
@@ -56,7 +50,7 @@ pub fn quantiles_of(mut sample: Vec<Millis>) -> Result<Vec<Millis>, String> {
     let steps = (MAX_QUANTILES - 1) as f64;
     let at = |i: usize| {
         let value = interpolate(&sample, i as f64 / steps);
-        // Whole nanoseconds are more than was measured, and are shorter to write.
+        // Round to nanoseconds, which shortens the text without losing measured precision.
         Millis::try_from(libm::round(value * 1e6) / 1e6)
     };
     (0..MAX_QUANTILES).map(at).collect()
@@ -101,10 +95,10 @@ impl Member for Empirical {
 }
 
 fn interpolate(sorted: &[Millis], p: f64) -> f64 {
-    let place = p.clamp(0.0, 1.0) * (sorted.len() - 1) as f64;
-    let below = libm::floor(place) as usize;
+    let position = p.clamp(0.0, 1.0) * (sorted.len() - 1) as f64;
+    let below = libm::floor(position) as usize;
     let at = |index: usize| sorted[index.min(sorted.len() - 1)].get();
-    at(below) + (place - libm::floor(place)) * (at(below + 1) - at(below))
+    at(below) + (position - libm::floor(position)) * (at(below + 1) - at(below))
 }
 
 #[cfg(test)]
@@ -112,14 +106,14 @@ fn interpolate(sorted: &[Millis], p: f64) -> f64 {
 mod tests {
     use super::*;
 
-    fn of(values: &[f64]) -> Empirical {
+    fn from_sample(values: &[f64]) -> Empirical {
         let sample = values.iter().map(|ms| Millis::try_from(*ms).unwrap()).collect();
         Empirical::new(quantiles_of(sample).unwrap()).unwrap()
     }
 
     #[test]
     fn a_small_sample_is_kept_and_interpolated() {
-        let empirical = of(&[30.0, 10.0, 20.0, 60.0]);
+        let empirical = from_sample(&[30.0, 10.0, 20.0, 60.0]);
         assert_eq!(empirical.quantiles.len(), 4);
         assert_eq!(
             (empirical.quantile_ms(0.0), empirical.quantile_ms(0.5), empirical.quantile_ms(1.0)),
@@ -131,17 +125,17 @@ mod tests {
 
     #[test]
     fn equal_values_are_one_step_of_the_cdf() {
-        let empirical = of(&[5.0, 5.0, 5.0, 8.0]);
+        let empirical = from_sample(&[5.0, 5.0, 5.0, 8.0]);
         assert_eq!((empirical.cdf(4.9), empirical.quantile_ms(0.6)), (0.0, 5.0));
         assert!((empirical.cdf(5.0) - 2.0 / 3.0).abs() < 1e-12);
         assert!(empirical.has_point_masses());
-        assert_eq!(of(&[7.0, 7.0]).cdf(7.0), 1.0);
+        assert_eq!(from_sample(&[7.0, 7.0]).cdf(7.0), 1.0);
     }
 
     #[test]
     fn a_large_sample_becomes_a_table_with_the_same_quantiles() {
         let values: Vec<f64> = (0..20_000).map(|i| f64::from(i * 7_919 % 20_000) / 10.0).collect();
-        let empirical = of(&values);
+        let empirical = from_sample(&values);
         assert_eq!(empirical.quantiles.len(), MAX_QUANTILES);
         for p in [0.0, 0.1, 0.5, 0.999, 1.0] {
             assert!((empirical.quantile_ms(p) - p * 1_999.9).abs() < 0.001, "{p}");
@@ -149,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_that_is_none_is_refused() {
+    fn invalid_tables_are_rejected() {
         let millis = |values: &[f64]| values.iter().map(|ms| Millis::try_from(*ms).unwrap()).collect::<Vec<_>>();
         assert!(Empirical::new(millis(&[1.0])).unwrap_err().contains("2 to 1001 quantiles, not 1"));
         assert!(Empirical::new(vec![Millis::ZERO; MAX_QUANTILES + 1]).is_err());

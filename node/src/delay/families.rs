@@ -1,29 +1,29 @@
-//! The list of all families of distributions, and those of them that are one formula each.
+//! The registry of distribution families, and the families that have a closed form.
 
 use super::distribution::{Distribution, Family, Member, Parameters, Values, short};
 use super::parameter::Number;
 use super::{empirical, mixture, normal, uniform};
 
-/// Every family, in the order in which messages name them.
+/// All families, in the order in which error messages list them.
 pub static FAMILIES: &[&Family] =
     &[&CONSTANT, &uniform::FAMILY, &EXPONENTIAL, &LOGNORMAL, &PARETO, &WEIBULL, &empirical::FAMILY, &mixture::FAMILY];
 
 impl Family {
-    /// The family with this name.
+    /// Looks up a family by name.
     ///
     /// # Errors
-    /// If there is no such family; the message lists those that there are.
+    /// Fails if the name is unknown. The message lists the valid names.
     pub fn named(name: &str) -> Result<&'static Self, String> {
         FAMILIES.iter().copied().find(|family| family.name == name).ok_or_else(|| {
             let mut names: Vec<&str> = FAMILIES.iter().map(|family| family.name).collect();
             let last = names.pop().unwrap_or_default();
-            format!("a distribution must be {} or {last}, not `{}`", names.join(", "), clip(name))
+            format!("a distribution must be {} or {last}, not `{}`", names.join(", "), truncate(name))
         })
     }
 }
 
-/// The beginning of a text that may be long, for an error message.
-pub(super) fn clip(text: &str) -> String {
+/// Truncates input for use in an error message.
+pub(super) fn truncate(text: &str) -> String {
     const MAX_CHARS: usize = 60;
     match text.char_indices().nth(MAX_CHARS) {
         Some((end, _)) => format!("{}...", &text[..end]),
@@ -31,7 +31,6 @@ pub(super) fn clip(text: &str) -> String {
     }
 }
 
-/// A delay that is always the same.
 static CONSTANT: Family = Family {
     name: "constant",
     parameters: Parameters::Numbers {
@@ -76,7 +75,7 @@ impl Member for Constant {
     }
 }
 
-/// What a queue or a memoryless failure adds.
+/// Models queueing delays and other memoryless waits.
 static EXPONENTIAL: Family = Family {
     name: "exponential",
     parameters: Parameters::Numbers {
@@ -121,7 +120,7 @@ impl Member for Exponential {
     }
 }
 
-/// Most round-trip times of a network.
+/// Fits the round-trip times of most networks.
 static LOGNORMAL: Family = Family {
     name: "lognormal",
     parameters: Parameters::Numbers {
@@ -134,14 +133,14 @@ static LOGNORMAL: Family = Family {
 /// The logarithm of the delay is normally distributed.
 #[derive(Debug)]
 struct Lognormal {
-    /// e^mu.
+    /// The median, e^mu.
     median_ms: f64,
     /// The standard deviation of the natural logarithm.
     sigma: f64,
 }
 
 impl Lognormal {
-    /// How many standard deviations the logarithm of `x_ms`, above zero, is above its mean.
+    /// Returns the z-score of `ln(x_ms)`. `x_ms` must be positive.
     fn standard_score(&self, x_ms: f64) -> f64 {
         libm::log(x_ms / self.median_ms) / self.sigma
     }
@@ -182,12 +181,12 @@ impl Member for Lognormal {
     }
 }
 
-/// A tail that falls off as a power.
+/// Models delays with a power-law tail.
 static PARETO: Family = Family {
     name: "pareto",
     parameters: Parameters::Numbers {
         in_words: "two parameters, the least value in ms and the shape",
-        // A shape above 1: the mean exists.
+        // The shape must exceed 1 for the mean to be finite.
         numbers: &[
             Number::scale("min_ms"),
             Number::plain("shape", "the shape of a Pareto distribution", 1.01, 1_000.0),
@@ -198,7 +197,7 @@ static PARETO: Family = Family {
 
 #[derive(Debug)]
 struct Pareto {
-    /// x_m.
+    /// The scale parameter, x_m.
     min_ms: f64,
     /// The exponent of the tail, alpha.
     shape: f64,
@@ -234,7 +233,8 @@ impl Member for Pareto {
     }
 }
 
-/// Tails between those of exponential and Pareto delays with a shape below 1, around a typical value with a shape above 1.
+/// With a shape below 1, the tail is heavier than exponential but lighter than Pareto. With a shape above 1, delays
+/// cluster around a typical value.
 static WEIBULL: Family = Family {
     name: "weibull",
     parameters: Parameters::Numbers {
@@ -251,17 +251,17 @@ static WEIBULL: Family = Family {
 struct Weibull {
     /// The delay that is exceeded with probability 1/e, whatever the shape.
     scale_ms: f64,
-    /// k; with 1 it is the exponential distribution.
+    /// The shape parameter, k. A shape of 1 gives the exponential distribution.
     shape: f64,
 }
 
 impl Weibull {
-    /// Minus the logarithm of the probability of more than `x_ms`.
+    /// The cumulative hazard, -ln P(X > `x_ms`).
     fn hazard(&self, x_ms: f64) -> f64 {
         libm::pow(x_ms.max(0.0) / self.scale_ms, self.shape)
     }
 
-    /// The delay with this [`Weibull::hazard`].
+    /// The inverse of [`Weibull::hazard`].
     fn at_hazard(&self, hazard: f64) -> f64 {
         self.scale_ms * libm::pow(hazard, 1.0 / self.shape)
     }

@@ -1,13 +1,13 @@
-//! Distributions on one line, as in a node's environment:
+//! Text and JSON formats for distributions. Environment variables use the text format:
 //!
 //! ```text
 //! uniform(0,1000)             a family and its parameters
 //! empirical(1,2,2.5,9)        quantiles at evenly spaced probabilities
 //! mixture(2*constant(1),1*pareto(3,2))
-//! 1500+uniform(0,1000)        1500 ms on top of each delay
+//! 1500+uniform(0,1000)        1500 ms added to each delay
 //! ```
 //!
-//! and as JSON objects, e.g. `{"kind": "uniform", "min_ms": 0, "max_ms": 9, "extra_ms": 3}`.
+//! The JSON format is an object such as `{"kind": "uniform", "min_ms": 0, "max_ms": 9, "extra_ms": 3}`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -18,7 +18,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::distribution::{Distribution, Family, Parameters, Part, Values};
-use super::families::clip;
+use super::families::truncate;
 use super::parameter::{Millis, Number};
 
 impl fmt::Display for Distribution {
@@ -45,12 +45,12 @@ impl FromStr for Distribution {
     fn from_str(text: &str) -> Result<Self, String> {
         let text = text.trim();
         let (extra, rest) = match text.split_once('+') {
-            // Not the sign of an exponent within the parentheses.
+            // A `+` inside the parentheses belongs to a parameter, such as `1e+3`.
             Some((extra, rest)) if !extra.contains('(') => (Millis::try_from(parse_number(extra)?)?, rest.trim()),
             _ => (Millis::ZERO, text),
         };
         let (name, arguments) = rest.strip_suffix(')').and_then(|rest| rest.split_once('(')).ok_or_else(|| {
-            format!("a distribution must be a name and its parameters, as in uniform(0,1000), not `{}`", clip(rest))
+            format!("a distribution must be a name and its parameters, as in uniform(0,1000), not `{}`", truncate(rest))
         })?;
         Ok(parse_member(Family::named(name.trim())?, arguments)?.plus(extra))
     }
@@ -61,7 +61,7 @@ fn parse_member(family: &Family, arguments: &str) -> Result<Distribution, String
         Parameters::Numbers { in_words, numbers, new } => {
             let texts: Vec<&str> = arguments.split(',').collect();
             if texts.len() != numbers.len() {
-                return Err(format!("{} must have {in_words}, not `{}`", family.name, clip(arguments)));
+                return Err(format!("{} must have {in_words}, not `{}`", family.name, truncate(arguments)));
             }
             let values = numbers.iter().zip(texts).map(|(parameter, text)| parameter.check(parse_number(text)?));
             new(&values.collect::<Result<Vec<_>, _>>()?)
@@ -73,10 +73,10 @@ fn parse_member(family: &Family, arguments: &str) -> Result<Distribution, String
     }
 }
 
-/// `WEIGHT*DISTRIBUTION,...`
+/// Parses `WEIGHT*DISTRIBUTION,...`.
 fn parse_parts(family: &Family, text: &str) -> Result<Vec<Part>, String> {
     let mut depth = 0_usize;
-    let between_parts = |c: char| {
+    let is_separator = |c: char| {
         match c {
             '(' => depth += 1,
             ')' => depth = depth.saturating_sub(1),
@@ -84,13 +84,13 @@ fn parse_parts(family: &Family, text: &str) -> Result<Vec<Part>, String> {
         }
         c == ',' && depth == 0
     };
-    text.split(between_parts)
+    text.split(is_separator)
         .map(|part| {
             let (weight, distribution) = part.split_once('*').ok_or_else(|| {
-                format!("a part of a mixture must be a weight, * and a distribution, not `{}`", clip(part))
+                format!("a part of a mixture must be a weight, * and a distribution, not `{}`", truncate(part))
             })?;
             if distribution.contains(family.name) {
-                // Refused before it is parsed, so that no text can nest deeply.
+                // Reject nesting before parsing, so that input cannot cause deep recursion.
                 return Err("a part of a mixture must not be a mixture; list its parts instead".to_owned());
             }
             Part::new(parse_number(weight)?, distribution.parse()?)
@@ -99,10 +99,10 @@ fn parse_parts(family: &Family, text: &str) -> Result<Vec<Part>, String> {
 }
 
 fn parse_number(text: &str) -> Result<f64, String> {
-    text.trim().parse().map_err(|_| format!("each parameter must be a number, not `{}`", clip(text)))
+    text.trim().parse().map_err(|_| format!("each parameter must be a number, not `{}`", truncate(text)))
 }
 
-/// Added to each delay; absent if zero.
+/// The offset added to each delay. It is omitted if zero.
 const EXTRA: Number = Number::delay("extra_ms");
 
 /// One of the values of `quantiles_ms`.
@@ -173,7 +173,7 @@ fn json_list<'a>(object: &'a Map<String, Value>, key: &str) -> Result<&'a [Value
 }
 
 fn json_number(parameter: &Number, value: Option<&Value>) -> Result<f64, String> {
-    let refused = |shown: &str| format!("{} must be {}, not {}", parameter.key, parameter.accepted(), clip(shown));
+    let invalid = |shown: &str| format!("{} must be {}, not {}", parameter.key, parameter.accepted(), truncate(shown));
     let value = value.ok_or_else(|| format!("{} is missing; it must be {}", parameter.key, parameter.accepted()))?;
-    parameter.check(value.as_f64().ok_or_else(|| refused(&value.to_string()))?)
+    parameter.check(value.as_f64().ok_or_else(|| invalid(&value.to_string()))?)
 }

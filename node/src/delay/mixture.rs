@@ -1,4 +1,4 @@
-//! A choice between several distributions, each with its own frequency.
+//! A weighted mixture of distributions.
 
 use super::distribution::{Distribution, Family, Member, Parameters, Part, Values, short};
 
@@ -7,7 +7,6 @@ pub(super) static FAMILY: Family = Family {
     parameters: Parameters::Parts(|parts| Ok(Distribution::new(&FAMILY, Mixture::new(parts)?))),
 };
 
-/// The most parts of a mixture.
 const MAX_PARTS: usize = 16;
 
 #[derive(Debug)]
@@ -31,26 +30,26 @@ impl Mixture {
     }
 
     /// The weighted mean of a function of the parts.
-    fn mean_of(&self, f: impl Fn(&Distribution) -> f64) -> f64 {
+    fn weighted_mean(&self, f: impl Fn(&Distribution) -> f64) -> f64 {
         self.parts.iter().map(|part| part.weight() * f(part.distribution())).sum::<f64>() / self.total
     }
 
-    /// The smallest `x` for which `is_enough`, which holds from there on. It lies between the
-    /// least and the greatest value of `of_part`.
-    fn solve(&self, of_part: impl Fn(&Distribution) -> f64, is_enough: impl Fn(f64) -> bool) -> f64 {
-        let ends = self.parts.iter().map(|part| of_part(part.distribution()));
+    /// Finds by bisection the smallest `x` that satisfies the monotonic `predicate`. The result must be between the
+    /// minimum and maximum of `part_bound` over all parts.
+    fn solve(&self, part_bound: impl Fn(&Distribution) -> f64, predicate: impl Fn(f64) -> bool) -> f64 {
+        let bounds = self.parts.iter().map(|part| part_bound(part.distribution()));
         let (mut low, mut high) =
-            ends.fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), x| (low.min(x), high.max(x)));
-        if low >= high || is_enough(low) {
+            bounds.fold((f64::INFINITY, f64::NEG_INFINITY), |(low, high), x| (low.min(x), high.max(x)));
+        if low >= high || predicate(low) {
             return low;
         }
         loop {
             let middle = low.midpoint(high);
-            // Until no number is left between them, or the difference means nothing.
+            // Stop when the bounds are adjacent floats or their difference is negligible.
             if middle <= low || middle >= high || high - low <= high * 1e-15 {
                 return high;
             }
-            if is_enough(middle) {
+            if predicate(middle) {
                 high = middle;
             } else {
                 low = middle;
@@ -71,11 +70,11 @@ impl Member for Mixture {
     }
 
     fn cdf(&self, x_ms: f64) -> f64 {
-        self.mean_of(|part| part.cdf(x_ms))
+        self.weighted_mean(|part| part.cdf(x_ms))
     }
 
     fn survival(&self, x_ms: f64) -> f64 {
-        self.mean_of(|part| part.survival(x_ms))
+        self.weighted_mean(|part| part.survival(x_ms))
     }
 
     fn quantile_ms(&self, p: f64) -> f64 {
@@ -98,16 +97,16 @@ impl Member for Mixture {
         self.parts.iter().flat_map(|part| part.distribution().corners_ms()).collect()
     }
 
-    /// Chooses a part, and uses what is left of the number, uniform again, to draw from it.
+    /// Selects a part with `unit`, then rescales the remainder to a uniform sample for that part.
     fn draw_ms(&self, unit: f64) -> f64 {
-        let mut left = unit * self.total;
+        let mut remainder = unit * self.total;
         for part in &self.parts {
-            if left < part.weight() {
-                return part.distribution().draw_ms(left / part.weight());
+            if remainder < part.weight() {
+                return part.distribution().draw_ms(remainder / part.weight());
             }
-            left -= part.weight();
+            remainder -= part.weight();
         }
-        // Only rounding leads here: the number was at the end of the last part.
+        // This is reached only if rounding put the sample at the upper end of the last part.
         self.parts[self.parts.len() - 1].distribution().draw_ms(1.0_f64.next_down())
     }
 }

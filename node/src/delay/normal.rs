@@ -2,13 +2,13 @@
 
 use std::f64::consts::FRAC_1_SQRT_2;
 
-/// The chance of at most `z`.
+/// Returns P(Z <= `z`).
 pub(super) fn cdf(z: f64) -> f64 {
     0.5 * libm::erfc(-z * FRAC_1_SQRT_2)
 }
 
-/// The value that is not exceeded with chance `p`, 0 to 1 exclusive: algorithm AS 241 (PPND16)
-/// of Wichura, "The Percentage Points of the Normal Distribution" (1988), good to 16 digits.
+/// The inverse CDF, for 0 < `p` < 1. It uses algorithm AS 241 (PPND16) from Wichura, "The Percentage Points of the
+/// Normal Distribution" (1988), which is accurate to 16 digits.
 pub(super) fn quantile(p: f64) -> f64 {
     let q = p - 0.5;
     if q.abs() <= 0.425 {
@@ -20,7 +20,7 @@ pub(super) fn quantile(p: f64) -> f64 {
     if q < 0.0 { -z } else { z }
 }
 
-/// Two polynomials, numerator first, from the constant term upwards.
+/// The numerator and denominator coefficients of a rational function, constant term first.
 type Ratio = ([f64; 8], [f64; 8]);
 
 fn ratio(x: f64, (numerator, denominator): &Ratio) -> f64 {
@@ -103,7 +103,7 @@ mod tests {
 
     #[test]
     fn quantiles_have_their_tabulated_values() {
-        // AS 241 itself prints the first three; the others are from standard tables.
+        // The first three values are from the AS 241 paper, and the others from standard tables.
         for (p, z) in [
             (0.25, -0.674_489_750_196_081_7),
             (0.001, -3.090_232_306_167_813_6),

@@ -1,4 +1,4 @@
-//! One direction of a link that keeps what it carries in order, as one connection does.
+//! The delay model of a FIFO link, such as a TCP connection.
 
 use std::time::Duration;
 
@@ -8,52 +8,51 @@ use rand::rngs::ChaCha8Rng;
 use super::distribution::Distribution;
 use super::{LinkDelays, named_stream};
 
-/// Words of key stream in a draw.
+/// Each sample consumes two 32-bit words of the random stream.
 const WORDS_PER_DRAW: u128 = 2;
 
-/// Part of a delay's 99th percentile for which a link stays as it is, unless a setting says otherwise.
+/// The default coherence time, as a fraction of the p99 delay.
 const COHERENCE_SHARE: f64 = 0.1;
 
-/// The shortest time for which a link stays as it is, unless a setting says otherwise.
+/// The lower bound of the default coherence time.
 const MIN_COHERENCE: Duration = Duration::from_millis(1);
 
-/// When each message leaves one direction of an ordered link.
+/// Computes departure times for one direction of an ordered link.
 ///
-/// Time is cut into slots. The direction has one delay for each slot, draw s of its stream for
-/// slot s: what enters in slot s leaves at max(previous departure, entry + draw). So a message
-/// that is late holds up those behind it, and nothing overtakes.
+/// Time is divided into slots, whose length is the coherence time. Slot `s` uses sample `s` of the random stream as its
+/// delay, and a message that enters during that slot departs at `max(previous departure, entry + delay)`. A slow
+/// message therefore blocks later messages, and none are reordered.
 ///
-/// The draw is a function of seed, stream name and slot alone; what has passed before does not
-/// change it.
+/// A slot's delay depends only on the seed, the stream name and the slot number, and not on earlier traffic.
 #[derive(Debug)]
 pub struct OrderedDirection {
     delay: Distribution,
     stream: ChaCha8Rng,
     coherence_us: i64,
     last_departure_us: Option<i64>,
-    /// The slot that was looked up last, and its delay.
+    /// Caches the most recently used slot and its delay.
     current: Option<(u64, i64)>,
 }
 
 impl OrderedDirection {
-    /// A direction on which nothing has passed. `stream` names its draws, such as `link-f1/write`;
-    /// a slot is as long as `coherence`, and at least a microsecond.
+    /// Creates an idle direction. `stream` names the random stream, such as `link-f1/write`. `coherence` is the slot
+    /// length, which is at least 1 µs.
     pub fn new(delay: Distribution, seed: u64, stream: &str, coherence: Duration) -> Self {
         let coherence_us = coherence.as_micros().clamp(1, i64::MAX as u128) as i64;
         Self { delay, stream: named_stream(seed, stream), coherence_us, last_departure_us: None, current: None }
     }
 
-    /// How long a slot is if no setting says so: a tenth of the delay's 99th percentile, and at
-    /// least a millisecond. With slots as short as the software's own jitter the slot in which a
-    /// message enters, and so its delay, could not be predicted.
+    /// Returns the default slot length: one tenth of the p99 delay, but at least 1 ms. If slots were as short as the
+    /// scheduling jitter, a message's slot and hence its delay would be unpredictable.
     pub fn default_coherence(delay: &Distribution) -> Duration {
-        // No delay is more than an hour. Whole microseconds, so that every platform has the same slots.
+        // Round to microseconds so that slots are identical on every platform. The one-hour cap prevents overflow.
         let us = (delay.quantile_ms(0.99) * 1_000.0 * COHERENCE_SHARE).round() as u64;
         Duration::from_micros(us).max(MIN_COHERENCE)
     }
 
-    /// The departure of what enters `at_us` microseconds after the epoch, in microseconds after
-    /// the epoch. Entries come in their order. What enters before the epoch has the delay of slot 0.
+    /// Returns the departure time of a message that enters at `at_us`. Both times are microseconds since the epoch.
+    ///
+    /// Calls must be in entry order. Messages that enter before the epoch use the delay of slot 0.
     pub fn pass(&mut self, at_us: i64) -> i64 {
         let delayed_us = at_us.saturating_add(self.draw_us(at_us));
         let departure_us = self.last_departure_us.map_or(delayed_us, |last_us| last_us.max(delayed_us));
@@ -61,12 +60,12 @@ impl OrderedDirection {
         departure_us
     }
 
-    /// Forgets the queue: nothing that enters from now on waits for what entered before.
+    /// Clears the queue, so that later messages do not wait for earlier ones.
     pub fn reset(&mut self) {
         self.last_departure_us = None;
     }
 
-    /// The delay of the slot in which this moment is.
+    /// Returns the delay of the slot that contains `at_us`.
     fn draw_us(&mut self, at_us: i64) -> i64 {
         let slot = at_us.div_euclid(self.coherence_us).max(0).unsigned_abs();
         if let Some((_, delay_us)) = self.current.filter(|(current, _)| *current == slot) {
@@ -84,13 +83,13 @@ impl OrderedDirection {
 pub struct OrderedLink {
     /// From the leader to the follower.
     pub write: OrderedDirection,
-    /// Back again. `None` takes no time.
+    /// From the follower to the leader. `None` means no delay.
     pub ack: Option<OrderedDirection>,
 }
 
 impl OrderedLink {
-    /// The link to the follower with index `follower`, from 0, with these delays. A direction for
-    /// which `coherence` says nothing has [its own](OrderedDirection::default_coherence).
+    /// Creates the link to a follower, given its zero-based index. If `coherence` is `None`, each direction uses its
+    /// [default](OrderedDirection::default_coherence).
     pub fn new(delays: &LinkDelays, follower: u32, seed: u64, coherence: Option<Duration>) -> Self {
         let direction = |delay: &Distribution, name: &str| {
             let stream = format!("link-f{}/{name}", u64::from(follower) + 1);
@@ -124,9 +123,9 @@ mod tests {
 
     #[test]
     fn known_draws_never_change() {
-        let of = |stream| draws(named("uniform(0,1000)", stream, 100), 4);
+        let first_draws = |stream| draws(named("uniform(0,1000)", stream, 100), 4);
         assert_eq!(
-            ["link-f1/write", "link-f1/ack", "link-f2/write"].map(of),
+            ["link-f1/write", "link-f1/ack", "link-f2/write"].map(first_draws),
             [
                 [280_039, 444_867, 76_486, 722_189],
                 [44_660, 320_206, 868_721, 445_739],
@@ -136,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slot_has_one_delay_whatever_passed_before() {
+    fn a_slots_delay_is_independent_of_earlier_traffic() {
         let drawn = draws(direction("uniform(0,1000)", 100), 3);
         let mut fresh = direction("uniform(0,1000)", 100);
         assert_eq!(fresh.pass(250_000), 250_000 + drawn[2]);
@@ -147,13 +146,13 @@ mod tests {
     }
 
     #[test]
-    fn what_enters_before_the_epoch_has_the_delay_of_slot_0() {
+    fn messages_before_the_epoch_use_slot_0() {
         let drawn = draws(direction("uniform(0,1000)", 100), 1);
         assert_eq!(direction("uniform(0,1000)", 100).pass(-250_000), -250_000 + drawn[0]);
     }
 
     #[test]
-    fn a_late_message_holds_up_those_behind_it_until_the_queue_is_forgotten() {
+    fn a_slow_message_blocks_later_messages_until_reset() {
         let two_delays = || direction("mixture(1*constant(10),1*constant(500))", 100);
         let (drawn, mut direction) = (draws(two_delays(), 40), two_delays());
         let late = (0..39).find(|slot| drawn[*slot] == 500_000 && drawn[slot + 1] == 10_000).unwrap();
@@ -165,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_constant_delay_holds_nothing_up() {
+    fn a_constant_delay_causes_no_queueing() {
         let mut direction = direction("constant(20)", 2);
         for at_us in [0, 0, 1, 1_999, 2_000, 50_000] {
             assert_eq!(direction.pass(at_us), at_us + 20_000);
@@ -174,12 +173,12 @@ mod tests {
 
     #[test]
     fn a_slot_is_a_tenth_of_the_99th_percentile_and_at_least_a_millisecond() {
-        let of = |delay: &str| OrderedDirection::default_coherence(&delay.parse().unwrap());
-        assert_eq!(of("uniform(0,200)"), Duration::from_micros(19_800));
-        assert_eq!(of("constant(100)"), Duration::from_millis(10));
-        assert_eq!(of("constant(0)"), Duration::from_millis(1));
-        assert_eq!(of("1500+uniform(0,1000)"), Duration::from_millis(249));
-        assert_eq!(of("lognormal(1,0.3)"), Duration::from_millis(1));
+        let coherence = |delay: &str| OrderedDirection::default_coherence(&delay.parse().unwrap());
+        assert_eq!(coherence("uniform(0,200)"), Duration::from_micros(19_800));
+        assert_eq!(coherence("constant(100)"), Duration::from_millis(10));
+        assert_eq!(coherence("constant(0)"), Duration::from_millis(1));
+        assert_eq!(coherence("1500+uniform(0,1000)"), Duration::from_millis(249));
+        assert_eq!(coherence("lognormal(1,0.3)"), Duration::from_millis(1));
     }
 
     #[test]
@@ -203,9 +202,9 @@ mod tests {
     }
 
     proptest! {
-        /// The definition, with the draws looked up slot by slot.
+        /// Compares `pass` with a direct implementation of the departure formula.
         #[test]
-        fn departures_are_those_of_the_definition(
+        fn departures_match_the_formula(
             steps in prop::collection::vec(0_i64..200_000, 1..60),
             coherence_ms in 1_u64..200,
             from_us in -300_000_i64..300_000,
@@ -224,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ends_of_time_do_not_overflow() {
+    fn extreme_timestamps_do_not_overflow() {
         let mut direction = direction("constant(1)", 1);
         assert_eq!(direction.pass(i64::MIN), i64::MIN + 1_000);
         assert_eq!(direction.pass(i64::MAX), i64::MAX);

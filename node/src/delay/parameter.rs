@@ -1,16 +1,16 @@
-//! Parameters of distributions: what each accepts, said once for all formats.
+//! Distribution parameters and their valid ranges, shared by all formats.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A parameter that is one number.
+/// The description of a numeric parameter.
 #[derive(Debug, Clone, Copy)]
 pub struct Number {
-    /// Its key in TOML and JSON; one in milliseconds is `ms` or ends in `_ms`.
+    /// The TOML and JSON key. For a value in milliseconds, it is `ms` or ends in `_ms`.
     pub key: &'static str,
-    /// What error messages call it.
-    what: &'static str,
+    /// The name used in error messages.
+    label: &'static str,
     unit: &'static str,
     pub(super) min: f64,
     pub(super) max: f64,
@@ -19,35 +19,35 @@ pub struct Number {
 impl Number {
     /// A delay in milliseconds, at most an hour.
     pub const fn delay(key: &'static str) -> Self {
-        Self { key, what: "a delay in ms", unit: " of milliseconds", min: 0.0, max: Millis::MAX }
+        Self { key, label: "a delay in ms", unit: " of milliseconds", min: 0.0, max: Millis::MAX }
     }
 
-    /// A delay in milliseconds that sets a distribution's size, such as its mean: 0.001 to an hour.
+    /// A scale parameter such as the mean, between 0.001 ms and one hour.
     pub const fn scale(key: &'static str) -> Self {
-        Self { what: "a positive delay in ms", min: 0.001, ..Self::delay(key) }
+        Self { label: "a positive delay in ms", min: 0.001, ..Self::delay(key) }
     }
 
-    /// A number without a unit, called `what` in error messages; both bounds are accepted.
-    pub const fn plain(key: &'static str, what: &'static str, min: f64, max: f64) -> Self {
-        Self { key, what, unit: "", min, max }
+    /// A dimensionless parameter with inclusive bounds. Error messages refer to it as `label`.
+    pub const fn plain(key: &'static str, label: &'static str, min: f64, max: f64) -> Self {
+        Self { key, label, unit: "", min, max }
     }
 
-    /// What is accepted, in words that follow "must be".
+    /// Describes the valid range, as a phrase that can follow "must be".
     pub fn accepted(&self) -> String {
         format!("a number{} from {} to {}", self.unit, self.min, self.max)
     }
 
-    /// The value, if it is accepted.
+    /// Validates `value` and returns it.
     ///
     /// # Errors
-    /// If it is not a number or out of range; the message says what would be accepted.
+    /// Fails if the value is NaN or out of range. The message states the valid range.
     pub fn check(&self, value: f64) -> Result<f64, String> {
         // Comparisons with NaN are false, so this refuses NaN as well.
         if (self.min..=self.max).contains(&value) {
             // Adding zero turns -0 into 0.
             Ok(value + 0.0)
         } else {
-            Err(format!("{} must be {} to {}, not {value}", self.what, self.min, self.max))
+            Err(format!("{} must be {} to {}, not {value}", self.label, self.min, self.max))
         }
     }
 }
@@ -65,24 +65,24 @@ impl Millis {
     /// No delay.
     pub const ZERO: Self = Self(0.0);
 
-    /// The plain number.
+    /// Returns the delay in milliseconds.
     pub const fn get(self) -> f64 {
         self.0
     }
 
-    /// The sum of both, at most an hour.
+    /// Adds two delays, capping the sum at one hour.
     #[must_use]
     pub fn saturating_add(self, other: Self) -> Self {
         Self((self.0 + other.0).min(Self::MAX))
     }
 
-    /// In whole microseconds.
+    /// Returns the delay rounded to microseconds.
     pub fn micros(self) -> u32 {
-        // At most 3.6e9, which 32 bits hold.
+        // The maximum of 3.6e9 fits in a `u32`.
         libm::round(self.0 * 1_000.0) as u32
     }
 
-    /// Whether it is no delay.
+    /// Whether the delay is zero.
     pub fn is_zero(&self) -> bool {
         self.0 == 0.0
     }

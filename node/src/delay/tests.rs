@@ -5,20 +5,20 @@ use rand::Rng;
 
 use super::*;
 
-fn of(text: &str) -> Distribution {
+fn parse(text: &str) -> Distribution {
     text.parse().unwrap()
 }
 
 fn lab() -> Distribution {
-    of("uniform(0,1000)")
+    parse("uniform(0,1000)")
 }
 
-/// The fit of a disk in "Probabilistically Bounded Staleness for Practical Partial Quorums".
+/// The disk latency model from "Probabilistically Bounded Staleness for Practical Partial Quorums".
 const DISK: &str = "mixture(0.38*pareto(1.05,1.51),0.62*exponential(5.46448087431694))";
 
 #[test]
 fn known_draws_never_change() {
-    let draws = |path, text| -> Vec<u32> { (0..5).map(|f| seeded_delay_us(42, 0, f, path, &of(text))).collect() };
+    let draws = |path, text| -> Vec<u32> { (0..5).map(|f| seeded_delay_us(42, 0, f, path, &parse(text))).collect() };
     assert_eq!(draws(LinkPath::Write, "uniform(0,1000)"), [681_896, 771_249, 575_393, 38_454, 202_636]);
     assert_eq!(draws(LinkPath::Write, "1500+uniform(0,1000)"), [2_181_896, 2_271_249, 2_075_393, 1_538_454, 1_702_636]);
     assert_eq!(draws(LinkPath::Write, "constant(5)"), [5_000; 5]);
@@ -56,35 +56,39 @@ fn distributions_have_their_known_quantiles() {
         ("mixture(3*constant(5),1*constant(7))", 0.76, 7.0),
         (DISK, 0.5, 2.462_381),
     ] {
-        let found = of(text).quantile_ms(p);
-        assert!((found - expected).abs() < 1e-5, "{text} at {p}: {found} is not {expected}");
+        let actual = parse(text).quantile_ms(p);
+        assert!((actual - expected).abs() < 1e-5, "{text} at {p}: {actual} is not {expected}");
     }
-    assert!((of("lognormal(20,0.5)").cdf(20.0 * 0.5_f64.exp()) - 0.841_344_746).abs() < 1e-9);
-    assert!((of("pareto(2,2)").survival(2_000.0) - 1e-6).abs() < 1e-18);
-    // The least and the greatest delay, and a tail beyond the hour.
-    assert_eq!((of("pareto(2,2)").quantile_ms(0.0), of("pareto(2,2)").quantile_ms(1.0)), (2.0, Millis::MAX));
-    assert_eq!(of("lognormal(2,2)").quantile_ms(0.0), 0.0);
-    assert_eq!(of("30+empirical(1,2)").upper_bound_ms(), Some(32.0));
-    assert_eq!(of("mixture(1*constant(1),1*uniform(0,9))").upper_bound_ms(), Some(9.0));
-    assert_eq!(of(DISK).upper_bound_ms(), None);
+    assert!((parse("lognormal(20,0.5)").cdf(20.0 * 0.5_f64.exp()) - 0.841_344_746).abs() < 1e-9);
+    assert!((parse("pareto(2,2)").survival(2_000.0) - 1e-6).abs() < 1e-18);
+    // Check the extremes, including a tail that is capped at one hour.
+    assert_eq!((parse("pareto(2,2)").quantile_ms(0.0), parse("pareto(2,2)").quantile_ms(1.0)), (2.0, Millis::MAX));
+    assert_eq!(parse("lognormal(2,2)").quantile_ms(0.0), 0.0);
+    assert_eq!(parse("30+empirical(1,2)").upper_bound_ms(), Some(32.0));
+    assert_eq!(parse("mixture(1*constant(1),1*uniform(0,9))").upper_bound_ms(), Some(9.0));
+    assert_eq!(parse(DISK).upper_bound_ms(), None);
 }
 
 #[test]
-fn one_delay_alone_is_a_constant_whatever_it_is_called() {
+fn degenerate_distributions_are_constant() {
     for text in
         ["constant(5)", "uniform(5,5)", "2+constant(3)", "empirical(5,5)", "mixture(1*constant(5),2*uniform(5,5))"]
     {
-        assert_eq!(of(text).as_constant_ms(), Some(5.0), "{text}");
-        assert!(!of(text).is_continuous(), "{text}");
-        assert_eq!((of(text).cdf(4.9), of(text).cdf(5.0), of(text).pick_us(u64::MAX)), (0.0, 1.0, 5_000), "{text}");
+        assert_eq!(parse(text).as_constant_ms(), Some(5.0), "{text}");
+        assert!(!parse(text).is_continuous(), "{text}");
+        assert_eq!(
+            (parse(text).cdf(4.9), parse(text).cdf(5.0), parse(text).pick_us(u64::MAX)),
+            (0.0, 1.0, 5_000),
+            "{text}"
+        );
     }
     assert_eq!(lab().as_constant_ms(), None);
-    assert!(of(DISK).is_continuous());
-    assert!(!of("mixture(1*constant(1),1*uniform(0,9))").is_continuous());
+    assert!(parse(DISK).is_continuous());
+    assert!(!parse("mixture(1*constant(1),1*uniform(0,9))").is_continuous());
 }
 
 #[test]
-fn what_makes_no_sense_is_refused_with_what_would() {
+fn invalid_text_is_rejected_with_the_expected_format() {
     for (text, expected) in [
         ("", "a distribution must be a name and its parameters"),
         ("uniform", "as in uniform(0,1000), not `uniform`"),
@@ -118,7 +122,7 @@ fn what_makes_no_sense_is_refused_with_what_would() {
 
 #[test]
 fn the_json_form_is_flat_and_has_its_kind() {
-    let json = |text: &str| serde_json::to_string(&of(text)).unwrap();
+    let json = |text: &str| serde_json::to_string(&parse(text)).unwrap();
     assert_eq!(json("pareto(1.05,1.51)"), r#"{"kind":"pareto","min_ms":1.05,"shape":1.51}"#);
     assert_eq!(json("3+uniform(0,9)"), r#"{"kind":"uniform","min_ms":0.0,"max_ms":9.0,"extra_ms":3.0}"#);
     assert_eq!(json("empirical(1,2)"), r#"{"kind":"empirical","quantiles_ms":[1.0,2.0]}"#);
@@ -126,7 +130,7 @@ fn the_json_form_is_flat_and_has_its_kind() {
     assert_eq!(json("mixture(2*constant(1))"), mixture);
 }
 
-/// A member of any family but mixtures, as its text.
+/// Generates the text form of any distribution other than a mixture.
 fn simple() -> impl Strategy<Value = String> {
     let member = prop::sample::select(FAMILIES).prop_flat_map(|family| {
         let name = family.name;
@@ -158,20 +162,20 @@ fn any_distribution() -> impl Strategy<Value = Distribution> {
         let parts: Vec<String> = parts.iter().map(|(weight, part)| format!("{weight}*{part}")).collect();
         format!("mixture({})", parts.join(","))
     });
-    prop_oneof![3 => simple(), 2 => mixture].prop_map(|text| of(&text))
+    prop_oneof![3 => simple(), 2 => mixture].prop_map(|text| parse(&text))
 }
 
 proptest! {
     #[test]
-    fn text_and_json_lead_back_to_the_same_distribution(distribution in any_distribution()) {
-        prop_assert_eq!(&of(&distribution.to_string()), &distribution);
+    fn text_and_json_round_trip(distribution in any_distribution()) {
+        prop_assert_eq!(&parse(&distribution.to_string()), &distribution);
         let json = serde_json::to_string(&distribution).unwrap();
         prop_assert_eq!(&serde_json::from_str::<Distribution>(&json).unwrap(), &distribution);
     }
 
-    /// The least x with F(x) >= p, whatever jumps and gaps F has.
+    /// The quantile is the smallest x with F(x) >= p, even if F has jumps or flat sections.
     #[test]
-    fn quantile_and_cdf_belong_together(distribution in any_distribution(), p in 0.000_1..0.999_9) {
+    fn the_quantile_inverts_the_cdf(distribution in any_distribution(), p in 0.000_1..0.999_9) {
         let x = distribution.quantile_ms(p);
         prop_assert!(x >= 0.0);
         if x < Millis::MAX {
@@ -184,8 +188,7 @@ proptest! {
         }
     }
 
-    /// The share of draws up to any point is what the distribution function says, within five
-    /// standard errors. Draws are whole microseconds.
+    /// The empirical CDF must be within five standard errors of the true CDF, allowing for rounding to microseconds.
     #[test]
     fn draws_follow_the_distribution(distribution in any_distribution(), p in 0.05..0.95, seed: u64) {
         let x = distribution.quantile_ms(p);
@@ -211,16 +214,16 @@ proptest! {
     }
 
     #[test]
-    fn followers_writes_paths_and_passes_meet_different_delays(seed: u64, write in 0_u64..u64::MAX) {
-        let wide = of("uniform(0,3600000)");
-        let of = |w, f, path| Duration::from_micros(seeded_delay_us(seed, w, f, path, &wide).into());
+    fn delays_differ_by_follower_write_direction_and_pass(seed: u64, write in 0_u64..u64::MAX) {
+        let wide = parse("uniform(0,3600000)");
+        let sample = |w, f, path| Duration::from_micros(seeded_delay_us(seed, w, f, path, &wide).into());
         let link = LinkDelays { write: wide.clone(), ack: None };
         let mut seen = [
-            of(write, 0, LinkPath::Write), of(write, 0, LinkPath::Ack), of(write, 1, LinkPath::Write), of(write, 1, LinkPath::Ack),
-            of(write + 1, 0, LinkPath::Write), link.draw_for_pass(Some(seed), write, 0),
+            sample(write, 0, LinkPath::Write), sample(write, 0, LinkPath::Ack), sample(write, 1, LinkPath::Write), sample(write, 1, LinkPath::Ack),
+            sample(write + 1, 0, LinkPath::Write), link.draw_for_pass(Some(seed), write, 0),
         ];
         seen.sort_unstable();
-        // Two equal draws of 32 bits are no error, three are.
+        // Two 32-bit samples may collide by chance, but three equal samples indicate a bug.
         prop_assert!(seen.windows(3).all(|three| three[0] != three[2]));
     }
 
@@ -234,15 +237,15 @@ proptest! {
 
 #[test]
 fn without_a_seed_delays_differ_from_call_to_call() {
-    let link = LinkDelays { write: of("uniform(0,3600000)"), ack: None };
+    let link = LinkDelays { write: parse("uniform(0,3600000)"), ack: None };
     let draws: std::collections::BTreeSet<_> = (0..8).map(|_| link.draw(None, 1, 0)).collect();
     assert!(draws.len() > 1);
     assert!(draws.iter().all(|drawn| drawn.ack_us == 0));
 }
 
 #[test]
-fn draws_and_quantiles_of_weibull_delays_are_the_known_ones() {
-    let draws = |text| [0, 1, 2, 3, 4].map(|f| seeded_delay_us(42, 0, f, LinkPath::Write, &of(text)));
+fn weibull_draws_and_quantiles_match_known_values() {
+    let draws = |text| [0, 1, 2, 3, 4].map(|f| seeded_delay_us(42, 0, f, LinkPath::Write, &parse(text)));
     // With shape 1 it is the exponential distribution.
     assert_eq!(draws("weibull(100,1)"), draws("exponential(100)"));
     assert_eq!(draws("weibull(100,2)"), [107_022, 121_455, 92_552, 19_802, 47_586]);
@@ -251,13 +254,13 @@ fn draws_and_quantiles_of_weibull_delays_are_the_known_ones() {
         ("weibull(10,0.5)", 0.5, 10.0 * std::f64::consts::LN_2.powi(2)),
         ("3+weibull(10,7)", 1.0 - 1.0 / std::f64::consts::E, 13.0),
     ] {
-        assert!((of(text).quantile_ms(p) - expected).abs() < 1e-9, "{text}");
+        assert!((parse(text).quantile_ms(p) - expected).abs() < 1e-9, "{text}");
     }
 }
 
 #[test]
-fn weibull_delays_are_said_in_words_and_their_shape_is_checked() {
-    assert_eq!(of("weibull(5,0.7)").in_words(), "Weibull (scale 5 ms, shape 0.7)");
+fn weibull_has_a_description_and_validates_its_shape() {
+    assert_eq!(parse("weibull(5,0.7)").in_words(), "Weibull (scale 5 ms, shape 0.7)");
     let error = "weibull(5,0)".parse::<Distribution>().unwrap_err();
     assert_eq!(error, "the shape of a Weibull distribution must be 0.1 to 100, not 0");
 }
@@ -270,7 +273,7 @@ fn the_hash_has_its_published_values() {
 }
 
 #[test]
-fn seed_and_name_both_make_the_stream() {
+fn the_stream_depends_on_both_seed_and_name() {
     let first = |seed, name| named_stream(seed, name).next_u64();
     assert_eq!(first(1, "a"), first(1, "a"));
     assert_ne!(first(1, "a"), first(1, "b"));

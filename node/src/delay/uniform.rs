@@ -1,4 +1,4 @@
-//! Delays evenly between two bounds.
+//! The uniform distribution.
 
 use super::distribution::{Distribution, Family, Member, Parameters, Values};
 use super::parameter::{Millis, Number};
@@ -23,10 +23,10 @@ pub struct Uniform {
 }
 
 impl Uniform {
-    /// A uniform delay between two bounds.
+    /// Creates a uniform distribution with inclusive bounds.
     ///
     /// # Errors
-    /// If `min` exceeds `max`.
+    /// Fails if `min` exceeds `max`.
     pub fn new(min: Millis, max: Millis) -> Result<Self, String> {
         Self::from_us(min.micros(), max.micros())
             .ok_or_else(|| format!("a uniform delay's lower bound ({min} ms) must not exceed its upper one ({max} ms)"))
@@ -93,12 +93,11 @@ impl Member for Uniform {
         Some((self.min_ms(), self.max_ms()))
     }
 
-    /// The widening multiplication of Lemire, "Fast random integer generation in an interval"
-    /// (2019), without the rejection step: no delay's probability is off by more than one
-    /// part in 2^31, and a draw takes exactly one word, whatever the range.
+    /// Uses the widening multiplication from Lemire, "Fast random integer generation in an interval" (2019). Omitting
+    /// the rejection step makes every sample consume exactly 64 bits, at a relative bias of at most 2^-31.
     fn draw_us(&self, bits: u64) -> Option<u32> {
         let width = u128::from(self.max_us - self.min_us) + 1;
-        // Less than the width, so it fits and the sum is at most `max_us`.
+        // The offset is less than `width`, so it fits in a `u32` and the sum is at most `max_us`.
         let offset = (u128::from(bits) * width) >> 64;
         Some(self.min_us + offset as u32)
     }
@@ -110,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_bounds_are_reached_and_kept() {
+    fn both_bounds_are_inclusive() {
         let range = Uniform::from_us(10, 12).unwrap();
         assert_eq!((range.draw_us(0), range.draw_us(u64::MAX)), (Some(10), Some(12)));
         let widest = Uniform::from_us(0, u32::MAX).unwrap();

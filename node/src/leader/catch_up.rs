@@ -1,11 +1,11 @@
-//! Bringing followers that lack writes up to date.
+//! Catch-up replication for followers that missed writes.
 //!
-//! The leader notes the oldest write that a follower may lack: one whose replication failed
-//! or timed out, or all of them when the follower was restarted, which its answers tell. From
-//! that write on it sends what it holds itself, one entry after the other in the order of the
-//! writes, and the follower applies what is newer than its own. Writes go on meanwhile; those
-//! of them that are lost are sent in the next pass, so that a follower that answers lacks
-//! nothing in the end. These deliveries do not acknowledge any write.
+//! For each follower, the leader tracks the oldest version that may be missing because its replication failed or timed
+//! out. If the follower reports a new start time, it has restarted and all versions are missing.
+//!
+//! A catch-up pass sends the leader's entries with that version or later, one at a time in version order. The follower
+//! applies those that are newer than its own. Client writes continue during a pass, and any that are lost go into the
+//! next pass, so a responsive follower eventually catches up. Catch-up never counts towards a write's quorum.
 
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::Duration;
@@ -20,19 +20,17 @@ use crate::store::{Entry, Store};
 use crate::transport::Transport;
 use crate::wire::Replicate;
 
-/// How often a follower that lacks nothing is asked whether it was restarted, and one that
-/// could not be brought up to date is tried again.
+/// The interval at which the leader checks an up-to-date follower for a restart, or retries a failed pass.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The pause between two passes to one follower, so that one that loses many copies is not sent
-/// everything for each of them.
+/// The pause between passes to one follower, which lets a single pass cover a burst of lost messages.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
-/// How many passes in a row fail before a follower counts as unreachable: it is still tried
-/// again, but no longer waited for.
+/// The number of consecutive failed passes after which a follower is considered unreachable. Retries continue, but no
+/// longer count as in flight.
 pub const MAX_ATTEMPTS: u32 = 3;
 
-/// What one follower may lack, as far as the leader knows.
+/// Tracks the writes that one follower may be missing.
 #[derive(Debug, Default)]
 pub(super) struct Backlog {
     state: Mutex<State>,
@@ -41,35 +39,35 @@ pub(super) struct Backlog {
 
 #[derive(Debug, Default)]
 struct State {
-    /// When the follower that answered last was started.
+    /// The start time that the follower reported most recently.
     started_us: Option<u64>,
-    /// The oldest write that it may lack. `None` if it lacks nothing.
-    lacks_from: Option<u64>,
-    /// The write with which the current pass began.
+    /// The oldest version that may be missing, if any.
+    missing_from: Option<u64>,
+    /// The version at which the current pass started.
     sending_from: Option<u64>,
-    /// Entries that the current pass has still to deliver, once it has counted them.
-    left: Option<u64>,
-    /// Passes that failed since the follower answered last.
-    failed: u32,
+    /// The number of undelivered entries in the current pass, once known.
+    remaining: Option<u64>,
+    /// The number of failed passes since the follower's last response.
+    failed_passes: u32,
 }
 
 impl State {
-    fn lacks(&mut self, version: u64) {
-        self.lacks_from = Some(self.lacks_from.map_or(version, |from| from.min(version)));
+    fn mark_missing(&mut self, version: u64) {
+        self.missing_from = Some(self.missing_from.map_or(version, |from| from.min(version)));
     }
 
-    fn answered(&mut self, started_us: Option<u64>) {
-        self.failed = 0;
+    fn record_response(&mut self, started_us: Option<u64>) {
+        self.failed_passes = 0;
         let restarted = self.started_us.is_some() && started_us.is_some() && self.started_us != started_us;
         self.started_us = started_us.or(self.started_us);
         if restarted {
-            self.lacks(0);
+            self.mark_missing(0);
         }
     }
 
-    /// Whether there is something to send to a follower that is expected to answer.
+    /// Whether there are entries to send and the follower is considered reachable.
     fn is_due(&self) -> bool {
-        self.failed < MAX_ATTEMPTS && (self.lacks_from.is_some() || self.sending_from.is_some())
+        self.failed_passes < MAX_ATTEMPTS && (self.missing_from.is_some() || self.sending_from.is_some())
     }
 }
 
@@ -78,11 +76,11 @@ impl Backlog {
         ignore_poison(self.state.lock())
     }
 
-    /// Changes the state, and wakes the worker if something becomes due by that.
-    fn change(&self, change: impl FnOnce(&mut State)) {
+    /// Updates the state and wakes the worker if a pass becomes due.
+    fn update(&self, update: impl FnOnce(&mut State)) {
         let mut state = self.state();
         let before = state.is_due();
-        change(&mut state);
+        update(&mut state);
         let after = state.is_due();
         drop(state);
         if after && !before {
@@ -90,57 +88,56 @@ impl Backlog {
         }
     }
 
-    /// Notes that a write may not have reached the follower.
-    pub(super) fn lost(&self, version: u64) {
-        self.change(|state| state.lacks(version));
+    /// Records that a write may not have reached the follower.
+    pub(super) fn record_loss(&self, version: u64) {
+        self.update(|state| state.mark_missing(version));
     }
 
-    /// Notes that the follower answered, and when it said that it was started.
-    pub(super) fn answered(&self, started_us: Option<u64>) {
-        self.change(|state| state.answered(started_us));
+    /// Records a response and the start time that it reported.
+    pub(super) fn record_response(&self, started_us: Option<u64>) {
+        self.update(|state| state.record_response(started_us));
     }
 
-    /// Entries still to be sent if the follower is expected to answer. One whose entries are not
-    /// counted yet has one.
+    /// Returns the number of entries still to send, or 0 if the follower is unreachable. A pass whose size is not yet
+    /// known counts as one entry.
     pub(super) fn pending(&self) -> u64 {
         let state = self.state();
         if !state.is_due() {
             return 0;
         }
-        let sending = state.sending_from.map_or(0, |_| state.left.unwrap_or(0).max(1));
-        sending + u64::from(state.lacks_from.is_some())
+        let sending = state.sending_from.map_or(0, |_| state.remaining.unwrap_or(0).max(1));
+        sending + u64::from(state.missing_from.is_some())
     }
 
-    /// Whether the follower lacks something and does not answer.
     pub(super) fn is_unreachable(&self) -> bool {
-        self.state().failed >= MAX_ATTEMPTS
+        self.state().failed_passes >= MAX_ATTEMPTS
     }
 
-    /// Begins a pass if the follower lacks something: the oldest write to send.
+    /// Starts a pass if one is needed, and returns the oldest version to send.
     fn begin(&self) -> Option<u64> {
         let mut state = self.state();
-        state.sending_from = state.lacks_from.take();
+        state.sending_from = state.missing_from.take();
         state.sending_from
     }
 
-    /// Ends the pass; what it did not deliver is missing again.
+    /// Ends the current pass. If it failed, its versions are marked as missing again.
     fn end(&self, delivered: bool) {
         let mut state = self.state();
-        state.left = None;
+        state.remaining = None;
         if let Some(from) = state.sending_from.take().filter(|_| !delivered) {
-            state.lacks(from);
-            state.failed = state.failed.saturating_add(1);
+            state.mark_missing(from);
+            state.failed_passes = state.failed_passes.saturating_add(1);
         }
     }
 }
 
-/// Keeps one follower up to date for as long as there is a leader.
+/// Keeps one follower up to date until the leader is dropped.
 pub(super) struct CatchUpWorker {
     pub(super) follower: u16,
     pub(super) backlog: Arc<Backlog>,
-    /// How many passes there have been.
+    /// The number of passes started so far.
     pub(super) passes: u64,
-    /// Gone with its leader.
+    /// A weak reference, so that the worker stops when the leader is dropped.
     pub(super) store: Weak<Store>,
     pub(super) config: Arc<NodeConfig>,
     pub(super) clock: Clock,
@@ -152,9 +149,9 @@ impl CatchUpWorker {
         loop {
             self.wait().await;
             let Some(store) = self.store.upgrade() else { return };
-            let lacking = self.backlog.begin().map(|from| store.since(from));
+            let missing = self.backlog.begin().map(|from| store.since(from));
             drop(store);
-            match lacking {
+            match missing {
                 Some(entries) => self.bring_up_to_date(entries).await,
                 None => self.poll().await,
             }
@@ -162,12 +159,12 @@ impl CatchUpWorker {
         }
     }
 
-    /// Waits until there is something to do. Returns at once if the last pass left something,
-    /// but not if it failed.
+    /// Waits until a pass is due or the poll interval elapses. Returns immediately if entries are pending and the
+    /// previous pass did not fail.
     async fn wait(&self) {
         let is_ready = {
             let state = self.backlog.state();
-            state.is_due() && state.failed == 0
+            state.is_due() && state.failed_passes == 0
         };
         if !is_ready {
             tokio::select! {
@@ -178,18 +175,18 @@ impl CatchUpWorker {
         }
     }
 
-    /// Finds out whether the follower was restarted since it answered last.
+    /// Checks whether the follower has restarted since its last response.
     async fn poll(&self) {
-        let question = self.transport.started_us(usize::from(self.follower));
-        if let Ok(Ok(started_us)) = self.clock.timeout(self.config.replication_timeout, question).await {
-            self.backlog.answered(started_us);
+        let request = self.transport.started_us(usize::from(self.follower));
+        if let Ok(Ok(started_us)) = self.clock.timeout(self.config.replication_timeout, request).await {
+            self.backlog.record_response(started_us);
         }
     }
 
-    /// Sends these entries, which the follower may lack.
+    /// Runs one catch-up pass.
     async fn bring_up_to_date(&mut self, entries: Vec<Entry>) {
         let (index, sent) = (usize::from(self.follower), entries.len());
-        self.backlog.change(|state| state.left = Some(sent as u64));
+        self.backlog.update(|state| state.remaining = Some(sent as u64));
         let delay = self.config.links[index].draw_for_pass(self.config.delay_seed, self.passes, self.follower);
         self.passes += 1;
         let delivered = self.deliver_all(entries, delay).await;
@@ -206,7 +203,7 @@ impl CatchUpWorker {
     async fn deliver_all(&self, entries: Vec<Entry>, mut delay: Duration) -> Result<usize, String> {
         let mut applied = 0;
         for entry in entries {
-            // Entries of a pass travel together: delay only the first.
+            // A pass is modelled as a single transfer, so only its first entry is delayed.
             applied += usize::from(self.deliver(entry, std::mem::take(&mut delay)).await?);
         }
         Ok(applied)
@@ -221,12 +218,12 @@ impl CatchUpWorker {
             self.transport.replicate(usize::from(self.follower), &entry.key, &body).await
         };
         let limit = self.config.replication_timeout;
-        let in_time = self.clock.timeout(limit, delivery).await.map_err(|_elapsed| "timed out".to_owned())?;
-        let answer = in_time.map_err(|error| error.to_string())?;
-        self.backlog.change(|state| {
-            state.answered(answer.started_us);
-            state.left = state.left.map(|left| left.saturating_sub(1));
+        let result = self.clock.timeout(limit, delivery).await.map_err(|_elapsed| "timed out".to_owned())?;
+        let response = result.map_err(|error| error.to_string())?;
+        self.backlog.update(|state| {
+            state.record_response(response.started_us);
+            state.remaining = state.remaining.map(|remaining| remaining.saturating_sub(1));
         });
-        Ok(answer.applied)
+        Ok(response.applied)
     }
 }

@@ -1,14 +1,13 @@
-//! Ordered links: what the leader sends to one follower leaves, arrives and is acknowledged in the
-//! order of the writes, as a replication log does over one connection.
+//! Ordered links, which deliver and acknowledge writes in version order, like a replication log streamed over TCP.
 //!
-//! A copy enters its link when the leader numbers the write, and its departure is certain from then
-//! on. It waits in the link's queue until then, and is sent over one connection without waiting for
-//! the acknowledgement of the copy before it. Acknowledgements wait in the same way on their way back.
+//! A message enters its link when the write gets its version, and its departure time is fixed at that point. It stays
+//! queued until that time and is then sent on a pipelined connection, without waiting for earlier acknowledgements.
+//! Acknowledgements are delayed in the same way.
 //!
-//! A copy whose time limit passes before it has left is dropped: those behind it keep their order
-//! and their departures. One that has left cannot be taken back: it arrives late, in its order, and
-//! unacknowledged. If the follower has not answered within one more time limit after the departure,
-//! the leader closes the connection: what had left over it and was not answered is lost.
+//! A message that times out while queued is dropped, which does not change the order or timing of later messages. A
+//! message that times out after it was sent still arrives in order, but does not count as acknowledged. If no response
+//! arrives within one replication timeout of sending, the leader closes the connection and treats all outstanding
+//! messages on it as lost.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -17,7 +16,7 @@ use futures_util::FutureExt;
 use rand::Rng;
 use tokio::sync::{mpsc, oneshot};
 
-use super::replication::{Replicator, TrackedCopy, UnderWay};
+use super::replication::{InFlight, Replicator, TrackedMessage};
 use crate::clock::elapsed_us;
 use crate::delay::{OrderedDirection, OrderedLink};
 use crate::poison::ignore_poison;
@@ -28,146 +27,146 @@ use crate::wire::Replicate;
 /// The ordered links of a leader.
 pub(super) struct OrderedLinks {
     replicator: Arc<Replicator>,
-    /// The moment from which slots count, on the leader's clock.
+    /// The start of slot 0 on the leader's clock.
     epoch_us: u64,
-    /// By follower index.
+    /// One queue per follower.
     links: Vec<Queue>,
 }
 
 /// The leader's end of one link.
 struct Queue {
     write: Mutex<OrderedDirection>,
-    copies: mpsc::UnboundedSender<QueuedCopy>,
+    messages: mpsc::UnboundedSender<QueuedMessage>,
 }
 
-/// A copy that waits for its departure.
-struct QueuedCopy {
-    copy: Arc<TrackedCopy>,
+/// A message waiting for its departure time.
+struct QueuedMessage {
+    message: Arc<TrackedMessage>,
     key: Arc<str>,
     body: Arc<Replicate>,
     departs_us: u64,
-    acknowledged: Acknowledged,
+    ack_sender: AckSender,
 }
 
-/// A copy that has left.
-struct SentCopy {
-    copy: Arc<TrackedCopy>,
-    acknowledged: Acknowledged,
-    left_us: u64,
+/// A message waiting for the follower's response.
+struct SentMessage {
+    message: Arc<TrackedMessage>,
+    ack_sender: AckSender,
+    sent_us: u64,
     connection: Arc<dyn Connection>,
-    answer: Answer,
+    response: Answer,
 }
 
-/// Tells when a copy's acknowledgement is back, on the leader's clock, or why none will come. Its receiver is dropped when
-/// the copy is given up.
-type Acknowledged = oneshot::Sender<Result<u64, TransportError>>;
+/// Reports either an error or the time at which the acknowledgement reaches the leader. Dropping the receiver cancels
+/// the message.
+type AckSender = oneshot::Sender<Result<u64, TransportError>>;
 
 impl OrderedLinks {
-    /// Starts the tasks of each link, whose slots count from now. They end when these links are
-    /// dropped and nothing is under way.
+    /// Spawns the tasks of each link, using the current time as the epoch. The tasks exit once the links are dropped
+    /// and no messages are in flight.
     pub(super) fn start(replicator: &Arc<Replicator>) -> Self {
         let config = &replicator.config;
         let epoch_us = replicator.clock.now_us();
         let seed = config.delay_seed.unwrap_or_else(|| rand::rng().next_u64());
         let links = (0..).zip(&config.links).map(|(follower, delays)| {
             let OrderedLink { write, ack } = OrderedLink::new(delays, follower, seed, config.coherence);
-            let (copies, queue) = mpsc::unbounded_channel();
-            let (sent, answers) = mpsc::unbounded_channel();
-            tokio::spawn(send_copies(queue, sent));
-            tokio::spawn(take_answers(answers, ack, epoch_us));
-            Queue { write: Mutex::new(write), copies }
+            let (messages, queue) = mpsc::unbounded_channel();
+            let (sent, responses) = mpsc::unbounded_channel();
+            tokio::spawn(send_messages(queue, sent));
+            tokio::spawn(receive_responses(responses, ack, epoch_us));
+            Queue { write: Mutex::new(write), messages }
         });
         Self { replicator: Arc::clone(replicator), epoch_us, links: links.collect() }
     }
 
-    /// Lets a copy enter the link to its follower. Copies are to enter in the order of their writes.
-    pub(super) fn send(&self, mut sending: Sending, key: Arc<str>, body: Arc<Replicate>) -> UnderWay {
-        let Queue { write, copies } = &self.links[usize::from(sending.follower)];
+    /// Queues a message for its follower. Calls must be in version order.
+    pub(super) fn send(&self, mut sending: Sending, key: Arc<str>, body: Arc<Replicate>) -> InFlight {
+        let Queue { write, messages } = &self.links[usize::from(sending.follower)];
         let clock = self.replicator.clock;
         let now_us = clock.now_us();
         let mut direction = ignore_poison(write.lock());
         let departs_us = depart(&mut direction, self.epoch_us, now_us);
         drop(direction);
         sending.delay_us = elapsed_us(now_us, departs_us);
-        let copy = self.replicator.track(sending);
-        let (acknowledged, receiver) = oneshot::channel();
-        // The task ends only with this sender.
-        let _ = copies.send(QueuedCopy { copy: Arc::clone(&copy), key, body, departs_us, acknowledged });
+        let message = self.replicator.track(sending);
+        let (ack_sender, receiver) = oneshot::channel();
+        // This cannot fail, because the receiving task runs until the sender is dropped.
+        let _ = messages.send(QueuedMessage { message: Arc::clone(&message), key, body, departs_us, ack_sender });
         let delivery = async move {
-            let back_us = receiver.await.unwrap_or_else(|_ended| Err(Closed.into()))?;
-            clock.sleep_until_us(back_us).await;
+            let acked_us = receiver.await.unwrap_or_else(|_ended| Err(Closed.into()))?;
+            clock.sleep_until_us(acked_us).await;
             Ok(())
         };
-        (copy, delivery.boxed())
+        (message, delivery.boxed())
     }
 }
 
-/// When what enters a direction now leaves it, both on the leader's clock.
+/// Returns the departure time of a message that enters at `now_us`. Both times are on the leader's clock.
 fn depart(direction: &mut OrderedDirection, epoch_us: u64, now_us: u64) -> u64 {
-    // No clock gets so far that the signs would not fit.
+    // Timestamps are far too small to overflow an `i64`.
     let at_us = now_us.cast_signed().saturating_sub(epoch_us.cast_signed());
     epoch_us.saturating_add_signed(direction.pass(at_us))
 }
 
-/// Sends the copies to one follower as they are due.
-async fn send_copies(mut queue: mpsc::UnboundedReceiver<QueuedCopy>, sent: mpsc::UnboundedSender<SentCopy>) {
+/// Sends each queued message at its departure time.
+async fn send_messages(mut queue: mpsc::UnboundedReceiver<QueuedMessage>, sent: mpsc::UnboundedSender<SentMessage>) {
     let mut open = None;
-    while let Some(QueuedCopy { copy, key, body, departs_us, mut acknowledged }) = queue.recv().await {
-        let (connection, answer) = tokio::select! {
+    while let Some(QueuedMessage { message, key, body, departs_us, mut ack_sender }) = queue.recv().await {
+        let (connection, response) = tokio::select! {
             biased;
-            sent = send_when_due(&mut open, &copy, &key, &body, departs_us) => sent,
-            // Given up before it could leave.
-            () = acknowledged.closed() => continue,
+            sent = send_when_due(&mut open, &message, &key, &body, departs_us) => sent,
+            // The message was cancelled while queued.
+            () = ack_sender.closed() => continue,
         };
-        let left_us = copy.replicator.clock.now_us();
-        copy.left(left_us);
-        // The other task ends after this one.
-        let _ = sent.send(SentCopy { copy, acknowledged, left_us, connection, answer });
+        let sent_us = message.replicator.clock.now_us();
+        message.record_sent(sent_us);
+        // This cannot fail, because the receiving task outlives this task.
+        let _ = sent.send(SentMessage { message, ack_sender, sent_us, connection, response });
     }
 }
 
-/// Sends a copy when it is due, over a new connection if the last one was closed.
+/// Sends a message at its departure time, reconnecting if the connection was closed.
 async fn send_when_due(
     open: &mut Option<Arc<dyn Connection>>,
-    copy: &TrackedCopy,
+    message: &TrackedMessage,
     key: &str,
     body: &Replicate,
     departs_us: u64,
 ) -> (Arc<dyn Connection>, Answer) {
-    let Replicator { clock, transport, .. } = &*copy.replicator;
+    let Replicator { clock, transport, .. } = &*message.replicator;
     clock.sleep_until_us(departs_us).await;
     loop {
-        let connection = Arc::clone(open.get_or_insert_with(|| Arc::clone(transport).connect(copy.follower)));
+        let connection = Arc::clone(open.get_or_insert_with(|| Arc::clone(transport).connect(message.follower)));
         match connection.send(key, body).await {
-            Ok(answer) => return (connection, answer),
+            Ok(response) => return (connection, response),
             Err(Closed) => *open = None,
         }
     }
 }
 
-/// Takes the answers of one follower, in the order in which its copies left.
-async fn take_answers(
-    mut answers: mpsc::UnboundedReceiver<SentCopy>,
+/// Processes one follower's responses in request order.
+async fn receive_responses(
+    mut responses: mpsc::UnboundedReceiver<SentMessage>,
     mut ack: Option<OrderedDirection>,
     epoch_us: u64,
 ) {
-    while let Some(SentCopy { copy, acknowledged, left_us, connection, answer }) = answers.recv().await {
-        let Replicator { clock, config, .. } = &*copy.replicator;
-        let waited = Duration::from_micros(clock.now_us().saturating_sub(left_us));
+    while let Some(SentMessage { message, ack_sender, sent_us, connection, response }) = responses.recv().await {
+        let Replicator { clock, config, .. } = &*message.replicator;
+        let waited = Duration::from_micros(clock.now_us().saturating_sub(sent_us));
         let limit = config.replication_timeout.saturating_sub(waited);
-        let answer = clock.timeout(limit, answer).await.unwrap_or_else(|_elapsed| {
+        let response = clock.timeout(limit, response).await.unwrap_or_else(|_elapsed| {
             connection.close();
             Err(Closed.into())
         });
-        let back = answer.map(|answer| {
+        let result = response.map(|response| {
             let now_us = clock.now_us();
-            let back_us = ack.as_mut().map_or(now_us, |ack| depart(ack, epoch_us, now_us));
-            copy.answered(answer.started_us);
-            copy.ack_delayed(elapsed_us(now_us, back_us));
-            back_us
+            let acked_us = ack.as_mut().map_or(now_us, |ack| depart(ack, epoch_us, now_us));
+            message.record_response(response.started_us);
+            message.ack_delayed(elapsed_us(now_us, acked_us));
+            acked_us
         });
-        // The copy may have been given up meanwhile.
-        let _ = acknowledged.send(back);
+        // The message may have been cancelled.
+        let _ = ack_sender.send(result);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Copies of writes on their way to the followers.
+//! Sends replication messages and tracks their outcomes.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -19,37 +19,37 @@ use crate::trace::{Sending, Seq, Trace};
 use crate::transport::{Transport, TransportError};
 use crate::wire::{Outcome, Replicate};
 
-/// Sends copies of writes to the followers of a leader, and keeps account of them.
+/// The replication state shared by all of a leader's writes.
 pub(super) struct Replicator {
     pub(super) config: Arc<NodeConfig>,
     pub(super) clock: Clock,
     pub(super) transport: Arc<dyn Transport>,
     pub(super) trace: Trace<Sending>,
     in_flight: AtomicU64,
-    /// For each follower whether the last replication failed, so that only changes are logged.
+    /// Whether each follower's last replication failed. This limits warnings to changes of state.
     failing: Vec<AtomicBool>,
-    /// What each follower lacks; empty if they are not brought up to date.
+    /// One backlog per follower, or none if catch-up is disabled.
     backlogs: Vec<Arc<Backlog>>,
 }
 
-/// A copy that has not been acknowledged or lost yet, and what waits for that.
-pub(super) type UnderWay = (Arc<TrackedCopy>, BoxFuture<'static, Result<(), TransportError>>);
+/// An unfinished message and the future that completes its delivery.
+pub(super) type InFlight = (Arc<TrackedMessage>, BoxFuture<'static, Result<(), TransportError>>);
 
 impl Replicator {
     pub(super) fn new(config: Arc<NodeConfig>, clock: Clock, transport: Arc<dyn Transport>) -> Self {
-        let caught_up = if config.catch_up == CatchUp::Snapshot { config.followers.len() } else { 0 };
+        let backlog_count = if config.catch_up == CatchUp::Snapshot { config.followers.len() } else { 0 };
         Self {
             trace: Trace::new(config.trace_capacity),
             in_flight: AtomicU64::new(0),
             failing: config.followers.iter().map(|_| AtomicBool::new(false)).collect(),
-            backlogs: (0..caught_up).map(|_| Arc::default()).collect(),
+            backlogs: (0..backlog_count).map(|_| Arc::default()).collect(),
             config,
             clock,
             transport,
         }
     }
 
-    /// Starts the tasks that bring followers up to date with what `store` holds.
+    /// Spawns one catch-up worker per follower, if catch-up is enabled.
     pub(super) fn start_catching_up(&self, store: &Arc<Store>) {
         for (follower, backlog) in (0..).zip(&self.backlogs) {
             let worker = CatchUpWorker {
@@ -65,100 +65,100 @@ impl Replicator {
         }
     }
 
-    /// As [`Leader::in_flight`](super::Leader::in_flight).
+    /// See [`Leader::in_flight`](super::Leader::in_flight).
     pub(super) fn in_flight(&self) -> u64 {
-        // In this order: what a replication leaves to be caught up with is noted before it ends.
+        // Read the counter first. A failed replication updates the backlog before it decrements the counter, so this
+        // order cannot miss it.
         let replications = self.in_flight.load(Ordering::Acquire);
         replications + self.backlogs.iter().map(|backlog| backlog.pending()).sum::<u64>()
     }
 
-    /// As [`Leader::unreachable`](super::Leader::unreachable).
+    /// See [`Leader::unreachable`](super::Leader::unreachable).
     pub(super) fn unreachable(&self) -> Vec<String> {
         let followers = self.config.followers.iter().zip(&self.backlogs);
         followers.filter(|(_, backlog)| backlog.is_unreachable()).map(|(url, _)| url.to_string()).collect()
     }
 
-    /// Notes a copy that begins. It counts as in flight while it lives.
-    pub(super) fn track(self: &Arc<Self>, sending: Sending) -> Arc<TrackedCopy> {
+    /// Adds a message to the trace. It counts as in flight until the returned value is dropped.
+    pub(super) fn track(self: &Arc<Self>, sending: Sending) -> Arc<TrackedMessage> {
         let (follower, version) = (usize::from(sending.follower), sending.version);
         let seq = self.trace.push(sending);
         self.in_flight.fetch_add(1, Ordering::AcqRel);
-        Arc::new(TrackedCopy { replicator: Arc::clone(self), follower, version, seq })
+        Arc::new(TrackedMessage { replicator: Arc::clone(self), follower, version, seq })
     }
 
-    /// Sends a copy by itself, with the delays that `sending` has.
-    pub(super) fn send(self: &Arc<Self>, sending: Sending, key: Arc<str>, body: Arc<Replicate>) -> UnderWay {
+    /// Sends a message over an independent link, with the delays in `sending`.
+    pub(super) fn send(self: &Arc<Self>, sending: Sending, key: Arc<str>, body: Arc<Replicate>) -> InFlight {
         let [delay, ack_delay] = [sending.delay_us, sending.ack_delay_us].map(|us| Duration::from_micros(us.into()));
-        let copy = self.track(sending);
-        let sent = Arc::clone(&copy);
+        let message = self.track(sending);
+        let sent = Arc::clone(&message);
         let delivery = async move {
             let Self { clock, transport, .. } = &*sent.replicator;
             clock.sleep(delay).await;
-            sent.left(clock.now_us());
-            let answer = transport.replicate(sent.follower, &key, &body).await?;
-            sent.answered(answer.started_us);
+            sent.record_sent(clock.now_us());
+            let response = transport.replicate(sent.follower, &key, &body).await?;
+            sent.record_response(response.started_us);
             clock.sleep(ack_delay).await;
             Ok(())
         };
-        (copy, delivery.boxed())
+        (message, delivery.boxed())
     }
 
-    /// Waits for the copies of a write side by side, and gives up those that are late. Each outcome goes to the trace, and
-    /// only then to `results`, where the quorum is counted.
+    /// Drives a write's messages concurrently and cancels those that time out. Each outcome is recorded in the trace
+    /// before it is sent to `results` to count towards the quorum.
     ///
-    /// One task and one time limit serve all copies, since they begin together.
-    pub(super) async fn finish(self: Arc<Self>, copies: Vec<UnderWay>, results: mpsc::Sender<bool>) {
-        let end = |(copy, delivery): UnderWay, outcome, error| {
-            copy.ended(outcome, error);
-            // The queue of an ordered link sees by this that the copy is given up.
+    /// The messages start together, so they share one task and one timer.
+    pub(super) async fn finish(self: Arc<Self>, messages: Vec<InFlight>, results: mpsc::Sender<bool>) {
+        let end = |(message, delivery): InFlight, outcome, error| {
+            message.ended(outcome, error);
+            // Dropping the future cancels a message that is still queued on an ordered link.
             drop(delivery);
-            // It counts as in flight until now.
-            drop(copy);
-            // The channel has room for every copy; it is closed once the write was answered.
+            // Release the in-flight count before reporting the result.
+            drop(message);
+            // The channel has capacity for every result, but is closed once the client has its response.
             let _ = results.try_send(outcome == Outcome::Acked);
         };
-        let mut copies: Vec<Option<UnderWay>> = copies.into_iter().map(Some).collect();
+        let mut messages: Vec<Option<InFlight>> = messages.into_iter().map(Some).collect();
         let all = poll_fn(|cx| {
-            for slot in &mut copies {
-                let Some((copy, mut delivery)) = slot.take() else { continue };
+            for slot in &mut messages {
+                let Some((message, mut delivery)) = slot.take() else { continue };
                 match delivery.as_mut().poll(cx) {
-                    Poll::Ready(Ok(())) => end((copy, delivery), Outcome::Acked, None),
-                    Poll::Ready(Err(error)) => end((copy, delivery), Outcome::Failed, Some(error)),
-                    Poll::Pending => *slot = Some((copy, delivery)),
+                    Poll::Ready(Ok(())) => end((message, delivery), Outcome::Acked, None),
+                    Poll::Ready(Err(error)) => end((message, delivery), Outcome::Failed, Some(error)),
+                    Poll::Pending => *slot = Some((message, delivery)),
                 }
             }
-            if copies.iter().all(Option::is_none) { Poll::Ready(()) } else { Poll::Pending }
+            if messages.iter().all(Option::is_none) { Poll::Ready(()) } else { Poll::Pending }
         });
         if self.clock.timeout(self.config.replication_timeout, all).await.is_err() {
-            for late in copies.into_iter().flatten() {
+            for late in messages.into_iter().flatten() {
                 end(late, Outcome::Timeout, None);
             }
         }
     }
 }
 
-/// A copy of a write for one follower, as the leader keeps account of it.
-pub(super) struct TrackedCopy {
+/// A handle for recording the progress of one write to one follower.
+pub(super) struct TrackedMessage {
     pub(super) replicator: Arc<Replicator>,
     pub(super) follower: usize,
     version: u64,
     seq: Seq,
 }
 
-impl TrackedCopy {
-    /// Notes that the copy left at this time on the leader's clock.
-    pub(super) fn left(&self, now_us: u64) {
+impl TrackedMessage {
+    pub(super) fn record_sent(&self, now_us: u64) {
         self.replicator.trace.sent(self.seq, now_us);
     }
 
-    /// Notes that the follower answered, and when it said that it was started.
-    pub(super) fn answered(&self, started_us: Option<u64>) {
+    /// Records a response and the start time that it reported.
+    pub(super) fn record_response(&self, started_us: Option<u64>) {
         if let Some(backlog) = self.replicator.backlogs.get(self.follower) {
-            backlog.answered(started_us);
+            backlog.record_response(started_us);
         }
     }
 
-    /// Notes how late an ordered link makes the acknowledgement.
+    /// Records the acknowledgement delay on an ordered link.
     pub(super) fn ack_delayed(&self, delay_us: u32) {
         self.replicator.trace.ack_delayed(self.seq, delay_us);
     }
@@ -167,7 +167,7 @@ impl TrackedCopy {
         let Replicator { config, clock, trace, failing, backlogs, .. } = &*self.replicator;
         trace.ended(self.seq, outcome, clock.now_us());
         if let Some(backlog) = backlogs.get(self.follower).filter(|_| outcome != Outcome::Acked) {
-            backlog.lost(self.version);
+            backlog.record_loss(self.version);
         }
         if let (Some(url), Some(failing)) = (config.followers.get(self.follower), failing.get(self.follower)) {
             log(url, failing, self.version, outcome, error);
@@ -175,13 +175,13 @@ impl TrackedCopy {
     }
 }
 
-impl Drop for TrackedCopy {
+impl Drop for TrackedMessage {
     fn drop(&mut self) {
         self.replicator.in_flight.fetch_sub(1, Ordering::AcqRel);
     }
 }
 
-/// Logs that a follower began to lose copies, or stopped doing so; at level debug each lost copy.
+/// Logs when replication to a follower starts failing or recovers. Repeated failures are logged at debug level.
 fn log(url: &BaseUrl, failing: &AtomicBool, version: u64, outcome: Outcome, error: Option<TransportError>) {
     let fails = outcome != Outcome::Acked;
     let reason = || error.map_or_else(|| "timed out".to_owned(), |error| error.to_string());

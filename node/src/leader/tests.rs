@@ -46,10 +46,10 @@ struct Cluster {
 
 impl Cluster {
     fn new(order: &str, catch_up: &str, seed: u64) -> Self {
-        Self::over("independent", order, catch_up, seed)
+        Self::with_link("independent", order, catch_up, seed)
     }
 
-    fn over(link: &str, order: &str, catch_up: &str, seed: u64) -> Self {
+    fn with_link(link: &str, order: &str, catch_up: &str, seed: u64) -> Self {
         let clock = Clock::at_zero();
         let network = LossyNetwork::new(order, clock, seed);
         let transport: Arc<dyn Transport> = Arc::clone(&network) as Arc<dyn Transport>;
@@ -66,7 +66,7 @@ impl Cluster {
         self.leader.clock.sleep(Duration::from_millis(ms)).await;
     }
 
-    /// Waits until the leader says that all is done; how many milliseconds that took.
+    /// Waits until nothing is in flight and returns the elapsed milliseconds.
     async fn settle(&self) -> u64 {
         let start_us = self.leader.clock.now_us();
         while self.leader.in_flight() > 0 {
@@ -75,21 +75,21 @@ impl Cluster {
         (self.leader.clock.now_us() - start_us) / 1_000
     }
 
-    /// What a follower lacks or holds instead of what the leader does: key, version held.
-    fn behind(&self, follower: usize) -> BTreeMap<Arc<str>, Option<u64>> {
+    /// Returns the keys on which a follower differs from the leader, with the follower's version of each.
+    fn divergent_keys(&self, follower: usize) -> BTreeMap<Arc<str>, Option<u64>> {
         let follower = self.network.alive(follower).unwrap();
-        let held = |key: &str| follower.store.get(key);
+        let stored = |key: &str| follower.store.get(key);
         let all = self.leader.store.snapshot().into_iter();
-        let differing = all.filter(|entry| held(&entry.key).as_ref() != Some(entry));
-        differing.map(|entry| (Arc::clone(&entry.key), held(&entry.key).map(|held| held.version))).collect()
+        let differing = all.filter(|entry| stored(&entry.key).as_ref() != Some(entry));
+        differing.map(|entry| (Arc::clone(&entry.key), stored(&entry.key).map(|stored| stored.version))).collect()
     }
 }
 
-/// More than all that can be in flight when followers fail for good.
+/// An upper bound on the time for replication to drain when followers fail permanently.
 const BOUND_MS: u64 = (1 + MAX_ATTEMPTS as u64) * TIMEOUT_MS + MAX_ATTEMPTS as u64 * 220;
 
 #[tokio::test(start_paused = true)]
-async fn a_follower_that_returns_empty_is_brought_up_to_date_and_only_if_asked_for() {
+async fn a_restarted_follower_recovers_only_with_catch_up_enabled() {
     for (catch_up, expected) in [("snapshot", 0), ("off", 2)] {
         let cluster = Cluster::new("version", catch_up, 1);
         for key in [0, 1, 2] {
@@ -102,44 +102,44 @@ async fn a_follower_that_returns_empty_is_brought_up_to_date_and_only_if_asked_f
         cluster.network.restart(1);
         cluster.write(1).await;
         cluster.settle().await;
-        assert_eq!(cluster.behind(1).len(), expected, "{catch_up}");
+        assert_eq!(cluster.divergent_keys(1).len(), expected, "{catch_up}");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_restart_that_cost_no_delivery_is_found_without_another_write() {
+async fn a_restart_is_detected_without_further_writes() {
     let cluster = Cluster::new("arrival", "snapshot", 2);
     cluster.write(0).await;
     cluster.settle().await;
     cluster.network.restart(0);
-    assert_eq!(cluster.behind(0).len(), 1);
+    assert_eq!(cluster.divergent_keys(0).len(), 1);
     cluster.sleep_ms(2 * u64::try_from(POLL_INTERVAL.as_millis()).unwrap()).await;
     cluster.settle().await;
-    assert!(cluster.behind(0).is_empty());
+    assert!(cluster.divergent_keys(0).is_empty());
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_dead_follower_is_waited_for_only_so_long() {
+async fn the_wait_for_a_dead_follower_is_bounded() {
     let cluster = Cluster::new("arrival", "snapshot", 3);
     cluster.network.kill(2);
     cluster.write(0).await;
-    let took = cluster.settle().await;
-    assert!((1..=BOUND_MS).contains(&took), "{took}");
-    // Nor is one that hangs, and more lost writes do not start the wait anew.
-    cluster.network.lose(1.0);
+    let elapsed_ms = cluster.settle().await;
+    assert!((1..=BOUND_MS).contains(&elapsed_ms), "{elapsed_ms}");
+    // The bound also applies to a follower that hangs, and further lost writes do not restart the wait.
+    cluster.network.set_loss(1.0);
     cluster.write(1).await;
     assert!(cluster.settle().await <= BOUND_MS);
     cluster.write(1).await;
     assert!(cluster.settle().await <= TIMEOUT_MS + 1);
-    cluster.network.lose(0.0);
+    cluster.network.set_loss(0.0);
     cluster.network.restart(2);
     cluster.sleep_ms(2_000).await;
     assert_eq!(cluster.leader.in_flight(), 0);
-    assert!((0..FOLLOWERS).all(|follower| cluster.behind(follower).is_empty()));
+    assert!((0..FOLLOWERS).all(|follower| cluster.divergent_keys(follower).is_empty()));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_follower_that_does_not_answer_is_named_until_it_does_and_is_then_in_flight_until_it_lacks_nothing() {
+async fn a_lagging_follower_is_always_unreachable_or_in_flight() {
     let cluster = Cluster::new("version", "snapshot", 6);
     cluster.network.kill(2);
     for key in 0..5 {
@@ -148,31 +148,31 @@ async fn a_follower_that_does_not_answer_is_named_until_it_does_and_is_then_in_f
     cluster.settle().await;
     assert_eq!(cluster.leader.unreachable(), ["http://f3"]);
     cluster.network.restart(2);
-    let mut most_in_flight = 0;
+    let mut max_in_flight = 0;
     for _ in 0..2_000 {
         let (in_flight, unreachable) = (cluster.leader.in_flight(), cluster.leader.unreachable());
-        assert!(in_flight > 0 || !unreachable.is_empty() || cluster.behind(2).is_empty());
-        most_in_flight = most_in_flight.max(in_flight);
+        assert!(in_flight > 0 || !unreachable.is_empty() || cluster.divergent_keys(2).is_empty());
+        max_in_flight = max_in_flight.max(in_flight);
         cluster.sleep_ms(1).await;
     }
-    // One entry at a time, and the first to arrive tells that the follower is back.
-    assert_eq!((most_in_flight, cluster.leader.in_flight()), (4, 0));
-    assert!(cluster.leader.unreachable().is_empty() && cluster.behind(2).is_empty());
+    // The follower counts as reachable only after the first of the five entries arrives.
+    assert_eq!((max_in_flight, cluster.leader.in_flight()), (4, 0));
+    assert!(cluster.leader.unreachable().is_empty() && cluster.divergent_keys(2).is_empty());
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_what_may_be_lacking_is_sent_and_nothing_of_it_counts_as_an_acknowledgement() {
+async fn catch_up_sends_only_missed_writes_and_acknowledges_none() {
     let cluster = Cluster::new("arrival", "snapshot", 4);
     for key in 0..10 {
         cluster.write(key).await;
     }
     cluster.settle().await;
-    cluster.network.lose(1.0);
+    cluster.network.set_loss(1.0);
     cluster.write(3).await;
     cluster.sleep_ms(TIMEOUT_MS + 1).await;
-    cluster.network.lose(0.0);
+    cluster.network.set_loss(0.0);
     cluster.sleep_ms(2_000).await;
-    assert!((0..FOLLOWERS).all(|follower| cluster.behind(follower).is_empty()));
+    assert!((0..FOLLOWERS).all(|follower| cluster.divergent_keys(follower).is_empty()));
     let (_, arrivals) = cluster.network.alive(0).unwrap().records(0, u64::MAX, 100);
     let caught_up: Vec<_> = arrivals.iter().filter(|arrival| arrival.catch_up).collect();
     assert_eq!(caught_up.iter().map(|arrival| (arrival.version, arrival.applied)).collect::<Vec<_>>(), [(11, true)]);
@@ -184,16 +184,16 @@ async fn only_what_may_be_lacking_is_sent_and_nothing_of_it_counts_as_an_acknowl
 #[tokio::test(start_paused = true)]
 async fn the_tasks_end_with_their_leader() {
     for link in ["independent", "ordered"] {
-        let Cluster { network, leader } = Cluster::over(link, "arrival", "snapshot", 5);
+        let Cluster { network, leader } = Cluster::with_link(link, "arrival", "snapshot", 5);
         let cluster = Cluster { network, leader };
         cluster.write(0).await;
         cluster.settle().await;
-        let gone = Arc::downgrade(&cluster.leader);
+        let weak_leader = Arc::downgrade(&cluster.leader);
         let clock = cluster.leader.clock;
         drop(cluster.leader);
         clock.sleep(2 * POLL_INTERVAL).await;
-        assert_eq!(gone.strong_count(), 0);
-        // The network is held by the leader's tasks alone, but for this handle.
+        assert_eq!(weak_leader.strong_count(), 0);
+        // The leader's tasks have released the network, so only the test's reference remains.
         assert_eq!(Arc::strong_count(&cluster.network), 1, "{link}");
     }
 }
@@ -228,92 +228,88 @@ impl Cluster {
                 Event::Write(key) => self.write(key).await,
                 Event::Kill(follower) => self.network.kill(follower),
                 Event::Restart(follower) => self.network.restart(follower),
-                Event::Loss(share) => self.network.lose(share),
+                Event::Loss(probability) => self.network.set_loss(probability),
             }
         }
     }
 
-    /// By key: version and value that a follower has to hold after all that reached it in its
-    /// present life.
+    /// Returns the expected version and value of each key, given the follower's deliveries since its last restart.
     fn model(&self, follower: usize, in_version_order: bool) -> BTreeMap<String, (u64, String)> {
-        let mut held = BTreeMap::new();
+        let mut stored = BTreeMap::new();
         for reached in &self.network.reached.lock().unwrap()[follower] {
             match reached {
-                Reached::Restart => held.clear(),
+                Reached::Restart => stored.clear(),
                 Reached::Write { key, value, version } => {
-                    let keeps = held.get(key).is_some_and(|(own, _)| in_version_order && own >= version);
+                    let keeps = stored.get(key).is_some_and(|(own, _)| in_version_order && own >= version);
                     if !keeps {
-                        held.insert(key.clone(), (*version, value.clone()));
+                        stored.insert(key.clone(), (*version, value.clone()));
                     }
                 }
             }
         }
-        held
+        stored
     }
 
-    /// Whether a follower got this version or a newer one of the key, and then an older one
-    /// that the leader sent late.
-    fn was_overtaken(&self, follower: usize, key: &str) -> bool {
+    /// Whether the follower applied the key's latest version and then overwrote it with a delayed older write.
+    fn was_reordered(&self, follower: usize, key: &str) -> bool {
         let newest = self.leader.store.get(key).unwrap().version;
         let (_, arrivals) = self.network.alive(follower).unwrap().records(0, u64::MAX, usize::MAX);
-        let mut of_key = arrivals.iter().filter(|arrival| arrival.key == key && arrival.applied);
-        let had_it = of_key.any(|arrival| arrival.version == newest);
-        had_it && of_key.next().is_some_and(|late| !late.catch_up)
+        let mut applied_writes = arrivals.iter().filter(|arrival| arrival.key == key && arrival.applied);
+        let had_newest = applied_writes.any(|arrival| arrival.version == newest);
+        had_newest && applied_writes.next().is_some_and(|late| !late.catch_up)
     }
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
 
-    /// Whatever fails at whatever moment, and whatever is written meanwhile: once the failures
-    /// are over and nothing is in flight, no follower that answers lacks anything, but, in
-    /// arrival order, for what an older write has overtaken.
+    /// After any sequence of writes and failures, every live follower converges once replication drains. The only
+    /// exception is a value overwritten by a delayed older write in arrival order.
     #[test]
-    fn no_history_leaves_a_follower_that_answers_behind(
-        history in history(), is_ordered: bool, in_version_order: bool, seed: u64, dead_in_the_end in 0..=FOLLOWERS,
+    fn live_followers_converge_after_any_history(
+        history in history(), is_ordered: bool, in_version_order: bool, seed: u64, stays_down in 0..=FOLLOWERS,
     ) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
         runtime.block_on(async {
             let order = if in_version_order { "version" } else { "arrival" };
-            let cluster = Cluster::over(link(is_ordered), order, "snapshot", seed);
+            let cluster = Cluster::with_link(link(is_ordered), order, "snapshot", seed);
             cluster.play(&history).await;
-            cluster.network.lose(0.0);
+            cluster.network.set_loss(0.0);
             for follower in 0..FOLLOWERS {
-                if follower == dead_in_the_end {
+                if follower == stays_down {
                     cluster.network.kill(follower);
                 } else if cluster.network.alive(follower).is_none() {
                     cluster.network.restart(follower);
                 }
             }
-            // Time to notice who is back, and who is not.
+            // Allow time for the leader to detect which followers have recovered.
             cluster.sleep_ms(BOUND_MS + 1_000).await;
             assert_eq!(cluster.leader.in_flight(), 0);
-            for follower in (0..FOLLOWERS).filter(|follower| *follower != dead_in_the_end) {
-                for (key, held) in cluster.behind(follower) {
-                    assert!(!in_version_order && held.is_some(), "f{} holds {held:?} of {key}", follower + 1);
-                    assert!(cluster.was_overtaken(follower, &key), "f{} holds {held:?} of {key}", follower + 1);
+            for follower in (0..FOLLOWERS).filter(|follower| *follower != stays_down) {
+                for (key, stored) in cluster.divergent_keys(follower) {
+                    assert!(!in_version_order && stored.is_some(), "f{} holds {stored:?} of {key}", follower + 1);
+                    assert!(cluster.was_reordered(follower, &key), "f{} holds {stored:?} of {key}", follower + 1);
                 }
             }
         });
     }
-    /// A follower that is not brought up to date holds of each key what reached it last since it
-    /// was started, or in version order the newest of that, however much is late or lost. What
-    /// the leader counts as acknowledged has reached its follower.
+    /// Without catch-up, a follower stores the last write that it received for each key since it started, or the newest
+    /// in version order. Every acknowledged write must have reached its follower.
     #[test]
-    fn without_catching_up_a_follower_holds_what_reached_it(
+    fn without_catch_up_a_follower_stores_only_delivered_writes(
         history in history(), is_ordered: bool, in_version_order: bool, seed: u64,
     ) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
         runtime.block_on(async {
             let order = if in_version_order { "version" } else { "arrival" };
-            let cluster = Cluster::over(link(is_ordered), order, "off", seed);
+            let cluster = Cluster::with_link(link(is_ordered), order, "off", seed);
             cluster.play(&history).await;
             cluster.settle().await;
             for follower in (0..FOLLOWERS).filter_map(|index| Some((index, cluster.network.alive(index)?))) {
                 let (index, alive) = follower;
                 let entry = |entry: Entry| (entry.key.to_string(), (entry.version, entry.value.to_string()));
-                let held: BTreeMap<_, _> = alive.store.snapshot().into_iter().map(entry).collect();
-                assert_eq!(held, cluster.model(index, in_version_order), "f{}", index + 1);
+                let stored: BTreeMap<_, _> = alive.store.snapshot().into_iter().map(entry).collect();
+                assert_eq!(stored, cluster.model(index, in_version_order), "f{}", index + 1);
             }
             let (_, records) = cluster.leader.records(0, u64::MAX, usize::MAX);
             let reached = cluster.network.reached.lock().unwrap();

@@ -1,4 +1,4 @@
-//! What a node and a proxy do alike when they start and stop.
+//! Startup and shutdown code shared by the node and the proxy.
 
 use std::fmt::Display;
 use std::future::Future;
@@ -17,10 +17,10 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::config::{self, VariableError};
 
-/// Exit status for bad usage or a variable that is not accepted.
+/// The exit status for invalid arguments or environment variables.
 pub(super) const USAGE: u8 = 2;
 
-/// Runs `serve` with `settings`, or says what is wrong with the environment.
+/// Runs `serve` with `settings`, or reports a configuration error.
 pub(super) fn run<S, F: Future<Output = io::Result<()>>>(
     settings: Result<S, VariableError>,
     serve: impl FnOnce(S, Shutdown) -> F,
@@ -34,20 +34,20 @@ pub(super) fn run<S, F: Future<Output = io::Result<()>>>(
     let run = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let served = runtime.block_on(async { serve(settings, Shutdown::catch(exit_with_parent)?).await });
-        // A thread may still be looking a host name up; that is nothing to wait for.
+        // Do not wait for threads that are still blocked in a DNS lookup.
         runtime.shutdown_background();
         served
     };
     run().map_or_else(|error: io::Error| failed(error, ExitCode::FAILURE), |()| ExitCode::SUCCESS)
 }
 
-/// Says on standard error why the program fails.
+/// Prints `error` to standard error and returns `status`.
 pub(super) fn failed(error: impl Display, status: ExitCode) -> ExitCode {
     eprintln!("labnode: {error}");
     status
 }
 
-/// What ends the program. Signals are caught before it says that it listens.
+/// The shutdown triggers. Signal handlers are installed before the program announces its address.
 pub(super) struct Shutdown {
     terminate: Signal,
     interrupt: Signal,
@@ -60,30 +60,29 @@ impl Shutdown {
         Ok(Self { terminate, interrupt: signal(SignalKind::interrupt())?, exit_with_parent })
     }
 
-    /// Waits until the program, called `name` in its log, should end.
+    /// Waits for a shutdown request and logs the reason under `name`.
     pub(super) async fn requested(mut self, name: &str) {
         let reason = tokio::select! {
             biased;
             _ = self.terminate.recv() => "SIGTERM",
             _ = self.interrupt.recv() => "SIGINT",
-            () = parent_gone(self.exit_with_parent) => "end of standard input",
+            () = parent_exited(self.exit_with_parent) => "end of standard input",
         };
         info!("{name} stops: {reason}");
     }
 }
 
-/// Ready when standard input has ended, if that is to be `watched`; otherwise never.
+/// Completes when standard input is closed, or never if `watched` is false.
 ///
-/// A parent that holds the other end of the pipe needs to do nothing for its children to stop,
-/// not even when it is killed.
-async fn parent_gone(watched: bool) {
+/// The parent holds the other end of the pipe, so its children stop even if it is killed.
+async fn parent_exited(watched: bool) {
     if watched {
         let (sender, ended) = oneshot::channel();
-        // A plain thread: nothing waits for it when the node stops for another reason.
+        // Use a detached thread, so that the blocking read cannot delay shutdown.
         std::thread::spawn(move || {
-            // An error ends it as well.
+            // A read error is treated as end of input.
             let _ = io::copy(&mut io::stdin().lock(), &mut io::sink());
-            // The receiver is gone only if the node stops already.
+            // Sending fails only if the node is already stopping.
             let _ = sender.send(());
         });
         if ended.await.is_ok() {
@@ -93,13 +92,13 @@ async fn parent_gone(watched: bool) {
     std::future::pending().await
 }
 
-/// What is logged, as `RUST_LOG` says.
+/// Parses the log filter in `RUST_LOG`.
 fn log_targets() -> Result<Targets, VariableError> {
-    let wanted = env_var("RUST_LOG").filter(|text| !text.trim().is_empty());
-    let wanted = wanted.unwrap_or_else(|| "info".to_owned());
+    let filter = env_var("RUST_LOG").filter(|text| !text.trim().is_empty());
+    let filter = filter.unwrap_or_else(|| "info".to_owned());
     let expected = "a level (error, warn, info, debug, trace) or target=level,...";
-    let targets = wanted.trim_matches([',', ' ']).parse();
-    targets.map_err(|_| VariableError::unexpected("RUST_LOG", &wanted, expected))
+    let targets = filter.trim_matches([',', ' ']).parse();
+    targets.map_err(|_| VariableError::unexpected("RUST_LOG", &filter, expected))
 }
 
 fn start_log(targets: Targets) {
@@ -107,30 +106,28 @@ fn start_log(targets: Targets) {
         .with_max_level(LevelFilter::TRACE)
         .with_writer(io::stderr)
         .with_ansi(io::stderr().is_terminal())
-        // On a full disk the subscriber would tell stderr of the line that stderr did not
-        // take, and so panic amid a request.
+        // On a full disk, the subscriber would report its failed write to stderr, which would panic during a request.
         .log_internal_errors(false)
         .finish()
         .with(targets)
         .try_init();
     if started.is_err() {
-        // Only in a program that embeds this one and logs by itself.
+        // This happens only if an embedding program has installed its own subscriber.
         eprintln!("labnode: a log has been set up already");
     }
 }
 
-/// A variable of the environment. Bytes that are not UTF-8 become U+FFFD, which only a name
-/// accepts.
+/// Reads an environment variable. Invalid UTF-8 is replaced with U+FFFD, which is valid only in a name.
 pub(super) fn env_var(name: &str) -> Option<String> {
     std::env::var_os(name).map(|value| value.to_string_lossy().into_owned())
 }
 
-/// The most files, and so connections, that a node or proxy has open: enough for normal use, and a bound
-/// on the memory (some 20 kB each) that half-open connections can hold.
+/// The limit on open files, and hence on connections. It is enough for normal use and bounds the memory held by
+/// half-open connections, which use about 20 kB each.
 const MAX_OPEN_FILES: u64 = 32_768;
 
-/// Allows [`MAX_OPEN_FILES`], or as many as the system lets this process have: with the usual
-/// 1024, a few idle clients would keep all others out.
+/// Sets the open file limit to [`MAX_OPEN_FILES`] or the hard limit, whichever is lower. With the usual limit of 1024,
+/// idle connections could easily lock other clients out.
 pub(super) fn raise_file_limit() {
     let mut limit = getrlimit(Resource::Nofile);
     limit.current = Some(limit.maximum.unwrap_or(MAX_OPEN_FILES).min(MAX_OPEN_FILES));
@@ -139,18 +136,18 @@ pub(super) fn raise_file_limit() {
     }
 }
 
-/// How many connections may wait until they are accepted; the system's own limit may be lower. To a client whose connection finds
-/// no place the kernel answers only when it asks again, a second later. tokio's own listeners have 128.
+/// The listen backlog, which the kernel may cap. Tokio's default is 128. When the backlog overflows, a client has to
+/// retransmit its SYN, which adds a second of latency.
 const BACKLOG: u32 = 4_096;
 
-/// Listens on an address. To be called within a runtime.
+/// Binds a listener. Must be called within a Tokio runtime.
 pub(super) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     listen(address).map_err(|error| io::Error::other(format!("cannot listen on {address}: {error}")))
 }
 
 fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-    // A node that is started again takes its port though connections of its last life linger.
+    // Let a restarted node bind its port while old connections are still in TIME_WAIT.
     socket.set_reuseaddr(true)?;
     socket.bind(address)?;
     socket.listen(BACKLOG)

@@ -1,4 +1,4 @@
-//! One connection through a proxy.
+//! Forwards one connection between the dialer, which opened it, and the target node.
 
 use std::future::{Future, poll_fn};
 use std::io;
@@ -13,28 +13,28 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::debug;
 
-use super::flow::{Flow, Passed, Taken};
+use super::flow::{Flow, Forwarded, ReadEvent};
 use super::link::{LinkState, ProxyConfig, WriteSource};
 use crate::clock::Clock;
 use crate::limits;
 
-/// How long it may take to connect to the node behind the proxy.
+/// The timeout for connecting to the target.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One end of a connection.
 pub(super) trait Socket: AsyncRead + AsyncWrite + Send + Unpin {
-    /// Closes it so that the other side sees a reset.
+    /// Closes the socket so that the peer sees a reset.
     fn reset(self);
 }
 
 impl Socket for TcpStream {
     fn reset(self) {
-        // What does not work on a socket that has failed is not needed there either.
+        // This fails only on a broken socket, which needs no reset.
         let _ = self.set_zero_linger();
     }
 }
 
-/// What all connections of a proxy share.
+/// The settings and state shared by all connections on a link.
 #[derive(Clone)]
 pub(super) struct Link {
     pub(super) config: Arc<ProxyConfig>,
@@ -52,7 +52,7 @@ enum End {
 
 type Connecting<S> = Pin<Box<dyn Future<Output = io::Result<S>> + Send>>;
 
-/// The way to the node behind the proxy.
+/// The connection to the node behind the proxy.
 enum Target<S> {
     Connecting(Connecting<S>),
     Connected(S),
@@ -62,13 +62,14 @@ struct Connection<S> {
     writes_from: WriteSource,
     dialer: S,
     target: Target<S>,
-    /// From the dialer to the target, and the other way.
+    /// The dialer-to-target flow, followed by the reverse flow.
     flows: [Flow; 2],
 }
 
-/// Passes one connection on until both sides have ended it, one has reset it, or an order drops it. A dialer that
-/// sends writes and closes the connection has given up what has not been passed on: that is dropped.
-pub(super) async fn carry<S: Socket>(
+/// Forwards a connection until both sides close it, either side resets it or a `drop` command arrives.
+///
+/// If the dialer is the side that sends writes, closing the connection cancels them, and queued data is discarded.
+pub(super) async fn forward<S: Socket>(
     dialer: S,
     connect: impl Future<Output = io::Result<S>> + Send + 'static,
     link: Link,
@@ -84,15 +85,15 @@ pub(super) async fn carry<S: Socket>(
     let target = Target::Connecting(Box::pin(connect));
     let mut connection = Connection { writes_from, dialer, target, flows };
     let end = loop {
-        let now = *state.borrow_and_update();
-        if now.drops != drops {
+        let current = *state.borrow_and_update();
+        if current.drops != drops {
             break End::Reset;
         }
         tokio::select! {
             biased;
-            // First, so that nothing is passed on after an order that forbids it.
+            // Check for state changes first, so that no data is forwarded after a command blocks it.
             changed = state.changed() => if changed.is_err() { break End::Closed },
-            end = poll_fn(|cx| connection.poll(cx, &now)) => break end,
+            end = poll_fn(|cx| connection.poll(cx, &current)) => break end,
         }
     };
     if end == End::Reset {
@@ -104,18 +105,18 @@ pub(super) async fn carry<S: Socket>(
 }
 
 impl<S: Socket> Connection<S> {
-    /// Does all that can be done now; ready at the end.
+    /// Makes as much progress as possible. Returns `Ready` when the connection has ended.
     fn poll(&mut self, cx: &mut Context<'_>, state: &LinkState) -> Poll<End> {
-        let [there, back] = &mut self.flows;
+        let [upstream, downstream] = &mut self.flows;
         loop {
             let mut idle = true;
-            // Before anything is passed on: its sender may have given it up.
-            if let Poll::Ready(taken) = there.poll_take(cx, &mut self.dialer, state) {
+            // Read before forwarding, because the dialer may have cancelled the queued data by closing.
+            if let Poll::Ready(event) = upstream.poll_receive(cx, &mut self.dialer, state) {
                 idle = false;
-                note(&taken);
-                match (self.writes_from, taken) {
-                    (WriteSource::Dialer, Taken::End) => return Poll::Ready(End::Closed),
-                    (WriteSource::Dialer, Taken::Reset(_)) => return Poll::Ready(End::Reset),
+                log_reset(&event);
+                match (self.writes_from, event) {
+                    (WriteSource::Dialer, ReadEvent::End) => return Poll::Ready(End::Closed),
+                    (WriteSource::Dialer, ReadEvent::Reset(_)) => return Poll::Ready(End::Reset),
                     _ => {}
                 }
             }
@@ -123,27 +124,30 @@ impl<S: Socket> Connection<S> {
                 match connecting.as_mut().poll(cx) {
                     Poll::Ready(Ok(target)) => self.target = Target::Connected(target),
                     Poll::Ready(Err(error)) => {
-                        failed("connecting to a node", &error);
+                        log_failure("connecting to a node", &error);
                         return Poll::Ready(End::Reset);
                     }
                     Poll::Pending => {}
                 }
             }
             if let Target::Connected(target) = &mut self.target {
-                if let Poll::Ready(taken) = back.poll_take(cx, target, state) {
+                if let Poll::Ready(event) = downstream.poll_receive(cx, target, state) {
                     idle = false;
-                    note(&taken);
+                    log_reset(&event);
                 }
                 let dialer = &mut self.dialer;
-                for passed in [pass(there, target, back, cx, state), pass(back, dialer, there, cx, state)] {
-                    match passed {
+                for forwarded in [
+                    forward_next(upstream, target, downstream, cx, state),
+                    forward_next(downstream, dialer, upstream, cx, state),
+                ] {
+                    match forwarded {
                         Poll::Pending => {}
-                        Poll::Ready(Passed::Reset) => return Poll::Ready(End::Reset),
-                        Poll::Ready(Passed::Message) => idle = false,
+                        Poll::Ready(Forwarded::Reset) => return Poll::Ready(End::Reset),
+                        Poll::Ready(Forwarded::Message) => idle = false,
                     }
                 }
             }
-            if there.is_over() && back.is_over() {
+            if upstream.is_finished() && downstream.is_finished() {
                 return Poll::Ready(End::Closed);
             }
             if idle {
@@ -153,20 +157,20 @@ impl<S: Socket> Connection<S> {
     }
 }
 
-/// Passes on what is due in one direction. If the receiver is gone, the `opposite` direction ends with a reset.
-fn pass<S: Socket>(
+/// Forwards the next due message of `flow`. If the write fails, the `opposite` flow ends with a reset.
+fn forward_next<S: Socket>(
     flow: &mut Flow,
     to: &mut S,
     opposite: &mut Flow,
     cx: &mut Context<'_>,
     state: &LinkState,
-) -> Poll<Passed> {
-    flow.poll_pass(cx, to, state).map(|passed| {
-        passed.unwrap_or_else(|error| {
-            failed("passing bytes on", &error);
+) -> Poll<Forwarded> {
+    flow.poll_forward(cx, to, state).map(|forwarded| {
+        forwarded.unwrap_or_else(|error| {
+            log_failure("passing bytes on", &error);
             flow.abandon();
             opposite.end_with_reset(state);
-            Passed::Message
+            Forwarded::Message
         })
     })
 }
@@ -179,13 +183,13 @@ pub(super) async fn connect(to: String, mut state: watch::Receiver<LinkState>) -
     Ok(node)
 }
 
-fn note(taken: &Taken) {
-    if let Taken::Reset(error) = taken {
-        failed("reading from a connection", error);
+fn log_reset(event: &ReadEvent) {
+    if let ReadEvent::Reset(error) = event {
+        log_failure("reading from a connection", error);
     }
 }
 
-fn failed(what: &str, error: &io::Error) {
-    limits::note(what, error);
-    debug!("{what}: {error}");
+fn log_failure(operation: &str, error: &io::Error) {
+    limits::note(operation, error);
+    debug!("{operation}: {error}");
 }

@@ -1,8 +1,7 @@
-//! What a proxy can be told to do with its link, and how it is told: one line in, the same line back once it is in force.
+//! The proxy's control protocol. A client sends a one-line command, and the proxy echoes it once it has taken effect.
 //!
-//! Connections to pass on come to the proxy's first port and orders to its second, so nothing that a client sends can
-//! change the link. The answer comes after the change: a sender that waits for it knows that the change is in force,
-//! and that its orders took effect in the order in which it sent them.
+//! Commands use a separate port, so forwarded traffic cannot change the link. A client that waits for each echo knows
+//! that its commands were applied in order.
 
 use std::fmt;
 use std::io::{self, BufRead, Read, Write};
@@ -17,25 +16,24 @@ use tracing::{info, warn};
 use crate::clock::MAX_DURATION;
 use crate::limits;
 
-/// An order to a proxy. Of `Pass`, `Slow`, `Cut` and `Mute` the last one holds.
+/// A proxy command. `Pass`, `Slow`, `Cut` and `Mute` are modes, and each replaces the previous mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Order {
-    /// Pass everything on after the delays of the link.
+    /// Forward all traffic with the link's configured delays.
     #[default]
     Pass,
-    /// Add to the delay of each write from now on.
+    /// Add a fixed delay to subsequent writes.
     Slow {
         /// Milliseconds to add, at most an hour.
         added_ms: u32,
     },
-    /// Pass nothing on in either direction. Once the link is open again everything is passed on, as TCP resends what
-    /// a network drops.
+    /// Block both directions. Held data is delivered when the link reopens, which models TCP retransmission.
     Cut,
-    /// Pass writes on, and nothing in the other direction until the link is open again.
+    /// Forward writes, but hold traffic in the opposite direction until the link reopens.
     Mute,
-    /// Count the slots of the link's delays from now on.
+    /// Start slot 0 of the link's delays at the current time.
     Epoch,
-    /// Drop what is queued in both directions and reset all connections: what a process that was killed had sent.
+    /// Discard all queued data and reset all connections. This models the loss of a killed process's in-flight data.
     Drop,
 }
 
@@ -62,17 +60,17 @@ impl FromStr for Order {
             let added_ms = text.strip_prefix("slow ")?.parse().ok()?;
             (u128::from(added_ms) <= MAX_DURATION.as_millis()).then_some(Self::Slow { added_ms })
         };
-        let of_one_word = [Self::Pass, Self::Cut, Self::Mute, Self::Epoch, Self::Drop];
-        let found = of_one_word.into_iter().find(|order| order.to_string() == text).or_else(slow);
+        let without_arguments = [Self::Pass, Self::Cut, Self::Mute, Self::Epoch, Self::Drop];
+        let found = without_arguments.into_iter().find(|command| command.to_string() == text).or_else(slow);
         found.ok_or_else(|| format!("{text:?} is not an order: {EXPECTED}"))
     }
 }
 
 impl Order {
-    /// Sends this order over a connection to a proxy's port for orders, and waits until it is in force.
+    /// Sends this command to a proxy's control port and waits until it has taken effect.
     ///
     /// # Errors
-    /// When the connection fails, or the proxy answers something else.
+    /// Fails if the connection breaks or the proxy does not echo the command.
     pub fn send(self, connection: impl Read + Write) -> io::Result<()> {
         send_line(&self.to_string(), connection)
     }
@@ -81,44 +79,44 @@ impl Order {
 /// Sends one line to a control port and waits for the proxy to echo it.
 pub(super) fn send_line(line: &str, mut connection: impl Read + Write) -> io::Result<()> {
     connection.write_all(format!("{line}\n").as_bytes())?;
-    let mut answer = String::new();
-    io::BufReader::new(connection).read_line(&mut answer)?;
-    match answer.trim_end() {
-        answer if answer == line => Ok(()),
+    let mut response = String::new();
+    io::BufReader::new(connection).read_line(&mut response)?;
+    match response.trim_end() {
+        response if response == line => Ok(()),
         "" => Err(io::Error::other("the proxy closed the connection without an answer")),
-        answer => Err(io::Error::other(format!("the proxy answered {answer:?}"))),
+        response => Err(io::Error::other(format!("the proxy answered {response:?}"))),
     }
 }
 
-/// The pause after a connection could not be accepted.
+/// The back-off after a failed `accept`.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// The longest line that is read.
+/// The maximum length of a command.
 const MAX_LINE_BYTES: u64 = 64;
 
-/// An order, and whom to tell once it is in force.
+/// A command and the channel that confirms it has taken effect.
 pub(super) type Request<O> = (O, oneshot::Sender<()>);
 
-/// Takes orders from anyone who connects, for ever.
-pub(super) async fn serve<O>(listener: TcpListener, orders: mpsc::Sender<Request<O>>)
+/// Accepts commands from any client, without authentication. Never returns.
+pub(super) async fn serve<O>(listener: TcpListener, commands: mpsc::Sender<Request<O>>)
 where
     O: FromStr<Err = String> + fmt::Display + Copy + Send + Sync + 'static,
 {
     loop {
-        let (party, orders) = (accept(&listener).await, orders.clone());
+        let (client, commands) = (accept(&listener).await, commands.clone());
         tokio::spawn(async move {
-            if let Err(error) = obey(party, &orders).await {
+            if let Err(error) = handle_command(client, &commands).await {
                 warn!("an order could not be answered: {error}");
             }
         });
     }
 }
 
-/// The next connection to a listener. Where one cannot be accepted, the next is tried after a pause.
+/// Accepts the next connection, retrying after a pause on errors.
 pub(super) async fn accept(listener: &TcpListener) -> TcpStream {
     loop {
         match listener.accept().await {
-            Ok((party, _)) => return party,
+            Ok((client, _)) => return client,
             Err(error) => {
                 limits::note("accepting a connection", &error);
                 warn!("cannot accept a connection: {error}");
@@ -128,23 +126,23 @@ pub(super) async fn accept(listener: &TcpListener) -> TcpStream {
     }
 }
 
-/// Reads one order, has it put into force and says so.
-async fn obey<O>(party: TcpStream, orders: &mpsc::Sender<Request<O>>) -> io::Result<()>
+/// Reads one command, waits until it has been applied and echoes it.
+async fn handle_command<O>(client: TcpStream, commands: &mpsc::Sender<Request<O>>) -> io::Result<()>
 where
     O: FromStr<Err = String> + fmt::Display + Copy + Send + Sync + 'static,
 {
-    let (from, mut to) = party.into_split();
+    let (reader, mut writer) = client.into_split();
     let mut line = String::new();
-    BufReader::new(from.take(MAX_LINE_BYTES)).read_line(&mut line).await?;
-    let answer = match line.trim_end().parse::<O>() {
-        Ok(order) => {
-            let (in_force, told) = oneshot::channel();
-            orders.send((order, in_force)).await.map_err(io::Error::other)?;
-            told.await.map_err(io::Error::other)?;
-            info!("{order}");
-            order.to_string()
+    BufReader::new(reader.take(MAX_LINE_BYTES)).read_line(&mut line).await?;
+    let response = match line.trim_end().parse::<O>() {
+        Ok(command) => {
+            let (confirm, confirmed) = oneshot::channel();
+            commands.send((command, confirm)).await.map_err(io::Error::other)?;
+            confirmed.await.map_err(io::Error::other)?;
+            info!("{command}");
+            command.to_string()
         }
         Err(reason) => reason,
     };
-    to.write_all(format!("{answer}\n").as_bytes()).await
+    writer.write_all(format!("{response}\n").as_bytes()).await
 }

@@ -1,4 +1,4 @@
-//! One direction of one connection: reads messages, and writes each once its delay is over.
+//! One direction of a proxied connection, which reads messages and forwards each after its delay.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -14,15 +14,15 @@ use super::link::LinkState;
 use crate::clock::Clock;
 use crate::delay::OrderedDirection;
 
-/// The most that is read at a time.
+/// The maximum size of one read.
 const CHUNK_BYTES: usize = 64 * 1_024;
 
 /// One direction of one connection.
 pub(super) struct Flow {
     clock: Clock,
-    /// `None`: what is sent takes no time.
+    /// `None` means no delay.
     delay: Option<OrderedDirection>,
-    /// Whether it carries writes, which a slow link delays further.
+    /// Whether this direction carries writes. The `slow` command affects only that direction.
     carries_writes: bool,
     queue: DelayQueue,
     /// How much of the first chunk has been written.
@@ -32,41 +32,41 @@ pub(super) struct Flow {
     progress: Progress,
 }
 
-/// What is known of the side that is read.
+/// The state of the socket that this flow reads from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Source {
     Open,
-    /// It takes nothing any more, so its end is that of the connection.
-    Deaf,
+    /// A write to this socket failed, so its EOF is treated as a reset.
+    Unwritable,
     Ended,
 }
 
-/// How far this direction has come.
+/// The state of this flow's output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
     Open,
-    /// The end has been passed on.
+    /// EOF has been forwarded.
     Ended,
-    /// The side that is written takes nothing any more.
+    /// The destination no longer accepts data.
     Abandoned,
 }
 
-/// What has been read.
+/// The result of reading from the source.
 #[derive(Debug)]
-pub(super) enum Taken {
+pub(super) enum ReadEvent {
     Chunk,
-    /// The sender will send no more.
+    /// The sender closed its side of the connection.
     End,
     /// The connection to the sender has failed.
     Reset(io::Error),
 }
 
-/// What has been passed on.
+/// The result of forwarding a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Passed {
-    /// Bytes, or the end.
+pub(super) enum Forwarded {
+    /// Data or EOF was forwarded.
     Message,
-    /// Nothing: the connection is to be reset, since the sender has reset it.
+    /// The sender's reset is due, and the caller must reset the connection.
     Reset,
 }
 
@@ -84,41 +84,41 @@ impl Flow {
         }
     }
 
-    /// Whether nothing more will be passed on.
-    pub(super) fn is_over(&self) -> bool {
+    /// Whether this flow has stopped forwarding.
+    pub(super) fn is_finished(&self) -> bool {
         self.progress != Progress::Open
     }
 
-    /// Reads one message, if there is room for it.
-    pub(super) fn poll_take<S: AsyncRead + Unpin>(
+    /// Reads one message, unless the queue is full.
+    pub(super) fn poll_receive<S: AsyncRead + Unpin>(
         &mut self,
         cx: &mut Context<'_>,
         from: &mut S,
         state: &LinkState,
-    ) -> Poll<Taken> {
+    ) -> Poll<ReadEvent> {
         if self.source == Source::Ended || !self.queue.has_room() {
             return Poll::Pending;
         }
-        let (message, taken) = match ready!(poll_chunk(cx, from)) {
-            Ok(chunk) if !chunk.is_empty() => (Message::Chunk(chunk), Taken::Chunk),
-            Ok(_) if self.source == Source::Open => (Message::End, Taken::End),
-            Ok(_) => (Message::Reset, Taken::Reset(io::ErrorKind::BrokenPipe.into())),
-            Err(error) => (Message::Reset, Taken::Reset(error)),
+        let (message, event) = match ready!(poll_chunk(cx, from)) {
+            Ok(chunk) if !chunk.is_empty() => (Message::Chunk(chunk), ReadEvent::Chunk),
+            Ok(_) if self.source == Source::Open => (Message::End, ReadEvent::End),
+            Ok(_) => (Message::Reset, ReadEvent::Reset(io::ErrorKind::BrokenPipe.into())),
+            Err(error) => (Message::Reset, ReadEvent::Reset(error)),
         };
-        if !matches!(taken, Taken::Chunk) {
+        if !matches!(event, ReadEvent::Chunk) {
             self.source = Source::Ended;
         }
         self.push(message, state);
-        Poll::Ready(taken)
+        Poll::Ready(event)
     }
 
-    /// Passes the first message on, or a part of it, once it may leave and the link is open.
-    pub(super) fn poll_pass<S: AsyncWrite + Unpin>(
+    /// Forwards all or part of the first message, once it is due and the link is open.
+    pub(super) fn poll_forward<S: AsyncWrite + Unpin>(
         &mut self,
         cx: &mut Context<'_>,
         to: &mut S,
         state: &LinkState,
-    ) -> Poll<io::Result<Passed>> {
+    ) -> Poll<io::Result<Forwarded>> {
         let first = self.queue.first().filter(|_| state.passes(self.carries_writes));
         let Some((due_us, message)) = first else { return Poll::Pending };
         ready!(self.timer.poll_until(cx, self.clock, due_us));
@@ -141,23 +141,24 @@ impl Flow {
                 self.queue.pop();
                 self.progress = Progress::Ended;
             }
-            Message::Reset => return Poll::Ready(Ok(Passed::Reset)),
+            Message::Reset => return Poll::Ready(Ok(Forwarded::Reset)),
         }
-        Poll::Ready(Ok(Passed::Message))
+        Poll::Ready(Ok(Forwarded::Message))
     }
 
-    /// Drops what is on its way: the side that is written takes nothing any more.
+    /// Discards the queue after the destination has stopped accepting data.
     pub(super) fn abandon(&mut self) {
         self.queue = DelayQueue::default();
         self.source = Source::Ended;
         self.progress = Progress::Abandoned;
     }
 
-    /// Ends with a reset, since the side that is read takes nothing any more. What it has sent is passed on before.
+    /// Ends the flow with a reset after a write to its source has failed. Data already sent by the source is forwarded
+    /// first.
     pub(super) fn end_with_reset(&mut self, state: &LinkState) {
         match self.source {
-            Source::Open => self.source = Source::Deaf,
-            Source::Deaf => {}
+            Source::Open => self.source = Source::Unwritable,
+            Source::Unwritable => {}
             Source::Ended if self.progress != Progress::Abandoned => {
                 self.push(Message::Reset, state);
                 self.progress = Progress::Open;
@@ -166,13 +167,14 @@ impl Flow {
         }
     }
 
-    /// Queues a message that enters now.
+    /// Computes a message's departure time and queues it.
     fn push(&mut self, message: Message, state: &LinkState) {
         let now_us = self.clock.now_us();
         let added_us = if self.carries_writes { state.added_us() } else { 0 };
         let drawn_us = self.delay.as_mut().map_or(0, |delay| {
             let at_us = state.since_epoch_us(now_us);
-            // The queue keeps the order, which holds for what is added as well.
+            // Only the slot's delay is needed here. The queue enforces ordering, including for the delay added by
+            // `slow`.
             delay.reset();
             (delay.pass(at_us) - at_us).unsigned_abs()
         });
@@ -180,25 +182,25 @@ impl Flow {
     }
 }
 
-/// How many bytes may be on their way before reading pauses. It bounds memory, and what a delayed link carries: two
-/// mebibytes for each delay that a message takes.
+/// Reading pauses when this much data is queued. This bounds memory, and also limits throughput to 2 MiB per one-way
+/// delay.
 const MAX_QUEUED_BYTES: usize = 2 * 1_024 * 1_024;
 
-/// What a message costs beside its bytes. Counting it bounds memory for messages of a byte as well.
-const MESSAGE_BYTES: usize = 64;
+/// The overhead charged per message, so that memory stays bounded even with one-byte messages.
+const MESSAGE_OVERHEAD_BYTES: usize = 64;
 
-/// What travels over a connection.
+/// An event to forward.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Message {
-    /// Bytes that came in one piece, and leave in one.
+    /// The data returned by one read.
     Chunk(Vec<u8>),
-    /// The sender will send no more.
+    /// The sender closed its side of the connection.
     End,
     /// The sender has reset the connection.
     Reset,
 }
 
-/// Messages in the order in which they were sent, each with the time at which it may leave.
+/// A FIFO queue of messages, each with its earliest departure time.
 #[derive(Debug, Default)]
 struct DelayQueue {
     messages: VecDeque<(u64, Message)>,
@@ -206,23 +208,20 @@ struct DelayQueue {
 }
 
 impl DelayQueue {
-    /// Takes a message that may leave at `due_us`, once what is ahead of it has left.
     fn push(&mut self, message: Message, due_us: u64) {
         self.bytes += size(&message);
         self.messages.push_back((due_us, message));
     }
 
-    /// Whether more may be read.
     fn has_room(&self) -> bool {
         self.bytes < MAX_QUEUED_BYTES
     }
 
-    /// The first message and when it may leave.
+    /// Returns the first message with its earliest departure time.
     fn first(&self) -> Option<(u64, &Message)> {
         self.messages.front().map(|(due_us, message)| (*due_us, message))
     }
 
-    /// Removes the first message.
     fn pop(&mut self) {
         if let Some((_, message)) = self.messages.pop_front() {
             self.bytes -= size(&message);
@@ -231,12 +230,12 @@ impl DelayQueue {
 }
 
 fn size(message: &Message) -> usize {
-    MESSAGE_BYTES + if let Message::Chunk(bytes) = message { bytes.len() } else { 0 }
+    MESSAGE_OVERHEAD_BYTES + if let Message::Chunk(bytes) = message { bytes.len() } else { 0 }
 }
 
-/// Reads what is there, at most [`CHUNK_BYTES`]; nothing at the end.
+/// Reads up to [`CHUNK_BYTES`]. An empty result means EOF.
 fn poll_chunk<S: AsyncRead + Unpin>(cx: &mut Context<'_>, from: &mut S) -> Poll<io::Result<Vec<u8>>> {
-    // On the stack: connections that wait hold no buffer.
+    // The buffer is on the stack, so idle connections do not hold one.
     let mut space = [const { MaybeUninit::uninit() }; CHUNK_BYTES];
     let mut buffer = ReadBuf::uninit(&mut space);
     ready!(Pin::new(from).poll_read(cx, &mut buffer))?;
@@ -245,15 +244,15 @@ fn poll_chunk<S: AsyncRead + Unpin>(cx: &mut Context<'_>, from: &mut S) -> Poll<
 
 type Wait = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// A wait that goes on from one poll to the next.
+/// A sleep that persists across polls.
 #[derive(Default)]
 struct Timer {
-    /// Until when, and the wait itself.
+    /// The deadline and its sleep future.
     wait: Option<(u64, Wait)>,
 }
 
 impl Timer {
-    /// Ready once the clock reads `due_us`.
+    /// Returns `Ready` once the clock reaches `due_us`.
     fn poll_until(&mut self, cx: &mut Context<'_>, clock: Clock, due_us: u64) -> Poll<()> {
         loop {
             let now_us = clock.now_us();
@@ -264,8 +263,8 @@ impl Timer {
             let wait = match self.wait.take() {
                 Some((until_us, wait)) if until_us == due_us => wait,
                 _ => {
-                    let left = Duration::from_micros(due_us - now_us);
-                    Box::pin(async move { clock.sleep(left).await })
+                    let remaining = Duration::from_micros(due_us - now_us);
+                    Box::pin(async move { clock.sleep(remaining).await })
                 }
             };
             let (_, wait) = self.wait.insert((due_us, wait));

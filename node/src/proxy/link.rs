@@ -1,4 +1,4 @@
-//! The link of a proxy: its settings, and its state as the orders so far have made it.
+//! The settings and run-time state of a proxy's link.
 
 use std::time::Duration;
 
@@ -6,45 +6,48 @@ use super::control::Order;
 use crate::config::{VariableError, Variables};
 use crate::delay::{Distribution, OrderedDirection};
 
-/// Where a proxy leads, and how long its link takes.
+/// The target and delays of a proxy.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ProxyConfig {
-    /// `NODE_NAME`: the link's name, by which its delays are drawn, `proxy` by default.
+    /// `NODE_NAME`: the link's name, which selects its random streams. The default is `proxy`.
     pub name: String,
-    /// `PROXY_TO`: `HOST:PORT` of the node behind it, looked up for each connection.
+    /// `PROXY_TO`: the target's `HOST:PORT`, resolved for each connection.
     pub to: String,
-    /// `WRITES_FROM`: who sends the writes of this link.
+    /// `WRITES_FROM`: the side that sends writes.
     pub writes_from: WriteSource,
-    /// `DELAY`: the delay of writes. `None`: they take no time.
+    /// `DELAY`: the delay of writes. `None` means no delay.
     pub write_delay: Option<Distribution>,
-    /// `ACK_DELAY`: the delay of what goes the other way. `None`: it takes no time.
+    /// `ACK_DELAY`: the delay in the opposite direction. `None` means no delay.
     pub ack_delay: Option<Distribution>,
-    /// `DELAY_SEED`. `None`: other delays each time.
+    /// `DELAY_SEED`. `None` selects a random seed.
     pub seed: Option<u64>,
-    /// `REPLICATION_COHERENCE_MS`: how long a delay stays as it is. `None`: as [`OrderedDirection::default_coherence`] says for each direction.
+    /// `REPLICATION_COHERENCE_MS`: how long a sampled delay stays in effect. `None` selects
+    /// [`OrderedDirection::default_coherence`] for each direction.
     pub coherence: Option<Duration>,
 }
 
-/// Who sends the writes of a link.
+/// The side of a link that sends writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WriteSource {
-    /// The side that connects to the proxy: a leader that connects to its followers, or a client. When it closes the
-    /// connection, it has given up what has not been passed on.
+    /// The side that connects to the proxy: a client, or a leader that connects to its followers. When it closes the
+    /// connection, its queued data is discarded.
     Dialer,
     /// The node behind the proxy: a leader to which its followers connect.
     Target,
 }
 
-const TO: &str = "HOST:PORT of the node behind the proxy";
+const EXPECTED_TARGET: &str = "HOST:PORT of the node behind the proxy";
 
 impl ProxyConfig {
-    /// Reads and checks the variables; one that is empty or blank counts as not set.
+    /// Reads and validates the variables. Blank values are treated as unset.
     ///
     /// # Errors
-    /// The first one that is missing or not accepted.
+    /// Reports the first missing or invalid variable.
     pub fn from_vars(var: impl Fn(&str) -> Option<String>) -> Result<Self, VariableError> {
         let vars = Variables(&var);
-        let to = vars.get("PROXY_TO", TO, address)?.ok_or_else(|| VariableError::missing("PROXY_TO", TO))?;
+        let to = vars
+            .get("PROXY_TO", EXPECTED_TARGET, address)?
+            .ok_or_else(|| VariableError::missing("PROXY_TO", EXPECTED_TARGET))?;
         Ok(Self {
             name: vars.text("NODE_NAME").unwrap_or_else(|| "proxy".to_owned()),
             to,
@@ -56,13 +59,12 @@ impl ProxyConfig {
         })
     }
 
-    /// The delays of writes, and those of what goes the other way, drawn under `seed`. `None` for a direction that
-    /// takes no time.
+    /// Returns the delay models for writes and for acknowledgements. A direction without a delay is `None`.
     pub(super) fn directions(&self, seed: u64) -> [Option<OrderedDirection>; 2] {
-        [(&self.write_delay, "write"), (&self.ack_delay, "ack")].map(|(delay, way)| {
+        [(&self.write_delay, "write"), (&self.ack_delay, "ack")].map(|(delay, direction)| {
             let delay = delay.as_ref()?;
             let coherence = self.coherence.unwrap_or_else(|| OrderedDirection::default_coherence(delay));
-            Some(OrderedDirection::new(delay.clone(), seed, &format!("{}/{way}", self.name), coherence))
+            Some(OrderedDirection::new(delay.clone(), seed, &format!("{}/{direction}", self.name), coherence))
         })
     }
 }
@@ -83,42 +85,41 @@ fn source(text: &str) -> Option<WriteSource> {
 /// The state of a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct LinkState {
-    /// The last order to pass, slow, cut or mute.
+    /// The most recent `pass`, `slow`, `cut` or `mute` command.
     mode: Order,
-    /// From when on slots count. `None` until the first order.
+    /// The start of slot 0, or `None` before the first `epoch` command.
     epoch_us: Option<u64>,
-    /// How often all connections have been dropped.
+    /// The number of `drop` commands so far.
     pub(super) drops: u64,
 }
 
 impl LinkState {
-    /// Does what an order says, which is carried out at `now_us`.
-    pub(super) fn obey(&mut self, order: Order, now_us: u64) {
-        match order {
-            Order::Pass | Order::Slow { .. } | Order::Cut | Order::Mute => self.mode = order,
+    pub(super) fn apply(&mut self, command: Order, now_us: u64) {
+        match command {
+            Order::Pass | Order::Slow { .. } | Order::Cut | Order::Mute => self.mode = command,
             Order::Epoch => self.epoch_us = Some(now_us),
             Order::Drop => self.drops += 1,
         }
     }
 
-    /// Whether anything is passed on.
+    /// Whether at least one direction is open.
     pub(super) fn is_open(&self) -> bool {
         self.mode != Order::Cut
     }
 
-    /// Whether the direction is open that carries writes, or else the other one.
+    /// Whether the direction selected by `carries_writes` is open.
     pub(super) fn passes(&self, carries_writes: bool) -> bool {
         self.is_open() && (carries_writes || self.mode != Order::Mute)
     }
 
-    /// What is added to the delay of a write.
+    /// The extra write delay set by `slow`.
     pub(super) fn added_us(&self) -> u64 {
         if let Order::Slow { added_ms } = self.mode { u64::from(added_ms) * 1_000 } else { 0 }
     }
 
     /// The time since the epoch; negative before it.
     pub(super) fn since_epoch_us(&self, now_us: u64) -> i64 {
-        // Any negative time is as good as another: all of them are in slot 0.
+        // All negative times map to slot 0, so the exact value does not matter.
         self.epoch_us.map_or(-1, |epoch_us| now_us.cast_signed() - epoch_us.cast_signed())
     }
 }

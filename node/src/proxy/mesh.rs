@@ -3,7 +3,7 @@
 //! A shared list rules out one proxy per link, so each member has one proxy in front of it. The proxy identifies the
 //! connecting member from its handshake and applies the delays and state of the link between the two.
 //!
-//! Member 0 is the leader, and link `i` joins it to member `i`. Every proxy receives the orders for all links. Traffic
+//! Member 0 is the leader, and link `i` joins it to member `i`. Every proxy receives the commands for all links. Traffic
 //! between two followers is not delayed, but it stops while exactly one of them is cut off from the leader. The
 //! followers that are cut off therefore form the other side of a network partition.
 
@@ -26,38 +26,38 @@ use crate::config::{VariableError, Variables};
 
 const LEADER: usize = 0;
 
-/// An order for one link of a mesh, written as `2 cut`.
+/// A command for one link of a mesh, written as `2 cut`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct MeshOrder {
+struct MeshCommand {
     /// The follower's position in the member list, in which the leader is 0.
     member: usize,
     /// The change to that follower's link.
-    order: Order,
+    command: Order,
 }
 
 impl Order {
-    /// Like [`Self::send`], for a mesh proxy. The order applies to the link of follower `member`, counted from 1.
+    /// Like [`Self::send`], for a mesh proxy. The command applies to the link of follower `member`, counted from 1.
     ///
     /// # Errors
-    /// Fails if the connection breaks or the proxy rejects the order.
+    /// Fails if the connection breaks or the proxy rejects the command.
     pub fn send_to_mesh(self, member: usize, connection: impl Read + Write) -> io::Result<()> {
-        control::send_line(&MeshOrder { member, order: self }.to_string(), connection)
+        control::send_line(&MeshCommand { member, command: self }.to_string(), connection)
     }
 }
 
-impl fmt::Display for MeshOrder {
+impl fmt::Display for MeshCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.member, self.order)
+        write!(f, "{} {}", self.member, self.command)
     }
 }
 
-impl FromStr for MeshOrder {
+impl FromStr for MeshCommand {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let parts = text.split_once(' ').and_then(|(member, order)| Some((member.parse().ok()?, order)));
-        let (member, order) = parts.ok_or_else(|| format!("expected a member number and an order, not {text:?}"))?;
-        Ok(Self { member, order: order.parse()? })
+        let parts = text.split_once(' ').and_then(|(member, command)| Some((member.parse().ok()?, command)));
+        let (member, command) = parts.ok_or_else(|| format!("expected a member number and an order, not {text:?}"))?;
+        Ok(Self { member, command: command.parse()? })
     }
 }
 
@@ -110,7 +110,7 @@ fn path_state(links: &[LinkState], a: usize, b: usize) -> LinkState {
     }
     let mut state = LinkState::default();
     if links[a].is_open() != links[b].is_open() {
-        state.obey(Order::Cut, 0);
+        state.apply(Order::Cut, 0);
     }
     state
 }
@@ -122,17 +122,17 @@ pub(crate) async fn run(
     config: MeshConfig,
     shutdown: impl Future<Output = ()>,
 ) {
-    // Each sender waits for its confirmation, so orders need no queue.
-    let (orders, received) = mpsc::channel(1);
+    // Each sender waits for its confirmation, so commands need no queue.
+    let (commands, received) = mpsc::channel(1);
     tokio::select! {
         biased;
         () = shutdown => {}
         () = serve(listener, config, received) => {}
-        () = control::serve(control, orders) => {}
+        () = control::serve(control, commands) => {}
     }
 }
 
-async fn serve(listener: TcpListener, config: MeshConfig, mut orders: mpsc::Receiver<control::Request<MeshOrder>>) {
+async fn serve(listener: TcpListener, config: MeshConfig, mut commands: mpsc::Receiver<control::Request<MeshCommand>>) {
     let MeshConfig { members, target, routes } = config;
     let clock = Clock::monotonic();
     let open = |config: ProxyConfig| {
@@ -146,10 +146,10 @@ async fn serve(listener: TcpListener, config: MeshConfig, mut orders: mpsc::Rece
     loop {
         tokio::select! {
             biased;
-            Some((MeshOrder { member, order }, confirm)) = orders.recv() => {
-                // Dropping `confirm` rejects an order for an unknown member.
+            Some((MeshCommand { member, command }, confirm)) = commands.recv() => {
+                // Dropping `confirm` rejects a command for an unknown member.
                 let Some(link) = links.get_mut(member) else { continue };
-                link.obey(order, clock.now_us());
+                link.apply(command, clock.now_us());
                 for (dialer, path) in paths.iter().enumerate() {
                     path.send_replace(path_state(&links, dialer, target));
                 }
@@ -182,7 +182,7 @@ impl Router {
         let member = handshake::identify(&dialer, &self.members).await?.unwrap_or(self.target);
         let link = self.routes[member].clone();
         let connect = connection::connect(link.config.to.clone(), link.state.clone());
-        connection::carry(dialer, connect, link).await;
+        connection::forward(dialer, connect, link).await;
         Ok(())
     }
 }
@@ -216,16 +216,16 @@ mod tests {
     #[test]
     fn followers_that_are_cut_off_reach_only_each_other() {
         let mut links = [LinkState::default(); 5];
-        links[2..].iter_mut().for_each(|link| link.obey(Order::Cut, 0));
+        links[2..].iter_mut().for_each(|link| link.apply(Order::Cut, 0));
         for (a, b) in (0..5).flat_map(|a| (0..5).map(move |b| (a, b))) {
             assert_eq!(path_state(&links, a, b).is_open(), (a < 2) == (b < 2), "{a} to {b}");
         }
     }
 
     #[test]
-    fn orders_round_trip_and_require_a_member() {
-        let order = MeshOrder { member: 2, order: Order::Slow { added_ms: 5 } };
-        assert_eq!(order.to_string().parse(), Ok(order));
-        assert!(["cut", "slow 5", "2 open"].iter().all(|text| text.parse::<MeshOrder>().is_err()));
+    fn commands_round_trip_and_require_a_member() {
+        let command = MeshCommand { member: 2, command: Order::Slow { added_ms: 5 } };
+        assert_eq!(command.to_string().parse(), Ok(command));
+        assert!(["cut", "slow 5", "2 open"].iter().all(|text| text.parse::<MeshCommand>().is_err()));
     }
 }

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use super::*;
 
-/// The configuration that these variables make.
 fn config(variables: &[(&str, &str)]) -> Result<ProxyConfig, crate::config::VariableError> {
     ProxyConfig::from_vars(|name| {
         let found = variables.iter().find(|(known, _)| *known == name);
@@ -31,8 +30,8 @@ fn variables_are_checked() {
     assert_eq!(all.write_delay.unwrap().to_string(), "uniform(0,200)");
     assert_eq!(all.ack_delay.unwrap().to_string(), "2+constant(1)");
     assert_eq!((all.seed, all.coherence), (Some(17), Some(Duration::from_micros(2_500))));
-    let least = config(&[("PROXY_TO", "[::1]:80"), ("DELAY", " ")]).unwrap();
-    assert_eq!((least.writes_from, least.write_delay, least.seed), (WriteSource::Dialer, None, None));
+    let minimal = config(&[("PROXY_TO", "[::1]:80"), ("DELAY", " ")]).unwrap();
+    assert_eq!((minimal.writes_from, minimal.write_delay, minimal.seed), (WriteSource::Dialer, None, None));
     for (name, value) in [
         ("PROXY_TO", ""),
         ("PROXY_TO", "f3"),
@@ -52,9 +51,9 @@ fn variables_are_checked() {
 }
 
 #[test]
-fn an_order_is_read_as_it_is_written() {
-    for order in [Order::Pass, Order::Slow { added_ms: 450 }, Order::Cut, Order::Mute, Order::Epoch, Order::Drop] {
-        assert_eq!(order.to_string().parse(), Ok(order));
+fn commands_round_trip_through_text() {
+    for command in [Order::Pass, Order::Slow { added_ms: 450 }, Order::Cut, Order::Mute, Order::Epoch, Order::Drop] {
+        assert_eq!(command.to_string().parse(), Ok(command));
     }
     for text in ["", "slow", "slow ", "slow -1", "slow 3600001", "pass 1", "PASS", "slow 1 2"] {
         let error = text.parse::<Order>().unwrap_err();

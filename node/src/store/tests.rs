@@ -16,7 +16,7 @@ fn arrive(store: &Store, version: Option<u64>, order: ReplicationOrder) -> Recei
 }
 
 #[test]
-fn the_leader_numbers_densely_from_1_over_all_keys() {
+fn versions_are_consecutive_across_keys_and_start_at_1() {
     let store = Store::default();
     let numbers: Vec<u64> = ["a", "b", "a"].iter().map(|key| store.write(key, "x", |_, version| version)).collect();
     assert_eq!(numbers, [1, 2, 3]);
@@ -25,7 +25,7 @@ fn the_leader_numbers_densely_from_1_over_all_keys() {
 }
 
 #[test]
-fn concurrent_writers_get_different_numbers_and_the_last_one_stays() {
+fn concurrent_writes_get_distinct_versions() {
     let store = Store::default();
     std::thread::scope(|scope| {
         for _ in 0..4 {
@@ -40,7 +40,7 @@ fn concurrent_writers_get_different_numbers_and_the_last_one_stays() {
 }
 
 #[test]
-fn an_unnumbered_write_is_always_applied() {
+fn an_unversioned_write_is_always_applied() {
     for order in [ReplicationOrder::Arrival, ReplicationOrder::Version] {
         let store = Store::default();
         assert_eq!(arrive(&store, None, order).held, 1);
@@ -60,14 +60,14 @@ fn the_same_version_again_changes_nothing_under_version_order() {
 }
 
 #[test]
-fn the_largest_version_can_be_followed() {
+fn the_version_saturates_at_its_maximum() {
     let store = Store::default();
     arrive(&store, Some(u64::MAX), ReplicationOrder::Arrival);
     assert_eq!(arrive(&store, None, ReplicationOrder::Arrival).held, u64::MAX);
 }
 
 #[test]
-fn a_snapshot_is_sorted_and_keys_are_found_by_their_place() {
+fn snapshots_are_sorted_and_ids_resolve_to_keys() {
     let store = Store::default();
     let ids = ["b", "ä", "a"].map(|key| store.write(key, key, |id, _| id));
     let keys: Vec<_> = store.snapshot().into_iter().map(|e| e.key).collect();
@@ -76,7 +76,7 @@ fn a_snapshot_is_sorted_and_keys_are_found_by_their_place() {
 }
 
 proptest! {
-    /// Any sequence of numbered deliveries, duplicates included, against the plainest model.
+    /// Compares the store with a simple map for arbitrary deliveries, including duplicates.
     #[test]
     fn both_orders_agree_with_a_model(deliveries in prop::collection::vec((0_u8..4, 1_u64..40), 0..200)) {
         for order in [ReplicationOrder::Arrival, ReplicationOrder::Version] {

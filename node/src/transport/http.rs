@@ -1,9 +1,8 @@
-//! Followers over HTTP.
+//! Replication over HTTP, with opportunistic batching.
 //!
-//! A copy leaves as soon as the tasks that are ready have run, together with all others that are
-//! there by then: under load many of them travel in one request (`POST /replicate`), and a copy that
-//! is alone travels by itself (`POST /replicate/{key}`). No copy waits for the answers to
-//! those before it; each request in flight has a connection of its own.
+//! The sender yields to other ready tasks once and then sends the messages queued for a follower. Several messages
+//! share one `POST /replicate` request, and a single message uses `POST /replicate/{key}`. Each in-flight request has
+//! its own connection, so it does not wait for earlier responses.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,36 +17,34 @@ use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
 
 use super::pipeline::PipelinedConnection;
-use super::{Answered, Closed, Connection, IDLE_TIMEOUT, SerialConnection, Transport, TransportError, message};
+use super::{Closed, Connection, IDLE_TIMEOUT, ReplySender, SerialConnection, Transport, TransportError, message};
 use crate::config::BaseUrl;
 use crate::http_connection::{HttpConnection, IdleConnections, NoHttpAnswer};
 use crate::poison::ignore_poison;
 use crate::wire::{Replicate, Replicated};
 
-/// How many requests to one follower are in flight at once. More copies wait for their turn, inside
-/// their replication timeout. A connection costs the leader some 20 kB, and a follower that
-/// hangs would otherwise collect one for every write until the timeout.
+/// The maximum number of concurrent requests per follower. Further messages are queued, and the wait counts towards
+/// their replication timeout. Without this limit, a hung follower would tie up one connection (about 20 kB) per write.
 pub const MAX_IN_FLIGHT: usize = 32;
 
-/// The most copies in one request, so that its answer is short.
-const MAX_COPIES: usize = 256;
+/// The maximum number of messages per batch, which keeps the response small.
+const MAX_BATCH_MESSAGES: usize = 256;
 
-/// The most that keys and values in one request take together, but for a copy that is larger and travels
-/// alone. In JSON no byte takes more than six.
+/// The maximum total size of the keys and values in a batch. A larger message is sent alone. JSON escaping expands the
+/// data at most sixfold.
 const MAX_BATCH_BYTES: usize = 64 * 1_024;
 
-/// Sends writes to followers over HTTP/1.1 connections that are kept.
+/// Sends writes to followers over persistent HTTP/1.1 connections.
 ///
-/// What is to leave for one follower at the same time travels in one request. No proxy, no
-/// redirect, no cookie, no retry: a copy whose first byte has left is never sent again, so a
-/// follower sees each write at most once.
+/// Messages that are due for one follower at the same time are batched. The client has no support for proxies,
+/// redirects, cookies or retries, so a follower processes each write at most once.
 #[derive(Debug)]
 pub struct HttpTransport {
     followers: Vec<Arc<Outbox>>,
 }
 
 impl HttpTransport {
-    /// A transport to these followers; connects when first used.
+    /// Creates a transport to `followers`. Connections are opened on first use.
     pub fn new(followers: Vec<BaseUrl>) -> Self {
         Self { followers: followers.into_iter().map(Outbox::new).map(Arc::new).collect() }
     }
@@ -66,9 +63,9 @@ impl Transport for HttpTransport {
     ) -> BoxFuture<'a, Result<Replicated, TransportError>> {
         async move {
             let outbox = self.outbox(follower)?;
-            let (sender, answered) = oneshot::channel();
-            outbox.send(OutgoingCopy { key: Arc::clone(key), body: Arc::clone(body), answered: sender });
-            answered.await.unwrap_or_else(|_ended| Err(Closed.into()))
+            let (sender, reply) = oneshot::channel();
+            outbox.send(OutgoingMessage { key: Arc::clone(key), body: Arc::clone(body), reply: sender });
+            reply.await.unwrap_or_else(|_ended| Err(Closed.into()))
         }
         .boxed()
     }
@@ -85,47 +82,46 @@ impl Transport for HttpTransport {
     }
 }
 
-/// A copy on its way to a follower.
 #[derive(Debug)]
-struct OutgoingCopy {
+struct OutgoingMessage {
     key: Arc<str>,
     body: Arc<Replicate>,
-    answered: Answered,
+    reply: ReplySender,
 }
 
-/// The copies for one follower.
+/// The outgoing queue and connection pool for one follower.
 #[derive(Debug)]
 struct Outbox {
     base: BaseUrl,
     idle: IdleConnections,
     queue: Mutex<Queue>,
-    /// Whether the follower takes several copies in one request, as far as is known.
-    takes_batches: AtomicBool,
+    /// True until the follower rejects the batch endpoint.
+    supports_batches: AtomicBool,
 }
 
 #[derive(Debug, Default)]
 struct Queue {
-    waiting: VecDeque<OutgoingCopy>,
-    /// Tasks that send, each one request at a time.
+    waiting: VecDeque<OutgoingMessage>,
+    /// The number of sender tasks. Each has at most one request in flight.
     senders: usize,
-    /// One of them has not looked into the queue yet.
-    is_due: bool,
+    /// Whether a newly spawned sender has yet to read the queue.
+    sender_starting: bool,
 }
 
 impl Outbox {
     fn new(base: BaseUrl) -> Self {
         let idle = IdleConnections::new(IDLE_TIMEOUT);
-        Self { base, idle, queue: Mutex::default(), takes_batches: AtomicBool::new(true) }
+        Self { base, idle, queue: Mutex::default(), supports_batches: AtomicBool::new(true) }
     }
 
-    /// Sends a copy with the next request.
-    fn send(self: &Arc<Self>, copy: OutgoingCopy) {
+    /// Queues a message for the next request.
+    fn send(self: &Arc<Self>, outgoing: OutgoingMessage) {
         let mut queue = self.lock();
-        queue.waiting.push_back(copy);
+        queue.waiting.push_back(outgoing);
         self.start_sender(&mut queue);
     }
 
-    /// Asks the follower when it was started.
+    /// Fetches the follower's start time.
     async fn started_us(&self) -> Result<Option<u64>, TransportError> {
         let mut connection = self.connection().await?;
         let start: message::StartTime = exchange(&mut connection, message::health(self.base.host())?).await?;
@@ -133,39 +129,39 @@ impl Outbox {
         Ok(start.started_us)
     }
 
-    /// Starts a task for what waits, unless one is about to take it or there are enough.
+    /// Spawns a sender, unless one is about to read the queue or the concurrency limit has been reached.
     fn start_sender(self: &Arc<Self>, queue: &mut Queue) {
-        let is_taken = queue.is_due && self.takes_batches();
-        if !is_taken && queue.senders < MAX_IN_FLIGHT {
+        let has_sender = queue.sender_starting && self.supports_batches();
+        if !has_sender && queue.senders < MAX_IN_FLIGHT {
             queue.senders += 1;
-            queue.is_due = true;
+            queue.sender_starting = true;
             tokio::spawn(Arc::clone(self).run());
         }
     }
 
-    /// Sends what waits until nothing does.
+    /// Sends batches until the queue is empty.
     async fn run(self: Arc<Self>) {
-        // Lets the runtime look at its sockets first: writes that have arrived there are due now, too.
+        // Let the runtime poll its sockets first, so that writes that have just arrived can join the batch.
         tokio::task::yield_now().await;
         while let Some(batch) = self.take() {
             self.deliver(batch).await;
         }
     }
 
-    /// Takes what goes into the next request. `None` ends the task that asks.
-    fn take(&self) -> Option<Vec<OutgoingCopy>> {
-        let most = if self.takes_batches() { MAX_COPIES } else { 1 };
+    /// Dequeues the next batch. If this returns `None`, the calling sender must exit.
+    fn take(&self) -> Option<Vec<OutgoingMessage>> {
+        let max_messages = if self.supports_batches() { MAX_BATCH_MESSAGES } else { 1 };
         let mut queue = self.lock();
-        queue.is_due = false;
+        queue.sender_starting = false;
         let mut batch = Vec::new();
         let mut bytes = 0;
-        while let Some(copy) = queue.waiting.front() {
-            bytes += copy.key.len() + copy.body.value.len();
-            if !batch.is_empty() && (batch.len() == most || bytes > MAX_BATCH_BYTES) {
+        while let Some(outgoing) = queue.waiting.front() {
+            bytes += outgoing.key.len() + outgoing.body.value.len();
+            if !batch.is_empty() && (batch.len() == max_messages || bytes > MAX_BATCH_BYTES) {
                 break;
             }
-            // One that was given up meanwhile is not sent.
-            batch.extend(queue.waiting.pop_front().filter(|copy| !copy.answered.is_closed()));
+            // Skip cancelled messages.
+            batch.extend(queue.waiting.pop_front().filter(|outgoing| !outgoing.reply.is_closed()));
         }
         if batch.is_empty() {
             queue.senders -= 1;
@@ -173,32 +169,32 @@ impl Outbox {
         (!batch.is_empty()).then_some(batch)
     }
 
-    /// Delivers copies, and tells each what became of it. Once all have been given up, so is the
-    /// request, and its connection with it.
-    async fn deliver(self: &Arc<Self>, mut batch: Vec<OutgoingCopy>) {
+    /// Sends a batch and reports each message's result. If all messages are cancelled, the request is aborted and its
+    /// connection is closed.
+    async fn deliver(self: &Arc<Self>, mut batch: Vec<OutgoingMessage>) {
         let connected = tokio::select! {
             biased;
             connected = self.connection() => connected,
-            () = given_up(&mut batch) => return,
+            () = all_cancelled(&mut batch) => return,
         };
-        batch.retain(|copy| !copy.answered.is_closed());
+        batch.retain(|outgoing| !outgoing.reply.is_closed());
         let ready = connected.and_then(|connection| Ok((connection, request(self.base.host(), &batch)?)));
         let (mut connection, request) = match ready {
             Ok(ready) => ready,
             Err(error) => return fail(batch, &error),
         };
-        let copies = batch.len();
+        let count = batch.len();
         let exchanged = tokio::select! {
             biased;
-            exchanged = delivered(&mut connection, request, copies) => exchanged,
-            () = given_up(&mut batch) => return,
+            exchanged = send_batch(&mut connection, request, count) => exchanged,
+            () = all_cancelled(&mut batch) => return,
         };
         self.idle.put(connection);
         match exchanged {
-            Ok(answers) => {
-                for (copy, answer) in batch.into_iter().zip(answers) {
-                    // The copy may have been given up meanwhile.
-                    let _ = copy.answered.send(answer);
+            Ok(responses) => {
+                for (outgoing, response) in batch.into_iter().zip(responses) {
+                    // The message may have been cancelled.
+                    let _ = outgoing.reply.send(response);
                 }
             }
             Err(error) if batch.len() > 1 && is_unknown_request(&error) => self.send_singly(batch),
@@ -206,13 +202,13 @@ impl Outbox {
         }
     }
 
-    /// Sends copies again, each by itself, to a follower that does not know requests with several: it
-    /// has not taken any of them.
-    fn send_singly(self: &Arc<Self>, batch: Vec<OutgoingCopy>) {
-        self.takes_batches.store(false, Ordering::Relaxed);
+    /// Disables batching and requeues the messages. This cannot duplicate a write, because a follower without the batch
+    /// endpoint has applied none of them.
+    fn send_singly(self: &Arc<Self>, batch: Vec<OutgoingMessage>) {
+        self.supports_batches.store(false, Ordering::Relaxed);
         let mut queue = self.lock();
-        for copy in batch.into_iter().rev() {
-            queue.waiting.push_front(copy);
+        for outgoing in batch.into_iter().rev() {
+            queue.waiting.push_front(outgoing);
             self.start_sender(&mut queue);
         }
     }
@@ -224,8 +220,8 @@ impl Outbox {
         }
     }
 
-    fn takes_batches(&self) -> bool {
-        self.takes_batches.load(Ordering::Relaxed)
+    fn supports_batches(&self) -> bool {
+        self.supports_batches.load(Ordering::Relaxed)
     }
 
     fn lock(&self) -> MutexGuard<'_, Queue> {
@@ -233,55 +229,54 @@ impl Outbox {
     }
 }
 
-/// The request that delivers these copies.
-fn request(host: &str, batch: &[OutgoingCopy]) -> Result<Request<Full<Bytes>>, TransportError> {
+fn request(host: &str, batch: &[OutgoingMessage]) -> Result<Request<Full<Bytes>>, TransportError> {
     match batch {
-        [copy] => message::request(host, &copy.key, &copy.body),
-        _ => message::batch_request(host, batch.iter().map(|copy| (&*copy.key, &*copy.body))),
+        [outgoing] => message::request(host, &outgoing.key, &outgoing.body),
+        _ => message::batch_request(host, batch.iter().map(|outgoing| (&*outgoing.key, &*outgoing.body))),
     }
 }
 
-/// Sends the request that delivers copies; returns an answer for each of them.
-async fn delivered(
+/// Sends a replication request and returns one result per message.
+async fn send_batch(
     connection: &mut HttpConnection,
     request: Request<Full<Bytes>>,
-    copies: usize,
+    count: usize,
 ) -> Result<Vec<Result<Replicated, TransportError>>, TransportError> {
-    match copies {
+    match count {
         1 => Ok(vec![Ok(exchange(connection, request).await?)]),
-        _ => message::batch_answers(exchange(connection, request).await?, copies),
+        _ => message::batch_results(exchange(connection, request).await?, count),
     }
 }
 
-/// Sends a request; returns what its answer of success says.
+/// Sends a request and parses the body of a successful response.
 async fn exchange<T: DeserializeOwned>(
     connection: &mut HttpConnection,
     request: Request<Full<Bytes>>,
 ) -> Result<T, TransportError> {
-    let answer = connection.exchange(request).await?;
-    message::parse_answer(answer.status, &answer.body)
+    let response = connection.exchange(request).await?;
+    message::parse_response(response.status, &response.body)
 }
 
 impl From<NoHttpAnswer> for TransportError {
-    fn from(none: NoHttpAnswer) -> Self {
-        Self::NoAnswer(none.reason)
+    fn from(error: NoHttpAnswer) -> Self {
+        Self::NoAnswer(error.reason)
     }
 }
 
-/// Ready once all of these copies have been given up.
-async fn given_up(batch: &mut [OutgoingCopy]) {
-    for copy in batch {
-        copy.answered.closed().await;
+/// Completes when every message in the batch has been cancelled.
+async fn all_cancelled(batch: &mut [OutgoingMessage]) {
+    for outgoing in batch {
+        outgoing.reply.closed().await;
     }
 }
 
-fn fail(batch: Vec<OutgoingCopy>, error: &TransportError) {
-    for copy in batch {
-        let _ = copy.answered.send(Err(error.clone()));
+fn fail(batch: Vec<OutgoingMessage>, error: &TransportError) {
+    for outgoing in batch {
+        let _ = outgoing.reply.send(Err(error.clone()));
     }
 }
 
-/// Whether a follower knows no such request: neither its path (404) nor its method (405).
+/// Whether the follower does not support the request's path (404) or method (405).
 fn is_unknown_request(error: &TransportError) -> bool {
     matches!(error, TransportError::Refused { status: 404 | 405, .. })
 }

@@ -1,4 +1,4 @@
-//! A delivery as an HTTP request, and its answer back again.
+//! Builds replication requests and parses their responses.
 
 use std::borrow::Cow;
 use std::error::Error;
@@ -16,15 +16,13 @@ use crate::wire::{BatchReplicated, CopyAnswer, Replicate, ReplicateBatch, Replic
 /// Every character but the unreserved ones of RFC 3986.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// The request that delivers `body` for `key` to the node at `host` (which may be empty when
-/// no connection is involved).
+/// Builds the request that replicates one write. `host` may be empty for in-process calls.
 pub(crate) fn request(host: &str, key: &str, body: &Replicate) -> Result<Request<Full<Bytes>>, TransportError> {
-    // `Uri` takes the path as it is. A WHATWG URL would resolve the keys "." and ".." away,
-    // percent-encoded or not.
+    // `Uri` preserves the path. A WHATWG URL parser would remove the keys "." and "..", even if percent-encoded.
     post(host, &format!("/replicate/{}", utf8_percent_encode(key, RESERVED)), body)
 }
 
-/// The request that delivers several copies, in this order.
+/// Builds a batch request, preserving the order of the messages.
 pub(crate) fn batch_request<'a>(
     host: &str,
     copies: impl Iterator<Item = (&'a str, &'a Replicate)>,
@@ -39,19 +37,19 @@ pub(crate) fn batch_request<'a>(
 }
 
 fn post(host: &str, path: &str, body: &impl Serialize) -> Result<Request<Full<Bytes>>, TransportError> {
-    let json = serde_json::to_vec(body).map_err(|error| cannot_ask(&error))?;
+    let json = serde_json::to_vec(body).map_err(|error| request_error(&error))?;
     Request::post(path)
         .header(header::HOST, host)
         .header(header::CONTENT_TYPE, "application/json")
         .body(Full::from(json))
-        .map_err(|error| cannot_ask(&error))
+        .map_err(|error| request_error(&error))
 }
 
-fn cannot_ask(error: &dyn Error) -> TransportError {
+fn request_error(error: &dyn Error) -> TransportError {
     TransportError::NoAnswer(format!("no request: {error}"))
 }
 
-/// The same request as it stands on a connection of HTTP/1.1.
+/// Serializes the result of [`request`] in HTTP/1.1 wire format.
 pub(crate) fn request_bytes(host: &str, key: &str, body: &Replicate) -> Result<Bytes, TransportError> {
     let (head, body) = request(host, key, body)?.into_parts();
     let body = body.into_inner().unwrap_or_default();
@@ -64,22 +62,22 @@ pub(crate) fn request_bytes(host: &str, key: &str, body: &Replicate) -> Result<B
     Ok([lines.as_bytes(), &body].concat().into())
 }
 
-/// The request for the health of the node at `host`.
+/// Builds a `GET /health` request.
 pub(crate) fn health(host: &str) -> Result<Request<Full<Bytes>>, TransportError> {
     let request = Request::get("/health").header(header::HOST, host).body(Full::default());
-    request.map_err(|error| cannot_ask(&error))
+    request.map_err(|error| request_error(&error))
 }
 
-/// What a follower answered to a request with this many copies, one by one.
-pub(crate) fn batch_answers(
-    answer: BatchReplicated,
+/// Splits a batch response into one result per message. `copies` is the expected count.
+pub(crate) fn batch_results(
+    response: BatchReplicated,
     copies: usize,
 ) -> Result<Vec<Result<Replicated, TransportError>>, TransportError> {
-    let BatchReplicated { answers, started_us } = answer;
+    let BatchReplicated { answers, started_us } = response;
     if answers.len() != copies {
         return Err(TransportError::BadAnswer(format!("{} answers to {copies} copies", answers.len())));
     }
-    let of_copy = |answer| match answer {
+    let to_result = |response| match response {
         CopyAnswer { applied: Some(applied), version: Some(version), .. } => {
             Ok(Replicated { applied, version, started_us })
         }
@@ -89,18 +87,18 @@ pub(crate) fn batch_answers(
         }),
         CopyAnswer { .. } => Err(TransportError::BadAnswer("neither applied nor refused".to_owned())),
     };
-    Ok(answers.into_iter().map(of_copy).collect())
+    Ok(answers.into_iter().map(to_result).collect())
 }
 
-/// The part of a node's health that its leader needs.
+/// The part of the health response that the leader uses.
 #[derive(Debug, Deserialize)]
 pub(crate) struct StartTime {
     #[serde(default)]
     pub(crate) started_us: Option<u64>,
 }
 
-/// What an answer with this status and body says.
-pub(crate) fn parse_answer<T: DeserializeOwned>(status: u16, body: &[u8]) -> Result<T, TransportError> {
+/// Parses the JSON body of a 2xx response. Any other status is an error.
+pub(crate) fn parse_response<T: DeserializeOwned>(status: u16, body: &[u8]) -> Result<T, TransportError> {
     if !(200..300).contains(&status) {
         let body = String::from_utf8_lossy(body).chars().take(200).collect();
         return Err(TransportError::Refused { status, body });
@@ -128,14 +126,14 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_is_a_success_only_with_the_status_and_the_body_of_one() {
-        let of = |status: u16, body: &str| parse_answer::<Replicated>(status, body.as_bytes());
-        let done = of(200, r#"{"applied":true,"version":3}"#).unwrap();
+    fn success_requires_a_2xx_status_and_a_valid_body() {
+        let parse = |status: u16, body: &str| parse_response::<Replicated>(status, body.as_bytes());
+        let done = parse(200, r#"{"applied":true,"version":3}"#).unwrap();
         assert_eq!((done.applied, done.version), (true, 3));
-        let refused = of(403, "no").unwrap_err().to_string();
+        let refused = parse(403, "no").unwrap_err().to_string();
         assert_eq!(refused, "answered 403: no");
-        let redirect = of(302, r#"{"applied":true,"version":3}"#);
+        let redirect = parse(302, r#"{"applied":true,"version":3}"#);
         assert!(matches!(redirect, Err(TransportError::Refused { .. })));
-        assert!(matches!(of(200, "hi"), Err(TransportError::BadAnswer(_))));
+        assert!(matches!(parse(200, "hi"), Err(TransportError::BadAnswer(_))));
     }
 }

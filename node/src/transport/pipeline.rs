@@ -1,9 +1,8 @@
-//! One HTTP/1.1 connection on which requests follow each other without waiting for answers.
+//! A pipelined HTTP/1.1 connection, used by ordered links.
 //!
-//! A server answers the requests of one connection in their order (RFC 9112, section 9.3.2), and
-//! a follower also applies them in that order. HTTP clients, hyper's among them, wait for each
-//! answer before they send the next request, which would let a copy wait for the acknowledgement
-//! of the one before.
+//! A server responds to pipelined requests in order (RFC 9112, section 9.3.2), and a follower also applies them in
+//! order. Common clients, including hyper, do not pipeline, so each message would have to wait for the previous
+//! acknowledgement.
 
 use std::collections::VecDeque;
 use std::sync::Mutex;
@@ -16,33 +15,33 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 
-use super::{Answer, Answered, Closed, Connection, CopyQueue, IDLE_TIMEOUT, TransportError, message};
+use super::{Answer, Closed, Connection, IDLE_TIMEOUT, ReplySender, SendQueue, TransportError, message};
 use crate::config::BaseUrl;
 use crate::http_connection::MAX_ANSWER_BYTES;
 use crate::limits;
 use crate::poison::ignore_poison;
 use crate::wire::Replicate;
 
-/// The largest head of an answer; a follower's has about 120 bytes.
+/// The maximum size of the status line and headers. A follower sends about 120 bytes.
 const MAX_HEAD_BYTES: usize = 8 * 1_024;
 
-/// The most header lines of an answer; a follower sends three.
+/// The maximum number of response headers. A follower sends three.
 const MAX_HEADERS: usize = 32;
 
-/// The most that is read at a time.
+/// The buffer space reserved before each read.
 const READ_BYTES: usize = 4 * 1_024;
 
 /// A pipelined connection to one follower.
 #[derive(Debug)]
 pub(super) struct PipelinedConnection {
     base: BaseUrl,
-    requests: CopyQueue<Bytes>,
+    requests: SendQueue<Bytes>,
 }
 
 impl PipelinedConnection {
     /// Connects in the background.
     pub(super) fn open(base: BaseUrl) -> Self {
-        Self { requests: CopyQueue::start(|waiting| drive(base.clone(), waiting)), base }
+        Self { requests: SendQueue::start(|waiting| drive(base.clone(), waiting)), base }
     }
 }
 
@@ -59,16 +58,16 @@ impl Connection for PipelinedConnection {
     }
 }
 
-/// Requests that were sent and not answered yet, oldest first.
+/// The requests that are awaiting a response, oldest first.
 #[derive(Debug, Default)]
-struct Unanswered(Mutex<VecDeque<Answered>>);
+struct Outstanding(Mutex<VecDeque<ReplySender>>);
 
-impl Unanswered {
-    fn push(&self, answered: Answered) {
-        ignore_poison(self.0.lock()).push_back(answered);
+impl Outstanding {
+    fn push(&self, reply: ReplySender) {
+        ignore_poison(self.0.lock()).push_back(reply);
     }
 
-    fn pop(&self) -> Option<Answered> {
+    fn pop(&self) -> Option<ReplySender> {
         ignore_poison(self.0.lock()).pop_front()
     }
 
@@ -77,28 +76,27 @@ impl Unanswered {
     }
 }
 
-/// Connects, and carries requests and answers until the connection ends. Then every request that
-/// has no answer is told why.
-async fn drive(base: BaseUrl, mut requests: mpsc::Receiver<(Bytes, Answered)>) {
-    let unanswered = Unanswered::default();
-    let reason = match exchange(&base, &mut requests, &unanswered).await {
+/// Runs the connection until it ends, then fails all outstanding requests with the reason.
+async fn drive(base: BaseUrl, mut requests: mpsc::Receiver<(Bytes, ReplySender)>) {
+    let outstanding = Outstanding::default();
+    let reason = match exchange(&base, &mut requests, &outstanding).await {
         Ok(()) => Closed.to_string(),
         Err(reason) => reason,
     };
     requests.close();
-    let tell = |answered: Answered| drop(answered.send(Err(TransportError::NoAnswer(reason.clone()))));
-    while let Some(answered) = unanswered.pop() {
-        tell(answered);
+    let fail = |reply: ReplySender| drop(reply.send(Err(TransportError::NoAnswer(reason.clone()))));
+    while let Some(reply) = outstanding.pop() {
+        fail(reply);
     }
-    while let Ok((_, answered)) = requests.try_recv() {
-        tell(answered);
+    while let Ok((_, reply)) = requests.try_recv() {
+        fail(reply);
     }
 }
 
 async fn exchange(
     base: &BaseUrl,
-    requests: &mut mpsc::Receiver<(Bytes, Answered)>,
-    unanswered: &Unanswered,
+    requests: &mut mpsc::Receiver<(Bytes, ReplySender)>,
+    outstanding: &Outstanding,
 ) -> Result<(), String> {
     let stream = TcpStream::connect(base.address()).await.map_err(|error| {
         limits::note("reaching a follower", &error);
@@ -108,54 +106,54 @@ async fn exchange(
     let (reading, writing) = stream.into_split();
     tokio::select! {
         biased;
-        read = read_answers(reading, unanswered) => read,
-        written = write_requests(writing, requests, unanswered) => written,
+        read = read_responses(reading, outstanding) => read,
+        written = write_requests(writing, requests, outstanding) => written,
     }
 }
 
-/// Sends requests as they come, until none has come for some time and all are answered.
+/// Writes requests until the connection has been idle for [`IDLE_TIMEOUT`] with no responses outstanding.
 async fn write_requests(
     mut stream: impl AsyncWrite + Unpin,
-    requests: &mut mpsc::Receiver<(Bytes, Answered)>,
-    unanswered: &Unanswered,
+    requests: &mut mpsc::Receiver<(Bytes, ReplySender)>,
+    outstanding: &Outstanding,
 ) -> Result<(), String> {
     loop {
         match tokio::time::timeout(IDLE_TIMEOUT, requests.recv()).await {
-            Ok(Some((bytes, answered))) => {
-                unanswered.push(answered);
+            Ok(Some((bytes, reply))) => {
+                outstanding.push(reply);
                 let mut bytes = BytesMut::from(bytes);
-                // What waits already leaves with it.
-                while let Ok((next, answered)) = requests.try_recv() {
+                // Combine all queued requests into one write.
+                while let Ok((next, reply)) = requests.try_recv() {
                     bytes.extend_from_slice(&next);
-                    unanswered.push(answered);
+                    outstanding.push(reply);
                 }
                 stream.write_all(&bytes).await.map_err(|error| format!("cannot send: {error}"))?;
             }
-            // A request may have been let in at the last moment: it is sent before this ends.
-            Err(_elapsed) if unanswered.is_empty() => requests.close(),
+            // Close the queue instead of returning, so that a request queued at the last moment is still sent.
+            Err(_elapsed) if outstanding.is_empty() => requests.close(),
             Err(_elapsed) => {}
-            Ok(None) => return wait_for_answers(unanswered).await,
+            Ok(None) => return wait_for_responses(outstanding).await,
         }
     }
 }
 
-/// Waits for the answers to the requests that came while the connection was being closed.
-async fn wait_for_answers(unanswered: &Unanswered) -> Result<(), String> {
+/// Waits for the responses to requests that were queued while the connection was closing.
+async fn wait_for_responses(outstanding: &Outstanding) -> Result<(), String> {
     const POLL: Duration = Duration::from_millis(10);
-    while !unanswered.is_empty() {
+    while !outstanding.is_empty() {
         tokio::time::sleep(POLL).await;
     }
     Ok(())
 }
 
-/// Reads answers, each to the oldest request without one, until the follower ends the connection.
-async fn read_answers(mut stream: impl AsyncRead + Unpin, unanswered: &Unanswered) -> Result<(), String> {
+/// Matches each response to the oldest outstanding request, until the follower closes the connection.
+async fn read_responses(mut stream: impl AsyncRead + Unpin, outstanding: &Outstanding) -> Result<(), String> {
     let mut buffer = BytesMut::new();
     loop {
-        while let Some((status, body)) = next_answer(&mut buffer)? {
-            let answered = unanswered.pop().ok_or("an answer came to no request")?;
-            // The copy may have been given up meanwhile.
-            let _ = answered.send(message::parse_answer(status, &body));
+        while let Some((status, body)) = next_response(&mut buffer)? {
+            let reply = outstanding.pop().ok_or("an answer came to no request")?;
+            // The message may have been cancelled.
+            let _ = reply.send(message::parse_response(status, &body));
         }
         buffer.reserve(READ_BYTES);
         match stream.read_buf(&mut buffer).await {
@@ -166,9 +164,8 @@ async fn read_answers(mut stream: impl AsyncRead + Unpin, unanswered: &Unanswere
     }
 }
 
-/// Takes the first whole answer out of what was read: its status and body. `None` if it is not
-/// whole yet.
-fn next_answer(read: &mut BytesMut) -> Result<Option<(u16, Bytes)>, String> {
+/// Removes the first response from the buffer and returns its status and body, or `None` if it is incomplete.
+fn next_response(read: &mut BytesMut) -> Result<Option<(u16, Bytes)>, String> {
     let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
     let mut head = httparse::Response::new(&mut headers);
     let parsed = head.parse(read).map_err(|error| format!("the answer is not HTTP: {error}"))?;
@@ -186,7 +183,7 @@ fn next_answer(read: &mut BytesMut) -> Result<Option<(u16, Bytes)>, String> {
         .and_then(|header| std::str::from_utf8(header.value).ok()?.parse::<usize>().ok())
         .filter(|length| *length <= MAX_ANSWER_BYTES)
         .ok_or("the answer does not say its length, or is too long")?;
-    // A whole head has a status.
+    // A completely parsed response always has a status code.
     let status = head.code.unwrap_or_default();
     if read.len() - head_bytes < length {
         return Ok(None);

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::in_process::InProcessTransport;
-use super::support::{Subject, config, put, subject};
+use super::support::{TestNode, config, put, test_node};
 use crate::clock::Clock;
 use crate::wire::{FollowerRecord, LeaderRecord, StoreDump, TraceDump};
 use axum::http::StatusCode;
 
 struct Cluster {
-    leader: Subject,
-    followers: Vec<Subject>,
+    leader: TestNode,
+    followers: Vec<TestNode>,
 }
 
 /// One leader and five followers on one clock that resolves microseconds.
@@ -19,22 +19,23 @@ fn cluster(quorum: u32, order: &str) -> Cluster {
     cluster_on(&[], quorum, order)
 }
 
-/// The same on a network that these variables describe.
+/// Like [`cluster`], with the network configured by the given variables.
 fn cluster_on(network: &[(&str, &str)], quorum: u32, order: &str) -> Cluster {
     let clock = Clock::at_zero().stretched(1_000);
     let quorum = quorum.to_string();
     let vars = [("WRITE_QUORUM", quorum.as_str()), ("REPLICATION_ORDER", order), ("DELAY_SEED", "42")];
     let vars = [&vars, network].concat();
-    let nowhere = || Arc::new(InProcessTransport::new(Vec::new()));
-    let followers: Vec<Subject> = (0..5).map(|_| subject(config("follower", 0, &vars), clock, nowhere())).collect();
+    let empty_transport = || Arc::new(InProcessTransport::new(Vec::new()));
+    let followers: Vec<TestNode> =
+        (0..5).map(|_| test_node(config("follower", 0, &vars), clock, empty_transport())).collect();
     let routers = followers.iter().map(|follower| follower.router.clone());
     let transport = Arc::new(InProcessTransport::new(routers.collect()));
-    let leader = subject(config("leader", 5, &vars), clock, transport);
+    let leader = test_node(config("leader", 5, &vars), clock, transport);
     Cluster { leader, followers }
 }
 
 impl Cluster {
-    /// Twenty writes over four keys at once; returns how long each one took in microseconds.
+    /// Sends 20 concurrent writes to four keys and returns their latencies in microseconds.
     async fn write(&self) -> Vec<u64> {
         let mut tasks = Vec::new();
         for write in 0..20_u64 {
@@ -56,13 +57,13 @@ impl Cluster {
         latencies
     }
 
-    async fn drawn(&self) -> BTreeMap<u64, Vec<u64>> {
+    async fn delays_by_write(&self) -> BTreeMap<u64, Vec<u64>> {
         let trace: TraceDump<LeaderRecord> = self.leader.get("/debug/trace").await;
-        let mut drawn: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
+        let mut delays_by_write: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
         for record in trace.records {
-            drawn.entry(record.write).or_default().push(record.delay_us);
+            delays_by_write.entry(record.write).or_default().push(record.delay_us);
         }
-        drawn
+        delays_by_write
     }
 }
 
@@ -72,14 +73,14 @@ async fn a_write_takes_exactly_the_wth_smallest_of_its_delays() {
     for quorum in 1..=5_u32 {
         let cluster = cluster(quorum, "arrival");
         let latencies = cluster.write().await;
-        let drawn = cluster.drawn().await;
-        for (latency, delays) in latencies.iter().zip(drawn.values()) {
+        let delays_by_write = cluster.delays_by_write().await;
+        for (latency, delays) in latencies.iter().zip(delays_by_write.values()) {
             let mut sorted = delays.clone();
             sorted.sort_unstable();
             assert_eq!(*latency, sorted[quorum as usize - 1]);
         }
-        // The quorum does not enter the draw.
-        assert_eq!(seen.get_or_insert_with(|| drawn.clone()), &drawn);
+        // The delays do not depend on the quorum.
+        assert_eq!(seen.get_or_insert_with(|| delays_by_write.clone()), &delays_by_write);
     }
 }
 
@@ -111,7 +112,7 @@ async fn on_any_network_a_write_takes_the_wth_smallest_of_its_round_trips() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn in_version_order_every_follower_ends_like_the_leader() {
+async fn followers_converge_in_version_order() {
     let cluster = cluster(1, "version");
     cluster.write().await;
     let leader: StoreDump = cluster.leader.get("/debug/store").await;
@@ -123,7 +124,7 @@ async fn in_version_order_every_follower_ends_like_the_leader() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn in_arrival_order_every_follower_holds_what_arrived_last() {
+async fn followers_keep_the_last_arrival_in_arrival_order() {
     let cluster = cluster(1, "arrival");
     cluster.write().await;
     let leader: StoreDump = cluster.leader.get("/debug/store").await;

@@ -1,5 +1,6 @@
-//! Requests that once were worth a thought, in `tests/corpus`: bodies as they are, and keys as
-//! they stand in a path. Names that begin with `good-` are accepted, `bad-` ones refused.
+//! Runs the edge cases in `tests/corpus`: raw request bodies and percent-encoded keys.
+//!
+//! Files named `good-*` must be accepted, and files named `bad-*` must be rejected.
 
 use std::fs;
 use std::path::Path;
@@ -10,7 +11,7 @@ use axum::http::{Request, StatusCode};
 use super::support::Follower::Acks;
 use super::support::{follower, leader};
 
-/// The files of a folder of the corpus, by name.
+/// Returns the name and contents of each file in a corpus directory.
 fn corpus(folder: &str) -> Vec<(String, Vec<u8>)> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/corpus").join(folder);
     let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
@@ -24,22 +25,22 @@ fn check(name: &str, status: StatusCode) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn bodies_are_judged_as_their_names_say() {
+async fn only_valid_bodies_are_accepted() {
     let (leader, follower) = (leader(&[Acks(0)], &[]), follower(&[]));
     for (name, body) in corpus("puts") {
-        check(&name, leader.ask(Request::put("/kv/k").body(Body::from(body)).unwrap()).await.0);
+        check(&name, leader.send(Request::put("/kv/k").body(Body::from(body)).unwrap()).await.0);
     }
     for (name, body) in corpus("replications") {
-        check(&name, follower.ask(Request::post("/replicate/k").body(Body::from(body)).unwrap()).await.0);
+        check(&name, follower.send(Request::post("/replicate/k").body(Body::from(body)).unwrap()).await.0);
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn keys_are_judged_as_their_names_say() {
+async fn only_valid_keys_are_accepted() {
     let leader = leader(&[Acks(0)], &[]);
     for (name, key) in corpus("keys") {
         let path = format!("/kv/{}", String::from_utf8(key).unwrap().trim_end());
         let body = Body::from(r#"{"value":"v"}"#);
-        check(&name, leader.ask(Request::put(&path).body(body).unwrap()).await.0);
+        check(&name, leader.send(Request::put(&path).body(body).unwrap()).await.0);
     }
 }

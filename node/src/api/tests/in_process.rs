@@ -1,4 +1,4 @@
-//! Followers in the same process, behind their own routers.
+//! A transport to followers in the same process.
 
 use std::sync::Arc;
 
@@ -15,14 +15,13 @@ use tower::ServiceExt;
 use crate::transport::{Transport, TransportError, message};
 use crate::wire::{Replicate, Replicated};
 
-/// Calls the followers' routers directly: all of their code runs, and no socket is opened.
+/// Calls the followers' routers directly, which exercises their handlers without sockets.
 #[derive(Debug)]
 pub(super) struct InProcessTransport {
     followers: Vec<Router>,
 }
 
 impl InProcessTransport {
-    /// A transport to the nodes behind these routers.
     pub(super) fn new(followers: Vec<Router>) -> Self {
         Self { followers }
     }
@@ -46,7 +45,7 @@ impl InProcessTransport {
             Ok(response) => response,
             Err(never) => match never {},
         };
-        answer(response).await
+        read_response(response).await
     }
 }
 
@@ -65,8 +64,8 @@ impl Transport for InProcessTransport {
     }
 }
 
-async fn answer<T: DeserializeOwned>(response: Response<Body>) -> Result<T, TransportError> {
+async fn read_response<T: DeserializeOwned>(response: Response<Body>) -> Result<T, TransportError> {
     let (head, body) = response.into_parts();
     let body = body.collect().await.map_err(|error| TransportError::NoAnswer(error.to_string()))?;
-    message::parse_answer(head.status.as_u16(), &body.to_bytes())
+    message::parse_response(head.status.as_u16(), &body.to_bytes())
 }

@@ -1,4 +1,4 @@
-//! When a write is answered, and how.
+//! Tests how the quorum determines the timing and status of a write's response.
 
 use axum::http::StatusCode;
 use serde_json::json;
@@ -9,7 +9,7 @@ use crate::wire::{LeaderRecord, Outcome, PutDone, StoreDump, TraceDump};
 use tower::ServiceExt;
 
 #[tokio::test(start_paused = true)]
-async fn the_answer_comes_with_the_wth_acknowledgement() {
+async fn the_leader_responds_at_the_wth_acknowledgement() {
     let script = [Acks(500), Acks(100), Acks(400), Acks(200), Acks(300)];
     for quorum in 1..=5_u64 {
         let leader = leader(&script, &[("WRITE_QUORUM", &quorum.to_string())]);
@@ -21,13 +21,13 @@ async fn the_answer_comes_with_the_wth_acknowledgement() {
         assert_eq!(leader.now_ms(), 100 * quorum);
         assert_eq!(leader.in_flight(), 5 - quorum);
         leader.settle().await;
-        // `settle` looks once a millisecond.
+        // `settle` polls once per millisecond.
         assert!((500..=501).contains(&leader.now_ms()));
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_a_quorum_the_answer_comes_at_once() {
+async fn the_leader_responds_immediately_at_quorum_zero() {
     let leader = leader(&[Acks(50), Acks(50)], &[("WRITE_QUORUM", "0")]);
     let (status, body) = leader.put("k", "v").await;
     assert_eq!((status, &body["acks"]), (StatusCode::OK, &json!(0)));
@@ -35,7 +35,7 @@ async fn without_a_quorum_the_answer_comes_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_quorum_out_of_reach_is_refused_as_soon_as_that_is_certain() {
+async fn a_write_fails_as_soon_as_its_quorum_is_unreachable() {
     let script = [Acks(10), Fails(200), Hangs, Fails(100), Acks(300)];
     let leader = leader(&script, &[("WRITE_QUORUM", "4")]);
     let (status, body) = leader.put("k", "v").await;
@@ -46,7 +46,7 @@ async fn a_quorum_out_of_reach_is_refused_as_soon_as_that_is_certain() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_quorum_beyond_the_followers_fails_at_once_and_replicates_all_the_same() {
+async fn an_impossible_quorum_fails_immediately_but_still_replicates() {
     for script in [vec![], vec![Acks(5); 5]] {
         let leader = leader(&script, &[("WRITE_QUORUM", "6")]);
         let (status, body) = leader.put("k", "v").await;
@@ -62,7 +62,7 @@ async fn a_quorum_beyond_the_followers_fails_at_once_and_replicates_all_the_same
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_late_quorum_is_a_timeout_and_replication_goes_on() {
+async fn replication_continues_after_a_quorum_timeout() {
     let vars = [("WRITE_QUORUM", "2"), ("GLOBAL_REQUEST_TIMEOUT_S", "0.25"), ("REPLICATION_TIMEOUT_S", "1")];
     let leader = leader(&[Acks(100), Acks(900), Hangs], &vars);
     let (status, body) = leader.put("k", "v").await;
@@ -72,8 +72,8 @@ async fn a_late_quorum_is_a_timeout_and_replication_goes_on() {
     assert_eq!(leader.in_flight(), 2);
     leader.settle().await;
     let trace: TraceDump<LeaderRecord> = leader.get("/debug/trace").await;
-    let ends: Vec<_> = trace.records.iter().map(|r| (r.outcome, r.acked_us)).collect();
-    assert_eq!(ends, [(Outcome::Acked, Some(100_000)), (Outcome::Acked, Some(900_000)), (Outcome::Timeout, None)]);
+    let outcomes: Vec<_> = trace.records.iter().map(|r| (r.outcome, r.acked_us)).collect();
+    assert_eq!(outcomes, [(Outcome::Acked, Some(100_000)), (Outcome::Acked, Some(900_000)), (Outcome::Timeout, None)]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -98,11 +98,11 @@ async fn the_replication_timeout_covers_the_acknowledgements_delay_too() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_client_that_hangs_up_cancels_nothing() {
+async fn a_client_disconnect_does_not_cancel_replication() {
     let leader = leader(&[Acks(100), Acks(200)], &[("WRITE_QUORUM", "2")]);
-    let hasty = leader.router.clone().oneshot(put("k", "v"));
+    let request = leader.router.clone().oneshot(put("k", "v"));
     let limit = std::time::Duration::from_millis(50);
-    assert!(tokio::time::timeout(limit, hasty).await.is_err());
+    assert!(tokio::time::timeout(limit, request).await.is_err());
     assert_eq!(leader.in_flight(), 2);
     leader.settle().await;
     let trace: TraceDump<LeaderRecord> = leader.get("/debug/trace").await;
@@ -110,7 +110,7 @@ async fn a_client_that_hangs_up_cancels_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_trace_tells_of_each_replication_while_it_runs() {
+async fn the_trace_includes_pending_replications() {
     let vars = [("WRITE_QUORUM", "0"), ("MAX_DELAY_MS", "40"), ("DELAY_SEED", "1")];
     let leader = leader(&[Acks(5), Fails(5)], &vars);
     leader.put("k", "v").await;

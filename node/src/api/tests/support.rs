@@ -1,4 +1,4 @@
-//! Nodes to test, and ways to ask them.
+//! Test nodes and request helpers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,14 +20,14 @@ use crate::node::Node;
 use crate::transport::{Transport, TransportError};
 use crate::wire::{Replicate, Replicated};
 
-/// What a scripted follower does with every write.
+/// How a scripted follower responds to every write.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Follower {
     /// Acknowledges after this many milliseconds.
     Acks(u64),
     /// Fails after this many milliseconds.
     Fails(u64),
-    /// Never answers.
+    /// Never responds.
     Hangs,
 }
 
@@ -67,7 +67,7 @@ impl Transport for Scripted {
     }
 }
 
-/// Settings from `role` and `extra` variables, with as many followers as asked for.
+/// Builds a configuration with the given role, follower count and extra variables.
 pub(super) fn config(role: &str, followers: usize, extra: &[(&str, &str)]) -> NodeConfig {
     let urls: Vec<String> = (1..=followers).map(|i| format!("http://f{i}:8000")).collect();
     let urls = urls.join(",");
@@ -81,32 +81,32 @@ pub(super) fn config(role: &str, followers: usize, extra: &[(&str, &str)]) -> No
 }
 
 /// A node under test with its router.
-pub(super) struct Subject {
+pub(super) struct TestNode {
     pub(super) node: Arc<Node>,
     pub(super) router: Router,
 }
 
-/// A leader, without injected delays unless `extra` says otherwise, over scripted followers.
-pub(super) fn leader(script: &[Follower], extra: &[(&str, &str)]) -> Subject {
+/// Creates a leader with scripted followers. It injects no delays unless `extra` sets them.
+pub(super) fn leader(script: &[Follower], extra: &[(&str, &str)]) -> TestNode {
     let mut vars = extra.to_vec();
     vars.push(("MAX_DELAY_MS", "0"));
     let config = config("leader", script.len(), &vars);
-    subject(config, Clock::at_zero(), Arc::new(Scripted(script.to_vec())))
+    test_node(config, Clock::at_zero(), Arc::new(Scripted(script.to_vec())))
 }
 
-pub(super) fn follower(extra: &[(&str, &str)]) -> Subject {
+pub(super) fn follower(extra: &[(&str, &str)]) -> TestNode {
     let config = config("follower", 0, extra);
-    subject(config, Clock::at_zero(), Arc::new(Scripted(Vec::new())))
+    test_node(config, Clock::at_zero(), Arc::new(Scripted(Vec::new())))
 }
 
-pub(super) fn subject(config: NodeConfig, clock: Clock, transport: Arc<dyn Transport>) -> Subject {
+pub(super) fn test_node(config: NodeConfig, clock: Clock, transport: Arc<dyn Transport>) -> TestNode {
     let node = Arc::new(Node::new(config, clock, transport));
     let router = api::router(Arc::clone(&node));
-    Subject { node, router }
+    TestNode { node, router }
 }
 
-impl Subject {
-    pub(super) async fn ask(&self, request: Request<Body>) -> (StatusCode, Value) {
+impl TestNode {
+    pub(super) async fn send(&self, request: Request<Body>) -> (StatusCode, Value) {
         let response = self.router.clone().oneshot(request).await.unwrap();
         let status = response.status();
         let bytes = response.into_body().collect().await.unwrap().to_bytes();
@@ -114,12 +114,12 @@ impl Subject {
     }
 
     pub(super) async fn put(&self, key: &str, value: &str) -> (StatusCode, Value) {
-        self.ask(put(key, value)).await
+        self.send(put(key, value)).await
     }
 
     pub(super) async fn get<T: DeserializeOwned>(&self, path: &str) -> T {
         let request = Request::get(path).body(Body::empty()).unwrap();
-        let (status, body) = self.ask(request).await;
+        let (status, body) = self.send(request).await;
         assert_eq!(status, StatusCode::OK, "{body}");
         serde_json::from_value(body).unwrap()
     }

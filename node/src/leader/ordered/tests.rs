@@ -41,7 +41,7 @@ impl Cluster {
         self.leader.clock.sleep(Duration::from_millis(ms)).await;
     }
 
-    /// Writes at these moments, after the pause before each; returns when each entered.
+    /// Issues one write after each pause and returns the start time of each write.
     async fn write_after_ms(&self, pauses_ms: &[u64]) -> Vec<u64> {
         let mut entries = Vec::new();
         for pause_ms in pauses_ms {
@@ -64,7 +64,7 @@ impl Cluster {
         records.into_iter().filter(|record| record.follower == follower).collect()
     }
 
-    /// Versions in the order of their arrival, and when they arrived.
+    /// Returns the version and time of each arrival, in order.
     fn arrivals(&self, follower: u32) -> Vec<(u64, u64)> {
         let (_, arrivals) = self.followers[follower as usize].records(0, u64::MAX, usize::MAX);
         arrivals.into_iter().map(|arrival| (arrival.version, arrival.at_us)).collect()
@@ -72,7 +72,7 @@ impl Cluster {
 }
 
 #[tokio::test(start_paused = true)]
-async fn copies_and_acknowledgements_leave_when_the_definition_says_counted_from_the_first_write() {
+async fn departures_follow_the_link_model_with_the_first_write_as_epoch() {
     let cluster = Cluster::new(&[("DELAY", "uniform(0,200)"), ("ACK_DELAY", "uniform(0,50)")]);
     cluster.sleep_ms(5_000).await;
     let entries = cluster.write_after_ms(&[0, 3, 0, 0, 40, 10, 10, 70, 1, 200, 5]).await;
@@ -95,13 +95,13 @@ async fn copies_and_acknowledgements_leave_when_the_definition_says_counted_from
         let arrived: Vec<(u64, u64)> = records.iter().map(|record| (record.version, record.sent_us.unwrap())).collect();
         assert_eq!(cluster.arrivals(follower), arrived);
     }
-    // Some had to wait for the one ahead.
+    // At least one message was blocked by its predecessor.
     let records = cluster.records(0);
     assert!(records.windows(2).any(|pair| pair[0].sent_us == pair[1].sent_us));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_copy_that_is_given_up_before_it_left_is_dropped_and_those_behind_keep_their_departures() {
+async fn a_timeout_in_the_queue_does_not_affect_later_departures() {
     let vars = [("DELAY", "mixture(1*constant(10),1*constant(500))"), ("REPLICATION_COHERENCE_MS", "100")];
     let cluster = Cluster::new(&[&vars[..], &[("REPLICATION_TIMEOUT_S", "0.45")]].concat());
     let entries = cluster.write_after_ms(&[100; 20]).await;
@@ -113,7 +113,7 @@ async fn a_copy_that_is_given_up_before_it_left_is_dropped_and_those_behind_keep
     for record in records.iter().filter(late) {
         assert_eq!((record.outcome, record.sent_us), (Outcome::Timeout, None));
     }
-    // Some wait behind a lost one, for less than the limit: they leave when they would have anyway.
+    // Messages queued behind a dropped message keep their original departure times.
     let kept: Vec<(u64, u64)> = records
         .iter()
         .zip(&entries)

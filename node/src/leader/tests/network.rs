@@ -1,4 +1,4 @@
-//! A network between a leader and its followers that fails in every way that replication has to bear.
+//! A simulated network with the failures that replication must tolerate.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -15,19 +15,18 @@ use crate::follower::Follower;
 use crate::transport::{Transport, TransportError};
 use crate::wire::{Replicate, Replicated};
 
-/// A network that is late, loses requests and answers, and whose followers die and return
-/// empty.
+/// Delays and loses requests and responses. Its followers can crash and restart with an empty store.
 pub(super) struct LossyNetwork {
     clock: Clock,
     config: NodeConfig,
-    fates: Mutex<ChaCha8Rng>,
+    rng: Mutex<ChaCha8Rng>,
     loss: Mutex<f64>,
     followers: Vec<Mutex<Option<Arc<Follower>>>>,
-    /// What has reached each follower, in order; the model of what it may hold.
+    /// Each follower's deliveries in order, from which tests compute its expected contents.
     pub(super) reached: Mutex<Vec<Vec<Reached>>>,
 }
 
-/// A request that reached a follower, whatever became of the answer.
+/// An event at a follower. A write is recorded even if its response is lost.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Reached {
     Write {
@@ -35,26 +34,26 @@ pub(super) enum Reached {
         value: String,
         version: u64,
     },
-    /// Everything before is forgotten.
+    /// A restart, which discards all earlier writes.
     Restart,
 }
 
 impl LossyNetwork {
     pub(super) fn new(order: &str, clock: Clock, seed: u64) -> Arc<Self> {
         let config = config("follower", "independent", order, "off");
-        let fates = Mutex::new(ChaCha8Rng::seed_from_u64(seed));
+        let rng = Mutex::new(ChaCha8Rng::seed_from_u64(seed));
         let reached = Mutex::new(vec![Vec::new(); FOLLOWERS]);
-        let network = Self { clock, config, fates, loss: Mutex::new(0.0), followers: vec![], reached };
-        let followers = (0..FOLLOWERS).map(|_| Mutex::new(Some(network.fresh()))).collect();
+        let network = Self { clock, config, rng, loss: Mutex::new(0.0), followers: vec![], reached };
+        let followers = (0..FOLLOWERS).map(|_| Mutex::new(Some(network.new_follower()))).collect();
         Arc::new(Self { followers, ..network })
     }
 
-    fn fresh(&self) -> Arc<Follower> {
+    fn new_follower(&self) -> Arc<Follower> {
         Arc::new(Follower::new(self.config.clone(), self.clock))
     }
 
-    pub(super) fn lose(&self, share: f64) {
-        *self.loss.lock().unwrap() = share;
+    pub(super) fn set_loss(&self, probability: f64) {
+        *self.loss.lock().unwrap() = probability;
     }
 
     pub(super) fn kill(&self, follower: usize) {
@@ -63,32 +62,32 @@ impl LossyNetwork {
 
     pub(super) fn restart(&self, follower: usize) {
         self.reached.lock().unwrap()[follower].push(Reached::Restart);
-        *self.followers[follower].lock().unwrap() = Some(self.fresh());
+        *self.followers[follower].lock().unwrap() = Some(self.new_follower());
     }
 
     pub(super) fn alive(&self, follower: usize) -> Option<Arc<Follower>> {
         self.followers[follower].lock().unwrap().clone()
     }
 
-    /// Up to 30 ms, or never.
+    /// Simulates a one-way trip of up to 30 ms. If the message is lost, the future never completes.
     async fn leg(&self) {
-        let (lost, late) = {
+        let (lost, delay_ms) = {
             let loss = *self.loss.lock().unwrap();
-            let mut fates = self.fates.lock().unwrap();
-            (fates.random_bool(loss), fates.random_range(0..30_u64))
+            let mut rng = self.rng.lock().unwrap();
+            (rng.random_bool(loss), rng.random_range(0..30_u64))
         };
         if lost {
             pending::<()>().await;
         }
-        self.clock.sleep(Duration::from_millis(late)).await;
+        self.clock.sleep(Duration::from_millis(delay_ms)).await;
     }
 
-    async fn round_trip<T>(&self, follower: usize, ask: impl FnOnce(&Follower) -> T) -> Result<T, TransportError> {
+    async fn round_trip<T>(&self, follower: usize, handle: impl FnOnce(&Follower) -> T) -> Result<T, TransportError> {
         self.leg().await;
         let follower = self.alive(follower).ok_or_else(|| TransportError::NoAnswer("dead".to_owned()))?;
-        let answer = ask(&follower);
+        let response = handle(&follower);
         self.leg().await;
-        Ok(answer)
+        Ok(response)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The proxy against a model of it, byte for byte and microsecond for microsecond.
+//! Compares the proxy with a reference model in virtual time, checking the arrival time of every byte.
 
 use std::sync::Arc;
 
@@ -7,17 +7,17 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, duplex, spl
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::*;
-use crate::proxy::connection::carry;
+use crate::proxy::connection::forward;
 
 impl Socket for DuplexStream {
     fn reset(self) {}
 }
 
-/// tokio's milliseconds in a microsecond of the proxy's clock, so that tokio's timers are exact.
+/// Maps 1 µs of the proxy's clock to 1 ms of Tokio time, so that timers are exact.
 const STRETCH: u32 = 1_000;
 
-/// More than a script sends, so that nothing waits for room.
-const ROOM_BYTES: usize = 1 << 20;
+/// Larger than the data of any script, so that writes never block.
+const BUFFER_BYTES: usize = 1 << 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Side {
@@ -33,14 +33,14 @@ enum Event {
 }
 
 impl Event {
-    /// When it happens. Messages are sent at an even microsecond and take an even number of them, all else is at an odd
-    /// one, so that no message meets it.
+    /// Returns the event's time. Data is sent and delivered at even microseconds, and other events occur at odd
+    /// microseconds, which avoids ties.
     fn time_us(self, step: u64) -> u64 {
         2 * step + u64::from(!matches!(self, Self::Send(..)))
     }
 }
 
-/// What happens to a connection, and when in microseconds.
+/// The proxy's settings and a list of events, with times in microseconds.
 #[derive(Debug, Clone)]
 struct Script {
     variables: Vec<(&'static str, &'static str)>,
@@ -52,13 +52,13 @@ impl Script {
         config(&self.variables).unwrap()
     }
 
-    /// The bytes of the event with this number: no two messages have the same.
+    /// Generates a distinct payload for each event number.
     fn bytes(number: usize, length: usize) -> Vec<u8> {
         (0..length).map(|i| (number * 31 + i * 7) as u8).collect()
     }
 }
 
-/// What one side got: each byte with its time, and the time of the end.
+/// The bytes that one side received, with their arrival times, and the time of EOF.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 struct Received {
     bytes: Vec<(u64, u8)>,
@@ -71,7 +71,7 @@ impl Received {
     }
 }
 
-/// What both sides get by the definition of a link: the dialer, and the target.
+/// Returns the data that the model predicts for the dialer and the target.
 fn model(script: &Script) -> [Received; 2] {
     let config = script.config();
     let ends_all = |event: &Event| match event {
@@ -88,7 +88,7 @@ fn model(script: &Script) -> [Received; 2] {
     })
 }
 
-/// What one side has sent, when and as it arrives, if the connection lasts until `end_us`.
+/// Predicts the delivery of one side's data on a connection that lasts until `end_us`.
 fn deliver(script: &Script, config: &ProxyConfig, from: Side, end_us: u64) -> Received {
     let carries_writes = (from == Side::Dialer) == (config.writes_from == WriteSource::Dialer);
     let [write, ack] = config.directions(config.seed.unwrap());
@@ -123,7 +123,7 @@ fn deliver(script: &Script, config: &ProxyConfig, from: Side, end_us: u64) -> Re
     received
 }
 
-/// The first time from `due_us` on at which a direction of the link is open.
+/// Returns the earliest time at or after `due_us` at which the direction is open.
 fn open_from(script: &Script, carries_writes: bool, due_us: u64) -> u64 {
     let modes = script.events.iter().filter_map(|(at_us, event)| match event {
         Event::Order(Order::Cut) => Some((*at_us, false)),
@@ -138,26 +138,26 @@ fn open_from(script: &Script, carries_writes: bool, due_us: u64) -> u64 {
     modes.filter(|(at_us, is_open)| *at_us > due_us && *is_open).map(|(at_us, _)| at_us).next().unwrap_or(u64::MAX)
 }
 
-/// What both sides get from the proxy: the dialer, and the target.
+/// Runs a script through the proxy and returns the data received by the dialer and the target.
 async fn run_script(script: &Script) -> [Received; 2] {
     let origin = Instant::now();
     let clock = Clock::at_zero().stretched(STRETCH);
-    let (orders, state) = watch::channel(LinkState::default());
+    let (commands, state) = watch::channel(LinkState::default());
     let config = script.config();
     let link = Link { seed: config.seed.unwrap(), config: Arc::new(config), clock, state };
-    let (dialer, dialer_end) = duplex(ROOM_BYTES);
-    let (target, target_end) = duplex(ROOM_BYTES);
-    tokio::spawn(carry(dialer_end, async { Ok(target_end) }, link));
+    let (dialer, dialer_end) = duplex(BUFFER_BYTES);
+    let (target, target_end) = duplex(BUFFER_BYTES);
+    tokio::spawn(forward(dialer_end, async { Ok(target_end) }, link));
     let (dialer_in, mut dialer_out) = split(dialer);
     let (target_in, mut target_out) = split(target);
     let readers = [dialer_in, target_in].map(|from| tokio::spawn(receive(from, clock)));
     for (number, (at_us, event)) in script.events.iter().enumerate() {
         sleep_until(origin + Duration::from_micros(*at_us) * STRETCH).await;
         match event {
-            Event::Order(order) => orders.send_modify(|state| state.obey(*order, clock.now_us())),
+            Event::Order(command) => commands.send_modify(|state| state.apply(*command, clock.now_us())),
             Event::Send(side, length) => {
                 let to = if *side == Side::Dialer { &mut dialer_out } else { &mut target_out };
-                // The other side may have gone.
+                // The peer may have closed the connection.
                 let _ = to.write_all(&Script::bytes(number, *length)).await;
             }
             Event::Close(Side::Dialer) => dialer_out.shutdown().await.unwrap(),
@@ -167,13 +167,13 @@ async fn run_script(script: &Script) -> [Received; 2] {
     // Longer than the longest delay.
     sleep(Duration::from_secs(3_600)).await;
     let [dialer, target] = readers;
-    drop(orders);
+    drop(commands);
     [dialer.await.unwrap(), target.await.unwrap()]
 }
 
-/// Notes what comes until the end, or until nothing has come for a long time.
+/// Records incoming data until EOF or a long idle period.
 async fn receive(mut from: ReadHalf<DuplexStream>, clock: Clock) -> Received {
-    let (mut received, mut buffer) = (Received::default(), vec![0; ROOM_BYTES]);
+    let (mut received, mut buffer) = (Received::default(), vec![0; BUFFER_BYTES]);
     while let Ok(Ok(bytes)) = timeout(Duration::from_secs(3_000), from.read(&mut buffer)).await {
         if bytes == 0 {
             received.end = Some(clock.now_us());
@@ -184,15 +184,15 @@ async fn receive(mut from: ReadHalf<DuplexStream>, clock: Clock) -> Received {
     received
 }
 
-fn played(script: &Script) -> [Received; 2] {
+fn play(script: &Script) -> [Received; 2] {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(run_script(script))
 }
 
-/// Messages of both sides, and orders, close to each other; delays are longer than the gaps.
+/// Generates messages and commands at intervals shorter than the delays, so that they overlap.
 fn scripts() -> impl Strategy<Value = Script> {
     let side = || prop_oneof![Just(Side::Dialer), Just(Side::Target)];
-    let order = prop_oneof![
+    let command = prop_oneof![
         Just(Order::Pass),
         (0_u32..3).prop_map(|added_ms| Order::Slow { added_ms }),
         Just(Order::Cut),
@@ -201,7 +201,7 @@ fn scripts() -> impl Strategy<Value = Script> {
     ];
     let event = prop_oneof![
         12 => (side(), 1_usize..300).prop_map(|(side, length)| Event::Send(side, length)),
-        4 => order.prop_map(Event::Order),
+        4 => command.prop_map(Event::Order),
         1 => side().prop_map(Event::Close),
     ];
     let last = prop_oneof![
@@ -241,12 +241,12 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
-    fn every_byte_arrives_when_the_model_says(script in scripts()) {
-        prop_assert_eq!(played(&script), model(&script));
+    fn arrival_times_match_the_model(script in scripts()) {
+        prop_assert_eq!(play(&script), model(&script));
     }
 }
 
-/// A script without delays but these.
+/// Builds a script whose only delays are those in `variables`.
 fn script(variables: &[(&'static str, &'static str)], events: Vec<(u64, Event)>) -> Script {
     let variables = [("PROXY_TO", "f1:80"), ("DELAY_SEED", "5")].into_iter().chain(variables.iter().copied());
     Script { variables: variables.collect(), events }
@@ -257,14 +257,14 @@ fn each_direction_has_its_own_delay() {
     let events = vec![(10, Event::Send(Side::Dialer, 1)), (20, Event::Send(Side::Target, 1))];
     let delays = [("DELAY", "constant(7)"), ("ACK_DELAY", "constant(2)")];
     let times = |variables: &[(&'static str, &'static str)]| {
-        played(&script(variables, events.clone())).map(|side| side.bytes.first().map(|(at_us, _)| *at_us))
+        play(&script(variables, events.clone())).map(|side| side.bytes.first().map(|(at_us, _)| *at_us))
     };
     assert_eq!(times(&delays), [Some(2_020), Some(7_010)]);
     assert_eq!(times(&[delays[0], delays[1], ("WRITES_FROM", "target")]), [Some(7_020), Some(2_010)]);
 }
 
 #[test]
-fn the_end_comes_after_what_was_sent_before_it_and_the_other_direction_goes_on() {
+fn eof_follows_earlier_data_and_leaves_the_other_direction_open() {
     let events = vec![
         (10, Event::Send(Side::Dialer, 3)),
         (20, Event::Close(Side::Dialer)),
@@ -272,19 +272,19 @@ fn the_end_comes_after_what_was_sent_before_it_and_the_other_direction_goes_on()
         (900, Event::Close(Side::Target)),
     ];
     let [dialer, target] =
-        played(&script(&[("WRITES_FROM", "target"), ("DELAY", "constant(1)"), ("ACK_DELAY", "constant(2)")], events));
+        play(&script(&[("WRITES_FROM", "target"), ("DELAY", "constant(1)"), ("ACK_DELAY", "constant(2)")], events));
     assert_eq!((target.bytes.len(), target.end), (3, Some(2_020)));
     assert_eq!((dialer.bytes.len(), dialer.end), (5, Some(1_900)));
 }
 
 #[test]
-fn what_a_leader_that_closes_had_sent_is_dropped() {
+fn queued_writes_are_discarded_when_the_leader_closes() {
     let events = vec![
         (10, Event::Send(Side::Dialer, 3)),
         (2_000, Event::Send(Side::Dialer, 4)),
         (2_500, Event::Close(Side::Dialer)),
     ];
-    let [_, target] = played(&script(&[("DELAY", "constant(1)")], events));
+    let [_, target] = play(&script(&[("DELAY", "constant(1)")], events));
     assert_eq!((target.bytes.len(), target.end), (3, Some(2_500)));
 }
 
@@ -294,7 +294,7 @@ fn slots_count_from_the_epoch() {
     let first = |epoch_us: Option<u64>, sent_us: u64| {
         let epoch = epoch_us.map(|at_us| (at_us, Event::Order(Order::Epoch)));
         let events = epoch.into_iter().chain([(sent_us, Event::Send(Side::Dialer, 1))]).collect();
-        let [_, target] = played(&script(&[delay, ("REPLICATION_COHERENCE_MS", "1")], events));
+        let [_, target] = play(&script(&[delay, ("REPLICATION_COHERENCE_MS", "1")], events));
         target.bytes[0].0 - sent_us
     };
     let before = first(None, 4_500);
@@ -305,32 +305,32 @@ fn slots_count_from_the_epoch() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn connections_share_the_draws_and_wait_for_no_other() {
-    // Two connections, the second opened while the first waits for a slow draw.
+async fn connections_share_delays_without_blocking_each_other() {
+    // The second connection sends while the first is blocked by a long delay.
     let variables =
         [("PROXY_TO", "f1:80"), ("DELAY_SEED", "5"), ("DELAY", "uniform(0,3)"), ("REPLICATION_COHERENCE_MS", "1")];
     let config = Arc::new(config(&variables).unwrap());
     let clock = Clock::at_zero().stretched(STRETCH);
-    let (orders, state) = watch::channel(LinkState::default());
-    orders.send_modify(|state| state.obey(Order::Epoch, 0));
+    let (commands, state) = watch::channel(LinkState::default());
+    commands.send_modify(|state| state.apply(Order::Epoch, 0));
     let open = || {
         let link = Link { config: Arc::clone(&config), seed: 5, clock, state: state.clone() };
         let ((dialer, dialer_end), (target, target_end)) = (duplex(64), duplex(64));
-        tokio::spawn(carry(dialer_end, async { Ok(target_end) }, link));
+        tokio::spawn(forward(dialer_end, async { Ok(target_end) }, link));
         (dialer, target)
     };
     let mut delay = config.directions(5)[0].take().unwrap();
-    let mut of_slot = |slot: i64| {
+    let mut slot_delay_us = |slot: i64| {
         delay.reset();
         delay.pass(slot * 1_000) - slot * 1_000
     };
-    let slow = (0..).find(|slot| of_slot(*slot) > of_slot(*slot + 1) + 1_500).unwrap();
-    let ((mut one, mut one_out), (mut other, mut other_out)) = (open(), open());
+    let slow = (0..).find(|slot| slot_delay_us(*slot) > slot_delay_us(*slot + 1) + 1_500).unwrap();
+    let ((mut blocked, mut blocked_out), (mut other, mut other_out)) = (open(), open());
     clock.sleep(Duration::from_millis(slow.unsigned_abs())).await;
-    one.write_all(b"a").await.unwrap();
+    blocked.write_all(b"a").await.unwrap();
     clock.sleep(Duration::from_millis(1)).await;
     other.write_all(b"b").await.unwrap();
-    one.write_all(b"c").await.unwrap();
+    blocked.write_all(b"c").await.unwrap();
     let arrivals = async |stream: &mut DuplexStream, bytes: usize| {
         let mut times = Vec::new();
         for _ in 0..bytes {
@@ -339,32 +339,32 @@ async fn connections_share_the_draws_and_wait_for_no_other() {
         }
         times
     };
-    let (first, second) = tokio::join!(arrivals(&mut one_out, 2), arrivals(&mut other_out, 1));
-    assert_eq!(second, [(slow + 1) * 1_000 + of_slot(slow + 1)], "it waits for nothing on another connection");
-    assert_eq!(first, [slow * 1_000 + of_slot(slow); 2], "what is behind a slow message waits for it");
+    let (first, second) = tokio::join!(arrivals(&mut blocked_out, 2), arrivals(&mut other_out, 1));
+    assert_eq!(second, [(slow + 1) * 1_000 + slot_delay_us(slow + 1)], "connections must not block each other");
+    assert_eq!(first, [slow * 1_000 + slot_delay_us(slow); 2], "a slow message must block later messages");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_reader_that_stops_costs_bounded_memory_and_loses_nothing() {
+async fn a_stalled_reader_uses_bounded_memory_and_loses_no_data() {
     let config = config(&[("PROXY_TO", "f1:80"), ("WRITES_FROM", "target")]).unwrap();
     let (_orders, state) = watch::channel(LinkState::default());
     let link = Link { config: Arc::new(config), seed: 5, clock: Clock::at_zero(), state };
     let (mut dialer, dialer_end) = duplex(1_024);
     let (mut target, target_end) = duplex(1_024);
-    tokio::spawn(carry(dialer_end, async { Ok(target_end) }, link));
-    // Nothing takes messages of a byte, each of which costs more than it holds.
-    let mut taken = 0_usize;
-    while timeout(Duration::from_secs(60), dialer.write_all(&[(taken % 251) as u8])).await.is_ok() {
-        taken += 1;
+    tokio::spawn(forward(dialer_end, async { Ok(target_end) }, link));
+    // Send one-byte messages, which have the highest relative overhead, while the target is not reading.
+    let mut accepted = 0_usize;
+    while timeout(Duration::from_secs(60), dialer.write_all(&[(accepted % 251) as u8])).await.is_ok() {
+        accepted += 1;
         tokio::task::yield_now().await;
     }
-    assert!((10_000..60_000).contains(&taken), "{taken} messages of a byte wait");
-    // The other direction does not wait for this one.
+    assert!((10_000..60_000).contains(&accepted), "{accepted} one-byte messages are queued");
+    // The opposite direction is not blocked.
     target.write_all(b"back").await.unwrap();
     let mut back = [0; 4];
     dialer.read_exact(&mut back).await.unwrap();
     assert_eq!(&back, b"back");
-    let mut read = vec![0; taken];
+    let mut read = vec![0; accepted];
     target.read_exact(&mut read).await.unwrap();
     assert!(read.iter().enumerate().all(|(i, byte)| usize::from(*byte) == i % 251));
 }

@@ -1,20 +1,20 @@
-//! What passes, in order, unchanged and in time.
+//! Tests the order, integrity and timing of forwarded data.
 
 use super::*;
 
 #[tokio::test]
-async fn passes_both_ways_and_ends_with_either_side() {
+async fn data_and_closes_are_forwarded_in_both_directions() {
     let proxy = TestProxy::open(&[]).await;
-    let (mut party, mut node) = proxy.connect().await;
-    say(&mut party, "question").await;
-    assert_eq!(hear(&mut node, 8).await, "question");
-    say(&mut node, "answer").await;
-    assert_eq!(hear(&mut party, 6).await, "answer");
+    let (mut client, mut node) = proxy.connect().await;
+    write_text(&mut client, "question").await;
+    assert_eq!(read_text(&mut node, 8).await, "question");
+    write_text(&mut node, "answer").await;
+    assert_eq!(read_text(&mut client, 6).await, "answer");
     drop(node);
-    assert_eq!(rest(&mut party).await, (vec![], false));
-    let (party, mut node) = proxy.connect().await;
-    drop(party);
-    assert_eq!(rest(&mut node).await, (vec![], false));
+    assert_eq!(read_remaining(&mut client).await, (vec![], false));
+    let (client, mut node) = proxy.connect().await;
+    drop(client);
+    assert_eq!(read_remaining(&mut node).await, (vec![], false));
 }
 
 #[tokio::test]
@@ -22,43 +22,43 @@ async fn a_slow_link_delays_writes_and_nothing_else() {
     let slow = Duration::from_millis(200);
     for source in ["dialer", "target"] {
         let proxy = TestProxy::open(&[("WRITES_FROM", source)]).await;
-        proxy.order(Order::Slow { added_ms: 200 }).await;
-        let (party, node) = proxy.connect().await;
-        let (mut writer, mut reader) = if source == "dialer" { (party, node) } else { (node, party) };
-        let begun = Instant::now();
-        say(&mut writer, "ab").await;
-        say(&mut reader, "ack").await;
-        assert_eq!(hear(&mut writer, 3).await, "ack");
-        assert_eq!(hear(&mut reader, 2).await, "ab");
-        assert!(begun.elapsed() >= slow, "{:?}", begun.elapsed());
-        // An acknowledgement passes what is delayed the other way.
-        proxy.order(SLOW_FOR_LONG).await;
-        say(&mut writer, "late").await;
-        say(&mut reader, "ack").await;
-        assert_eq!(hear(&mut writer, 3).await, "ack");
+        proxy.command(Order::Slow { added_ms: 200 }).await;
+        let (client, node) = proxy.connect().await;
+        let (mut writer, mut reader) = if source == "dialer" { (client, node) } else { (node, client) };
+        let start = Instant::now();
+        write_text(&mut writer, "ab").await;
+        write_text(&mut reader, "ack").await;
+        assert_eq!(read_text(&mut writer, 3).await, "ack");
+        assert_eq!(read_text(&mut reader, 2).await, "ab");
+        assert!(start.elapsed() >= slow, "{:?}", start.elapsed());
+        // Delayed writes do not block acknowledgements.
+        proxy.command(SLOW_FOR_LONG).await;
+        write_text(&mut writer, "late").await;
+        write_text(&mut reader, "ack").await;
+        assert_eq!(read_text(&mut writer, 3).await, "ack");
     }
 }
 
 #[tokio::test]
 async fn a_delay_is_never_too_short_and_exact_to_a_millisecond_or_two() {
     let proxy = TestProxy::open(&[("DELAY", "constant(3)"), ("ACK_DELAY", "constant(2)")]).await;
-    let (mut party, mut node) = proxy.connect().await;
-    let mut took = Vec::new();
+    let (mut client, mut node) = proxy.connect().await;
+    let mut round_trips = Vec::new();
     for _ in 0..100 {
-        let begun = Instant::now();
-        say(&mut party, "a").await;
-        hear(&mut node, 1).await;
-        say(&mut node, "b").await;
-        hear(&mut party, 1).await;
-        took.push(begun.elapsed());
+        let start = Instant::now();
+        write_text(&mut client, "a").await;
+        read_text(&mut node, 1).await;
+        write_text(&mut node, "b").await;
+        read_text(&mut client, 1).await;
+        round_trips.push(start.elapsed());
     }
-    took.sort();
-    assert!(took[0] >= Duration::from_millis(5), "{took:?}");
-    // Of a hundred, on a machine at any load, one finds the processor free.
-    assert!(took[0] < Duration::from_millis(7), "{took:?}");
+    round_trips.sort();
+    assert!(round_trips[0] >= Duration::from_millis(5), "{round_trips:?}");
+    // Even under load, at least one of 100 round trips should run without waiting for a CPU.
+    assert!(round_trips[0] < Duration::from_millis(7), "{round_trips:?}");
 }
 
-/// Bytes that look different at every place.
+/// Generates pseudorandom bytes.
 fn noise(length: usize) -> Vec<u8> {
     let mut state = 1_u64;
     let next = std::iter::repeat_with(|| {
@@ -72,14 +72,14 @@ fn noise(length: usize) -> Vec<u8> {
 async fn a_hundred_megabytes_pass_both_ways_unchanged() {
     let bytes = noise(100_000_000);
     let proxy = TestProxy::open(&[FROM_TARGET]).await;
-    let (mut party, mut node) = proxy.connect().await;
+    let (mut client, mut node) = proxy.connect().await;
     let echo = async {
         let (mut from, mut to) = node.split();
         tokio::io::copy(&mut from, &mut to).await.unwrap();
         to.shutdown().await.unwrap();
     };
-    let begun = Instant::now();
-    let (mut from, mut to) = party.split();
+    let start = Instant::now();
+    let (mut from, mut to) = client.split();
     let write = async {
         to.write_all(&bytes).await.unwrap();
         to.shutdown().await.unwrap();
@@ -89,34 +89,34 @@ async fn a_hundred_megabytes_pass_both_ways_unchanged() {
     let ((), (), read) = tokio::join!(echo, write, read);
     assert_eq!(read.unwrap(), bytes.len());
     assert!(back == bytes);
-    // Less than a second where nothing else runs.
-    assert!(begun.elapsed() < Duration::from_secs(60), "{:?}", begun.elapsed());
+    // This takes less than a second on an idle machine.
+    assert!(start.elapsed() < Duration::from_secs(60), "{:?}", start.elapsed());
 }
 
 #[tokio::test]
-async fn a_reader_that_stops_is_waited_for_and_gets_everything() {
+async fn a_stalled_reader_causes_backpressure_without_data_loss() {
     let bytes = noise(100_000_000);
     let proxy = TestProxy::open(&[]).await;
-    let (mut party, mut node) = proxy.connect().await;
+    let (mut client, mut node) = proxy.connect().await;
     let mut sent = 0;
-    while let Ok(written) = tokio::time::timeout(Duration::from_millis(300), party.write(&bytes[sent..])).await {
+    while let Ok(written) = tokio::time::timeout(Duration::from_millis(300), client.write(&bytes[sent..])).await {
         sent += written.unwrap();
     }
-    // Two mebibytes in the proxy; the rest is in the kernel's buffers of two connections.
+    // The proxy queues 2 MiB, and the rest is in the socket buffers of the two connections.
     assert!(sent < bytes.len(), "reading never paused");
     let read = async {
         let mut read = vec![0; bytes.len()];
         node.read_exact(&mut read).await.unwrap();
         read
     };
-    let (read, written) = tokio::join!(read, party.write_all(&bytes[sent..]));
+    let (read, written) = tokio::join!(read, client.write_all(&bytes[sent..]));
     written.unwrap();
     assert!(read == bytes);
 }
 
 #[tokio::test]
-async fn many_connections_pass_side_by_side() {
-    // Four descriptors each are in this process.
+async fn many_connections_are_forwarded_concurrently() {
+    // Each connection uses four file descriptors in this process.
     const CONNECTIONS: usize = 200;
     let proxy = TestProxy::open(&[("DELAY", "constant(1)")]).await;
     let mut open = Vec::new();
@@ -124,11 +124,11 @@ async fn many_connections_pass_side_by_side() {
         open.push(proxy.connect().await);
     }
     for round in 0..3 {
-        for (number, (party, _)) in open.iter_mut().enumerate() {
-            say(party, &format!("{round}:{number:04}")).await;
+        for (number, (client, _)) in open.iter_mut().enumerate() {
+            write_text(client, &format!("{round}:{number:04}")).await;
         }
         for (number, (_, node)) in open.iter_mut().enumerate() {
-            assert_eq!(hear(node, 6).await, format!("{round}:{number:04}"));
+            assert_eq!(read_text(node, 6).await, format!("{round}:{number:04}"));
         }
     }
 }
