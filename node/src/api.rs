@@ -51,8 +51,7 @@ async fn health(State(app): State<App>) -> Response {
 }
 
 async fn read(State(app): State<App>, KeyInPath(key): KeyInPath) -> Result<Json<Value>, ApiError> {
-    let unknown =
-        || ApiError::new(StatusCode::NOT_FOUND, "unknown_key", format!("nothing was written to {}", truncate(&key)));
+    let unknown = || ApiError::new(StatusCode::NOT_FOUND, "unknown_key", format!("key not found: {}", truncate(&key)));
     let entry = app.node.store().get(&key).ok_or_else(unknown)?;
     Ok(Json(Value {
         key,
@@ -64,7 +63,7 @@ async fn read(State(app): State<App>, KeyInPath(key): KeyInPath) -> Result<Json<
 
 async fn write(State(app): State<App>, KeyInPath(key): KeyInPath, request: Request) -> Result<Json<PutDone>, ApiError> {
     let Node::Leader(leader) = app.node.as_ref() else {
-        return Err(ApiError::wrong_role("a follower takes no writes, only the leader does"));
+        return Err(ApiError::wrong_role("this node is a follower; send writes to the leader"));
     };
     let started_us = leader.clock.now_us();
     let id = write_id(request.headers())?;
@@ -103,7 +102,9 @@ async fn replicate_batch(State(app): State<App>, request: Request) -> Result<Jso
 fn follower(app: &App) -> Result<&Follower, ApiError> {
     match app.node.as_ref() {
         Node::Follower(follower) => Ok(follower),
-        Node::Leader(_) => Err(ApiError::wrong_role("the leader takes no replication, only followers do")),
+        Node::Leader(_) => {
+            Err(ApiError::wrong_role("this node is the leader; only followers accept replication requests"))
+        }
     }
 }
 
@@ -117,7 +118,7 @@ fn write_id(headers: &HeaderMap) -> Result<Option<u64>, ApiError> {
         (Some(id), None) => Ok(Some(id)),
         _ => Err(ApiError::bad_request(
             "bad_write_id",
-            "the header x-write-id is not one whole number from 0 to 18446744073709551615",
+            "the x-write-id header must be a single integer from 0 to 18446744073709551615",
         )),
     }
 }
@@ -134,7 +135,7 @@ async fn wrong_method(method: Method, uri: Uri) -> ApiError {
     ApiError::new(
         StatusCode::METHOD_NOT_ALLOWED,
         "method_not_allowed",
-        format!("{} is not a method of {}", truncate(method.as_str()), truncate(uri.path())),
+        format!("method {} is not allowed for {}", truncate(method.as_str()), truncate(uri.path())),
     )
 }
 

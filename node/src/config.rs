@@ -198,7 +198,7 @@ fn delays_by_follower(
             .filter(|number| (1..=max_follower).contains(number))
             .ok_or_else(|| invalid(format!("the followers are f1 to f{max_follower}")))?;
         if delays.insert(index - 1, text.parse().map_err(invalid)?).is_some() {
-            return Err(invalid(format!("f{index} is there twice")));
+            return Err(invalid(format!("f{index} is listed twice")));
         }
     }
     Ok(delays)
@@ -209,7 +209,7 @@ fn coherence(vars: &Variables<'_>, link: LinkOrder) -> Result<Option<Duration>, 
     let coherence = vars.coherence()?;
     if coherence.is_some() && link == LinkOrder::Independent {
         const NAME: &str = "REPLICATION_COHERENCE_MS";
-        let reason = "only ordered links have it; set REPLICATION_LINK=ordered or leave it out";
+        let reason = "it applies only to ordered links; set REPLICATION_LINK=ordered or unset this variable";
         return Err(VariableError::delay(NAME, &vars.text(NAME).unwrap_or_default(), reason));
     }
     Ok(coherence)

@@ -180,8 +180,8 @@ pub enum QuorumFailure {
 /// A write that did not get its quorum. It stays applied on the leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("write {version} has {acks} of {required} acknowledgements, {}", match .failure {
-    QuorumFailure::Unreachable => "and too few followers are left for the rest",
-    QuorumFailure::Timeout => "and the request timeout has passed",
+    QuorumFailure::Unreachable => "and too few followers remain to reach the quorum",
+    QuorumFailure::Timeout => "and the request timed out",
 })]
 pub struct QuorumError {
     /// The cause of the failure.

@@ -20,10 +20,17 @@ use crate::server;
 use crate::transport::{HttpTransport, Transport};
 use startup::{Shutdown, env_var};
 
-const HELP: &str = "usage: labnode          serve as the environment says (ROLE, FOLLOWERS, ...)
-       labnode health   exit with 0 if the node on the port of LISTEN_ADDR is healthy
-       labnode proxy    pass connections on to PROXY_TO with delays; `pass`, `slow 20`, `cut`, `epoch` or `drop` sent
-                        to CONTROL_ADDR changes how";
+const HELP: &str = "usage: labnode          Run a node configured by environment variables (ROLE, FOLLOWERS, ...)
+       labnode health   Exit with status 0 if the node at LISTEN_ADDR is healthy
+       labnode proxy    Forward TCP connections to PROXY_TO with injected delays
+
+Proxy commands (send one line per connection to CONTROL_ADDR):
+  pass      Forward traffic with the configured delays
+  slow MS   Delay writes by an additional MS milliseconds
+  cut       Hold traffic in both directions
+  mute      Forward writes, but hold traffic in the opposite direction
+  epoch     Restart the link's sequence of delays
+  drop      Discard queued data and reset all connections";
 
 /// Runs the program. `args` must not include the program name.
 pub fn main(args: impl IntoIterator<Item = String>) -> ExitCode {

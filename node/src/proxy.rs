@@ -81,7 +81,7 @@ impl Proxy {
 
     fn spawn_connection(&self, dialer: TcpStream) {
         if let Err(error) = dialer.set_nodelay(true) {
-            warn!("a connection may be slow: {error}");
+            warn!("cannot set TCP_NODELAY, which may add latency: {error}");
         }
         let (link, open) = (self.link.clone(), self.open.0.clone());
         let connect = connection::connect(self.link.config.to.clone(), link.state.clone());

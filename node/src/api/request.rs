@@ -41,7 +41,10 @@ pub(super) fn check_key(key: &str) -> Result<(), ApiError> {
     match key.len() {
         0 => Err(ApiError::bad_request("bad_key", "the key is empty")),
         1..=MAX_KEY_BYTES => Ok(()),
-        bytes => Err(ApiError::bad_request("bad_key", format!("the key has {bytes} bytes, more than {MAX_KEY_BYTES}"))),
+        bytes => Err(ApiError::bad_request(
+            "bad_key",
+            format!("the key is {bytes} bytes long; the limit is {MAX_KEY_BYTES}"),
+        )),
     }
 }
 
@@ -135,13 +138,17 @@ async fn discard(mut body: Body) {
 }
 
 fn too_large(limit: usize) -> ApiError {
-    ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, "body_too_large", format!("the body has more than {limit} bytes"))
+    ApiError::new(
+        StatusCode::PAYLOAD_TOO_LARGE,
+        "body_too_large",
+        format!("the body exceeds the limit of {limit} bytes"),
+    )
 }
 
 fn too_slow() -> ApiError {
     ApiError::new(
         StatusCode::REQUEST_TIMEOUT,
         "body_timeout",
-        format!("the body was not whole after {} s", BODY_TIMEOUT.as_secs()),
+        format!("the body was still incomplete after {} s", BODY_TIMEOUT.as_secs()),
     )
 }

@@ -105,7 +105,7 @@ fn an_invalid_distribution_is_reported_with_a_reason() {
         ("DELAY", "gamma(1)", "DELAY=\"gamma(1)\" is not accepted: a distribution must be constant, uniform"),
         ("ACK_DELAY", "pareto(1,0.5)", "shape of a Pareto distribution must be 1.01 to 1000, not 0.5"),
         ("FOLLOWER_DELAYS", "f1=constant(1);f9=constant(2)", "FOLLOWER_DELAYS=\"f9=constant(2)\" is not accepted: the"),
-        ("FOLLOWER_DELAYS", "f1=constant(1);f1=constant(2)", "f1 is there twice"),
+        ("FOLLOWER_DELAYS", "f1=constant(1);f1=constant(2)", "f1 is listed twice"),
         ("FOLLOWER_DELAYS", "constant(1)", "expected a follower, ="),
         ("FOLLOWER_ACK_DELAYS", "f0=constant(1)", "the followers are f1 to f2"),
     ] {
@@ -142,7 +142,7 @@ fn an_error_names_variable_value_and_what_is_accepted_on_one_line() {
         ("REPLICATION_CATCH_UP", "on", "off or snapshot"),
         ("REPLICATION_LINK", "tcp", "independent or ordered"),
         ("REPLICATION_COHERENCE_MS", "0", "a number of milliseconds from 0.001"),
-        ("REPLICATION_COHERENCE_MS", "20", "only ordered links have it"),
+        ("REPLICATION_COHERENCE_MS", "20", "it applies only to ordered links"),
         ("TRACE_CAPACITY", "1e6", "a whole number"),
     ] {
         let message = parse(&[(name, value), ("ROLE", "leader")]).unwrap_err().to_string();

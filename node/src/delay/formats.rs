@@ -145,7 +145,7 @@ impl<'de> Deserialize<'de> for Distribution {
 }
 
 fn read_json(object: &Map<String, Value>) -> Result<Distribution, String> {
-    let name = object.get("kind").and_then(Value::as_str).ok_or("the kind of a distribution must be its name")?;
+    let name = object.get("kind").and_then(Value::as_str).ok_or("a distribution must have a string field `kind`")?;
     let distribution = match &Family::named(name)?.parameters {
         Parameters::Numbers { numbers, new, .. } => {
             let values = numbers.iter().map(|parameter| json_number(parameter, object.get(parameter.key)));

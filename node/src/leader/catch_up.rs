@@ -193,8 +193,8 @@ impl CatchUpWorker {
         self.backlog.end(delivered.is_ok());
         let url = &self.config.followers[index];
         match delivered {
-            Ok(0) => debug!("{url} lacked none of {sent} keys"),
-            Ok(applied) => info!("{url} lacked {applied} of {sent} keys and is up to date again"),
+            Ok(0) => debug!("{url} already had all {sent} catch-up keys"),
+            Ok(applied) => info!("{url} was missing {applied} of {sent} keys and is up to date again"),
             Err(reason) => debug!("cannot bring {url} up to date: {reason}"),
         }
     }

@@ -187,8 +187,8 @@ fn log(url: &BaseUrl, failing: &AtomicBool, version: u64, outcome: Outcome, erro
     let reason = || error.map_or_else(|| "timed out".to_owned(), |error| error.to_string());
     match (failing.swap(fails, Ordering::Relaxed), fails) {
         (false, true) => warn!("replication to {url} fails: {}", reason()),
-        (true, false) => info!("replication to {url} works again"),
-        (true, true) => debug!("write {version} to {url} is lost: {}", reason()),
+        (true, false) => info!("replication to {url} has recovered"),
+        (true, true) => debug!("replication of write {version} to {url} failed: {}", reason()),
         (false, false) => {}
     }
 }

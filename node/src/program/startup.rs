@@ -113,7 +113,7 @@ fn start_log(targets: Targets) {
         .try_init();
     if started.is_err() {
         // This happens only if an embedding program has installed its own subscriber.
-        eprintln!("labnode: a log has been set up already");
+        eprintln!("labnode: logging is already initialized");
     }
 }
 

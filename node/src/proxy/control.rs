@@ -62,7 +62,7 @@ impl FromStr for Order {
         };
         let without_arguments = [Self::Pass, Self::Cut, Self::Mute, Self::Epoch, Self::Drop];
         let found = without_arguments.into_iter().find(|command| command.to_string() == text).or_else(slow);
-        found.ok_or_else(|| format!("{text:?} is not an order: {EXPECTED}"))
+        found.ok_or_else(|| format!("{text:?} is not a command: {EXPECTED}"))
     }
 }
 
@@ -83,8 +83,8 @@ pub(super) fn send_line(line: &str, mut connection: impl Read + Write) -> io::Re
     io::BufReader::new(connection).read_line(&mut response)?;
     match response.trim_end() {
         response if response == line => Ok(()),
-        "" => Err(io::Error::other("the proxy closed the connection without an answer")),
-        response => Err(io::Error::other(format!("the proxy answered {response:?}"))),
+        "" => Err(io::Error::other("the proxy closed the connection without responding")),
+        response => Err(io::Error::other(format!("unexpected response from the proxy: {response:?}"))),
     }
 }
 
@@ -106,7 +106,7 @@ where
         let (client, commands) = (accept(&listener).await, commands.clone());
         tokio::spawn(async move {
             if let Err(error) = handle_command(client, &commands).await {
-                warn!("an order could not be answered: {error}");
+                warn!("cannot respond to a control command: {error}");
             }
         });
     }

@@ -56,7 +56,7 @@ impl FromStr for MeshCommand {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let parts = text.split_once(' ').and_then(|(member, command)| Some((member.parse().ok()?, command)));
-        let (member, command) = parts.ok_or_else(|| format!("expected a member number and an order, not {text:?}"))?;
+        let (member, command) = parts.ok_or_else(|| format!("expected a member number and a command, not {text:?}"))?;
         Ok(Self { member, command: command.parse()? })
     }
 }

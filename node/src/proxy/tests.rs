@@ -58,7 +58,7 @@ fn commands_round_trip_through_text() {
     for text in ["", "slow", "slow ", "slow -1", "slow 3600001", "pass 1", "PASS", "slow 1 2"] {
         let error = text.parse::<Order>().unwrap_err();
         assert!(
-            error.ends_with("is not an order: expected pass, slow MILLISECONDS, cut, mute, epoch or drop"),
+            error.ends_with("is not a command: expected pass, slow MILLISECONDS, cut, mute, epoch or drop"),
             "{error}"
         );
     }

@@ -46,7 +46,7 @@ fn post(host: &str, path: &str, body: &impl Serialize) -> Result<Request<Full<By
 }
 
 fn request_error(error: &dyn Error) -> TransportError {
-    TransportError::NoAnswer(format!("no request: {error}"))
+    TransportError::NoAnswer(format!("cannot build the request: {error}"))
 }
 
 /// Serializes the result of [`request`] in HTTP/1.1 wire format.
@@ -75,7 +75,7 @@ pub(crate) fn batch_results(
 ) -> Result<Vec<Result<Replicated, TransportError>>, TransportError> {
     let BatchReplicated { answers, started_us } = response;
     if answers.len() != copies {
-        return Err(TransportError::BadAnswer(format!("{} answers to {copies} copies", answers.len())));
+        return Err(TransportError::BadAnswer(format!("{} results for a batch of {copies} messages", answers.len())));
     }
     let to_result = |response| match response {
         CopyAnswer { applied: Some(applied), version: Some(version), .. } => {
@@ -85,7 +85,9 @@ pub(crate) fn batch_results(
             status: StatusCode::BAD_REQUEST.as_u16(),
             body: format!("{error}: {}", message.unwrap_or_default()),
         }),
-        CopyAnswer { .. } => Err(TransportError::BadAnswer("neither applied nor refused".to_owned())),
+        CopyAnswer { .. } => {
+            Err(TransportError::BadAnswer("a batch result needs either `applied` and `version`, or `error`".to_owned()))
+        }
     };
     Ok(answers.into_iter().map(to_result).collect())
 }

@@ -151,13 +151,13 @@ async fn read_responses(mut stream: impl AsyncRead + Unpin, outstanding: &Outsta
     let mut buffer = BytesMut::new();
     loop {
         while let Some((status, body)) = next_response(&mut buffer)? {
-            let reply = outstanding.pop().ok_or("an answer came to no request")?;
+            let reply = outstanding.pop().ok_or("received an unsolicited response")?;
             // The message may have been cancelled.
             let _ = reply.send(message::parse_response(status, &body));
         }
         buffer.reserve(READ_BYTES);
         match stream.read_buf(&mut buffer).await {
-            Ok(0) => return Err("the connection was closed before the answer was whole".to_owned()),
+            Ok(0) => return Err("the connection was closed before the response was complete".to_owned()),
             Ok(_) => {}
             Err(error) => return Err(error.to_string()),
         }
@@ -168,10 +168,10 @@ async fn read_responses(mut stream: impl AsyncRead + Unpin, outstanding: &Outsta
 fn next_response(read: &mut BytesMut) -> Result<Option<(u16, Bytes)>, String> {
     let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
     let mut head = httparse::Response::new(&mut headers);
-    let parsed = head.parse(read).map_err(|error| format!("the answer is not HTTP: {error}"))?;
+    let parsed = head.parse(read).map_err(|error| format!("the response is not valid HTTP: {error}"))?;
     let httparse::Status::Complete(head_bytes) = parsed else {
         return if read.len() > MAX_HEAD_BYTES {
-            Err("the head of the answer is too long".to_owned())
+            Err("the response headers are too large".to_owned())
         } else {
             Ok(None)
         };
@@ -182,7 +182,7 @@ fn next_response(read: &mut BytesMut) -> Result<Option<(u16, Bytes)>, String> {
         .find(|header| header.name.eq_ignore_ascii_case("content-length"))
         .and_then(|header| std::str::from_utf8(header.value).ok()?.parse::<usize>().ok())
         .filter(|length| *length <= MAX_ANSWER_BYTES)
-        .ok_or("the answer does not say its length, or is too long")?;
+        .ok_or("the response's Content-Length is missing, invalid or too large")?;
     // A completely parsed response always has a status code.
     let status = head.code.unwrap_or_default();
     if read.len() - head_bytes < length {

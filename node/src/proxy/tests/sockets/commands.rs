@@ -163,7 +163,7 @@ async fn an_invalid_command_is_rejected_and_has_no_effect() {
     for line in ["pas", "slow", "slow 3600001", "GET / HTTP/1.1\r"] {
         let mut stream = TcpStream::connect(proxy.control).await.unwrap();
         write_text(&mut stream, &format!("{line}\n")).await;
-        let expected = "is not an order: expected pass, slow MILLISECONDS, cut, mute, epoch or drop";
+        let expected = "is not a command: expected pass, slow MILLISECONDS, cut, mute, epoch or drop";
         let response = format!("{:?} {expected}\n", line.trim_end());
         assert_eq!(read_remaining(&mut stream).await.0, response.as_bytes());
     }
