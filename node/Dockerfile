@@ -1,15 +1,13 @@
-# The node's image. Both results are `FROM scratch` around one static binary, so they hold
-# no shell, no libc and no other file.
+# The labnode image. Both targets contain a single static binary, with no shell or libc.
 #
-#   prebuilt   copies the binary that `cargo build --release --workspace` left in target/;
-#              pulls nothing. It comes first so that the classic builder, which runs the
-#              stages in order, stops here.
-#   source     compiles the node in a Rust container: for hosts that are not Linux.
+#   prebuilt   Copies the binary built by `cargo build --release --workspace` and pulls no images.
+#              It comes first so that the classic builder, which runs stages in order, can stop there.
+#   source     Compiles labnode in a Rust container, for hosts other than Linux.
 
 FROM scratch AS prebuilt
-# One file inside the build context. A pattern, since the folder is named after the host.
+# Must match one file in the build context. The directory name depends on the target triple.
 ARG LABNODE_BINARY=target/*-linux-*/release/labnode
-# Owned by the user who runs it: a host with a strict umask leaves it unreadable to others.
+# The runtime user must own the binary, because a strict host umask makes it unreadable to others.
 COPY --chown=65532:65532 ${LABNODE_BINARY} /labnode
 USER 65532:65532
 EXPOSE 8000

@@ -1,8 +1,8 @@
-# docker compose up --build; then the leader is on 127.0.0.1:8080 and the followers on 8081 to 8085.
+# Start with `docker compose up --build`. The leader listens on 127.0.0.1:8080, and the followers on ports 8081 to 8085.
 x-node: &node
   build:
     context: .
-    # Another image of Python: a line BASE=NAME in a file .env beside this one.
+    # To use a different Python image, set BASE=NAME in a .env file in this directory.
     args: {BASE: "${BASE:-python:3.12-slim}"}
   image: python-node
 
