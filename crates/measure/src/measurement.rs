@@ -1,4 +1,4 @@
-//! The discovered cluster and its samples, and their conversion to a question for `labctl-advice`.
+//! The discovered cluster and its samples, and their conversion to input for `labctl-advice`.
 
 use labctl_advice::{Delay, Question, Replica};
 use labctl_core::model::store::StoreModel;
@@ -32,7 +32,7 @@ pub struct Cluster {
     /// One sentence for each replication client that is not a replica.
     pub excluded: Vec<String>,
     pub policy: Policy,
-    /// The limits of the method for this store.
+    /// Measurement caveats for this store.
     pub notes: Vec<String>,
 }
 
@@ -60,7 +60,7 @@ pub struct Policy {
     pub by_priority: bool,
     /// Why real writes may be slower than the samples.
     pub unmeasured: Option<String>,
-    /// A command without which no quorum takes effect, and the command that undoes it.
+    /// The command that enables synchronous commit, and the command that undoes it.
     pub prerequisite: Option<[String; 2]>,
     pub warnings: Vec<String>,
 }
@@ -84,7 +84,7 @@ impl Measurement {
         format!("{title} {version} at {address}: {replicas}, {writes}")
     }
 
-    /// The samples as a question without limits or zones. Replicas that are down cannot protect a write and are omitted.
+    /// Builds a [`Question`] without limits or zones. Replicas that are down cannot protect a write and are omitted.
     pub fn question(&self) -> Question {
         let replicas = self.cluster.standbys.iter().enumerate().map(|(index, standby)| {
             let times = self.rounds.iter().map(|round| round.acknowledged_ms.get(index).copied().flatten());

@@ -97,7 +97,7 @@ impl SharedCluster {
     }
 
     /// Applies recovery actions. A restarted node may not be ready for requests yet.
-    pub async fn mend(&self, what: Vec<FaultAction>, cancel: &CancellationToken) -> Result<(), ClusterError> {
+    pub async fn recover(&self, what: Vec<FaultAction>, cancel: &CancellationToken) -> Result<(), ClusterError> {
         for FaultAction { node, acts, .. } in what {
             let cancel = cancel.clone();
             let endpoints = self.with(move |cluster| cluster.inject(node, &acts, &cancel)).await?;

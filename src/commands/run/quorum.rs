@@ -85,7 +85,7 @@ async fn on_cluster(
     let is_kept = match &measurement {
         Ok(measurement) if job.keeps_nodes_after(quorum) => {
             let actions = recovery_actions(&job.experiment, &measurement.recorded.faults);
-            cluster.mend(actions, cancel).await.is_ok()
+            cluster.recover(actions, cancel).await.is_ok()
         }
         _ => false,
     };

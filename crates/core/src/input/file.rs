@@ -31,7 +31,7 @@ pub(super) fn open(path: &Path, max_bytes: u64) -> io::Result<File> {
     if file.metadata()?.len() > max_bytes { Err(too_large(max_bytes)) } else { Ok(file) }
 }
 
-/// The kind is not `FileTooLarge`, which labctl treats as a limit of the machine rather than as bad input.
+/// Uses `InvalidData`, because labctl treats `FileTooLarge` as a system limit.
 pub(super) fn too_large(max_bytes: u64) -> io::Error {
     let limit = if max_bytes >= MIB { format!("{} MiB", max_bytes / MIB) } else { format!("{max_bytes} bytes") };
     io::Error::new(io::ErrorKind::InvalidData, format!("the file is larger than the limit of {limit}"))

@@ -45,7 +45,7 @@ enum Links {
 /// Buffers that all trials share.
 pub(crate) struct Scratch {
     followers: usize,
-    /// By write, then follower.
+    /// Arrival times, indexed by write, then follower.
     arrivals: Vec<Micros>,
     /// The start time of each write.
     started_us: Vec<Micros>,

@@ -18,7 +18,7 @@ struct Followers {
     answer_ms: u64,
     /// Whether one request may read several keys.
     reads_many: bool,
-    /// Value and time, by key.
+    /// Each key's written values and send times.
     sent: Mutex<BTreeMap<String, Vec<(String, u64)>>>,
     requests: AtomicUsize,
     in_flight: AtomicUsize,
@@ -90,7 +90,7 @@ impl Session for Followers {
         self.request(move || keys.iter().map(|key| self.found(node, key)).collect()).boxed()
     }
 
-    /// All values as messages of one list, in the order in which they arrived.
+    /// Returns the follower's values as a log, in arrival order.
     fn dump(&self, node: NodeId) -> BoxFuture<'_, Result<StoreDump, SessionError>> {
         let list = move || {
             let delay_ms = self.delays_ms[node.follower_index().unwrap()]
@@ -282,7 +282,7 @@ async fn costly_reads_are_throttled() {
     let followers = Followers::new(Clock::at_zero(), &[Some(100_000); 5], 4);
     let rows = probe(&followers, workload(20, 20), 0, 10_000).await;
     let last_round = 5 * 20;
-    // A fifth of 10 s allows 500 requests of 4 ms. The first round is not throttled.
+    // Polling may use 20% of the 10 s: 500 requests of 4 ms. The first round is not throttled.
     assert!((450..=600 + last_round).contains(&rows.len()), "{}", rows.len());
     let late = rows.iter().filter(|row| (1_000_000..9_900_000).contains(&row.start_us.get())).collect::<Vec<_>>();
     for follower in 0..5 {

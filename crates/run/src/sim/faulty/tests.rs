@@ -67,7 +67,7 @@ fn killed_follower_refuses_connections_and_restarts_empty() {
     let (down_us, up_us) = (run.faults[0].begun_us, run.faults[1].begun_us);
     let (ok, failed, unknown) = outcomes(&run);
     assert!(ok > 40 && failed > 30 && unknown == 0, "{ok} {failed} {unknown}");
-    // The last refusal starts write 70, which restarts the follower in the same instant.
+    // Skip messages sent at the instant of the restart: they may precede or follow it.
     for row in run.replication.iter().filter(|row| row.follower == NodeId::Follower(4) && row.sent_us != Some(up_us)) {
         let sent_us = row.sent_us.unwrap();
         let lost = (down_us..up_us).contains(&sent_us);
