@@ -1,15 +1,12 @@
 //! The operations that a database must support to be measured.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tokio_util::sync::CancellationToken;
 
 use crate::error::Error;
 use crate::measurement::Cluster;
-
-/// A replica that takes longer than this to acknowledge a write is considered stalled.
-pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The log position that each replica has acknowledged, by [`Standby::id`](crate::Standby::id).
 pub type Positions = BTreeMap<String, u64>;

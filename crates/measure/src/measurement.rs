@@ -1,12 +1,15 @@
 //! The discovered cluster and its samples, and their conversion to input for `labctl-advice`.
 
+use std::time::Duration;
+
 use labctl_advice::{Delay, Question, Replica};
 use labctl_core::model::store::StoreModel;
 use labctl_metrics::in_three_digits;
 use labctl_report::number::count;
 use serde::{Deserialize, Serialize};
 
-use crate::client::ACK_TIMEOUT;
+/// A replica that takes longer than this to acknowledge a write is considered stalled.
+pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Everything that one run observed. It contains no credentials.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

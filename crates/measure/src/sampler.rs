@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 
-use crate::client::{ACK_TIMEOUT, Client, Database, Positions};
+use crate::client::{Client, Database, Positions};
 use crate::error::Error;
-use crate::measurement::{Measurement, Round};
+use crate::measurement::{ACK_TIMEOUT, Measurement, Round};
 
 /// The highest number of writes per second.
 pub const MAX_RATE: u32 = 100;

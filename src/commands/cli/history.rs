@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use labctl_history::Guarantee;
+use labctl_core::config::Guarantee;
 
 use super::Format;
 

@@ -28,7 +28,7 @@ pub(super) use project::control_port;
 pub use project::{ExistingProject, projects_left};
 use tokio_util::sync::CancellationToken;
 
-use self::orphans::WorkingDir;
+use self::orphans::{UP_PROJECT, WorkingDir};
 use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project};
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
 use self::user_file::{JoinedNetwork, ResolvedFile};
@@ -44,9 +44,6 @@ const UP_LIMIT: Duration = Duration::from_mins(2);
 
 /// The name of this backend in files and messages.
 const NAME: &str = "compose";
-
-/// The project name that `labctl up` uses.
-const UP_PROJECT: &str = "labctl-play";
 
 /// A Compose project with one container per node and proxy.
 #[derive(Debug)]

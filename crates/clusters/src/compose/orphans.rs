@@ -4,13 +4,15 @@ use std::path::{Path, PathBuf};
 
 use tokio_util::sync::CancellationToken;
 
-use super::UP_PROJECT;
 use super::inside::OwnContainer;
 use super::own_image::checkout_around;
 use super::project::{ExistingProject, Removal, projects_left, remove_project};
 use crate::backend::{CleanupReport, REPLACE_ADVICE};
 use crate::docker::Docker;
 use crate::{ClusterError, Notify, OwnerStatus};
+
+/// The project name that `labctl up` uses.
+pub(super) const UP_PROJECT: &str = "labctl-play";
 
 const NETWORK_KEPT: &str = "the engine reports its empty network as in use; restart the engine to remove the network";
 

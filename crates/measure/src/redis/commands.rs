@@ -2,7 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::client::ACK_TIMEOUT;
+use crate::measurement::ACK_TIMEOUT;
 
 /// The key expires by itself, so nothing needs cleaning up even if labctl is killed.
 const EXPIRY_MS: u32 = 10_000;
