@@ -102,10 +102,10 @@ pub enum Command {
     Run(Run),
     /// Compare each follower's saved values with the leader's
     CheckConsistency(CheckConsistency),
-    /// Check a history of reads and writes for linearizability and session guarantees
-    CheckHistory(CheckHistory),
     /// Rebuild the report from saved data
     Report(ReportArgs),
+    /// Check a history of reads and writes for linearizability and session guarantees
+    CheckHistory(CheckHistory),
     /// Create an experiments.toml for the lab or for your own system
     Init(Box<Init>),
     /// Compare the settings, latency and consistency of saved experiments
