@@ -37,7 +37,7 @@ fn experiment() -> Experiment {
 /// Creates a cluster on the available backend. The first call prints which backend that is.
 fn new_cluster(spec: ClusterSpec) -> Box<dyn Cluster + Send> {
     static ANNOUNCE: Once = Once::new();
-    // The test harness would capture `eprintln!`.
+    #[expect(clippy::explicit_write, reason = "the test harness would capture `eprintln!`")]
     let announce = |backend: &str| ANNOUNCE.call_once(|| writeln!(io::stderr(), "lab tests run on {backend}").unwrap());
     let deployment = if cfg!(target_os = "linux") {
         try_deployment().as_ref().map_err(String::as_str)
