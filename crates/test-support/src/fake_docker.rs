@@ -1,4 +1,4 @@
-//! A scripted replacement for the `docker` command. The header of the `fake-docker` script describes its files.
+//! A scripted replacement for the `docker` command. The header of `tests/fake-docker/docker` describes its files.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -14,7 +14,7 @@ pub struct Fake(TempDir);
 impl Fake {
     pub fn new(answers: &[&str]) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("fake-docker");
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fake-docker/docker");
         // Executing a fresh copy can fail with ETXTBSY while another thread forks, so use links.
         symlink(&script, dir.path().join("docker")).unwrap();
         symlink(&script, dir.path().join("docker-compose")).unwrap();
