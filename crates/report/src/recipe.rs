@@ -93,7 +93,10 @@ mod tests {
             let manifest = Manifest { config: experiment.clone(), ..manifest.clone() };
             std::fs::write(&path, recipe(&manifest).unwrap()).unwrap();
             let read = Config::read(&path, &KINDS).unwrap();
-            assert_eq!((read.default.as_str(), &read.experiments[&name]), ("mine", experiment), "{lab_name}");
+            // A manifest does not record zones. A fault on a zone is saved as one fault per node.
+            let mut expected = experiment.clone();
+            expected.network.zones = Default::default();
+            assert_eq!((read.default.as_str(), &read.experiments[&name]), ("mine", &expected), "{lab_name}");
         }
         // The recipe for a system with an ordered log omits `order`.
         let capabilities = Capabilities { ordered_log: true, ..Capabilities::LABNODE };
