@@ -7,4 +7,5 @@ mod corrupt_data;
 mod cross_check;
 mod generated;
 mod reference_page;
+mod released_paths;
 mod settings_page;
