@@ -64,7 +64,7 @@ pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyho
     if args.format == Format::Json {
         say_json(&checked)?;
     }
-    all.iter().for_each(SavedRuns::tell_left_out);
+    all.iter().for_each(SavedRuns::warn_about_excluded);
     all.iter().try_for_each(SavedRuns::check_sound)?;
     for run in checked.iter().filter(|run| !run.expectation_held) {
         note!("experiment {} expects W = {} to end consistent, but it did not", run.experiment, run.consistency.quorum);
@@ -105,7 +105,7 @@ fn table(runs: &[CheckedRun]) -> Table {
     table_of_figures(header, rows)
 }
 
-/// Four cells; dashes if the follower could not be dumped.
+/// Formats the counts as four table cells, or as dashes if the follower could not be dumped.
 fn counts(counts: Option<Counts>) -> [String; 4] {
     counts.map_or_else(
         || std::array::from_fn(|_| "-".to_owned()),

@@ -81,7 +81,7 @@ fn load<R>(folder: &Path, keep: fn(RunData) -> R) -> Result<SavedRuns<R>, DataEr
         return Err(DataError::Missing { path: folder.to_owned(), what });
     };
     let saved = saved::read(name, folder, keep)?;
-    saved.tell_left_out();
+    saved.warn_about_excluded();
     if saved.runs.is_empty() {
         saved.check_sound()?;
     }

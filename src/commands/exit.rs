@@ -99,7 +99,7 @@ mod tests {
     use crate::model::{NodeId, SystemName};
 
     #[test]
-    fn the_cause_decides_and_context_does_not_hide_it() {
+    fn the_exit_code_depends_on_the_cause_despite_added_context() {
         let exit_code = |error: anyhow::Error| code(&error);
         let missing = DataError::Missing { path: "data".into(), what: "no runs".into() };
         assert_eq!(exit_code(anyhow::Error::from(missing).context("reading")), Exit::Incomplete);

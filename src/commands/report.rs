@@ -26,7 +26,7 @@ pub(super) fn lock(paths: &Paths) -> Result<Lock, DataError> {
 pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
     let presentation = presentation(&args.presentation)?;
     let all = saved::load(&paths.data, args.experiment.as_ref(), |run| AnalysedRun::of(&run))?;
-    all.iter().for_each(SavedRuns::tell_left_out);
+    all.iter().for_each(SavedRuns::warn_about_excluded);
     let _lock = lock(paths)?;
     let (mut written, mut summaries, mut exits) = (Vec::new(), Vec::new(), Vec::new());
     let integrity = all.iter().try_for_each(SavedRuns::check_sound);

@@ -51,7 +51,7 @@ impl<R> SavedRuns<R> {
     }
 
     /// Warns about excluded runs and about contradictions within each run.
-    pub(super) fn tell_left_out(&self) {
+    pub(super) fn warn_about_excluded(&self) {
         self.left_out.iter().for_each(|sentence| note!("{sentence}"));
         for run in &self.checked {
             let path = self.folder.run(run.manifest.quorum);

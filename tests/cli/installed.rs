@@ -20,7 +20,7 @@ fn run_uses_the_built_in_experiments() {
     assert!(ended.stderr.contains(expected), "{}", ended.stderr);
     assert_eq!(lab.read("data/W1/writes.csv").lines().count(), 101);
     assert!(!lab.path("experiments.toml").exists());
-    // The same as those of the file.
+    // The built-in experiments must match those listed with a configuration file.
     let listed = lab.ok(&["run", "--list"]);
     assert!(listed.lines().any(|line| line.starts_with("quorum (default) ")), "{listed}");
     lab.ok(&["init", "--lab"]);

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::program;
 
-/// More than any step of a test takes, and far less than the delay of the links.
+/// This timeout is longer than any test step and much shorter than the link delay.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A cluster whose followers dial the leader. Data from the leader is delayed by an hour.

@@ -28,7 +28,7 @@ fn fault(lines: &str) -> String {
 }
 
 #[test]
-fn every_kind_is_read() {
+fn every_fault_kind_is_parsed() {
     let read = faults(
         &[
             "at = 30\nnode = \"f5\"\nkind = \"kill\"\nuntil = 70",

@@ -109,7 +109,7 @@ fn syntax_errors_duplicates_and_other_shapes_are_located() {
 }
 
 #[test]
-fn one_mistake_is_one_problem() {
+fn a_single_mistake_is_reported_once() {
     let fault = "[[experiment.a.fault]]\nkind = \"kill\"\nat = 400\nnode = \"f7\"\n";
     for (text, place) in [
         ("[experiment.a.workload]\npacing = \"open\"\nrate_per_s = 0\n", 5),
@@ -178,7 +178,7 @@ fn corpus_files_are_accepted_or_rejected_as_named() {
 /// The warnings of a file with one experiment, as `line: message`.
 fn warnings(text: &str) -> Vec<String> {
     let config = parse_alone(&format!("default = \"a\"\n[experiment.a]\n{text}")).unwrap();
-    config.warnings.iter().map(|one| format!("{}: {}", one.problem.line, one.problem.message)).collect()
+    config.warnings.iter().map(|warning| format!("{}: {}", warning.problem.line, warning.problem.message)).collect()
 }
 
 #[test]
@@ -230,7 +230,7 @@ fn effective_settings_cause_no_warnings() {
 
 proptest::proptest! {
     #[test]
-    fn no_input_makes_it_panic(input in ".{0,200}") {
+    fn parsing_arbitrary_input_never_panics(input in ".{0,200}") {
         let _ = parse_alone(&input);
     }
 

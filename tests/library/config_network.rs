@@ -23,7 +23,7 @@ fn read(text: &str) -> Result<Experiment, Vec<(usize, usize, String)>> {
     let config = parse(&format!("{HEAD}{text}"), &read_file, &labctl::systems::KINDS);
     config
         .map(|config| config.experiments.into_values().next().unwrap())
-        .map_err(|found| found.into_iter().map(|one| (one.line - 5, one.column, one.message)).collect())
+        .map_err(|found| found.into_iter().map(|problem| (problem.line - 5, problem.column, problem.message)).collect())
 }
 
 fn network(text: &str) -> Network {

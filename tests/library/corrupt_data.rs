@@ -157,7 +157,7 @@ proptest! {
 
     /// Each case tries eight mutations, because creating the valid run takes most of the time.
     #[test]
-    fn no_damage_makes_labctl_panic(cases in prop::collection::vec((select(&FILES[..]), damage()), 8)) {
+    fn corrupt_data_never_causes_a_panic(cases in prop::collection::vec((select(&FILES[..]), damage()), 8)) {
         let (_folder, run) = valid_run();
         for (file, damage) in cases {
             let before = fs::read(run.join(file)).unwrap();

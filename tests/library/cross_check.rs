@@ -28,7 +28,7 @@ fn messages(run: &RunData) -> Vec<String> {
 }
 
 #[test]
-fn no_experiment_of_the_lab_contradicts_itself() {
+fn lab_experiments_pass_the_cross_check() {
     for (name, experiment) in lab().experiments.into_iter().filter(|(_, experiment)| can_simulate(experiment)) {
         for seed in 1..=4 {
             let mut experiment = experiment.clone();
@@ -243,7 +243,7 @@ fn contradicted_traces_and_writes_are_not_used() {
 }
 
 #[test]
-fn a_leader_that_is_behind_its_own_writes_is_named() {
+fn a_leader_missing_its_own_writes_is_reported() {
     let mut run = run_of("quorum");
     let last = run.writes.iter().filter(|row| row.key == "k3").max_by_key(|row| row.version).unwrap().clone();
     let before = run.writes.iter().filter(|row| row.key == "k3" && row.version < last.version);
@@ -305,7 +305,7 @@ fn an_early_acknowledgement_is_not_a_contradiction() {
 }
 
 #[test]
-fn a_follower_that_is_brought_up_to_date_contradicts_nothing() {
+fn follower_catch_up_is_not_a_contradiction() {
     let name: ExperimentName = "catch-up".parse().unwrap();
     let mut experiment = lab().experiments[&name].clone();
     assert_eq!(experiment.network.catch_up, CatchUp::Snapshot);

@@ -93,7 +93,7 @@ fn require_browser() -> PathBuf {
 
 #[test]
 #[ignore = "needs chromium"]
-fn the_page_fits_wide_and_narrow_light_and_dark_and_fetches_nothing() {
+fn the_page_fits_each_viewport_and_theme_without_network_requests() {
     let browser = require_browser();
     let runs = sample::runs("quorum", &Experiment::default());
     let others = [("versioned".parse().unwrap(), sample::runs("versioned", &Experiment::default()))];
@@ -110,7 +110,7 @@ fn the_page_fits_wide_and_narrow_light_and_dark_and_fetches_nothing() {
 
 #[test]
 #[ignore = "needs chromium"]
-fn unusual_runs_fit_too() {
+fn reports_of_unusual_runs_fit_the_viewport() {
     let browser = require_browser();
     for (name, config) in sample::unusual() {
         let page = report::render(&sample::runs("quorum", &config), &[]).unwrap().html;

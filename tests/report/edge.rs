@@ -55,7 +55,7 @@ fn warnings(rendered: &Rendered) -> Vec<String> {
 }
 
 #[test]
-fn the_lab() {
+fn renders_the_default_lab() {
     let rendered = render(&sample::runs("quorum", &Experiment::default()));
     let answer = answer(&rendered);
     assert!(answer.starts_with("Waiting for 1 of 5 followers (W = 1), a write took 1"), "{answer}");
@@ -74,7 +74,7 @@ fn without_runs_there_is_no_report() {
 }
 
 #[test]
-fn a_single_quorum() {
+fn renders_a_single_quorum() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[3])));
     let answer = answer(&rendered);
     assert!(answer.starts_with("Waiting for 3 of 5 followers (W = 3), a write took "), "{answer}");
@@ -84,7 +84,7 @@ fn a_single_quorum() {
 }
 
 #[test]
-fn asynchronous_replication_and_a_quorum_beyond_the_followers() {
+fn renders_asynchronous_and_impossible_quorums() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[0, 6])));
     let answer = answer(&rendered);
     assert!(answer.starts_with("Waiting for no follower (W = 0), a write took 0.3 ms on average"), "{answer}");
@@ -98,14 +98,14 @@ fn asynchronous_replication_and_a_quorum_beyond_the_followers() {
 }
 
 #[test]
-fn no_write_was_acknowledged() {
+fn renders_a_run_without_acknowledged_writes() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[6])));
     assert!(answer(&rendered).starts_with("No write was acknowledged."));
     assert!(rendered.html.contains("there is no latency to show"));
 }
 
 #[test]
-fn some_writes_failed_and_some_had_no_answer() {
+fn failed_and_unanswered_writes_are_reported() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1, 5]));
     for (i, outcome) in [(0, WriteOutcome::Failed), (1, WriteOutcome::Failed), (2, WriteOutcome::Unknown)] {
         let row = &mut runs[0].writes[i];
@@ -120,7 +120,7 @@ fn some_writes_failed_and_some_had_no_answer() {
 }
 
 #[test]
-fn a_lost_copy_is_explained() {
+fn a_lost_replication_message_is_explained() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1]));
     let run = &mut runs[0];
     let (last, key) = (run.writes[99].version.unwrap(), run.writes[99].key);
@@ -141,7 +141,7 @@ fn a_lost_copy_is_explained() {
 }
 
 #[test]
-fn nodes_that_did_not_answer_are_named() {
+fn unresponsive_nodes_are_listed() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1, 2]));
     runs[0].settled.remove(&NodeId::Follower(2));
     runs[1].settled.remove(&NodeId::Leader);
@@ -158,7 +158,7 @@ fn nodes_that_did_not_answer_are_named() {
 }
 
 #[test]
-fn a_run_that_did_not_settle_claims_nothing() {
+fn an_unsettled_run_has_no_consistency_verdict() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1]));
     runs[0].manifest.settled = false;
     runs[0].manifest.trace_dropped = 1;
@@ -279,7 +279,7 @@ fn mixed_conditions_cause_a_warning() {
 }
 
 #[test]
-fn one_follower_one_key_one_write() {
+fn renders_the_smallest_experiment() {
     let config = Experiment {
         quorums: vec![quorum(1)],
         followers: 1.try_into().unwrap(),
@@ -295,7 +295,7 @@ fn one_follower_one_key_one_write() {
 }
 
 #[test]
-fn many_followers_keys_and_quorums() {
+fn renders_many_followers_keys_and_quorums() {
     let config = Experiment {
         quorums: (0..=12).map(quorum).collect(),
         followers: 12.try_into().unwrap(),
@@ -311,7 +311,7 @@ fn many_followers_keys_and_quorums() {
 }
 
 #[test]
-fn a_constant_delay_and_none() {
+fn renders_constant_and_zero_delays() {
     for (low, high) in [(20, 20), (0, 0)] {
         let network = Network {
             delay: uniform_ms(low, high).unwrap(),
@@ -324,7 +324,7 @@ fn a_constant_delay_and_none() {
 }
 
 #[test]
-fn twenty_thousand_writes() {
+fn renders_twenty_thousand_writes() {
     let workload = Workload {
         writes: 20_000.try_into().unwrap(),
         concurrency: 64.try_into().unwrap(),
@@ -337,7 +337,7 @@ fn twenty_thousand_writes() {
 }
 
 #[test]
-fn a_changed_number_changes_the_sentence() {
+fn report_text_reflects_changed_measurements() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1, 5]));
     let before = answer(&render(&runs));
     runs[0].writes.iter_mut().for_each(|row| row.latency_us += TimeSpan::new(40_000));

@@ -47,12 +47,12 @@ fn runs() -> Vec<RunData> {
 }
 
 #[test]
-fn the_small_data_set_gives_the_committed_report() {
+fn the_small_data_set_matches_the_golden_report() {
     compare("report", &report::render(&runs(), &[]).unwrap());
 }
 
 #[test]
-fn the_runs_without_a_trace_give_the_committed_report() {
+fn untraced_runs_match_the_golden_report() {
     let runs: Vec<RunData> = runs().into_iter().map(sample::without_trace).collect();
     compare("report-without-trace", &report::render(&runs, &[]).unwrap());
 }
@@ -78,7 +78,7 @@ fn compare(folder: &str, rendered: &report::Rendered) {
 }
 
 #[test]
-fn the_same_data_give_the_same_bytes_in_whatever_order_and_folder() {
+fn output_is_independent_of_run_order_and_directory() {
     let mut runs = runs();
     let first = tempfile::tempdir().unwrap();
     let second = tempfile::tempdir().unwrap();
@@ -87,14 +87,14 @@ fn the_same_data_give_the_same_bytes_in_whatever_order_and_folder() {
     let again = report::write(&runs, &[], &second.path().join("below")).unwrap();
     let files: Vec<_> = written.paths().zip(again.paths()).collect();
     assert!(files.len() > 8, "{files:?}");
-    for (one, other) in files {
-        assert_eq!(one.file_name(), other.file_name());
-        assert!(fs::read(one).unwrap() == fs::read(other).unwrap(), "{} is not the same again", one.display());
+    for (file, other) in files {
+        assert_eq!(file.file_name(), other.file_name());
+        assert!(fs::read(file).unwrap() == fs::read(other).unwrap(), "{} is not the same again", file.display());
     }
 }
 
 #[test]
-fn a_report_replaces_the_one_before_and_leaves_nothing_else() {
+fn a_new_report_replaces_all_previous_files() {
     let folder = tempfile::tempdir().unwrap();
     let runs = runs();
     let written = report::write(&runs, &[], folder.path()).unwrap();
@@ -110,7 +110,7 @@ fn a_report_replaces_the_one_before_and_leaves_nothing_else() {
 }
 
 #[test]
-fn figures_recomputed_from_the_writes_agree_to_the_last_digit() {
+fn statistics_recomputed_from_writes_match_exactly() {
     let runs = runs();
     let csv = report::render(&runs, &[]).unwrap().csv;
     for (run, line) in runs.iter().zip(csv.lines().skip(1)) {

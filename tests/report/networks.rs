@@ -52,10 +52,10 @@ fn predictions_over_ordered_links_include_the_spread_between_runs() {
 }
 
 #[test]
-fn software_that_takes_no_time_has_no_overhead_beyond_its_delays() {
+fn injected_delays_do_not_count_as_overhead() {
     let summary: serde_json::Value = serde_json::from_str(&rendered("three-regions").json).unwrap();
     for run in summary["runs"].as_array().unwrap() {
-        // An acknowledgement's delay, which no file records, is a part of what was injected.
+        // The injected delay includes the acknowledgement's delay, which no file records.
         let greatest_ms = run["overhead"]["max_ms"].as_f64().unwrap();
         assert!(greatest_ms.abs() < 0.01, "{greatest_ms}");
         assert_eq!(run["overhead"]["without_trace"], 0);

@@ -57,7 +57,7 @@ pub(crate) fn unusual() -> Vec<(&'static str, Experiment)> {
 
 pub(crate) fn run(name: &str, config: &Experiment, quorum: Quorum) -> RunData {
     let mut rng = ChaCha8Rng::seed_from_u64(config.seed);
-    let mut played = Played::new(config, quorum);
+    let mut simulation = Simulation::new(config, quorum);
     let slots = config.workload.concurrency.get() as usize;
     let mut free: BinaryHeap<Reverse<u64>> = (0..slots).map(|_| Reverse(0)).collect();
     for write in 0..u64::from(config.workload.writes.get()) {
@@ -66,12 +66,12 @@ pub(crate) fn run(name: &str, config: &Experiment, quorum: Quorum) -> RunData {
             free = (0..slots).map(|_| Reverse(latest)).collect();
         }
         let Reverse(start) = free.pop().unwrap_or(Reverse(0));
-        free.push(Reverse(played.play(write, start, &mut rng)));
+        free.push(Reverse(simulation.simulate_write(write, start, &mut rng)));
     }
-    played.finish(name, config, quorum)
+    simulation.finish(name, config, quorum)
 }
 
-struct Played {
+struct Simulation {
     quorum: usize,
     followers: Followers,
     keys: u64,
@@ -83,7 +83,7 @@ struct Played {
     arrivals: Vec<ArrivalRow>,
 }
 
-impl Played {
+impl Simulation {
     fn new(config: &Experiment, quorum: Quorum) -> Self {
         let delay = as_uniform_ms(&config.network.delay).unwrap();
         Self {
@@ -100,7 +100,7 @@ impl Played {
     }
 
     /// Simulates one write and returns the time of its response.
-    fn play(&mut self, write: u64, start_us: u64, rng: &mut ChaCha8Rng) -> u64 {
+    fn simulate_write(&mut self, write: u64, start_us: u64, rng: &mut ChaCha8Rng) -> u64 {
         let key = Key::from(format!("k{}", write % self.keys));
         let version = Version::new(write + 1);
         let mut acks = Vec::new();

@@ -65,7 +65,9 @@ impl Schema {
                     match rule {
                         Value::Bool(allowed) => *allowed || further.count() == 0,
                         rule => {
-                            further.for_each(|(name, one)| self.check(rule, one, &format!("{at}.{name}"), problems));
+                            further.for_each(|(name, property)| {
+                                self.check(rule, property, &format!("{at}.{name}"), problems);
+                            });
                             true
                         }
                     }
@@ -123,7 +125,7 @@ fn is_type(value: &Value, name: &Value) -> bool {
 }
 
 #[test]
-fn every_kind_of_run_is_within_the_schema() {
+fn every_kind_of_run_matches_the_schema() {
     let schema = Schema::committed();
     for (name, config) in sample::unusual() {
         let runs = sample::runs("quorum", &config);
@@ -133,7 +135,7 @@ fn every_kind_of_run_is_within_the_schema() {
 }
 
 #[test]
-fn faults_and_other_experiments_are_within_the_schema() {
+fn faults_and_other_experiments_match_the_schema() {
     let mut runs = sample::runs("quorum", &Experiment::default());
     runs[0].settled.remove(&NodeId::Follower(2));
     runs[1].replication.clear();
@@ -154,7 +156,7 @@ fn faults_and_other_experiments_are_within_the_schema() {
 }
 
 #[test]
-fn runs_with_faults_are_within_the_schema() {
+fn runs_with_faults_match_the_schema() {
     let schema = Schema::committed();
     let config = Experiment { quorums: vec![1.try_into().unwrap()], ..Experiment::default() };
     let mut runs = sample::runs("quorum", &config);
@@ -171,7 +173,7 @@ fn runs_with_faults_are_within_the_schema() {
 }
 
 #[test]
-fn a_run_whose_files_contradict_each_other_is_within_the_schema() {
+fn a_run_with_contradictory_files_matches_the_schema() {
     let runs = sample::runs("quorum", &Experiment { quorums: vec![1.try_into().unwrap()], ..Experiment::default() });
     let sound: Vec<_> = runs.iter().cloned().map(labctl::data::RunData::without_contradicted).collect();
     assert_eq!(sound[0].contradictions, []);

@@ -47,9 +47,9 @@ fn each_missing_result_is_explained() {
             section(&rendered, "Replication lag").trim(),
             "Not available: `store` provides no replication trace and its followers were not polled."
         );
-        for (file, of) in [("lag.png", "lag"), ("staleness.png", "staleness"), ("durability.png", "durability")] {
-            assert!(!rendered.markdown.contains(file), "{of}, {name}");
-            assert_eq!(summary["runs"][0][of], Value::Null, "{name}");
+        for (file, field) in [("lag.png", "lag"), ("staleness.png", "staleness"), ("durability.png", "durability")] {
+            assert!(!rendered.markdown.contains(file), "{field}, {name}");
+            assert_eq!(summary["runs"][0][field], Value::Null, "{name}");
         }
         // Empty columns are dropped.
         let mut headings = rendered.markdown.lines().filter(|line| line.starts_with("| "));
@@ -121,7 +121,7 @@ fn emptied(runs: &mut [RunData]) {
 }
 
 #[test]
-fn a_leader_that_empties_its_followers_is_found_though_all_copies_match() {
+fn a_leader_that_wipes_its_followers_is_detected_although_replicas_match() {
     let mut runs = untraced(&Experiment::default());
     emptied(&mut runs[..1]);
     let rendered = edge::render(&runs);
@@ -153,8 +153,8 @@ fn systems_in_one_network_are_compared() {
     let rendered = report::render(&own, &others).unwrap();
     let summary = json(&rendered);
     let systems = summary["systems"].as_array().unwrap();
-    assert_eq!(systems.iter().map(|of| of["system"].as_str().unwrap()).collect::<Vec<_>>(), ["labnode", "store"]);
-    let mean = |of: usize| systems[of]["runs"][0]["mean_ms"].as_f64().unwrap();
+    assert_eq!(systems.iter().map(|entry| entry["system"].as_str().unwrap()).collect::<Vec<_>>(), ["labnode", "store"]);
+    let mean = |index: usize| systems[index]["runs"][0]["mean_ms"].as_f64().unwrap();
     assert!((mean(1) - mean(0) - 3.0).abs() < 1e-6);
     assert_eq!(systems[0]["runs"][1]["diverged"], systems[1]["runs"][1]["diverged"]);
     let text = rendered.markdown.split("### Comparison of systems").nth(1).unwrap();

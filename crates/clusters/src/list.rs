@@ -284,7 +284,7 @@ mod tests {
     #[cfg_attr(not(target_os = "linux"), ignore = "auto prefers processes on macOS")]
     fn auto_chooses_the_first_available_backend_and_gives_the_reason() {
         let [both, only_containers, only_processes, neither] =
-            [(true, true), (false, true), (true, false), (false, false)].map(|(one, other)| hosting(one, other));
+            [(true, true), (false, true), (true, false), (false, false)].map(|(first, second)| hosting(first, second));
         let [containers, processes] = &AVAILABLE;
         let [no_containers, no_processes] = &UNAVAILABLE;
         assert_eq!(chosen(containers, processes, &both), "containers: it is there");

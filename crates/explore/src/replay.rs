@@ -61,7 +61,7 @@ struct Tracked {
     position: u32,
     acknowledged_us: Option<Micros>,
     is_acknowledged: bool,
-    /// Followers that hold it or a newer write of its key.
+    /// The number of followers that have this write or a newer write to the same key.
     copies: u32,
     arrivals: u32,
     last_arrival_us: Micros,
@@ -69,9 +69,9 @@ struct Tracked {
 
 struct Replayer {
     followers: u32,
-    /// By version; version 1 has index 0.
+    /// All writes in version order. Version 1 has index 0.
     writes: Vec<Tracked>,
-    /// By key: the indices of its writes, in order of version.
+    /// For each key, the indices of the writes to that key, in version order.
     by_key: Vec<Vec<u32>>,
     /// Indexed by follower and key: the number of the key's writes that are no newer than the follower's value.
     held: Vec<Vec<u32>>,

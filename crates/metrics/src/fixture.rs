@@ -32,7 +32,7 @@ pub(crate) struct Planned {
 /// The inputs from which a test leader decides when to respond.
 pub(crate) struct Drawn<'a> {
     pub(crate) quorum: usize,
-    /// By follower.
+    /// The injected delay for each follower.
     pub(crate) delays_us: &'a [u64],
     /// Ascending.
     pub(crate) sorted_us: &'a [u64],

@@ -116,7 +116,7 @@ impl Probed {
         version
     }
 
-    /// Reads what was written, and dumps the node.
+    /// Reads the written value back from a node, and dumps the node.
     async fn read_and_dump(&mut self, session: &dyn Session, node: NodeId, write: &PlannedWrite) {
         let explained = session.explain(ProbeStep::Read(node, &write.key)).await;
         match session.read(node, &write.key).await {

@@ -27,7 +27,7 @@ use crate::model::{Distribution, LinkOrder, QuorumControl, Shard, SystemName, as
 use crate::sim::{SimError, can_simulate};
 use crate::systems::system_of;
 
-/// What `--format json` prints.
+/// The output of `--format json`.
 #[derive(Serialize)]
 struct Finished<'a> {
     points: &'a [PointRow],

@@ -304,7 +304,7 @@ async fn write_report(
     let (name, data, folder, paths) = (job.name.clone(), job.first_round.clone(), job.report.clone(), paths.clone());
     let written = spawn_blocking(move || {
         let saved = report::read(name, data)?;
-        saved.tell_left_out();
+        saved.warn_about_excluded();
         let integrity = saved.check_sound();
         let (rendered, written) = report::write(saved, &paths, &folder, presentation)?;
         Ok((rendered, written, integrity))

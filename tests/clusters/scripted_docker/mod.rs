@@ -67,7 +67,7 @@ fn spec(followers: i64) -> ClusterSpec {
 }
 
 #[test]
-fn up_and_down_make_these_calls() {
+fn up_and_down_run_the_expected_docker_commands() {
     let fake = Fake::new(&[ENGINE, RUNNING]);
     let mut cluster = cluster(&fake);
     let project = cluster.project().to_owned();
@@ -227,7 +227,7 @@ fn logs_are_separated_by_node() {
 }
 
 #[test]
-fn cancelling_ends_a_hanging_up_and_down_still_works() {
+fn a_hung_start_can_be_cancelled_and_cleaned_up() {
     // `up` creates a marker file and then hangs.
     let hangs = r#"case "$*" in *" up "*) touch "$here/hangs"; sleep 600 ;; esac"#;
     let fake = Fake::new(&[ENGINE, hangs]);

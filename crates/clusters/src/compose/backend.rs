@@ -53,11 +53,11 @@ impl BackendKind for ComposeKind {
     }
 
     fn prepare(&self, request: &BackendRequest<'_>, reason: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
-        let BackendRequest { nodes, tell, cancel, .. } = *request;
+        let BackendRequest { nodes, tell: notify, cancel, .. } = *request;
         let containers = request.containers.cloned();
         let containers = containers
             .ok_or_else(|| ClusterError::Setup("the system is not configured to run in containers".to_owned()))?;
-        report_engine_variables(tell);
+        report_engine_variables(notify);
         let docker = Docker::new(Programs::default(), cancel).map_err(|unavailable| match unavailable {
             Unavailable::Unasked(error) => error.into(),
             unavailable => Refusal::NotHere { found: unavailable.to_string(), error: unavailable.into() },
@@ -67,12 +67,12 @@ impl BackendKind for ComposeKind {
             let advice = "run labctl there, or select a local engine (`docker context use`, DOCKER_HOST)".to_owned();
             return Err(ClusterError::Unusable { found, advice }.into());
         }
-        let deployment = Deployment::prepare(docker, containers, nodes, OwnImage::default(), tell, cancel)?;
+        let deployment = Deployment::prepare(docker, containers, nodes, OwnImage::default(), notify, cancel)?;
         Ok(Arc::new(Deployment { reason, ..deployment }))
     }
 
-    fn remove_all(&self, tell: Notify, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
-        report_engine_variables(tell);
+    fn remove_all(&self, notify: Notify, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
+        report_engine_variables(notify);
         match Docker::new(Programs::default(), cancel) {
             Ok(docker) => {
                 let here = WorkingDir::new(&current_folder()?, OwnContainer::find(&docker, cancel).as_ref());
@@ -104,8 +104,8 @@ fn is_remote(engine: &str) -> bool {
 }
 
 /// Reports the environment variables that select the engine.
-fn report_engine_variables(tell: Notify) {
-    engine_variables().iter().for_each(|variable| tell(&format!("used: {variable}")));
+fn report_engine_variables(notify: Notify) {
+    engine_variables().iter().for_each(|variable| notify(&format!("used: {variable}")));
 }
 
 impl Backend for Deployment {
@@ -127,8 +127,8 @@ impl Backend for Deployment {
         Ok(UpCluster { cluster: Box::new(cluster), outlives_labctl: true })
     }
 
-    fn make_room(&self, replace: bool, tell: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
-        orphans::replace(&self.docker, &WorkingDir::new(&self.folder, self.inside.as_ref()), replace, tell, cancel)
+    fn make_room(&self, replace: bool, notify: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        orphans::replace(&self.docker, &WorkingDir::new(&self.folder, self.inside.as_ref()), replace, notify, cancel)
     }
 
     fn remove_orphans(&self, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {

@@ -51,23 +51,23 @@ impl Deployment {
         containers: ContainerSpec,
         nodes: &[NodeSpec],
         own_image: OwnImage,
-        tell: Notify,
+        notify: Notify,
         cancel: &CancellationToken,
     ) -> Result<Self, ClusterError> {
         let folder = current_folder()?;
         // On macOS the build takes minutes, so run it now, while progress can be reported.
-        let own = || own_image.get(&docker, tell, cancel);
+        let own = || own_image.get(&docker, notify, cancel);
         let built = if platform::RUNS_IN_CONTAINERS { None } else { Some(own()?) };
         let inside = OwnContainer::find(&docker, cancel);
         let mut user_images = BTreeMap::new();
         let image = match &containers {
             ContainerSpec::Image(image) if image.source == ImageSource::Labctl => built.map_or_else(own, Ok)?.id,
-            ContainerSpec::Image(image) => fetch(&docker, image, tell, cancel)?,
+            ContainerSpec::Image(image) => fetch(&docker, image, notify, cancel)?,
             ContainerSpec::Project(project) => {
                 let variables = user_run::variables(project, nodes, None);
                 let file = ResolvedFile::read(&docker, project, BUILD_PROJECT, &variables, cancel)?;
-                file.user_resources.notices(&docker, project, cancel)?.iter().for_each(|line| tell(line));
-                user_images = user_file_images(&docker, project, &file, tell, cancel)?;
+                file.user_resources.notices(&docker, project, cancel)?.iter().for_each(|line| notify(line));
+                user_images = user_file_images(&docker, project, &file, notify, cancel)?;
                 user_images.get(&project.service(NodeId::Leader)).cloned().unwrap_or_default()
             }
         };
@@ -84,7 +84,12 @@ pub(super) fn current_folder() -> Result<PathBuf, ClusterError> {
 ///
 /// # Errors
 /// If the image cannot be pulled. The message suggests alternatives.
-fn fetch(docker: &Docker, spec: &ImageSpec, tell: Notify, cancel: &CancellationToken) -> Result<String, ClusterError> {
+fn fetch(
+    docker: &Docker,
+    spec: &ImageSpec,
+    notify: Notify,
+    cancel: &CancellationToken,
+) -> Result<String, ClusterError> {
     let inspect = |image| docker.query().args(["image", "inspect", "--format", "{{.Id}}", image]).read(cancel);
     let pulled_as = Some(spec.pulled_as()).filter(|name| *name != spec.image);
     for image in std::iter::once(&*spec.image).chain(pulled_as) {
@@ -94,8 +99,8 @@ fn fetch(docker: &Docker, spec: &ImageSpec, tell: Notify, cancel: &CancellationT
         }
     }
     let image = spec.pulled_as();
-    tell(&format!("the engine has no image {image}: pulling it"));
-    let progress = |elapsed: Duration| tell(&format!("pulling {image} ({} s so far)", elapsed.as_secs()));
+    notify(&format!("the engine has no image {image}: pulling it"));
+    let progress = |elapsed: Duration| notify(&format!("pulling {image} ({} s so far)", elapsed.as_secs()));
     let pulled = docker.client(PULL_LIMIT).args(["pull", "--quiet", image]).read_with_progress(&progress, cancel);
     match pulled {
         Ok(_) => inspect(image),
@@ -136,7 +141,7 @@ fn user_file_images(
     docker: &Docker,
     project: &ProjectSpec,
     file: &ResolvedFile,
-    tell: Notify,
+    notify: Notify,
     cancel: &CancellationToken,
 ) -> Result<BTreeMap<String, String>, ClusterError> {
     let is_base = |image: &str| file.built().any(|(_, build, _)| is_named_in_dockerfile(build, image));
@@ -158,7 +163,7 @@ fn user_file_images(
         names.insert(service, name);
     }
     if !builds.is_empty() {
-        build(docker, builds, tell, cancel)?;
+        build(docker, builds, notify, cancel)?;
     }
     for (service, image) in file.images() {
         names.insert(service, renamed.get(image).cloned().unwrap_or_else(|| image.to_owned()));
@@ -167,7 +172,7 @@ fn user_file_images(
     for (service, image) in names {
         let setting = format!("the service {service} of {}: image", project.file.display());
         let spec = ImageSpec { image, source: ImageSource::Engine, command: Vec::new(), port: 0, storage: "", setting };
-        ids.insert(service.to_owned(), fetch(docker, &spec, tell, cancel)?);
+        ids.insert(service.to_owned(), fetch(docker, &spec, notify, cancel)?);
     }
     Ok(ids)
 }
@@ -184,12 +189,12 @@ fn is_named_in_dockerfile(build: &Value, image: &str) -> bool {
 fn build(
     docker: &Docker,
     services: Map<String, Value>,
-    tell: Notify,
+    notify: Notify,
     cancel: &CancellationToken,
 ) -> Result<(), ClusterError> {
     let project = Project::new(docker.clone(), BUILD_PROJECT);
     fs::write(&project.file, json!({ "services": services }).to_string()).map_err(ClusterError::temporary)?;
-    let progress = |elapsed: Duration| tell(&format!("building the nodes' images ({} s so far)", elapsed.as_secs()));
+    let progress = |elapsed: Duration| notify(&format!("building the nodes' images ({} s so far)", elapsed.as_secs()));
     project.compose(BUILD_LIMIT).args(["build"]).merged().read_with_progress(&progress, cancel).map(drop)
 }
 

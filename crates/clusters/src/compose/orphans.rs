@@ -83,7 +83,7 @@ pub(super) fn replace(
     docker: &Docker,
     here: &WorkingDir,
     replace: bool,
-    tell: Notify,
+    notify: Notify,
     cancel: &CancellationToken,
 ) -> Result<(), ClusterError> {
     let there = projects_left(docker, cancel)?.into_iter().find(|project| project.name == UP_PROJECT);
@@ -97,7 +97,7 @@ pub(super) fn replace(
         ))),
         _ => {
             remove_project(docker, UP_PROJECT)?;
-            tell(&format!("removed {UP_PROJECT}, the cluster of an earlier `labctl up`"));
+            notify(&format!("removed {UP_PROJECT}, the cluster of an earlier `labctl up`"));
             Ok(())
         }
     }

@@ -61,14 +61,14 @@ impl OwnImage {
     }
 
     /// Returns the image, building it on the first call.
-    pub fn get(&self, docker: &Docker, tell: Notify, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
+    pub fn get(&self, docker: &Docker, notify: Notify, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
         if let Some(built) = self.built.get() {
             return Ok(built.clone());
         }
         let built = if platform::RUNS_IN_CONTAINERS {
             from_executable(&self.program, docker, cancel)?
         } else {
-            from_source(docker, tell, cancel)?
+            from_source(docker, notify, cancel)?
         };
         Ok(self.built.get_or_init(|| built).clone())
     }
@@ -116,18 +116,18 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
 }
 
 /// Compiles the node from the checkout inside a container. This is needed where labctl is not a Linux executable.
-fn from_source(docker: &Docker, tell: Notify, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
+fn from_source(docker: &Docker, notify: Notify, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
     let root = checkout().ok_or_else(|| {
         ClusterError::Setup(format!(
             "a labctl for {OS} cannot run in containers itself: run it in a checkout of its repository, where a container \
              compiles the node, or use the process backend"
         ))
     })?;
-    tell("the node is compiled in a container, which takes some minutes the first time");
+    notify("the node is compiled in a container, which takes some minutes the first time");
     let options = ["--target", "source", "--file", "node/Dockerfile"];
     let call = build_call(docker, SOURCE_LIMIT, &options, &root);
     let progress =
-        |elapsed: Duration| tell(&format!("compiling the node in a container ({} s so far)", elapsed.as_secs()));
+        |elapsed: Duration| notify(&format!("compiling the node in a container ({} s so far)", elapsed.as_secs()));
     call.read_with_progress(&progress, cancel)?;
     Ok(BuiltImage { id: built_id(docker)?, program_sha256: None })
 }

@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn all_is_kept_as_long_as_it_fits() {
+    fn output_within_the_limit_is_kept() {
         for length in [0, 1, 999, HEAD_BYTES, HELD_BYTES - 1, HELD_BYTES] {
             let printed = output(length);
             assert!(kept(&printed, 65_536) == printed, "{length}");

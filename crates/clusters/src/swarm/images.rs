@@ -42,11 +42,11 @@ pub(super) fn distribute(
     docker: &Docker,
     settings: &SwarmSettings,
     ids: &BTreeSet<&String>,
-    tell: Notify,
+    notify: Notify,
     cancel: &CancellationToken,
 ) -> Result<BTreeMap<String, String>, ClusterError> {
     let progress =
-        |elapsed: Duration| tell(&format!("sending an image to the machines ({} s so far)", elapsed.as_secs()));
+        |elapsed: Duration| notify(&format!("sending an image to the machines ({} s so far)", elapsed.as_secs()));
     let run = |words: &[&str]| docker.client(TRANSFER_LIMIT).args(words).read_with_progress(&progress, cancel);
     let send = |id: &str| {
         if let Some(registry) = &settings.registry {

@@ -40,7 +40,7 @@ impl BackendKind for SwarmKind {
     }
 
     fn prepare(&self, request: &BackendRequest<'_>, _: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
-        let BackendRequest { nodes, tell, cancel, .. } = *request;
+        let BackendRequest { nodes, tell: notify, cancel, .. } = *request;
         let refuse = |why: &str| ClusterError::Setup(why.to_owned());
         let (settings, containers) = request.swarm.zip(request.containers).ok_or_else(|| refuse(ONLY_RUN))?;
         if !platform::RUNS_IN_CONTAINERS {
@@ -55,10 +55,10 @@ impl BackendKind for SwarmKind {
         let manager = manager_id(&docker, cancel)?.ok_or_else(|| refuse(no_manager))?;
         let machines = Machines::find(&docker, &manager, settings, cancel)?;
         images::check_route(&docker, settings, &machines, &manager, cancel)?;
-        let deployment = Deployment::prepare(docker, containers.clone(), nodes, OwnImage::default(), tell, cancel)?;
-        let own_image = deployment.own_image.get(&deployment.docker, tell, cancel)?.id;
+        let deployment = Deployment::prepare(docker, containers.clone(), nodes, OwnImage::default(), notify, cancel)?;
+        let own_image = deployment.own_image.get(&deployment.docker, notify, cancel)?.id;
         let ids = deployment.user_images.values().chain([&deployment.image, &own_image]).collect();
-        let images = images::distribute(&deployment.docker, settings, &ids, tell, cancel)?;
+        let images = images::distribute(&deployment.docker, settings, &ids, notify, cancel)?;
         // The client reads a stack's files itself, so their paths must not be translated to host paths.
         Ok(Arc::new(Swarm { deployment: Deployment { inside: None, ..deployment }, machines, images, own_image }))
     }

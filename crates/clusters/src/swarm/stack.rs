@@ -25,7 +25,7 @@ pub(super) struct Stack {
 /// The state of a service's container, as reported by the manager.
 #[derive(Debug)]
 pub(super) struct SwarmTask {
-    /// Such as `pending`, `running` or `failed`.
+    /// The task's state, such as `pending`, `running` or `failed`.
     pub(super) state: String,
     pub(super) error: String,
 }

@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_publishes_nothing_keeps_nothing_and_stays_dead() {
+    fn services_have_no_published_ports_persistent_data_or_restarts() {
         let file = concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml");
         let volumes = json!([{ "type": "bind", "source": file, "target": "/conf" }, "own:/data"]);
         let f1 = json!({ "image": "sha256:1", "ports": ["80"], "restart": "always", "depends_on": ["db"], "volumes": volumes });

@@ -135,7 +135,7 @@ fn series(measure: &Measure, index: usize, followers: u32, points: &[&PointRow])
     }
 }
 
-/// The numbers behind a figure.
+/// Tabulates the values that a figure plots.
 fn numbers(measure: &Measure, points: &[PointRow]) -> Table {
     let cells = conditions::cells(points);
     let has_prediction = points.iter().any(|point| (measure.predicted)(point).is_some());

@@ -10,7 +10,7 @@ use labctl_core::config::Experiment;
 use labctl_core::model::{ReplicationOrder, uniform_ms};
 use labctl_run::sim::SimError;
 
-/// Two orders at three and five followers, a few runs each.
+/// Simulates a few runs of both replication orders with three and five followers.
 fn points() -> Vec<PointRow> {
     let base = Experiment::default();
     let grid = Grid {
@@ -73,6 +73,6 @@ fn panel_titles_contain_only_the_varying_settings() {
     assert_eq!(titles, ["arrival order", "version order"]);
     let followers: Vec<u32> = panels[0].by_followers.iter().map(|(followers, _)| *followers).collect();
     assert_eq!(followers, [3, 5]);
-    let one = conditions::condition_groups(&points[..3]);
-    assert_eq!(one.iter().map(|panel| panel.title.as_str()).collect::<Vec<_>>(), [""]);
+    let single_group = conditions::condition_groups(&points[..3]);
+    assert_eq!(single_group.iter().map(|panel| panel.title.as_str()).collect::<Vec<_>>(), [""]);
 }

@@ -204,11 +204,11 @@ mod tests {
 
     #[test]
     fn only_writes_acknowledged_at_both_are_compared() {
-        let (one, mut two) = (lab(1), lab(2));
-        two.writes[0].outcome = WriteOutcome::Failed;
-        two.writes.remove(7);
-        assert_eq!(between(&one, &two).n, 98);
-        assert_eq!(paired(&[Pairable::from_any_run(&one)], &HashMap::new()), []);
+        let (at_w1, mut at_w2) = (lab(1), lab(2));
+        at_w2.writes[0].outcome = WriteOutcome::Failed;
+        at_w2.writes.remove(7);
+        assert_eq!(between(&at_w1, &at_w2).n, 98);
+        assert_eq!(paired(&[Pairable::from_any_run(&at_w1)], &HashMap::new()), []);
     }
 
     #[test]

@@ -104,7 +104,7 @@ impl CountOverTime {
 /// The replication state of a write at the time of its acknowledgement.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct AtAck {
-    /// Followers that held it or a newer write of its key.
+    /// The number of followers that had this write or a newer write to the same key.
     pub(crate) held: Bounds<usize>,
     /// Reachable followers.
     pub(crate) asked: usize,
@@ -137,7 +137,7 @@ pub(crate) struct Tally {
     pub(crate) overwritten_writes: u64,
     /// The number of such overwrites across all followers.
     pub(crate) overwritten_copies: u64,
-    /// In the order of the acknowledgements.
+    /// The state at each acknowledgement, in chronological order.
     pub(crate) at_ack: Packed<AtAck>,
 }
 

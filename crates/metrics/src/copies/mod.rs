@@ -85,7 +85,7 @@ pub(crate) struct Copies<'a> {
 /// How completely polling observed the copies of acknowledged writes.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct PollingCoverage {
-    /// Acknowledged writes times followers.
+    /// The number of acknowledged writes multiplied by the number of followers.
     pub(crate) copies: u64,
     /// Copies whose arrival time has both a lower and an upper bound.
     pub(crate) resolved: u64,
@@ -214,7 +214,7 @@ impl<'a> Copies<'a> {
     pub(crate) fn tally(&self) -> &Tally {
         self.tally.get_or_init(|| {
             let mut replay = self.replay();
-            self.events().for_each(|(at_us, event)| replay.play(at_us, event));
+            self.events().for_each(|(at_us, event)| replay.apply(at_us, event));
             replay.finish()
         })
     }

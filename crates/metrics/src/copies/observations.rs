@@ -71,7 +71,7 @@ pub(super) struct ObservedPeriod {
 /// The sequential, non-overlapping polls of one key on one follower.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Observations {
-    /// In chronological order.
+    /// The observed periods, in chronological order.
     pub(super) periods: Vec<ObservedPeriod>,
     /// The first period in which each write was observed, by write index.
     first: HashMap<usize, usize>,
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_log_a_newer_write_proves_an_older_one_and_elsewhere_it_hides_it() {
+    fn a_newer_write_implies_older_arrivals_only_in_a_log() {
         let mut seen = polls(&[(10, 11, 0), (20, 21, 2), (1_000, 1_001, 2)]);
         let target = TargetWrite { place: 1, ..START };
         seen.rank(|write| write, ReadSemantics::Last);

@@ -20,7 +20,7 @@ struct Held {
 
 #[derive(Debug, Clone, Copy, Default)]
 struct Write {
-    /// How many writes of any key came before it.
+    /// The write's zero-based position among the writes to all keys.
     overall: u32,
     copies: Bounds<usize>,
     /// Whether the write is eventually acknowledged.
@@ -38,7 +38,7 @@ pub(crate) struct Replay {
     now_us: Micros,
     /// Indexed by key and position.
     writes: Vec<Vec<Write>>,
-    /// By follower, then key.
+    /// The write that each follower currently has, indexed by follower and key.
     held: Vec<Vec<Held>>,
     /// For each follower, bounds on the one-based global position of the newest write received.
     newest: Vec<Bounds<usize>>,
@@ -87,7 +87,7 @@ impl Replay {
         Self { is_log, ..self }
     }
 
-    pub(crate) fn play(&mut self, at_us: Micros, event: Event) {
+    pub(crate) fn apply(&mut self, at_us: Micros, event: Event) {
         self.advance_to(at_us);
         match event {
             Event::Arrive { follower, key, place } => {

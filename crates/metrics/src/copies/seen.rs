@@ -18,7 +18,7 @@ pub(super) struct PolledFollower {
     restart: RestartState,
     /// When replication finished, if known.
     settled_us: Option<Micros>,
-    /// By key.
+    /// The observations of each key.
     observations: BTreeMap<String, Observations>,
 }
 

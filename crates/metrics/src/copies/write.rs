@@ -10,9 +10,9 @@ use labctl_core::model::{Micros, Packed, Version, pack_fields};
 /// When a write first arrived at a follower, in microseconds from the run's start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Arrival {
-    /// The earliest possible time; `None` if it never arrived.
+    /// The earliest possible arrival time, or `None` if the write never arrived.
     pub(crate) earliest_us: Option<Micros>,
-    /// The latest possible time; `None` if it may never have arrived.
+    /// The latest possible arrival time, or `None` if the write may never have arrived.
     pub(crate) latest_us: Option<Micros>,
 }
 
@@ -44,9 +44,9 @@ impl Arrival {
 pub(crate) struct PlaceInOrder {
     /// The index of the write's key.
     pub(crate) key: usize,
-    /// How many writes of that key came before it.
+    /// The write's zero-based position among the writes to its key.
     pub(crate) place: usize,
-    /// How many writes of any key came before it.
+    /// The write's zero-based position among the writes to all keys.
     pub(crate) overall: usize,
 }
 
@@ -75,13 +75,13 @@ impl<'a> WriteCopies<'a> {
         }
     }
 
-    /// When it first arrived at each follower.
+    /// Returns the write's first arrival at each follower.
     pub(crate) fn arrivals(&self) -> impl ExactSizeIterator<Item = Arrival> {
         let (followers, index) = self.arrivals.as_ref().map_or((&[][..], 0), |(all, index)| (all.as_slice(), *index));
         followers.iter().map(move |follower| follower.at(index))
     }
 
-    /// `None` if its version is not known.
+    /// Returns the write's position, or `None` if its version is unknown.
     pub(crate) fn place(&self) -> Option<PlaceInOrder> {
         let [key, place, overall] = self.place?.map(|number| number as usize);
         Some(PlaceInOrder { key, place, overall })

@@ -28,7 +28,7 @@ pub(super) type Kind = (Reader, u32);
 /// write at a time; the leader is not among the N.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Wars {
-    /// By follower: W and A.
+    /// The write (W) and acknowledgement (A) delays of each follower.
     pub(super) links: Vec<LinkDelays>,
     /// The write quorum.
     pub(super) quorum: u32,

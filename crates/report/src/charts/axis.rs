@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn labels_too_near_move_apart_evenly() {
+    fn overlapping_labels_are_spread_evenly() {
         assert_eq!(spread(&[50.0, 52.0], 20.0, 0.0, 100.0), [41.0, 61.0]);
         assert_eq!(spread(&[98.0, 99.0], 20.0, 0.0, 100.0), [80.0, 100.0]);
     }

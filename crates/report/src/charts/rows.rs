@@ -134,7 +134,7 @@ pub(crate) struct ScatterPanel {
 pub(crate) struct Shade {
     pub(crate) name: String,
     pub(crate) from: f64,
-    /// `None` if it lasts to the end.
+    /// The end of the interval, or `None` if the interval lasts until the end of the run.
     pub(crate) to: Option<f64>,
 }
 

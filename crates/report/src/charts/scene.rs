@@ -9,9 +9,9 @@ pub(super) type Point = (f64, f64);
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Stroke {
     pub(super) colour: Colour,
-    /// In logical pixels.
+    /// The line width in logical pixels.
     pub(super) width: f64,
-    /// Whether it is dashed, as predictions are.
+    /// Whether the line is dashed. Dashed lines show predictions.
     pub(super) dashed: bool,
 }
 

@@ -24,7 +24,7 @@ pub(super) struct Plan {
 /// When the next write starts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Schedule {
-    /// As soon as any write completes.
+    /// The next write starts as soon as any write completes.
     Window,
     /// When every write in the previous batch has completed.
     Batch,

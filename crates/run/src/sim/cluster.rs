@@ -54,7 +54,7 @@ impl SimSpec {
 #[derive(Debug)]
 pub(super) struct SimCluster {
     pub(super) leader: Arc<Leader>,
-    /// In index order.
+    /// The followers in index order.
     pub(super) followers: Vec<Arc<Follower>>,
 }
 

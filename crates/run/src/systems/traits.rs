@@ -39,7 +39,7 @@ pub trait SystemKind: Debug + Sync {
 /// Whether the programs that a system requires are installed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Presence {
-    /// They are installed. The string describes them, for example with a path and a version.
+    /// The programs are installed. The string describes them, for example with a path and a version.
     Found(String),
     /// A requirement is missing.
     Missing {

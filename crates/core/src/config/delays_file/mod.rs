@@ -9,7 +9,7 @@ use crate::model::Millis;
 /// The contents of a delay file.
 #[derive(Debug, PartialEq)]
 pub(super) struct MeasuredDelays {
-    /// In the order of the file.
+    /// The delays in file order.
     pub(super) delays: Vec<Millis>,
     /// The unit that the header names. The default is milliseconds.
     pub(super) unit: Option<Unit>,

@@ -112,7 +112,7 @@ fn a_zero_ack_delay_counts_as_no_delay() {
 }
 
 #[test]
-fn networks_in_words() {
+fn networks_are_described_in_text() {
     assert_eq!(Network::default().delays_in_words(Followers::constant(5)), "0 to 1000 ms");
     let far = FollowerNetwork { delay: Some(distribution("lognormal(90,0.2)")), ..FollowerNetwork::default() };
     let slow = FollowerNetwork { extra_ms: 1500.0.try_into().unwrap(), ..FollowerNetwork::default() };

@@ -7,7 +7,7 @@ use rand::rngs::ChaCha8Rng;
 use crate::statistics::descriptive::{CONFIDENCE, Interval};
 use labctl_core::model::Micros;
 
-/// Mean, median, p95 and p99.
+/// The number of statistics that are compared: mean, median, p95 and p99.
 pub(super) const FIGURES: usize = 4;
 
 const QUANTILES: [f64; FIGURES - 1] = [0.5, 0.95, 0.99];

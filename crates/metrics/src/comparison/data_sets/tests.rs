@@ -131,14 +131,14 @@ fn quorums_without_a_counterpart_are_listed() {
 #[test]
 fn fewer_than_two_latencies_give_no_interval() {
     let none = [RunBuilder::new(1).build()];
-    let one = [RunBuilder::new(1).write_with_delays(0, 9_000, &[1; 5]).build()];
-    let comparison = compare(&none, &one).unwrap();
+    let single_write = [RunBuilder::new(1).write_with_delays(0, 9_000, &[1; 5]).build()];
+    let comparison = compare(&none, &single_write).unwrap();
     let shift = comparison.runs[0].p99;
     assert_eq!(
         (shift.left_ms, shift.right_ms, shift.difference_ms, shift.interval_ms.lower),
         (None, Some(9.0), None, None)
     );
-    assert_eq!(compare(&one, &one).unwrap().runs[0].mean.difference_ms, Some(0.0));
+    assert_eq!(compare(&single_write, &single_write).unwrap().runs[0].mean.difference_ms, Some(0.0));
 }
 
 #[test]

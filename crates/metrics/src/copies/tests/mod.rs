@@ -314,7 +314,7 @@ fn promoting_the_longest_log_loses_only_unreplicated_writes() {
         let acknowledge = |key| Event::Acknowledge { key, place: 0 };
         let arrive = Event::Arrive { follower: 0, key: 0, place: 0 };
         for event in [arrive, may_arrive(0), may_arrive(1), acknowledge(0), acknowledge(1)] {
-            replay.play(Micros::ZERO, event);
+            replay.apply(Micros::ZERO, event);
         }
         replay.losses().most_advanced
     };

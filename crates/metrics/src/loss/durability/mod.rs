@@ -259,7 +259,7 @@ impl ExpectedLoss {
             }
             events.sort_by_key(|(at_us, event)| (*at_us, matches!(event, Event::Acknowledge { .. })));
             let mut replay = Replay::new(followers, writes_by_key.into_iter(), is_by_version, load_us);
-            events.into_iter().for_each(|(at_us, event)| replay.play(at_us, event));
+            events.into_iter().for_each(|(at_us, event)| replay.apply(at_us, event));
             let tally = replay.finish();
             let counts = [tally.most_advanced, tally.random, tally.on_no_follower()];
             losses.push(counts.map(|count| (count.mean(load_us).upper, count.most.upper)));

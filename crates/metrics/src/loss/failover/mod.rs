@@ -227,7 +227,7 @@ impl LeaderLoss {
         let copies = Copies::new(run);
         let mut replay = copies.replay();
         for (at_us, event) in copies.events().take_while(|(at_us, _)| *at_us < until_us) {
-            replay.play(at_us, event);
+            replay.apply(at_us, event);
         }
         let losses = replay.losses();
         let lost = replay.unprotected().filter_map(|(key, place, held)| {

@@ -35,7 +35,7 @@ fn lost(run: &RunData) -> Vec<(u64, bool)> {
 }
 
 #[test]
-fn a_write_is_lost_if_the_new_leader_has_neither_it_nor_a_newer_one_of_its_key() {
+fn a_write_missing_from_the_new_leader_is_lost_unless_superseded() {
     for (held, expected) in [
         (Some(("v20", 3)), vec![]),
         (Some(("v10", 2)), vec![(20, true)]),

@@ -26,14 +26,14 @@ fn lacking(run: &RunData) -> Vec<(u64, u64)> {
 }
 
 #[test]
-fn a_node_holds_a_write_while_it_holds_that_or_a_newer_one() {
+fn a_superseded_write_counts_as_stored() {
     let mut run = run();
     assert_eq!(Survival::of(&run).lost, Some(Bounds::exactly(0)));
     hold(&mut run, NodeId::Follower(0), Some("v10"));
     hold(&mut run, NodeId::Follower(1), None);
     hold(&mut run, NodeId::Follower(2), Some("nobody wrote this"));
     assert_eq!(lacking(&run), [(0, 0), (1, 1), (3, 3), (3, 3), (0, 0), (0, 0)]);
-    // One node that holds it is enough.
+    // A write survives if at least one node has it.
     assert_eq!(Survival::of(&run).lost, Some(Bounds::exactly(0)));
 }
 

@@ -21,7 +21,7 @@ pub(crate) struct Model {
     concurrency: usize,
     /// The scheduled start of each write. Empty for a closed loop.
     intended_us: Vec<Micros>,
-    /// The key of each write, by write; keys are numbered in the order in which they are first written.
+    /// The key index of each write. Keys are numbered in the order in which they are first written.
     pub(crate) write_keys: Vec<usize>,
     /// The last write to each key.
     last_write: Vec<usize>,
@@ -56,7 +56,7 @@ pub(crate) struct Scratch {
     running: BinaryHeap<Reverse<Micros>>,
     /// The ordered links of the current trial.
     ordered: Vec<OrderedLink>,
-    /// By follower, then key: the write held and when it arrived.
+    /// The arrival time and index of the stored write, indexed by follower and key.
     settled: Vec<Option<(Micros, usize)>>,
     at_last_ack: Vec<Option<(Micros, usize)>>,
 }
@@ -64,7 +64,7 @@ pub(crate) struct Scratch {
 /// A write from the most recent trial.
 pub(crate) struct SimulatedWrite<'a> {
     pub(crate) started_us: Micros,
-    /// `None` if it was not acknowledged.
+    /// The acknowledgement time, or `None` if the write was not acknowledged.
     pub(crate) acknowledged_us: Option<Micros>,
     /// The arrival time at each follower, or [`Micros::MAX`] if the write is lost.
     pub(crate) arrivals_us: &'a [Micros],

@@ -76,7 +76,7 @@ fn latency_is_the_order_statistics_mean() {
 }
 
 #[test]
-fn no_one_is_behind_at_the_last_ack_of_a_barrier_at_w_n() {
+fn no_follower_lags_after_a_batch_at_full_quorum() {
     let simulated = Expected::simulate(&lab(Pacing::Batch), quorum(5), 100);
     assert_eq!(simulated.behind_at_last_ack.high, 0.0);
     // Ten batches, each as slow as the slowest of fifty uniform delays.

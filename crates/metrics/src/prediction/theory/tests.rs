@@ -195,7 +195,7 @@ fn results_are_determined_by_the_seed() {
 }
 
 #[test]
-fn the_smallest_of_one_delay_is_that_delay() {
+fn a_single_delay_is_its_own_minimum() {
     let prediction = predict(&lab("uniform(100,300)", None, 1), 1).unwrap();
     assert!((prediction.quantile_ms(0.25) - 150.0).abs() < 1e-9);
     assert!((cdf(&prediction, 250.0) - 0.75).abs() < 1e-12);

@@ -110,10 +110,10 @@ fn compare_holders(traced: &Copies<'_>, seen: &Copies<'_>, label: &str) {
         by_trace.writes.iter().zip(&by_reads.writes).filter_map(|(a, b)| a.place().zip(b.place())).collect();
     while let Some(now) = [exact.peek(), polled.peek()].into_iter().flatten().map(|(at_us, _)| *at_us).min() {
         while let Some((at_us, event)) = exact.next_if(|(at_us, _)| *at_us <= now) {
-            traced.play(at_us, event);
+            traced.apply(at_us, event);
         }
         while let Some((at_us, event)) = polled.next_if(|(at_us, _)| *at_us <= now) {
-            seen.play(at_us, event);
+            seen.apply(at_us, event);
         }
         for (a, b) in &places {
             let (exact, polled) = (traced.copies_of(a.key, a.place), seen.copies_of(b.key, b.place));

@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_has_its_level_its_values_and_its_time() {
+    fn a_write_encodes_consistency_level_values_and_timestamp() {
         let statement = Statement { text: "INSERT", values: &["k", "vw"], level: Level::Three, written_us: Some(258) };
         let expected = [
             &[4, 0, 0, 0, 7, 0, 0, 0, 34][..],

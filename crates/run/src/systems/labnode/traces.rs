@@ -33,7 +33,7 @@ struct TakenTrace {
     /// The sequence number of the next record to fetch.
     next: u64,
     trace: Trace,
-    /// Empty if the node runs on this machine.
+    /// The exchanges used to estimate the node's clock offset. Empty if the node runs on this machine.
     exchanges: Vec<ClockExchange>,
 }
 

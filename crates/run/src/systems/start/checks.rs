@@ -10,7 +10,7 @@ use labctl_core::model::{Accepted as _, Dialer, Followers, NodeId, RunsAs};
 /// The replication properties that the start settings must support.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::systems) struct Replication {
-    /// Who opens the connections.
+    /// The side that opens replication connections.
     pub(in crate::systems) dialer: Dialer,
     /// Whether replication passes through labctl's proxies.
     pub(in crate::systems) proxied: bool,

@@ -335,7 +335,7 @@ fn errors_give_the_location_and_accepted_values() {
 }
 
 #[test]
-fn what_an_experiment_cannot_have_is_told_with_what_to_do() {
+fn unsupported_settings_are_rejected_with_advice() {
     let (command, compose) = ("start.command = [\"a\"]", "start.compose.port = 80");
     let urls = "start.urls = { leader = \"a:1\", followers = [\"b:1\", \"c:1\"] }";
     let cases = [
