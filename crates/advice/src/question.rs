@@ -153,6 +153,16 @@ impl Question {
                 self.replicas.len()
             )));
         }
+        if let Some(store) = self.store
+            && let Some(max) = store.max_voting_followers
+            && self.replicas.len() > max
+        {
+            return Err(AdviceError(format!(
+                "{} allows at most {max} voting followers, not {}; leave out the members that do not vote",
+                store.title,
+                self.replicas.len()
+            )));
+        }
         let followers =
             self.replicas.iter().filter(|replica| replica.zone.is_none()).map(|replica| replica.label.as_str());
         let missing: Vec<&str> = self.leader_zone.is_none().then_some("leader").into_iter().chain(followers).collect();

@@ -143,3 +143,10 @@ fn an_unresponsive_follower_does_not_help_to_survive_a_failure() {
     question.limits.writes_may_pause = true;
     assert_eq!(passing(&question), [1]);
 }
+
+#[test]
+fn mongodb_has_at_most_seven_voting_members() {
+    assert_eq!(advise(&cluster("mongodb", [1.0; 6].map(steady))).unwrap().rows.len(), 6);
+    let error = advise(&cluster("mongodb", [1.0; 7].map(steady))).unwrap_err();
+    assert!(error.to_string().contains("at most 6 voting followers"), "{error}");
+}

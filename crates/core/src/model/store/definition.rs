@@ -33,6 +33,8 @@ pub struct StoreModel {
     pub system: Option<&'static str>,
     /// The line in that system's configuration table that selects majority writes, if it needs one.
     pub majority_option: Option<&'static str>,
+    /// The largest number of followers that can vote, if the store has a limit.
+    pub max_voting_followers: Option<usize>,
     /// Whether the store can be configured for this W and number of followers.
     pub supports: fn(quorum: u32, followers: u32) -> bool,
     /// The maximum number of network round trips per write.
@@ -63,6 +65,7 @@ impl StoreModel {
             tested: false,
             system: Some(name),
             majority_option: None,
+            max_voting_followers: None,
             supports: |_, _| true,
             max_round_trips: |_, _| 1,
             instructions,

@@ -9,6 +9,8 @@ pub(super) const MONGODB: StoreModel = StoreModel {
     remark: "`w` counts the primary as well as the secondaries",
     successor: "a majority elects the new primary, and writes that had not reached a majority may be rolled back",
     tested: true,
+    // At most seven members vote, so "majority" never waits for more than four.
+    max_voting_followers: Some(6),
     // Measured on MongoDB 8.0: a numeric `w` takes up to two round trips, and "majority" about one for a single writer.
     max_round_trips: |quorum, followers| if quorum == Rules::majority_quorum(followers) { 1 } else { 2 },
     majority_option: Some("w = \"majority\""),
