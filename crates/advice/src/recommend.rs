@@ -112,6 +112,7 @@ fn instructions(question: &Question, voters: &[&Replica], row: &QuorumRow) -> Op
         followers: row.followers,
         names: names.as_deref(),
         slowest_ms: round_trips.chain(row.latency.p99.finite_ms()).fold(0.0, f64::max),
+        typical_ms: voters.iter().map(|voter| median(voter).lower_ms).filter(|ms| ms.is_finite()).fold(0.0, f64::max),
     })
 }
 

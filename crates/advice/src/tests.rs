@@ -150,3 +150,10 @@ fn mongodb_has_at_most_seven_voting_members() {
     let error = advise(&cluster("mongodb", [1.0; 7].map(steady))).unwrap_err();
     assert!(error.to_string().contains("at most 6 voting followers"), "{error}");
 }
+
+#[test]
+fn one_slow_probe_does_not_set_the_etcd_heartbeat() {
+    let spiky = Delay::from_rounds((0..300).map(|round| Some(if round == 7 { 3000.0 } else { 150.0 })));
+    let text = with_p99(cluster("etcd", [steady(1.0), spiky]), 10.0).recommendation();
+    assert!(text.contains("--heartbeat-interval=150 --election-timeout=1500 "), "{text}");
+}

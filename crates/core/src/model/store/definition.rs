@@ -80,7 +80,14 @@ impl StoreModel {
     /// The setting alone, for a network with round trips well below one second. Prefer [`Self::instructions`].
     pub fn setting(&self, asked: &AskedQuorum<'_>) -> Option<String> {
         let (quorum, followers) = (asked.quorum, asked.followers.len() as u32);
-        self.instructions(&SettingRequest { quorum, followers, names: Some(asked.followers), slowest_ms: 0.0 })?.setting
+        self.instructions(&SettingRequest {
+            quorum,
+            followers,
+            names: Some(asked.followers),
+            slowest_ms: 0.0,
+            typical_ms: 0.0,
+        })?
+        .setting
     }
 }
 
@@ -102,6 +109,8 @@ pub struct SettingRequest<'a> {
     pub names: Option<&'a [String]>,
     /// The longest expected round trip to any of those followers.
     pub slowest_ms: f64,
+    /// The median round trip to the most distant of those followers.
+    pub typical_ms: f64,
 }
 
 impl SettingRequest<'_> {

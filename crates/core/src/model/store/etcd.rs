@@ -25,8 +25,8 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
         conditions
             .push(format!("Use an odd number of members: {members} tolerate no more failures than {}.", members - 1));
     }
-    if request.slowest_ms > DEFAULT_HEARTBEAT_MS {
-        let heartbeat_ms = request.slowest_ms.ceil().min(MAX_HEARTBEAT_MS);
+    if request.typical_ms > DEFAULT_HEARTBEAT_MS {
+        let heartbeat_ms = request.typical_ms.ceil().min(MAX_HEARTBEAT_MS);
         conditions.push(format!(
             "Start every member with --heartbeat-interval={heartbeat_ms} --election-timeout={} for this network.",
             10.0 * heartbeat_ms

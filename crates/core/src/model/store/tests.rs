@@ -36,7 +36,7 @@ fn postgres_has_no_setting_unless_each_name_identifies_one_standby() {
 #[test]
 fn every_setting_can_be_prepared_verified_and_undone() {
     let names = ["a", "b"].map(str::to_owned);
-    let request = SettingRequest { quorum: 1, followers: 2, names: Some(&names), slowest_ms: 1.0 };
+    let request = SettingRequest { quorum: 1, followers: 2, names: Some(&names), slowest_ms: 1.0, typical_ms: 1.0 };
     for store in STORES {
         let Instructions { prepare, apply, verify, undo, .. } = store.instructions(&request).unwrap();
         assert!([prepare, apply, verify, undo].iter().all(|steps| !steps.is_empty()), "{}", store.name);
