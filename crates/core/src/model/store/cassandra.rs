@@ -36,6 +36,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
     let mut conditions = vec![
         format!("Read at consistency level {read} to see every acknowledged write."),
         "These levels count replicas in all data centers. LOCAL_QUORUM avoids the remote round trip, but can lose writes if the local data center fails.".to_owned(),
+        "By default, the commit log is flushed every 10 s, so a power failure on all replicas can lose writes.".to_owned(),
     ];
     if request.timeout_ms() > DEFAULT_WRITE_TIMEOUT_MS {
         conditions.push(format!(

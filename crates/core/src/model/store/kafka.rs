@@ -22,6 +22,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
         conditions: vec![
             "Every producer must use acks=all, and unclean.leader.election.enable must be false.".to_owned(),
             "The controller quorum must survive the same failures as the brokers.".to_owned(),
+            "Brokers acknowledge before they flush, so a power failure on all replicas can lose writes.".to_owned(),
             "After a follower fails, writes stall until it leaves the in-sync set (replica.lag.time.max.ms)."
                 .to_owned(),
         ],

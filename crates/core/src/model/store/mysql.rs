@@ -25,6 +25,8 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
         conditions: vec![
             "After its timeout, MySQL silently falls back to asynchronous replication. This setting uses the maximum (49 days), so commits block instead.".to_owned(),
             "Prepare the replicas first: they acknowledge nothing until rpl_semi_sync_replica_enabled is ON.".to_owned(),
+            "The setting is not replicated. In a failover, repeat these steps for the new source.".to_owned(),
+            "Rebuild a failed source before it rejoins: it may have transactions that no replica received.".to_owned(),
         ],
         prepare: vec![
             Leader.step(

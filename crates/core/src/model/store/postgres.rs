@@ -30,6 +30,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
                 request.quorum
             ),
             "If Patroni or a Kubernetes operator manages this setting, change it there instead.".to_owned(),
+            "The setting is not replicated. Before promoting a standby, set it there with the other names.".to_owned(),
         ],
         prepare: vec![
             Leader.step("On the primary, check that each name is listed once, as streaming:", &[LIST_STANDBYS]),
