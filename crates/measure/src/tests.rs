@@ -62,7 +62,11 @@ fn settings_that_cannot_be_honored_are_refused() {
     for (url, cause) in [
         ("mysql://db1", "expected the primary's URL"),
         ("postgres://db1,db2", "only the primary"),
+        ("postgres://db1:5432,db2:5432", "only the primary"),
         ("postgres://db1:0", "port"),
+        ("redis://secret%40cache1", "malformed"),
+        ("redis://ann:secret:6379", "malformed"),
+        ("postgres://db1?sslrootcert=ca.pem?password=secret", "malformed"),
         ("postgres://db1?ssl_mode=require", "unsupported parameter"),
         ("postgres://db1?sslmode=verify", "sslmode must be"),
         ("postgres://db1?sslmode=verify-ca", "needs a CA file"),

@@ -51,6 +51,10 @@ impl Url {
         }
         let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
         let (host, port) = address.rsplit_once(':').filter(|_| !address.ends_with(']')).unwrap_or((address, ""));
+        // Without its `@`, the credentials would be read as part of the host. `port` reports a list of hosts.
+        if host.contains(':') && !host.starts_with('[') && !host.contains(',') {
+            return Err(malformed());
+        }
         let mut pairs = vec![
             ("user", user),
             ("password", password),
@@ -65,6 +69,9 @@ impl Url {
         let mut parameters = BTreeMap::new();
         for (name, value) in pairs.into_iter().filter(|(_, value)| !value.is_empty()) {
             let value = percent_decode_str(value).decode_utf8().map_err(|_| malformed())?;
+            if has_misplaced_password(name, &value) {
+                return Err(malformed());
+            }
             parameters.insert(name.to_owned(), value.into_owned());
         }
         parameters.extend(options.ca_file.clone().map(|file| ("sslrootcert".to_owned(), file)));
@@ -96,5 +103,14 @@ impl Url {
         }
         let port = self.get("port").map_or(Some(default), |port| port.parse().ok().filter(|port| *port > 0));
         port.ok_or_else(|| Error::Invalid(format!("the port must be a number from 1 to 65535; {ESCAPING}")))
+    }
+}
+
+/// Whether a mistyped or escaped separator has left a password in a value that messages may show.
+fn has_misplaced_password(name: &str, value: &str) -> bool {
+    match name {
+        "password" => false,
+        "host" if value.contains('@') && !value.starts_with('/') => true,
+        _ => value.contains("password="),
     }
 }
