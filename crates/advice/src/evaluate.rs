@@ -136,8 +136,9 @@ impl<'a> Evaluator<'a> {
         let Question { limits, replicas, leader_zone, reorders, .. } = self.question;
         let survives = |replica: &&Replica| limits.survive != Some(Survive::Zone) || replica.zone != *leader_zone;
         let surviving_voters = self.all.replicas.iter().copied().filter(survives).count();
-        let may_promote_other =
-            limits.successor == Successor::Any && replicas.iter().filter(survives).count() > surviving_voters;
+        let has_other =
+            self.question.has_stalled_follower || replicas.iter().filter(survives).count() > surviving_voters;
+        let may_promote_other = limits.successor == Successor::Any && has_other;
         (!reorders).then_some(if may_promote_other { u32::MAX } else { 1 })
     }
 

@@ -30,6 +30,8 @@ pub struct Question {
     pub basis: Basis,
     /// Whether writes can reach a follower out of order, in which case no W guarantees durability.
     pub reorders: bool,
+    /// Whether the cluster also has a stalled follower, which is not among the `replicas` but could be promoted.
+    pub has_stalled_follower: bool,
     /// Whether the round trips include the followers' disk flush.
     pub includes_disk: bool,
     /// Sentences to print directly below the recommendation.

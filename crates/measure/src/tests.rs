@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::time::Duration;
 
 use labctl_advice::sources::{ProbeFile, from_probe_files};
-use labctl_core::config::{Expect, Survive};
+use labctl_core::config::{Expect, Successor, Survive};
 use labctl_metrics::LimitVerdict;
 use tokio_util::sync::CancellationToken;
 
@@ -181,4 +181,18 @@ fn both_saved_files_give_the_same_advice_and_are_never_overwritten() {
     let file = directory.join(MEASUREMENT_FILE);
     fs::write(&file, fs::read_to_string(&file).unwrap().replacen("10.0,", "", 1)).unwrap();
     assert!(Measurement::load(&directory).unwrap_err().to_string().contains("per replica"));
+}
+
+#[test]
+fn no_quorum_is_safe_if_failover_may_promote_a_stalled_replica() {
+    let measurement = Measurement { down: vec!["a".to_owned()], ..measurement(2, "abc", false) };
+    let limits = Expect {
+        survive: Some(Survive::Nodes(1)),
+        writes_may_pause: true,
+        successor: Successor::Any,
+        ..Expect::default()
+    };
+    let Assessment { current, advice, .. } = Assessment::new(&measurement, &limits, &[]).unwrap();
+    assert!(matches!(current.verdict(), Some(LimitVerdict::Fails(_))));
+    assert_eq!(advice.quorum, None);
 }
