@@ -41,7 +41,15 @@ impl<'a> Assessment<'a> {
                 }
             }
         }
-        Ok(Self { measurement, current: Current::new(measurement, &question), advice })
+        let current = Current::new(measurement, &question);
+        if current.verdict() == Some(LimitVerdict::Passes)
+            && advice.quorum.is_some_and(|quorum| quorum < current.row.quorum)
+        {
+            advice
+                .conditions
+                .insert(0, "No change is needed. This W keeps fewer copies than the current one.".to_owned());
+        }
+        Ok(Self { measurement, current, advice })
     }
 
     /// Finds the errors of [`Self::new`] before any sample is taken, so that a typo does not waste a run.

@@ -63,6 +63,8 @@ pub struct Policy {
     pub by_priority: bool,
     /// Why real writes may be slower than the samples.
     pub unmeasured: Option<String>,
+    /// A sentence on why the estimates for every W may be too low, whatever the current quorum is.
+    pub latency_caveat: Option<String>,
     /// The command that enables synchronous commit, and the command that undoes it.
     pub prerequisite: Option<[String; 2]>,
     pub warnings: Vec<String>,
@@ -137,6 +139,11 @@ impl Measurement {
         let ineffective = self.cluster.policy.prerequisite.iter().map(|[command, _]| {
             format!("No quorum takes effect until you remove any per-role or per-database override and run: {command}")
         });
-        stopped.chain(down).chain(recovered).chain(ineffective).collect()
+        stopped
+            .chain(down)
+            .chain(recovered)
+            .chain(ineffective)
+            .chain(self.cluster.policy.latency_caveat.clone())
+            .collect()
     }
 }

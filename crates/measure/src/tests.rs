@@ -196,3 +196,11 @@ fn no_quorum_is_safe_if_failover_may_promote_a_stalled_replica() {
     assert!(matches!(current.verdict(), Some(LimitVerdict::Fails(_))));
     assert_eq!(advice.quorum, None);
 }
+
+#[test]
+fn advice_that_weakens_a_passing_setting_says_so() {
+    for (quorum, warns) in [(1, false), (2, true)] {
+        let text = assess(&measurement(quorum, "abc", false)).advice.recommendation();
+        assert_eq!(text.contains("No change is needed"), warns, "{text}");
+    }
+}

@@ -62,6 +62,8 @@ fn apply_commit_level(policy: &mut Policy, level: &str) {
         ),
         "remote_apply" => {
             policy.unmeasured = Some("remote_apply also waits for WAL replay, which was not measured".to_owned());
+            policy.latency_caveat =
+                Some("The estimates assume synchronous_commit = on; remote_apply can be much slower.".to_owned());
         }
         _ => {}
     }
@@ -104,6 +106,12 @@ fn split_names(list: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn remote_apply_qualifies_the_estimates_even_without_a_current_quorum() {
+        assert!(policy("", "remote_apply", &[]).latency_caveat.is_some());
+        assert_eq!(policy("", "on", &[]).latency_caveat, None);
+    }
 
     #[test]
     fn every_form_of_the_setting_is_parsed() {
