@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, anyhow, ensure};
 use labctl_core::input::{MIB, Row, Table, excerpt};
 
 use super::columns::Columns;
@@ -88,18 +88,21 @@ impl Roster {
     }
 
     fn read_table(&mut self, mut table: Table<'_>) -> anyhow::Result<()> {
-        // Lines above the header are discarded, so the search must stop at the first student.
+        // Lines above the header are discarded, so none of them may be a student.
         let mut has_data = false;
         let header = table.find_header(|cells| {
             let columns = Columns::recognize(cells);
             let has_both_headings = matches!(&columns, Some(Ok(columns)) if !self.is_source(cells[columns.source]));
             has_data |= !has_both_headings && cells.iter().any(|cell| self.is_source(cell));
+            if has_data && has_both_headings {
+                return Some(Err(anyhow!("a line above this header contains a URL or folder; move or delete it")));
+            }
             columns.filter(|_| !has_data)
         });
         let mut rows: Vec<Row> = table.rows().take(MAX_STUDENTS + 1).collect::<Result<_, _>>()?;
         ensure!(rows.len() <= MAX_STUDENTS, "the list has more than {MAX_STUDENTS} rows");
-        for comment in rows.extract_if(.., |row| row.cell(0).starts_with('#')) {
-            if comment.cells().any(|cell| self.is_source(cell)) {
+        for comment in rows.extract_if(.., |row| is_comment(row.cell(0))) {
+            if comment.filled_cells().len() > 1 || comment.cells().any(|cell| self.is_source(cell)) {
                 self.warnings.push(format!("line {} is skipped because it starts with #", comment.line));
             }
         }
@@ -176,6 +179,12 @@ impl Roster {
         let mapping = mapping.filter(|name| !name.is_empty()).map(str::to_owned);
         self.submissions.push(Submission { student, source, mapping });
     }
+}
+
+/// Whether a row is a comment or a Markdown code fence. A spreadsheet error such as `#N/A` or `#REF!` is data.
+fn is_comment(first_cell: &str) -> bool {
+    const ERRORS: [&str; 7] = ["#N/A", "#REF!", "#NAME?", "#VALUE!", "#NUM!", "#DIV/0!", "#ERROR!"];
+    (first_cell.starts_with('#') && !ERRORS.contains(&first_cell)) || first_cell == "```"
 }
 
 /// Joins the parts of a name with single spaces.

@@ -32,6 +32,8 @@ fn columns_are_found_by_their_headings() {
         "Timestamp,Name,Link to your repository\n2026/01/05 10:00,Anna Berg,subs/anna\n2026/01/05 10:00,Omar,subs/omar",
         "sep=;\r\nLab 4\r\nFolder;First name;Last name\r\nsubs/anna;Anna;Berg\r\n;;\r\nsubs/omar;Omar;\r\n",
         "Name\tSurname\tRepo\rAnna\tBerg\tsubs/anna\rName\tSurname\tRepo\rOmar\t\tsubs/omar\r",
+        "id,student,folder\n#N/A,Anna Berg,subs/anna\n#REF!,Omar,subs/omar",
+        "```csv\nstudent,folder\nAnna Berg,subs/anna\nOmar,subs/omar\n```",
         "Nume,repository\nAnna Berg,subs/anna\nOmar,subs/omar",
         "Anna Berg,subs/anna\nOmar,subs/omar",
         "# lab 4\nAnna Berg subs/anna\nsubs/omar Omar",
@@ -69,6 +71,7 @@ fn ambiguous_lists_are_rejected() {
     for (list, expected) in [
         ("anna,subs/starter,subs/anna", "line 1 contains several repositories or folders"),
         ("name,repository,folder\nanna,subs/starter,subs/anna", "which column contains the submission"),
+        ("Lab 4,https://git.example/lab\nstudent,folder\nAnna,subs/anna", "a line above this header"),
         ("when,who,folder\ntoday,anna,subs/anna", "which column names the student"),
         ("student,folder\nBerg, Anna,subs/anna", "line 2 has more cells than the header"),
         ("student,folder\n\"Anna,subs/anna\nOmar,subs/omar", "no closing quote"),
