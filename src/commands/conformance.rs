@@ -20,6 +20,10 @@ use crate::conformance::{
 pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Result<Exit> {
     let config = experiments::read(paths)?;
     let outputs = args.write.iter().map(|request| request.parse()).collect::<anyhow::Result<Vec<OutputFile>>>()?;
+    for input in args.class.iter().chain([&paths.config]) {
+        let is_overwritten = outputs.iter().any(|output| output.overwrites(input));
+        ensure!(!is_overwritten, "--write would overwrite the input {}; choose another file", input.display());
+    }
     let assignments = assignments(&config, paths, args)?;
     let grader = Grader {
         only: &args.only,

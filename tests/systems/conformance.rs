@@ -244,10 +244,12 @@ fn a_class_does_not_remove_the_images_of_other_runs() {
 #[test]
 fn invalid_arguments_are_rejected_before_any_node_starts() {
     let lab = Lab::new(CONFIG);
+    fs::write(lab.path("grades.csv"), "student,folder\nAnna,anna\n").unwrap();
     for (arguments, expected) in [
         ("--only speed", "invalid value 'speed' for '--only <CHECK,...>'"),
         ("--write junit", "--write junit: must be FORMAT=FILE, with FORMAT one of json, csv, "),
         ("--deadline 5", "must be a time such as 8m or 90s, not 5"),
+        ("--class grades.csv --write gradebook=./grades.csv", "would overwrite the input grades.csv"),
         ("--in nowhere", "--in nowhere: no such directory"),
     ] {
         let ended = conformance(&lab, arguments);

@@ -66,6 +66,12 @@ impl OutputFile {
         (self.format.name == "json" && !self.path.contains(NODE_PLACEHOLDER)).then(|| Path::new(&self.path))
     }
 
+    /// Whether writing this output would replace the existing file `input`.
+    #[must_use]
+    pub fn overwrites(&self, input: &Path) -> bool {
+        matches!((Path::new(&self.path).canonicalize(), input.canonicalize()), (Ok(a), Ok(b)) if a == b)
+    }
+
     /// The path and contents of each file to write.
     #[must_use]
     pub fn render(&self, marked: MarkedNodes<'_>) -> Vec<(PathBuf, String)> {
