@@ -87,3 +87,13 @@ fn read_repair_is_linearizable_on_real_processes() {
     assert!(lab.read("data/W3/arrivals.csv").lines().count() > 501, "repairs add to the 500 replicated writes");
     assert!(!lab.read("data/W3/history.csv").contains(",fail,"));
 }
+
+#[test]
+fn quorum_reads_from_an_http_node_require_a_read_version() {
+    let lab = Lab::new(
+        "default = 'e'\n[experiment.e]\nsystem = 'kv'\nclients = { read_back = true, read_quorums = [3] }\n\
+        [system.kv]\nkind = 'http'\npreset = 'lab'\nstart.command = ['false']\nwrite.version = '.version'",
+    );
+    let ended = lab.run(&["run", "all", "--backend", "process"]);
+    assert!(ended.code == Some(2) && ended.stderr.contains("set read.version"), "{}", ended.stderr);
+}

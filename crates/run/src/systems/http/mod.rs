@@ -47,6 +47,12 @@ impl SystemKind for HttpKind {
         let settings: HttpSettings = unsupported.settings_of(&experiment.system)?;
         let replication = Replication { dialer: Dialer::Leader, proxied: settings.delays == DelaysBy::Proxies };
         settings.start.check(&settings.environment, experiment, replication, unsupported);
+        let lacks_read_version =
+            settings.write.version.is_some() && settings.read.as_ref().is_some_and(|read| read.version.is_none());
+        if lacks_read_version && experiment.clients.read_quorums.iter().any(|quorum| quorum.get() > 1) {
+            let message = "R above 1 compares the versions of the responses; set read.version in the system's table";
+            unsupported.add("clients.read_quorums", message);
+        }
         Some(Arc::new(Http { name: experiment.system.name.clone(), settings }))
     }
 
