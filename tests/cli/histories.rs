@@ -97,3 +97,25 @@ fn quorum_reads_from_an_http_node_require_a_read_version() {
     let ended = lab.run(&["run", "all", "--backend", "process"]);
     assert!(ended.code == Some(2) && ended.stderr.contains("set read.version"), "{}", ended.stderr);
 }
+
+#[test]
+fn the_report_compares_documented_and_observed_guarantees() {
+    let lab = Lab::new(
+        "default = 'e'\n[experiment.e]\nquorums = [3]\nworkload = { writes = 60, keys = 2 }\n\
+        network.order = 'version'\nclients = { read_share = 0.8, read_back = true, read_quorums = [1, 3] }",
+    );
+    lab.ok(&["run", "all", "--backend", "sim"]);
+    let report = lab.read("report/report.md");
+    for expected in [
+        "| 3 | 1 | 163 | violated | 21/163 | 7/154 | 43/153 |",
+        "| 3 | 3 | 170 | violated | 0/164 (documented) | 0/144 (documented) | 14/160 |",
+        "Finding no violation does not prove",
+        "A violation of linearizability at W = 3, R = 3",
+        "### Read latency",
+    ] {
+        assert!(report.contains(expected), "{expected}: {report}");
+    }
+    for figure in ["read_quorums.png", "counterexample.png"] {
+        assert!(report.contains(figure) && lab.path("report").join(figure).is_file(), "{figure}");
+    }
+}
