@@ -32,7 +32,7 @@ impl QuorumReader<'_> {
         rng: &mut ChaCha8Rng,
     ) -> Result<(Vec<NodeId>, Option<Found>), SessionError> {
         let responses = self.gather(key, rng).await?;
-        let newest = responses.iter().filter_map(|(_, found)| found.as_ref()).max_by_key(|found| found.version);
+        let newest = newest(&responses)?;
         if let (Some(repair), Some(newest)) = (self.repair, newest) {
             let behind = responses.iter().filter(|(_, found)| found.as_ref() != Some(newest));
             let repairs: Vec<_> = behind
@@ -93,5 +93,30 @@ impl QuorumReader<'_> {
         let response = request.await;
         self.clock.sleep(inbound).await;
         response
+    }
+}
+
+/// Selects the value with the highest version. Fails if values differ and a version is missing, because an arbitrary
+/// choice could be reported as a stale read.
+fn newest(responses: &[Response]) -> Result<Option<&Found>, SessionError> {
+    let values = || responses.iter().filter_map(|(node, found)| Some((*node, found.as_ref()?)));
+    let Some((_, newest)) = values().max_by_key(|(_, found)| found.version) else { return Ok(None) };
+    match values().find(|(_, found)| found.version.is_none() && found.value != newest.value) {
+        Some((node, _)) => {
+            Err(SessionError::new(node, "read", "the response has no version, which a quorum read requires"))
+        }
+        None => Ok(Some(newest)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn different_values_without_versions_cannot_be_ordered() {
+        let response = |value: &str| (NodeId::Follower(0), Some(Found { value: value.into(), version: None }));
+        assert!(newest(&[response("v1"), response("v2")]).is_err());
+        assert!(matches!(newest(&[response("v1"), response("v1")]), Ok(Some(_))));
     }
 }
