@@ -22,7 +22,8 @@ esac
 fn command(lab: &Lab, fake: &Fake, args: &[&str]) -> Command {
     let mut command = lab.command(args);
     let path = format!("{}:/usr/bin:/bin", fake.path("").display());
-    command.env("PATH", path);
+    // `down` would otherwise remove and report the directories that other tests leave behind on purpose.
+    command.env("PATH", path).env("TMPDIR", lab.temp_dir());
     command
 }
 
