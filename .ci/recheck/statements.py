@@ -116,8 +116,8 @@ def leader_loss(found: re.Match, of: Runs) -> Wrong:
 
 
 def caught_up(found: re.Match, of: Runs) -> Wrong:
-    expected = {" caught up": True, " did not catch up": False}[found[1]]
-    named = quorums_in(found[2] or "") or [str(run.quorum) for run in of.runs]
+    expected = {" caught up": True, " did not catch up": False}[found[2]]
+    named = quorums_in(found[1] or "") or [str(run.quorum) for run in of.runs]
     for quorum in named:
         figures = faults.of(of.at(quorum))
         is_caught_up = all(value for path, value in figures.items() if path.endswith(".caught_up"))
@@ -289,7 +289,11 @@ STATEMENTS: list[tuple[str, Callable[[re.Match, Runs], Wrong]]] = [
     (rf"Of {NUMBER} writes, .*?; they are excluded from the latency statistics\.", failures),
     (r"Failed writes among those that overlapped a fault: .*?\.", met_a_fault),
     (r"Acknowledged writes lost in the leader failure: .*? data combined\.", leader_loss),
-    (r"(?:A|The) recovered followers?( caught up| did not catch up) on the writes \w+ had missed(?: at W = ([\d, and]+))?\.", caught_up),
+    (
+        r"(?:At W = ([\d, and]+), (?:a|the)|A|The) recovered followers?( caught up| did not catch up) "
+        r"on the writes that \w+ had missed\.",
+        caught_up,
+    ),
     (r"Differences caused by out-of-order writes are not attributed to the fault\.", anything),
     (r"Acknowledged writes missing from the most up-to-date follower after the leader failure: .*?\.", lost_to_the_next),
     (

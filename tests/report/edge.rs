@@ -240,8 +240,13 @@ fn faults_and_their_effects_are_reported() {
     assert!(rendered.html.contains("Injected faults</h2>"));
     let answer = answer(&rendered);
     assert!(answer.contains("Failed writes among those that overlapped a fault: 0 of "), "{answer}");
-    assert!(answer.contains("The recovered followers caught up on the writes they had missed at W = 5. A recovered follower did not catch up on the writes it \
-                         had missed at W = 1."), "{answer}");
+    assert!(
+        answer.contains(
+            "At W = 5, the recovered followers caught up on the writes that they had missed. At W = 1, a recovered \
+             follower did not catch up on the writes that it had missed."
+        ),
+        "{answer}"
+    );
     assert!(!answer.contains("alone predict"), "{answer}");
 }
 
@@ -274,7 +279,7 @@ fn mixed_conditions_cause_a_warning() {
     runs[1].manifest.backend.name = "process".to_owned();
     assert_eq!(
         warnings(&render(&runs)),
-        ["The runs were not made with the same seed and backend: compare them with care."]
+        ["The runs were not made with the same seed and backend, so their results may not be comparable."]
     );
 }
 
@@ -307,7 +312,7 @@ fn renders_many_followers_keys_and_quorums() {
         ..Experiment::default()
     };
     let rendered = render(&sample::runs("quorum", &config));
-    assert!(rendered.html.contains("The maps show only an excerpt of the keys on which a follower differs."));
+    assert!(rendered.html.contains("The maps show only some of the keys on which a follower differs."));
 }
 
 #[test]

@@ -57,7 +57,8 @@ fn each_missing_result_is_explained() {
         let head = section(&rendered, "Method");
         assert!(
             head.contains(
-                "System under test: `store` 7.2.4. W is sent with each write. It does not report replication times"
+                "System under test: `store` 7.2.4. W is sent with each write. The system does not report replication \
+                 times"
             ),
             "{head}"
         );

@@ -96,7 +96,7 @@ fn read(path: &Path) -> Result<ShardMetadata, MergeError> {
 }
 
 fn foreign(path: &Path, advice: &str) -> MergeError {
-    let what = "this shard has a different grid, seeds or labctl version";
+    let what = "this shard was made with different settings, different seeds or another labctl version";
     MergeError::Foreign(format!("{}: {what}; {advice}", path.display()))
 }
 
@@ -113,7 +113,7 @@ pub fn merged(folder: &Path) -> Result<Vec<PointRow>, MergeError> {
         }
     }
     let Some((first, first_path)) = parts.values().next().cloned() else {
-        let what = "no shards found; `labctl explore --shard 1/8` makes the first of eight";
+        let what = "no shards found; `labctl explore --shard 1/8` creates the first of eight shards";
         return Err(MergeError::Foreign(format!("{}: {what}", folder.display())));
     };
     let facts = read(&first_path)?;

@@ -164,7 +164,7 @@ impl ResultsFile {
             let path = path.clone();
             move |source| DataError::Io { path, action, source }
         };
-        fs::create_dir_all(folder).map_err(io("make its folder"))?;
+        fs::create_dir_all(folder).map_err(io("create its directory"))?;
         let text = match fs::read(&path) {
             Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
             Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),

@@ -62,9 +62,10 @@ impl Answer {
 fn prediction_notes(rows: &[PredictedQuorum], network: &AskedNetwork) -> impl Iterator<Item = String> {
     let reasons =
         rows.iter().filter_map(|row| Some((row.quorum, row.median_ms.as_ref().and(row.p99_ms.as_ref()).err()?)));
-    let unordered = (!network.keeps_order).then(|| "Unordered links give no durability guarantee.".to_owned());
+    let unordered = (!network.keeps_order)
+        .then(|| "Durability is not guaranteed, because the links can deliver writes out of order.".to_owned());
     group_quorums(reasons)
         .into_iter()
-        .map(|(reason, quorums)| format!("Unknown at W = {}: {reason}.", listed(quorums)))
+        .map(|(reason, quorums)| format!("Latency cannot be predicted at W = {}: {reason}.", listed(quorums)))
         .chain(unordered)
 }

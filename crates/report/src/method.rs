@@ -103,17 +103,20 @@ pub(super) fn system(runs: &[RunReport]) -> Option<String> {
     let mut sentences = vec![format!("System under test: {name}. {}", quorum_control(control))];
     sentences.extend(facts.remarks.iter().cloned());
     let properties = [
-        (capabilities.ordered_log, "It replicates one ordered log, so writes cannot arrive out of order."),
+        (capabilities.ordered_log, "The system replicates one ordered log, so writes cannot arrive out of order."),
         (
             capabilities.append_log,
-            "Its state is a list of messages, so nodes are compared by list position instead of by key. One lost \
-             message shifts all later messages.",
+            "The system's state is a list of messages, so nodes are compared by list position instead of by key. One \
+             lost message shifts all later messages.",
         ),
-        (capabilities.counts_leader, "Its quorum setting counts the leader, whereas W in this report does not."),
+        (
+            capabilities.counts_leader,
+            "The system's quorum setting counts the leader, whereas W in this report does not.",
+        ),
         (
             capabilities.acks_unseen,
             "A follower acknowledges a write before making it visible, so polling measures when a write becomes \
-             readable, not when it is received.",
+             readable, not when the follower receives it.",
         ),
     ];
     sentences.extend(properties.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()));
@@ -122,7 +125,7 @@ pub(super) fn system(runs: &[RunReport]) -> Option<String> {
         sentences.push(restart(capabilities.restart).to_owned());
     }
     if !capabilities.reads {
-        let unread = "It cannot be read while writes are in flight, so the followers were not polled.";
+        let unread = "The system cannot be read while writes are in flight, so the followers were not polled.";
         sentences.push(unread.to_owned());
     }
     sentences.extend(unreported(capabilities, runs.iter().any(|run| run.is_outside)));
@@ -131,8 +134,8 @@ pub(super) fn system(runs: &[RunReport]) -> Option<String> {
 
 const fn quorum_control(control: QuorumControl) -> &'static str {
     match control {
-        QuorumControl::PerStart => "W is set when its nodes start.",
-        QuorumControl::ByRequest => "W is set by a request after its nodes have started.",
+        QuorumControl::PerStart => "W is set when the nodes start.",
+        QuorumControl::ByRequest => "W is set by a request after the nodes have started.",
         QuorumControl::PerWrite => "W is sent with each write.",
         QuorumControl::Majority => "W is not configurable: writes always wait for a majority.",
     }
@@ -140,8 +143,8 @@ const fn quorum_control(control: QuorumControl) -> &'static str {
 
 /// Explains how the end of replication is inferred if the system does not report it.
 fn settling(settling: Settling, quiet: Option<TimeSpan>) -> Option<String> {
-    let prefix = "It does not report messages in flight, so replication is considered finished once the dumps have \
-        not changed for";
+    let prefix = "The system does not report messages in flight, so replication is considered finished once the \
+        nodes' contents have not changed for";
     match settling {
         Settling::Reported => None,
         Settling::Quiet => {
@@ -171,8 +174,9 @@ fn unreported(capabilities: &Capabilities, is_polled: bool) -> Option<String> {
     ];
     let parts = list_of_choices(parts.into_iter().filter(|(is_reported, _)| !is_reported).map(|(_, text)| text));
     let or_polled = if is_polled { " or obtained by polling" } else { "" };
-    (!parts.is_empty())
-        .then(|| format!("It does not report {parts}. Results that depend on them are omitted{or_polled}."))
+    (!parts.is_empty()).then(|| {
+        format!("The system does not report {parts}. Results that depend on this information are omitted{or_polled}.")
+    })
 }
 
 /// Describes the confidence intervals, the workload and the clocks in one paragraph.
@@ -280,9 +284,9 @@ fn clock(runs: &[RunReport]) -> String {
         );
     }
     format!(
-        "{own} Each node's clock is checked with one request. If its reading falls outside the duration of that \
-         request, its timestamps are aligned to the request's midpoint. The error is at most one round-trip \
-         time."
+        "{own} Each node's clock is checked with one request. If the time that the node reports is not between the \
+         start and the end of that request, the node's timestamps are aligned to the request's midpoint. The error is \
+         at most one round-trip time."
     )
 }
 
@@ -316,7 +320,8 @@ mod tests {
     fn unreported_evidence_is_listed_once() {
         let lab = Capabilities::LABNODE;
         assert_eq!(unreported(&lab, false), None);
-        let expected = "It does not report per-write delays. Results that depend on them are omitted.";
+        let expected =
+            "The system does not report per-write delays. Results that depend on this information are omitted.";
         assert_eq!(unreported(&Capabilities { own_delays: false, ..lab }, false).as_deref(), Some(expected));
         let text = unreported(&Capabilities { trace: false, versions: false, ..lab }, false).unwrap_or_default();
         let expected = "It does not report replication times, write versions or per-write delays.";

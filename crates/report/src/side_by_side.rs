@@ -89,9 +89,12 @@ impl<'a> NamedSystems<'a> {
                 let values = condition.values.iter().map(|value| labels::condition(value.as_deref()));
                 std::iter::once(condition.path.clone()).chain(values).collect()
             });
-        let table = Table::new("Conditions that differ, by their path in manifest.json.")
-            .text(&["condition"])
-            .text(&self.names);
+        let table = Table::new(
+            "Conditions that differ between the systems. Each is named by its path in manifest.json, the file that \
+             records a run's settings.",
+        )
+        .text(&["condition"])
+        .text(&self.names);
         let table = table.rows(rows);
         (!table.rows.is_empty()).then_some(table)
     }
@@ -125,14 +128,18 @@ impl<'a> NamedSystems<'a> {
             cells.into_iter().map(|(cell, concerns)| marked(cell, entry, concerns)).collect()
         });
         let added: Vec<&str> = bases.into_iter().map(basis_in_words).collect();
-        let added = if added.is_empty() { String::new() } else { format!(" Overhead: {}.", added.join("; ")) };
+        let added = if added.is_empty() {
+            String::new()
+        } else {
+            format!(" Overhead is computed as follows: {}.", added.join("; "))
+        };
         let table = Table::new(format!(
-            "Times are in ms.{added} Writes/s: median throughput of the rounds without delay. Stale at ack: the \
-             probability that a random follower lacks a write when it is acknowledged. Behind at last ack and \
-             divergent: follower values that differed from the leader's when the last write completed and at \
-             the end, respectively. Lost: acknowledged writes that no node retained. Exposed: the largest loss \
-             that a leader failure at any instant would have caused. Lost in failover: the loss measured in a \
-             run where the leader failed.",
+            "Times are in ms.{added} Writes/s: median throughput over repeated runs without injected delay. Stale at \
+             ack: the probability that a random follower lacks a write when it is acknowledged. Behind at last ack \
+             and divergent: follower values that differed from the leader's when the last write completed and at the \
+             end, respectively. Lost: acknowledged writes that no node retained. Exposed: the largest loss that a \
+             leader failure at any instant would have caused. Lost in failover: the loss measured in a run where the \
+             leader failed.",
         ))
         .numbers(&["W"])
         .text(&["system"])
@@ -294,7 +301,8 @@ const fn basis_in_words(basis: OverheadBasis) -> &'static str {
         OverheadBasis::ConstantDelay => "with constant delays, the median latency minus the W-th smallest delay",
         OverheadBasis::WriteByWrite => "the median of each write's latency minus its W-th smallest delay",
         OverheadBasis::SimulatedRuns => {
-            "with ordered links of varying delay, the mean latency minus the central 95% of simulated means"
+            "with ordered links of varying delay, the mean latency minus the simulated mean, given as a range that \
+             covers the central 95% of simulated runs"
         }
     }
 }
@@ -329,9 +337,10 @@ pub(super) fn throughput(all: &[Throughput]) -> Option<Noted> {
         row
     };
     let table = Table::new(
-        "Throughput without injected delay, in acknowledged writes/s. The median of the rounds is compared with the \
-         fastest system at the same W and workload. Latency is the median in ms. Systems that cannot inject \
-         delays still replicate through labctl's proxies, which slows them down; labnode does not.",
+        "Throughput without injected delay, in acknowledged writes/s. Each round is one repetition of the run. The \
+         median of the rounds is compared with the fastest system at the same W and workload. Latency is the median \
+         in ms. Systems that cannot inject delays still replicate through labctl's proxies, which slows them down. \
+         labnode, labctl's reference implementation, needs no proxy.",
     )
     .numbers(&["W"])
     .text(&["system"])
@@ -358,7 +367,7 @@ fn remarks(all: &[Throughput]) -> Vec<String> {
         let in_turn = "The rounds were interleaved: every system finished a round before any system started the next.";
         all.iter().any(|entry| entry.in_turn == Some(true)).then(|| in_turn.to_owned())
     };
-    let with_gaps = "These rounds may be slow because labctl or the machine stalled";
+    let with_gaps = "The following rounds may have been slowed because labctl or the machine stalled";
     let of_rounds = |entry: &Throughput| format!("{} of {} for ", entry.rounds_with_gaps, entry.rounds_per_s.len());
     let failed = "Unacknowledged writes are excluded";
     let remarks = [

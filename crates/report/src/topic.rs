@@ -14,9 +14,10 @@ use super::options::Presentation;
 use super::several_runs::quorums_where;
 use super::summary::SummaryRow;
 
-const POLLING_NOTE: &str = "This system has no replication trace, so labctl polled its followers during the run. Each \
-    write arrived between the last poll that missed it and the first poll that returned it. Results are therefore \
-    ranges, from the earliest to the latest possible arrival times.";
+const POLLING_NOTE: &str = "This system has no replication trace (a record of when each write reached each follower), \
+    so labctl polled the followers by reading from them repeatedly during the run. Each write arrived between the \
+    last poll that missed it and the first poll that returned it. Results are therefore ranges, from the earliest to \
+    the latest possible arrival times.";
 
 pub(super) struct Topic {
     /// The topic's name in template directives, in HTML anchors and in the `findings` of `summary.json`.
@@ -168,7 +169,7 @@ fn missing_evidence(need: Need, runs: &[RunReport]) -> Option<Block> {
         Need::Received | Need::IndependentWrites | Need::OwnDelays => return None,
     };
     let quorums = quorums_where(runs, |run| !is_present(run));
-    let text = format!("There is no {evidence} at {quorums}, so the results that require one are omitted.");
+    let text = format!("There is no {evidence} at {quorums}, so the results that depend on it are omitted.");
     (!quorums.is_empty()).then_some(Block::Paragraph { text })
 }
 

@@ -47,7 +47,7 @@ fn run_warnings(run: &RunReport) -> Vec<String> {
     if manifest.unreadable.values().any(|why| *why == Unreadable::NothingShown) {
         warnings.push(
             "the leader returned keys but no follower ever did. The followers may lack the read endpoint or receive \
-             no writes, so their reads are ignored."
+             no writes, so reads from them are ignored."
                 .to_owned(),
         );
     }
@@ -59,8 +59,8 @@ fn run_warnings(run: &RunReport) -> Vec<String> {
     warnings.extend(leader_changes(manifest));
     for early in run.outside.iter().flat_map(|outside| &outside.early) {
         warnings.push(format!(
-            "{} returned writes sooner than its link delay allows, so it may be forwarding reads to the leader. Its \
-             reads are excluded from the results.",
+            "{} returned writes sooner than its link delay allows, so it may be forwarding reads to the leader. Reads \
+             from this follower are excluded from the results.",
             early.follower
         ));
     }
@@ -89,8 +89,8 @@ fn contradicted(run: &RunReport) -> Option<String> {
     let more = if more == 0 { String::new() } else { format!("; and {} more", grouped(more as u64)) };
     (!shown.is_empty()).then(|| {
         format!(
-            "the files of the run contradict each other, so there is no verdict, and results that depend on these \
-             files are omitted: {}{more}.",
+            "the files of the run contradict each other, so there is no consistency verdict, and results that depend \
+             on these files are omitted: {}{more}.",
             shown.join("; ")
         )
     })
@@ -190,5 +190,6 @@ fn mixed(runs: &[RunReport]) -> Option<String> {
         ("number of parallel runs", differs(|m| format!("{:?}", m.jobs))),
     ];
     let names = listed(conditions.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name));
-    (!names.is_empty()).then(|| format!("The runs were not made with the same {names}: compare them with care."))
+    (!names.is_empty())
+        .then(|| format!("The runs were not made with the same {names}, so their results may not be comparable."))
 }

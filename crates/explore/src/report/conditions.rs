@@ -85,7 +85,8 @@ pub(super) fn subtitle(points: &[PointRow]) -> String {
     let axes: Vec<String> =
         (0..7).map(|axis| list(&distinct(points, |conditions| words(conditions)[axis].clone()))).collect();
     format!(
-        "Experiment {}, simulated in virtual time: {} followers; {}. {} per point, seeds {} to {}.",
+        "Experiment {}, simulated in virtual time: {} followers; {}. {} per point (combination of settings), seeds {} \
+         to {}.",
         first.experiment,
         list(&followers),
         axes.join("; "),

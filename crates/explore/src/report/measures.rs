@@ -37,9 +37,9 @@ pub(super) const LATENCY: Measure = Measure {
     file: "latency.png",
     axis: "Mean write latency, ms",
     reading: "Solid lines show the simulated mean for each follower count N. Most 95% confidence intervals are too \
-         narrow to see. Dashed lines show the expected W-th smallest of N delays. This prediction is exact for \
-         identical links with instant acknowledgements. Otherwise it comes from 100,000 samples, or from separate \
-         simulations for ordered links with jitter. Each panel has its own scale.",
+        narrow to see. Dashed lines show the expected W-th smallest of N delays. This prediction is exact for \
+        identical links with instant acknowledgements. Otherwise it is estimated from 100,000 samples, or from \
+        separate simulations for ordered links with jitter. Each panel has its own scale.",
     one_scale: false,
     value: |point| {
         let value = point.figures.mean_ms?;
@@ -149,7 +149,10 @@ impl Trend {
         // `max_by` returns the last of equal elements, so reverse to get the first.
         let widest = line_ends.iter().rev().max_by(|a, b| spread(a).total_cmp(&spread(b)));
         let Some(Ends { name, first, last, .. }) = widest else {
-            return Self { sentence: format!("{}: no point has a value", measure.subject), place: String::new() };
+            return Self {
+                sentence: format!("{} is not available for any of the simulated settings", measure.subject),
+                place: String::new(),
+            };
         };
         let words = measure.words;
         let sentence = if words(first.1) == words(last.1) {
@@ -162,7 +165,7 @@ impl Trend {
         let zeros = line_ends.iter().filter(|ends| ends.is_zero).count();
         let elsewhere = match zeros {
             0 => String::new(),
-            _ => format!("; {} throughout in {} of {}", words(0.0), zeros, count(line_ends.len() as u64, "condition")),
+            _ => format!("; {} at every W in {} of {}", words(0.0), zeros, count(line_ends.len() as u64, "condition")),
         };
         Self { sentence, place: format!("{name}{elsewhere}") }
     }

@@ -91,7 +91,8 @@ fn warnings(points: &[PointRow]) -> Vec<String> {
         ));
     }
     if lost > 0 {
-        warnings.push(format!("{} not acknowledged: latencies cover only the others.", were(lost)));
+        warnings
+            .push(format!("{} not acknowledged. The latency statistics cover only acknowledged writes.", were(lost)));
     }
     warnings
 }
@@ -184,12 +185,12 @@ fn all_points(points: &[PointRow]) -> Section {
         row
     };
     let table = Table::new(
-        "Times are in ms. \"behind\" and \"divergent\" count follower values that differed from the leader's \
-         at the last acknowledgement and at the end, and \"runs\" is the share of runs that diverged. \
-         \"stale\" is the share of reads that miss a write at its acknowledgement, and \"t99\" is the time \
-         until 99% see it. \"crash\" is the probability that a leader crash loses an acknowledged write, \
-         \"lost\" is the mean number lost, and \"failover\" is the mean number lost if a random follower is \
-         promoted. points.csv has all columns.",
+        "Times are in ms. \"behind\" and \"divergent\" count follower values that differed from the leader's at the \
+         last acknowledgement and at the end, and \"runs\" is the share of runs that diverged. \"stale\" is the share \
+         of reads that miss a write at its acknowledgement, and \"t99\" is the time until 99% of reads return the \
+         write. \"crash\" is the probability that a leader crash loses an acknowledged write, \"lost\" is the mean \
+         number lost, and \"failover\" is the mean number lost if a random follower is promoted. points.csv has all \
+         columns.",
     )
     .numbers(&conditions::columns(points))
     .numbers(&[

@@ -74,8 +74,8 @@ impl Divergence {
     /// A clause giving the evidence that a consistent run could have diverged. Empty if there is none.
     fn divergence_evidence(&self) -> String {
         let replaced = self.replaced.filter(|replaced| *replaced > 0).map(|replaced| match replaced {
-            1 => "an older write replaced a newer one on a follower for a time".to_owned(),
-            many => format!("older writes replaced {many} newer ones on a follower for a time"),
+            1 => "an older write temporarily replaced a newer one on a follower".to_owned(),
+            many => format!("older writes temporarily replaced {many} newer ones on a follower"),
         });
         let share = self.share().map(|share| format!("{share} of simulated runs diverged"));
         replaced.into_iter().chain(share).collect::<Vec<_>>().join(", and ")
@@ -146,7 +146,7 @@ fn evaluate_below_n(runs: &[Divergence]) -> (ClaimFinding, String) {
     if let Some((run, (low, high))) = runs.iter().find_map(|run| Some((run, run.refutes_model?))) {
         let text = format!(
             "At W = {}, only {} of {} follower values diverged. If followers kept the last write to arrive, {low:.0} \
-             to {high:.0} would diverge, so they seem to ignore older writes.",
+             to {high:.0} would diverge, so the followers seem to ignore older writes.",
             run.quorum, run.diverged, run.pairs
         );
         return (NotTestable, text);
@@ -328,7 +328,10 @@ fn evaluate_ordered(runs: &[Divergence]) -> (ClaimFinding, String) {
     let rest = quorum_list(&others);
     (
         NotTestable,
-        format!("{held} At {rest}, either delivery of every message is unconfirmed or followers use version checks."),
+        format!(
+            "{held} At {rest}, the claim could not be tested: either some messages are not known to have arrived, or \
+             followers use version checks."
+        ),
     )
 }
 

@@ -123,7 +123,11 @@ fn a_single_consistent_run_is_inconclusive() {
     matched.runs[1].replaced = Some(3);
     let found = claims(&matched, &[]);
     assert_eq!((found[AT_N].finding, found[GUARANTEE].finding), (ClaimFinding::Refuted, ClaimFinding::Refuted));
-    assert!(found[AT_N].sentence.contains("older writes replaced 3 newer ones"), "{}", found[AT_N].sentence);
+    assert!(
+        found[AT_N].sentence.contains("older writes temporarily replaced 3 newer ones"),
+        "{}",
+        found[AT_N].sentence
+    );
 }
 
 #[test]

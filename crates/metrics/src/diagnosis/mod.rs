@@ -176,8 +176,8 @@ fn below_prediction(experiment: &ExperimentEvidence<'_>) -> Option<Diagnosis> {
     Some(Diagnosis {
         fault: LeaderDefect::FewerThanW,
         sentence: format!(
-            "Latency is below the prediction ({}) and is about that of {closest} acknowledgement{}: the leader \
-             responds with fewer than W acknowledgements.",
+            "Latency is below the prediction ({}) and is close to the time needed for {closest} acknowledgement{}: \
+             the leader responds with fewer than W acknowledgements.",
             describe(worst),
             if closest == 1 { "" } else { "s" },
         ),

@@ -32,7 +32,7 @@ pub struct LimitFacts {
 impl LimitFacts {
     /// Facts for a W with no measurements and no guarantee.
     pub fn unknown(quorum: u32, followers: u32) -> Self {
-        let nothing = || Err("nothing has run".to_owned());
+        let nothing = || Err("no run has been made at this W".to_owned());
         Self {
             quorum,
             followers,

@@ -29,7 +29,7 @@ fn check_rounds(p: f64, limit_ms: f64, rounds: &[RoundTime]) -> LimitVerdict {
     let values = || rounds.iter().map(|round| round.quantile.value_ms);
     let (min, max) = (values().fold(f64::INFINITY, f64::min), values().fold(0.0, f64::max));
     if min.is_infinite() {
-        return LimitVerdict::Fails("too many probes were lost".to_owned());
+        return LimitVerdict::Fails("too many of the probes that measured the network delay were lost".to_owned());
     }
     let ends = (in_three_digits(min), in_three_digits(max));
     let found = if ends.0 == ends.1 { ends.0 } else { format!("{} to {}", ends.0, ends.1) };
@@ -40,20 +40,23 @@ fn check_rounds(p: f64, limit_ms: f64, rounds: &[RoundTime]) -> LimitVerdict {
     let passes = |round: &RoundTime| round.quantile.interval_ms.upper.is_some_and(|upper| upper <= limit_ms);
     let fails = |round: &RoundTime| round.quantile.interval_ms.lower.is_some_and(|lower| lower > limit_ms);
     if (has_spread && above == rounds.len()) || rounds.iter().all(fails) {
-        LimitVerdict::Fails(format!("{found}, at least {} over the limit", in_three_digits(min - limit_ms)))
+        LimitVerdict::Fails(format!(
+            "the latency is {found}, at least {} over the limit",
+            in_three_digits(min - limit_ms)
+        ))
     } else if (has_spread && above == 0 && is_enough) || rounds.iter().all(passes) {
         LimitVerdict::Passes
     } else if has_spread && above > 0 {
         let more = 2 * rounds.len();
         LimitVerdict::NotJudged(format!(
-            "{found}, {above} of {} rounds over the limit; run again with `--rounds {more}`",
+            "the latency is {found}, and {above} of {} rounds exceeded the limit; run again with `--rounds {more}`",
             rounds.len()
         ))
     } else {
         let needed = LEAST_SAMPLES_FOR_P99.div_ceil(writes.unwrap_or(1).max(1)) * rounds.len() as u64;
         let needed = needed.max(LEAST_ROUNDS as u64);
         LimitVerdict::NotJudged(format!(
-            "{found}, but there are too few writes to be sure; run again with `--rounds {needed}`"
+            "the latency is {found}, but there are too few writes to be sure; run again with `--rounds {needed}`"
         ))
     }
 }

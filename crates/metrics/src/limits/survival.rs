@@ -22,7 +22,7 @@ pub(super) fn check(
         return verdict;
     }
     let Some(failed) = context.failed_nodes(survive, facts) else {
-        return LimitVerdict::NotJudged("network.zones does not say which nodes fail together".to_owned());
+        return LimitVerdict::NotJudged("`network.zones` does not specify which nodes fail together".to_owned());
     };
     let Some(min_quorum) = facts.none_lost_from else {
         let reason = match facts.lost {
@@ -64,7 +64,9 @@ fn possible_loss(
     let tolerated = rules.failures_without_loss(facts.quorum, facts.followers, promotes_any);
     (failed > tolerated || facts.quorum < min_quorum).then_some(match rules {
         Rules::Election if tolerated == 0 => "a write that has not reached a majority may be rolled back",
-        _ if failed > facts.quorum => "all the nodes that have an acknowledged write may fail together",
+        _ if failed > facts.quorum => {
+            "an acknowledged write would be lost if the nodes that fail are the only ones that store it"
+        }
         _ => "the promoted follower may lack acknowledged writes",
     })
 }

@@ -69,12 +69,14 @@ fn one_run_is_judged_by_its_interval_and_several_by_their_spread() {
         matches!(verdict(&[p99(40.0, Some(30.0), None)]), LimitVerdict::NotJudged(why) if why.contains("--rounds 3"))
     );
     let fails = verdict(&[p99(80.0, Some(64.3), None)]);
-    assert_eq!(fails, LimitVerdict::Fails("80.0 ms, at least 20.0 ms over the limit".to_owned()));
+    assert_eq!(fails, LimitVerdict::Fails("the latency is 80.0 ms, at least 20.0 ms over the limit".to_owned()));
     let plain = |value_ms| p99(value_ms, None, None);
     assert_eq!(verdict(&[plain(40.0), plain(45.0), plain(59.0)]), LimitVerdict::Passes);
     assert!(matches!(verdict(&[plain(70.0), plain(61.0), plain(90.0)]), LimitVerdict::Fails(_)));
     let mixed = verdict(&[plain(23.0), plain(69.0), plain(40.0), plain(30.0)]);
-    assert!(matches!(mixed, LimitVerdict::NotJudged(why) if why.starts_with("23.0 ms to 69.0 ms, 1 of 4 rounds over")));
+    assert!(
+        matches!(mixed, LimitVerdict::NotJudged(why) if why.starts_with("the latency is 23.0 ms to 69.0 ms, and 1 of 4 rounds exceeded"))
+    );
 }
 
 #[test]

@@ -75,7 +75,9 @@ fn leader_verdict(report: &Report) -> LimitVerdict {
         return LimitVerdict::NotJudged(reason.to_string());
     }
     if report.runs.iter().any(RunReport::was_machine_busy) {
-        return LimitVerdict::NotJudged("this machine was too busy to attribute high latency to the leader".to_owned());
+        return LimitVerdict::NotJudged(
+            "this machine's CPUs were saturated, so high latency cannot be attributed to the leader".to_owned(),
+        );
     }
     LimitVerdict::Passes
 }

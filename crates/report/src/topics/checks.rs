@@ -118,7 +118,7 @@ fn no_defect(report: &Report) -> String {
     let why = if report.runs.iter().any(|run| run.is_outside) {
         "The leader responds too early"
     } else {
-        "Either the leader responds too early, or writes.csv and the trace come from different runs"
+        "Either the leader responds too early, or writes.csv and the replication trace come from different runs"
     };
     format!("The quorum was violated: {breaches}. {why}. The other checks detected no defect. They look for")
 }
@@ -131,7 +131,11 @@ fn breaches<'a>(all: impl Iterator<Item = &'a Durability>) -> String {
 /// Notes that the latency checks were skipped because the machine was busy.
 fn busy(report: &Report) -> &'static str {
     let is_busy = report.runs.iter().any(RunReport::was_machine_busy);
-    if is_busy { "This machine was too busy to attribute high latency to the leader. " } else { "" }
+    if is_busy {
+        "This machine's CPUs were saturated, so high latency cannot be attributed to the leader. "
+    } else {
+        ""
+    }
 }
 
 /// Notes which writes the checks used if faults were injected.
@@ -184,8 +188,8 @@ fn guarantee(runs: &[RunReport]) -> String {
     if !is_outside && fewer.upper > 0 {
         let failures = if runs.iter().any(|run| run.faults.is_some()) { " or a follower had failed" } else { "" };
         text += &format!(
-            " Receiving a write does not mean keeping it: when acknowledged, {} of these writes remained on fewer \
-             than W followers, because an older write had overwritten them{failures}.",
+            " A follower can lose a write after receiving it. At the moment of acknowledgement, {} of these writes \
+             remained on fewer than W followers, because an older write had overwritten them{failures}.",
             bounds(fewer, grouped)
         );
     }

@@ -127,7 +127,7 @@ fn reading(runs: &[RunReport]) -> String {
     let partial =
         runs.iter().any(|run| run.consistency.settled.is_partial() || run.consistency.at_last_ack.is_partial());
     if partial {
-        format!("{text} The maps show only an excerpt of the keys on which a follower differs.")
+        format!("{text} The maps show only some of the keys on which a follower differs.")
     } else {
         text.to_owned()
     }

@@ -64,12 +64,12 @@ fn losses(report: &Report, page: &mut Page<'_>) -> Blocks {
         let lost = SUCCESSORS.iter().map(|(_, _, metric)| maybe(format_loss(run, metric), |writes| writes));
         std::iter::once(run.quorum.to_string()).chain(lost).collect()
     };
-    let table = Table::new("Estimated mean number of lost writes, by the follower that is promoted.")
+    let table = Table::new("Estimated mean number of lost writes for each choice of new leader.")
         .numbers(&["W", "random", "most up-to-date"])
         .rows(report.runs.iter().map(row));
-    Ok(vec![page.figure(reading, "Each line is a different choice of follower to promote.", table, |title| {
-        chart.scene(title)
-    })?])
+    Ok(vec![
+        page.figure(reading, "Each line shows one way to choose the new leader.", table, |title| chart.scene(title))?,
+    ])
 }
 
 fn measured(run: &RunReport, metric: &Metric) -> Option<Measured> {
@@ -122,7 +122,7 @@ fn unprotected(runs: &[RunReport]) -> String {
         Some(run.durability().filter(|estimate| estimate.acknowledged > 0)?.exposure.first()?.max_writes)
     };
     if runs.iter().all(|run| peak(run).is_none()) {
-        return "No acknowledged write could be traced to the followers".to_owned();
+        return "No acknowledged write has known arrival times at the followers".to_owned();
     }
     let at_risk = |run: &RunReport| {
         let peak = peak(run).filter(|peak| peak.upper > 0 && !run.loses_nothing)?;
@@ -207,10 +207,11 @@ fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
     };
     Table::new(
         "Estimated number of acknowledged writes lost if the leader fails and is replaced by the follower with the \
-         newest write, by a random follower, or by all followers' data combined. Each cell is the mean over \
-         the workload, with the peak in parentheses. Model columns give the mean over simulated runs, with the \
-         central 95% of their peaks. Only reachable followers are candidates. Messages still waiting out their \
-         injected delay are lost with the leader, whereas a real network would deliver messages already sent.",
+         newest write, by a random follower, or by all followers' data combined. Each cell is the mean over the \
+         workload, with the peak in parentheses. The columns marked as model give the mean over simulated runs, and \
+         the range that contains the central 95% of those runs' peaks. Only reachable followers can become the \
+         leader. Messages still waiting out their injected delay are lost with the leader, whereas a real network \
+         would deliver messages already sent.",
     )
     .numbers(&["W", "most up-to-date", "most up-to-date, model", "random", "random, model"])
     .numbers(&["combined", "combined, model"])
@@ -233,9 +234,9 @@ fn copies_table(all: &[(&RunReport, &Durability)]) -> Table {
     };
     Table::new(
         "Acknowledged writes by the number of followers that had them: the mean over the workload, with the peak in \
-         parentheses. Fewer than W: writes that a follower had acknowledged but lost again before the client's \
-         response. Overwritten: acknowledged writes that an older write replaced on some follower, and the \
-         number of follower values affected.",
+         parentheses. Fewer than W: writes that were on fewer than W followers when the client received the response, \
+         because a follower had lost the write after acknowledging it. Overwritten: acknowledged writes that an older \
+         write replaced on some follower, and the number of follower values affected.",
     )
     .numbers(&["W", "acknowledged"])
     .numbers(&(0..copies).map(|n| format!("on {n}")).collect::<Vec<_>>())

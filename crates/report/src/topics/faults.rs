@@ -4,7 +4,7 @@ use super::writes::{MAX_PANELS, panel, scatter};
 use crate::charts::rows::Shade;
 use crate::document::{Block, Table};
 use crate::model::{FaultReport, Report, RunReport};
-use crate::number::{NONE, bounds, fixed, grouped, listed, maybe, ms};
+use crate::number::{NONE, bounds, capitalized, fixed, grouped, listed, maybe, ms};
 use crate::several_runs::{evenly, first_and_last};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, FaultPeriod, LostCopies, Need, RecoveredFollower, Spread};
@@ -95,9 +95,9 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
         if any_has(Some(false)) { Some(false) } else { (!any_has(None)).then_some(true) }
     };
     let sentences = [
-        (Some(true), "The recovered followers caught up on the writes they had missed"),
-        (Some(false), "A recovered follower did not catch up on the writes it had missed"),
-        (None, "It is unknown whether the recovered followers caught up"),
+        (Some(true), "the recovered followers caught up on the writes that they had missed"),
+        (Some(false), "a recovered follower did not catch up on the writes that it had missed"),
+        (None, "it is unknown whether the recovered followers caught up"),
     ];
     let sentence = |(outcome, text): (Option<bool>, &str)| {
         let quorums: Vec<u32> = recovered
@@ -105,8 +105,9 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
             .filter(|(_, recovered)| caught_up(recovered) == outcome)
             .map(|(quorum, _)| *quorum)
             .collect();
-        let at = if quorums.len() == recovered.len() { String::new() } else { format!(" at W = {}", listed(&quorums)) };
-        (!quorums.is_empty()).then(|| format!("{text}{at}."))
+        let at =
+            if quorums.len() == recovered.len() { String::new() } else { format!("at W = {}, ", listed(&quorums)) };
+        (!quorums.is_empty()).then(|| capitalized(&format!("{at}{text}.")))
     };
     let mut parts: Vec<String> = sentences.into_iter().filter_map(sentence).collect();
     if recovered.iter().flat_map(|(_, recovered)| recovered).any(|recovered| recovered.overtaken > 0) {
@@ -168,8 +169,9 @@ fn missed(all: &[(u32, &FaultPeriod)]) -> Table {
         ]
     };
     let after_sending = if has_copies(all) {
-        ". After sending: the time from sending the replication message that made the quorum unreachable. It is \
-         near zero if the message was refused, and otherwise the replication timeout minus the message's delay."
+        ". After sending: the time measured from sending the replication message whose loss made the quorum \
+         unreachable. This time is near zero if the message was refused. Otherwise it equals the replication timeout \
+         minus the message's delay."
     } else {
         "."
     };
@@ -212,7 +214,7 @@ fn returned(faults: &[&FaultReport]) -> Option<Table> {
         .flat_map(|fault| fault.figures.returned.iter().map(|recovered| row(fault.figures.quorum, recovered)));
     let table = Table::new(
         "Final state of the keys on recovered followers. Missed: the newest write was lost or erased and never \
-         resent. Out of order: an older write arrived last, which also happens without faults and is not a \
+         resent. Out of order: an older write arrived last, which also happens without faults and does not count as a \
          failure to catch up.",
     )
     .numbers(&["W"])
@@ -246,9 +248,9 @@ fn losses(faults: &[&FaultReport]) -> Vec<Block> {
     }
     let table = Table::new(
         "Acknowledged writes lost in the leader failure if the leader is replaced by the survivor with the newest \
-         write, by a random survivor (mean), or by all survivors' data combined. Messages still waiting out \
-         their injected delay were lost with the leader, whereas a real network would deliver messages already \
-         sent. The last count is of writes that received no response but are stored on a survivor.",
+         write, by a random survivor (mean), or by all survivors' data combined. Messages still waiting out their \
+         injected delay were lost with the leader, whereas a real network would deliver messages already sent. Stored \
+         without response: writes that received no response but are stored on a survivor.",
     )
     .numbers(&["W", "acknowledged", "most up-to-date", "random", "combined", "stored without response"])
     .text(&["survivors"])

@@ -129,7 +129,7 @@ fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_outside: bool) -> Tabl
     let (from, bounded) = if is_outside {
         ("from polling", "Ranges reflect the polling interval.")
     } else {
-        ("from the traces", "Ranges appear where the traces give only bounds.")
+        ("from the traces", "A range is shown where the replication traces give only a lower and an upper bound.")
     };
     Table::new(format!(
         "Lag of all acknowledged writes in ms, {from} and predicted. The column \"never\" counts writes that some \
@@ -177,8 +177,9 @@ fn outside_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     };
     let reading = format!(
         "The percentage of acknowledged writes present on every follower, by time since the acknowledgement. labctl \
-         polled each follower for the writes that it had not yet returned. Polling only brackets each arrival \
-         time, so the true value is between the two solid lines of each W.{dashed}"
+         polled each follower by repeatedly reading the keys whose writes that follower had not yet returned. Polling \
+         gives only an earliest and a latest time for each arrival, so the true value is between the two solid lines \
+         of each W.{dashed}"
     );
     let subtitle = format!("Based on polling: the true value is between the two lines of each W.{dashed}");
     let figure = page.figure(reading, &subtitle, polled_lags(&runs), |title| chart.lines(title))?;
@@ -237,19 +238,20 @@ fn polling_table(runs: &[(&RunReport, &PollingResults)]) -> Table {
     let is_slower = |polls: &PollingResults| polls.asked_every_ms.is_some_and(|ms| ms > planned * SLOWER);
     let slower = if runs.iter().any(|(_, polls)| is_slower(polls)) {
         format!(
-            " The configured interval was {} ms, but polling is limited to 4,000 requests/s in total and each \
-             poller waits for its previous response.",
+            " The configured interval was {} ms, but polling is limited to 4,000 requests/s in total and each poller \
+             waits for a response before it sends the next request.",
             fixed(planned, 1)
         )
     } else {
         String::new()
     };
     Table::new(format!(
-        "Polling statistics. One arrival is expected per acknowledged write and follower. Observed: arrivals whose \
-         time was bracketed by polls; the resolution is the median width of that bracket. Hidden: arrivals \
-         masked by a newer write to the key, which may have happened earlier, later or never. Share of \
-         requests: polls as a percentage of all requests that labctl sent. Interval: the median time between \
-         polls of a pending key.{slower}",
+        "Polling statistics. One arrival is expected per acknowledged write and follower. Observed: arrivals for \
+         which polling gave both an earliest and a latest time; the resolution is the median difference between those \
+         times. Hidden: writes that were never seen on a follower, although a newer write to the key was. A hidden \
+         write may have arrived before the newer write, after it, or never. Share of requests: polls as a percentage \
+         of all requests that labctl sent. Interval: the median time between polls of a key with a write that the \
+         follower had not yet returned.{slower}",
     ))
     .numbers(&[
         "W",
@@ -279,11 +281,11 @@ fn early(runs: &[(&RunReport, &PollingResults)]) -> Option<Table> {
         ]
     };
     let table = Table::new(
-        "Followers that returned writes sooner than their link delay allows. Such a follower may forward reads to \
-         the leader, or its replication may bypass the injected delay, so its reads are excluded from the \
-         results. Visible after: the median time from sending a write until the follower returned it. Link: \
-         the median link delay. The p-value is the probability of delays this short, by Fisher's method. On an \
-         ordered link, only writes far enough apart to have independent delays are counted.",
+        "Followers that returned writes sooner than their link delay allows. Such a follower may forward reads to the \
+         leader, or its replication may bypass the injected delay, so reads from it are excluded from the results. \
+         Visible after: the median time from sending a write until the follower returned it. Link: the median link \
+         delay. The p-value, computed by Fisher's method, is the probability that the link would produce delays this \
+         short. On an ordered link, only writes far enough apart to have independent delays are counted.",
     )
     .numbers(&["W"])
     .text(&["follower"])

@@ -42,7 +42,8 @@ fn figure(report: &Report, statistics: &[Statistics], page: &mut Page<'_>) -> Re
         page.set_caption("Write latency by quorum");
         let is_predicted = chart.series.iter().any(|line| !line.predicted.is_empty());
         let dashed = if is_predicted { " Dashed lines are predicted." } else { "" };
-        let text = format!("Solid lines show the measured values of the summary table.{dashed}");
+        let text =
+            format!("Solid lines show the measured latencies, which are also listed in the summary table.{dashed}");
         (text.clone(), text)
     } else {
         (reading(statistics), format!("{} per quorum. {}", writes_per_quorum(&report.runs), short_reading(statistics)))
@@ -252,10 +253,10 @@ fn pairs(paired: &[Paired]) -> Table {
         ]
     };
     let reason = if paired.iter().all(Paired::is_paired) {
-        "Each write had the same delays at every W, so the difference is due to the quorum alone."
+        "Each write had the same injected delays at every W, so the difference is due to the quorum alone."
     } else {
-        "The statistics cover writes whose traced delays were the same at both quorums; n counts all writes \
-         acknowledged at both."
+        "The statistics cover only writes whose recorded delays were the same in both runs; n counts all writes that \
+         were acknowledged in both runs."
     };
     Table::new(format!(
         "Increase in each write's latency from one quorum to the next, in ms with 95% confidence intervals. {reason}"

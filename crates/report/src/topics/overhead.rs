@@ -73,7 +73,7 @@ fn quantiles(runs: &[RunReport], metric: Metric) -> impl Iterator<Item = f64> + 
 
 fn overhead_finding(runs: &[RunReport]) -> String {
     if is_zero(runs) {
-        return "Processing takes no virtual time, so the simulation has no overhead".to_owned();
+        return "The simulation has no overhead, because it treats processing as instantaneous".to_owned();
     }
     if quantiles(runs, OVERHEAD_MEDIAN).any(|median| median < -ROUNDING_MS) {
         return "Writes were acknowledged sooner than their injected delays allow".to_owned();
@@ -113,7 +113,8 @@ fn warm_up(runs: &[RunReport]) -> String {
         None => String::new(),
         Some(n) => {
             format!(
-                " Median overhead of the first {}, including connection setup, versus the rest: {first}.",
+                " Median overhead of the first {} (including connection setup) versus that of the later writes: \
+                 {first}.",
                 count(n, "write")
             )
         }
@@ -132,7 +133,7 @@ fn overhead_table(runs: &[RunReport]) -> Table {
         row
     };
     let dependent = if runs.iter().any(|run| run.overhead.figures.dependence.is_dependent) {
-        " Where latencies are correlated, an interval requires several runs (`--rounds`)."
+        " Where latencies are correlated, a confidence interval requires several runs (`--rounds`)."
     } else {
         ""
     };
@@ -195,9 +196,9 @@ fn load(report: &Report, _: &mut Page<'_>) -> Blocks {
     }
     if drivers(runs).next().is_some() {
         blocks.push(Block::paragraph(
-            "labctl's CPU time covers its whole process from the first write to the last response: the \
-             single-threaded load generator, the pollers and the progress display. Machine CPU utilization \
-             includes the nodes and all other processes.",
+            "labctl's CPU time is measured from the first write to the last response. It covers the whole process: \
+             the single-threaded load generator, any polling of the followers, and the progress display. Machine CPU \
+             utilization includes the nodes and all other processes.",
         ));
     }
     Ok(blocks)

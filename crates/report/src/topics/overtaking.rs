@@ -69,8 +69,8 @@ fn constant_rate(report: &Report, page: &mut Page<'_>) -> Blocks {
     ];
     let chart = Chart::new("Divergent values", "", series);
     let reading = "In a closed-loop workload, a larger W lowers the write rate, so fewer writes overlap. At a \
-        constant rate, W has no effect (dashed; the mean of 200 simulated runs). The experiment `constant-rate` \
-        demonstrates this.";
+        constant write rate, W has no effect on divergence, as the dashed line shows (the mean of 200 simulated \
+        runs). The experiment `constant-rate` demonstrates this.";
     let subtitle = "Solid: measured with this workload. Dashed: the same writes simulated at a constant rate.";
     let row = |run: &RunReport| vec![run.quorum.to_string(), maybe(run.summary.diverged, grouped), fixed(wrong, 1)];
     let table =

@@ -23,7 +23,9 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
         let report_dir = page.inputs.presentation.report_dir.as_deref();
         let place = if report_dir.is_some() { "where labctl was run" } else { "that contains this report" };
         blocks.extend([
-            Block::paragraph(format!("Run this command in the directory {place}. It saves its results in `rerun/`.")),
+            Block::paragraph(format!(
+                "Run this command in the directory {place}. The command saves its results in `rerun/`."
+            )),
             Block::Code { language: "sh", text: command(report, manifest, report_dir.unwrap_or(Path::new(""))) },
             Block::paragraph(format!("`{RECIPE}` is saved with this report and contains the complete configuration:")),
             Block::Code { language: "toml", text },
@@ -75,7 +77,7 @@ fn reproduces(report: &Report, manifest: &Manifest) -> Vec<String> {
     let overheads = listed(report.runs.iter().filter_map(overhead_at));
     if !overheads.is_empty() {
         items.push(format!(
-            "The overhead is reproducible within the machine's timing noise. Its median was {overheads}."
+            "The overhead is reproducible within the machine's timing noise. The median overhead was {overheads}."
         ));
     }
     items.push(

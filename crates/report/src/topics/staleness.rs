@@ -48,7 +48,7 @@ fn at_ack(run: &RunReport) -> Option<(String, Option<String>)> {
 fn finding(runs: &[RunReport]) -> String {
     let read = "Estimated share of follower reads at the moment of acknowledgement that";
     match first_and_last(runs, at_ack).as_slice() {
-        [] => "No acknowledged write could be traced to the followers, so staleness is unknown".to_owned(),
+        [] => "No acknowledged write has known arrival times at the followers, so staleness is unknown".to_owned(),
         [(quorum, (missed, older))] => {
             let older = older.as_ref().map(|older| format!(" (stale: {older})")).unwrap_or_default();
             format!("{read} miss the write: {missed} at W = {quorum}{older}")
@@ -86,8 +86,8 @@ fn figure(runs: &[RunReport], page: &mut Page<'_>) -> Result<Block, ReportError>
         )
     } else {
         (
-            "Solid lines are estimated from the trace, not from actual reads. A W has two lines if the trace gives \
-             only bounds.",
+            "Solid lines are estimated from the arrival times in the replication trace, not from actual reads. If the \
+             trace gives only a lower and an upper bound for some W, both bounds are drawn.",
             "Solid: from the trace.",
         )
     };
@@ -135,7 +135,8 @@ fn basis(runs: &[RunReport]) -> String {
         (None, _) => String::new(),
         (Some(_), None) => " The prediction is exact for these delays, assuming no overhead.".to_owned(),
         (Some(_), Some(trials)) => format!(
-            " The prediction simulates the WARS model of that paper with {} per quorum, assuming no overhead.",
+            " The prediction simulates that paper's model of write, acknowledgement, read and response delays (WARS) \
+             with {} per quorum, assuming no overhead.",
             count(trials, "trial")
         ),
     }
@@ -202,9 +203,9 @@ fn kinds(runs: &[RunReport]) -> Table {
     let has_intervals = all_reads(runs).any(|(_, read)| intervals(read));
     Table::new(format!(
         "Missed at ack: reads at the moment of acknowledgement that would miss the write{}. Visible after: the time \
-         in ms until 99% or 99.9% of reads would return it. With fewer than 400 or 4,000 arrivals \
-         respectively, only a lower bound is available{}. Lag: the mean time in ms until the last follower has \
-         the write.{readers}",
+         in ms until 99% or 99.9% of reads would return it. These estimates require 400 and 4,000 arrivals of a write \
+         at a follower, respectively. With fewer arrivals, only a lower bound is available{}. Lag: the mean time in \
+         ms until the last follower has the write.{readers}",
         if has_intervals {
             ", with a 95% confidence interval"
         } else {
@@ -358,8 +359,8 @@ fn replicas(runs: &[RunReport]) -> Table {
     };
     Table::new(
         "Reads from R random followers at the moment of acknowledgement. A read misses the write if it has not \
-         arrived at any follower queried (prediction in parentheses). A read is stale if every follower \
-         queried returns an older version or no value. The two differ because a newer write can arrive early \
+         arrived at any follower queried (prediction in parentheses). A read is stale if every follower queried \
+         returns an older version or no value. Missed and stale reads differ because a newer write can arrive early \
          and an older write can arrive late. Killed followers count as empty, and unreachable followers are \
          excluded.",
     )

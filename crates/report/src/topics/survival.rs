@@ -114,8 +114,8 @@ fn documented(failover: &FailoverFigures) -> String {
              because the failure must first be detected."
         }
         FailoverKind::Election => {
-            " To time the election, labctl polled each survivor every 10 ms and wrote to the first that reported \
-             being the leader. No delay is injected between the new leader and the other nodes."
+            " To time the election, labctl polled each survivor every 10 ms and wrote to the first survivor that \
+             reported being the leader. No delay is injected between the new leader and the other nodes."
         }
         FailoverKind::AnyNode => {
             " The times exclude failure detection: labctl switched immediately to the survivor with the newest \
@@ -153,7 +153,7 @@ fn failover_table(all: &[&FailoverFigures]) -> Table {
     };
     let elects = all.first().is_some_and(|failover| failover.facts.kind == FailoverKind::Election);
     let successor = if elects {
-        "the elected node, and writes are counted until it was read, just after its first write"
+        "the elected node. Its data were read just after its first write, and writes are counted up to that moment"
     } else {
         "the most up-to-date reachable survivor, with ties broken by name"
     };
@@ -180,8 +180,8 @@ fn missed_table(all: &[&FailoverFigures]) -> Option<Table> {
             Some(vec![failover.quorum.to_string(), fixed(missed.one, 1), grouped(missed.worst), quorum])
         })
         .collect();
-    let caption = "Acknowledged writes that a read misses after the failure, if it queries a random survivor \
-        (mean), the least up-to-date survivor, or the worst-case majority of all nodes.";
+    let caption = "Acknowledged writes that a read would miss after the failure, if the read queries a random \
+        survivor (mean), the least up-to-date survivor, or the worst-case majority of all nodes.";
     let columns = ["W", "one survivor", "worst survivor", "a quorum"];
     (!rows.is_empty()).then(|| Table::new(caption).numbers(&columns).rows(rows))
 }
@@ -256,8 +256,8 @@ fn survival_table(runs: &[RunReport]) -> Table {
     let order = if runs.iter().all(|run| run.manifest.capabilities().versions) {
         ""
     } else {
-        " Among concurrent writes, the value on a healthy leader counts as the newest. Otherwise their order is \
-         unknown, and the result is a range."
+        " If the leader stayed healthy, its value counts as the newest among concurrent writes. Otherwise the order \
+         of concurrent writes is unknown, and the result is a range."
     };
     Table::new(format!(
         "Acknowledged writes that were missing from each node at the end and had not been superseded by a newer \

@@ -123,8 +123,8 @@ fn halves(runs: &[RunReport]) -> Option<String> {
             "The median latency at W = {w} was {first} ms in the first half of the run, {second} ms in the second"
         )),
         [(low, (first, second)), .., (high, (high_first, high_second))] => Some(format!(
-            "Median latency, first and second half of the run: {first} and {second} ms at W = {low}, {high_first} and \
-             {high_second} ms at W = {high}"
+            "Median latency in the first and the second half of the run: {first} and {second} ms at W = {low}, \
+             {high_first} and {high_second} ms at W = {high}"
         )),
     }
 }
@@ -155,7 +155,8 @@ fn timelines(report: &Report, page: &mut Page<'_>) -> Blocks {
     let lives: Vec<&WriteTimeline> =
         shown.iter().flat_map(|run| &run.lives).filter(|timeline| timeline.followers.len() <= MAX_FOLLOWERS).collect();
     if lives.is_empty() {
-        let text = "No timeline is shown, because no acknowledged write was traced or there are too many followers.";
+        let text = "No timeline is shown, because no acknowledged write appears in the replication trace or there are \
+            too many followers.";
         return Ok(vec![Block::paragraph(text)]);
     }
     let lanes = lanes(&lives);

@@ -127,9 +127,12 @@ impl SystemRun {
             let withheld = needs.iter().find_map(|need| figures.withheld.iter().find(|reason| reason.need() == *need));
             withheld.map_or_else(known, |why| Known::or(None, why))
         };
-        let without_delays =
-            format!("this system has no run at this W without delays and with at least {MIN_WRITES} writes");
-        let dead_leader = "this system has no run at this W with these delays in which the leader failed permanently";
+        let without_delays = format!(
+            "measuring throughput requires a run of this system at this W with no injected delay and at least \
+             {MIN_WRITES} writes"
+        );
+        let dead_leader = "measuring this loss requires a run of this system with the same W and delays, in which the \
+            leader fails permanently";
         Self {
             quorum: figures.quorum(),
             followers: figures.manifest.config.followers.get(),

@@ -57,8 +57,13 @@ fn each_metric_has_a_value_or_a_reason() {
         (lab.stale_at_ack.value(), lab.would_be_lost.value()),
         (Some(&Bounds::exactly(0.0)), Some(&Bounds::exactly(0.0)))
     );
-    assert!(lab.throughput_per_s.withheld().unwrap().starts_with("this system has no run at this W without delays"));
-    assert!(lab.lost_with_leader.withheld().unwrap().contains("in which the leader failed"));
+    assert!(
+        lab.throughput_per_s
+            .withheld()
+            .unwrap()
+            .starts_with("measuring throughput requires a run of this system at this W with no injected delay")
+    );
+    assert!(lab.lost_with_leader.withheld().unwrap().contains("in which the leader fails permanently"));
     assert_eq!(
         lab.no_interval.as_deref(),
         Some("latencies within a run are correlated, so a confidence interval requires several runs")

@@ -99,8 +99,8 @@ pub struct Durability {
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, thiserror::Error)]
 #[error(
     "{writes} of the {checked} acknowledged writes that could be checked had reached fewer than W = {quorum} \
-     followers when acknowledged; \
-     the first was write {}, which had reached at most {} at {:.1} ms", .first.write, .first.copies, .first.acknowledged_ms
+     followers when acknowledged; the first was write {}, which had reached at most {} of the followers {:.1} ms into \
+     the run", .first.write, .first.copies, .first.acknowledged_ms
 )]
 pub struct GuaranteeBreach {
     /// W.

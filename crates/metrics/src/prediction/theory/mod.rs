@@ -37,7 +37,7 @@ pub enum NotPredicted {
     #[error("W exceeds the number of followers, so every write fails")]
     QuorumBeyondFollowers,
     /// Every write times out or, for lag, no write reaches all followers in time.
-    #[error("the delays reach the timeout")]
+    #[error("the delays are so long that writes or their replication messages time out")]
     Truncated,
     /// A fault changed the network or stopped nodes during the load.
     #[error("a fault changed the conditions during the run")]
@@ -46,10 +46,10 @@ pub enum NotPredicted {
     #[error("the nodes elected another leader, whose links have no injected delay")]
     AnotherLeader,
     /// Lag cannot be predicted because followers acknowledge writes before making them visible.
-    #[error("a follower acknowledges a write before it shows it")]
+    #[error("followers acknowledge a write before making it visible to reads")]
     VisibilityDelay,
     /// The concurrency limit blocked writes in an open loop.
-    #[error("as many writes were in flight as `concurrency` allows, and others waited for them to end")]
+    #[error("the `concurrency` limit was reached, so some writes started later than scheduled")]
     HeldUp,
     /// Latencies are correlated because the system does not inject delays itself.
     #[error("latencies within a run are correlated")]
