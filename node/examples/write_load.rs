@@ -3,8 +3,8 @@
 //!     cargo run --release -p labnode --example write_load -- NODE [SECONDS [CONNECTIONS,... [W,... [N,... [BYTES,...]]]]]
 //!
 //! NODE is a release build of labnode. Each table row starts a new cluster on loopback without delays: a leader and N
-//! followers (default 5) at quorum W, with values of BYTES bytes (default 16). The load is a closed loop on one thread,
-//! so the results are comparable to `redis-benchmark` without pipelining.
+//! followers (default 5) at quorum W, with values of BYTES bytes (default 16). The workload is a closed loop on one
+//! thread, so the results are comparable to `redis-benchmark` without pipelining.
 
 use std::env;
 use std::error::Error;
@@ -65,7 +65,7 @@ fn list(text: &str) -> Result<Vec<usize>, Failure> {
     Ok(text.split(',').map(str::parse).collect::<Result<_, _>>()?)
 }
 
-/// Runs the load and returns one table row: throughput, latency and CPU time per write.
+/// Runs the workload and returns one table row: throughput, latency and CPU time per write.
 fn measure(cluster: &Cluster, connections: usize, duration: Duration, size: usize) -> Result<String, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let leader = cluster.leader.address.clone();

@@ -106,7 +106,7 @@ async fn sleep_exactly(delay: Duration) {
     #[cfg(target_os = "linux")]
     match crate::alarm::Alarms::for_current_runtime() {
         Ok(alarms) => return alarms.wait(delay).await,
-        Err(error) => crate::limits::note("making a timer", &error),
+        Err(error) => crate::limits::note("creating a timer", &error),
     }
     tokio::time::sleep(delay).await;
 }
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn processes_of_one_machine_share_the_monotonic_time_line() {
+    async fn processes_on_one_machine_share_the_monotonic_clock() {
         let (a, b) = (Clock::monotonic(), Clock::monotonic());
         assert!(b.now_us().abs_diff(a.now_us()) < 60_000_000);
         assert!(a.now_us() > 0);

@@ -73,7 +73,7 @@ impl NodeConfig {
             followers,
             link_order,
             coherence: coherence(&vars, link_order)?,
-            write_quorum: vars.parsed("WRITE_QUORUM", "a whole number from 0 to 4294967295")?.unwrap_or(1),
+            write_quorum: vars.parsed("WRITE_QUORUM", "an integer from 0 to 4294967295")?.unwrap_or(1),
             delay_seed: vars.delay_seed()?,
             replication_timeout: vars.timeout("REPLICATION_TIMEOUT_S")?.unwrap_or(Duration::from_secs(2)),
             request_timeout: vars.timeout("GLOBAL_REQUEST_TIMEOUT_S")?.unwrap_or(Duration::from_secs(5)),
@@ -90,7 +90,7 @@ impl NodeConfig {
             self.role == Role::Leader && usize::try_from(self.write_quorum).is_ok_and(|quorum| quorum > followers);
         impossible.then(|| {
             format!(
-                "WRITE_QUORUM={} is more than the {followers} FOLLOWERS: every write will be refused with 503",
+                "WRITE_QUORUM={} exceeds the number of FOLLOWERS ({followers}): every write will be refused with 503",
                 self.write_quorum
             )
         })
@@ -133,7 +133,7 @@ fn name(vars: &Variables<'_>) -> Result<Option<String>, VariableError> {
 }
 
 fn trace_capacity(vars: &Variables<'_>) -> Result<Option<usize>, VariableError> {
-    vars.get("TRACE_CAPACITY", "a whole number from 0 to 1000000000", |text| {
+    vars.get("TRACE_CAPACITY", "an integer from 0 to 1000000000", |text| {
         text.parse().ok().filter(|&records| records <= 1_000_000_000)
     })
 }
@@ -190,9 +190,9 @@ fn delays_by_follower(
     let max_follower = if followers > 0 { followers } else { usize::from(MAX_FOLLOWERS) };
     for part in list.iter().flat_map(|list| list.split(';')) {
         let invalid = |reason: String| VariableError::delay(name, part, &reason);
-        let (follower, text) = part.split_once('=').ok_or_else(|| {
-            invalid("expected a follower, = and a distribution, as in f3=1500+uniform(0,1000)".into())
-        })?;
+        let (follower, text) = part
+            .split_once('=')
+            .ok_or_else(|| invalid("expected FOLLOWER=DISTRIBUTION, as in f3=1500+uniform(0,1000)".into()))?;
         let index = follower.trim().strip_prefix('f').and_then(|number| number.parse::<usize>().ok());
         let index = index
             .filter(|number| (1..=max_follower).contains(number))
@@ -204,7 +204,7 @@ fn delays_by_follower(
     Ok(delays)
 }
 
-/// Reads the coherence time, which is valid only for ordered links.
+/// Reads the coherence time: how long a sampled delay stays in effect. The setting is valid only for ordered links.
 fn coherence(vars: &Variables<'_>, link: LinkOrder) -> Result<Option<Duration>, VariableError> {
     let coherence = vars.coherence()?;
     if coherence.is_some() && link == LinkOrder::Independent {

@@ -57,8 +57,8 @@ pub fn seeded_delay_us(seed: u64, write_id: u64, follower: u32, path: LinkPath, 
 
 /// Returns the ChaCha8 stream for `seed` and `name`, which is identical on every platform.
 ///
-/// The stream number is the 64-bit FNV-1a hash of the name (RFC 9923). This keeps it apart from the small write IDs
-/// that select the delay streams of the same seed.
+/// The stream number is the 64-bit FNV-1a hash of the name (RFC 9923). Hashing keeps the stream number distinct from
+/// the small write IDs, which select the delay streams of the same seed.
 pub fn named_stream(seed: u64, name: &str) -> ChaCha8Rng {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     rng.set_stream(fnv_1a(name));

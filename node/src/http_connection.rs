@@ -34,7 +34,8 @@ type Driver = http1::Connection<TokioIo<TcpStream>, Full<Bytes>>;
 #[derive(Debug)]
 pub struct HttpConnection {
     requests: SendRequest<Full<Bytes>>,
-    /// Set to `None` when the connection ends, because hyper keeps requests waiting for as long as the driver exists.
+    /// Set to `None` when the connection ends, because hyper keeps requests waiting for as long as its connection
+    /// future exists.
     driver: Option<Driver>,
     purpose: &'static str,
 }
@@ -264,7 +265,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_carries_one_request_after_the_other() {
+    async fn a_connection_is_reused_for_sequential_requests() {
         let (address, accepted) = peer(&[OK, OK, OK]).await;
         let idle = IdleConnections::new(Duration::from_secs(10));
         for _ in 0..3 {

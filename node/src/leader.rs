@@ -177,7 +177,7 @@ pub enum QuorumFailure {
     Timeout,
 }
 
-/// A write that did not get its quorum. It stays applied on the leader.
+/// A write that did not reach its quorum. The write stays applied on the leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("write {version} has {acks} of {required} acknowledgements, {}", match .failure {
     QuorumFailure::Unreachable => "and too few followers remain to reach the quorum",

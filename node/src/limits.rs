@@ -23,7 +23,7 @@ fn exhausted_resource(error: &(dyn Error + 'static)) -> Option<&'static str> {
         Some(Errno::MFILE) => Some("this process has no file descriptor left (EMFILE)"),
         Some(Errno::NFILE) => Some("the system has no file descriptor left (ENFILE)"),
         Some(Errno::NOMEM) => Some("there is no memory left (ENOMEM)"),
-        Some(Errno::NOBUFS) => Some("there is no buffer left for the network (ENOBUFS)"),
+        Some(Errno::NOBUFS) => Some("there is no network buffer space left (ENOBUFS)"),
         Some(Errno::ADDRNOTAVAIL) => Some("there is no local port left (EADDRNOTAVAIL)"),
         Some(Errno::NOSPC) => Some("the disk is full (ENOSPC)"),
         Some(Errno::DQUOT) => Some("the disk quota is used up (EDQUOT)"),

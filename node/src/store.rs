@@ -77,11 +77,11 @@ impl Store {
         observe: impl FnOnce(Received),
     ) -> Received {
         let mut inner = self.lock();
-        let held = inner.ids.get(key).map(|&id| (id, inner.at(id).version));
-        let version = version.unwrap_or(held.map_or(1, |(_, held)| held.saturating_add(1)));
-        let arrival = match held {
-            Some((key, held)) if order == ReplicationOrder::Version && version <= held => {
-                Received { key, version, applied: false, held }
+        let stored = inner.ids.get(key).map(|&id| (id, inner.at(id).version));
+        let version = version.unwrap_or(stored.map_or(1, |(_, stored)| stored.saturating_add(1)));
+        let arrival = match stored {
+            Some((key, stored)) if order == ReplicationOrder::Version && version <= stored => {
+                Received { key, version, applied: false, held: stored }
             }
             _ => Received { key: inner.put(key, value, version), version, applied: true, held: version },
         };

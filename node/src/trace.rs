@@ -279,7 +279,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn keeps_exactly_the_last_items_under_their_numbers(
+        fn retains_the_newest_items_with_their_sequence_numbers(
             capacity in 0_usize..3_000, pushes in 0_u64..9_000, from in 0_u64..9_500, limit in 0_usize..2_000,
         ) {
             let mut ring = Ring::new(capacity);

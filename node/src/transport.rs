@@ -54,10 +54,10 @@ pub enum TransportError {
     #[error("no follower has index {0}")]
     UnknownFollower(usize),
     /// The request could not be sent, or the connection broke before the response was complete.
-    #[error("no answer: {0}")]
+    #[error("no response: {0}")]
     NoAnswer(String),
     /// The follower responded with a status other than 2xx.
-    #[error("answered {status}: {body}")]
+    #[error("responded with status {status}: {body}")]
     Refused {
         /// The HTTP status.
         status: u16,
@@ -65,7 +65,7 @@ pub enum TransportError {
         body: String,
     },
     /// The follower responded with a 2xx status, but the body is not a valid [`Replicated`].
-    #[error("answered with an unexpected body: {0}")]
+    #[error("responded with an unexpected body: {0}")]
     BadAnswer(String),
 }
 

@@ -1,4 +1,5 @@
-//! labnode with a deliberate fault. `MISTAKE` selects one from `mistakes.rs`; if it is unset, the node is correct.
+//! labnode with a deliberate fault. `MISTAKE` selects the fault from `mistakes.rs`; if the variable is unset, the node
+//! is correct.
 
 mod mistakes;
 

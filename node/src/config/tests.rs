@@ -106,7 +106,7 @@ fn an_invalid_distribution_is_reported_with_a_reason() {
         ("ACK_DELAY", "pareto(1,0.5)", "shape of a Pareto distribution must be 1.01 to 1000, not 0.5"),
         ("FOLLOWER_DELAYS", "f1=constant(1);f9=constant(2)", "FOLLOWER_DELAYS=\"f9=constant(2)\" is not accepted: the"),
         ("FOLLOWER_DELAYS", "f1=constant(1);f1=constant(2)", "f1 is listed twice"),
-        ("FOLLOWER_DELAYS", "constant(1)", "expected a follower, ="),
+        ("FOLLOWER_DELAYS", "constant(1)", "expected FOLLOWER=DISTRIBUTION"),
         ("FOLLOWER_ACK_DELAYS", "f0=constant(1)", "the followers are f1 to f2"),
     ] {
         let base = [("ROLE", "leader"), ("FOLLOWERS", "http://f1,http://f2"), (name, value)];
@@ -192,17 +192,17 @@ fn the_first_follower_over_the_limit_is_reported() {
 }
 
 #[test]
-fn a_quorum_beyond_the_followers_warns_on_the_leader_only() {
+fn only_the_leader_warns_about_a_quorum_above_the_follower_count() {
     let config = leader("FOLLOWERS", "http://f1:1").unwrap();
     assert_eq!(config.warning(), None);
     let warning = leader("WRITE_QUORUM", "6").unwrap().warning().unwrap();
-    assert!(warning.starts_with("WRITE_QUORUM=6 is more than the 0 FOLLOWERS"));
+    assert!(warning.starts_with("WRITE_QUORUM=6 exceeds the number of FOLLOWERS (0)"));
     let follower = parse(&[("ROLE", "follower"), ("WRITE_QUORUM", "6")]).unwrap();
     assert_eq!(follower.warning(), None);
 }
 
 #[test]
-fn a_switch_is_on_only_with_1() {
+fn a_boolean_variable_is_true_only_if_set_to_1() {
     let parse_switch = |value: &'static str| switch("EXIT_WITH_PARENT", move |_| Some(value.to_owned()));
     assert_eq!(parse_switch("1"), Ok(true));
     assert_eq!(parse_switch("0"), Ok(false));

@@ -78,7 +78,7 @@ impl Variables<'_> {
     }
 
     pub(crate) fn delay_seed(&self) -> Result<Option<u64>, VariableError> {
-        self.parsed("DELAY_SEED", "a whole number from 0 to 18446744073709551615")
+        self.parsed("DELAY_SEED", "an integer from 0 to 18446744073709551615")
     }
 
     /// Parses the coherence time, during which the delay of an ordered link stays constant.

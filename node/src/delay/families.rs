@@ -185,7 +185,7 @@ impl Member for Lognormal {
 static PARETO: Family = Family {
     name: "pareto",
     parameters: Parameters::Numbers {
-        in_words: "two parameters, the least value in ms and the shape",
+        in_words: "two parameters, the minimum in ms and the shape",
         // The shape must exceed 1 for the mean to be finite.
         numbers: &[
             Number::scale("min_ms"),

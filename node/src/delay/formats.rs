@@ -87,7 +87,10 @@ fn parse_parts(family: &Family, text: &str) -> Result<Vec<Part>, String> {
     text.split(is_separator)
         .map(|part| {
             let (weight, distribution) = part.split_once('*').ok_or_else(|| {
-                format!("a part of a mixture must be a weight, * and a distribution, not `{}`", truncate(part))
+                format!(
+                    "a part of a mixture must be a weight and a distribution joined by `*`, not `{}`",
+                    truncate(part)
+                )
             })?;
             if distribution.contains(family.name) {
                 // Reject nesting before parsing, so that input cannot cause deep recursion.

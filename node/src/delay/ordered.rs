@@ -21,7 +21,7 @@ const MIN_COHERENCE: Duration = Duration::from_millis(1);
 ///
 /// Time is divided into slots, whose length is the coherence time. Slot `s` uses sample `s` of the random stream as its
 /// delay, and a message that enters during that slot departs at `max(previous departure, entry + delay)`. A slow
-/// message therefore blocks later messages, and none are reordered.
+/// message therefore blocks later messages, and messages are never reordered.
 ///
 /// A slot's delay depends only on the seed, the stream name and the slot number, and not on earlier traffic.
 #[derive(Debug)]
@@ -35,8 +35,8 @@ pub struct OrderedDirection {
 }
 
 impl OrderedDirection {
-    /// Creates an idle direction. `stream` names the random stream, such as `link-f1/write`. `coherence` is the slot
-    /// length, which is at least 1 µs.
+    /// Creates one direction of a link, with no messages queued. `stream` names the random stream, such as
+    /// `link-f1/write`. `coherence` is the slot length, which is at least 1 µs.
     pub fn new(delay: Distribution, seed: u64, stream: &str, coherence: Duration) -> Self {
         let coherence_us = coherence.as_micros().clamp(1, i64::MAX as u128) as i64;
         Self { delay, stream: named_stream(seed, stream), coherence_us, last_departure_us: None, current: None }
@@ -50,7 +50,8 @@ impl OrderedDirection {
         Duration::from_micros(us).max(MIN_COHERENCE)
     }
 
-    /// Returns the departure time of a message that enters at `at_us`. Both times are microseconds since the epoch.
+    /// Returns the departure time of a message that enters at `at_us`. Both times are microseconds since the link's
+    /// epoch, which is the start of slot 0.
     ///
     /// Calls must be in entry order. Messages that enter before the epoch use the delay of slot 0.
     pub fn pass(&mut self, at_us: i64) -> i64 {

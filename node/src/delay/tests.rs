@@ -9,7 +9,7 @@ fn parse(text: &str) -> Distribution {
     text.parse().unwrap()
 }
 
-fn lab() -> Distribution {
+fn uniform_0_to_1000_ms() -> Distribution {
     parse("uniform(0,1000)")
 }
 
@@ -33,7 +33,7 @@ fn known_draws_never_change() {
 #[test]
 fn the_mean_is_the_middle_of_the_range() {
     let n = 20_000_u32;
-    let drawn = |write| u64::from(seeded_delay_us(7, write, 3, LinkPath::Write, &lab()));
+    let drawn = |write| u64::from(seeded_delay_us(7, write, 3, LinkPath::Write, &uniform_0_to_1000_ms()));
     let sum: u64 = (0..u64::from(n)).map(drawn).sum();
     // Five standard errors of the mean of U(0, 1): 5 / sqrt(12 n) = 0.0102.
     let mean = sum as f64 / f64::from(n) / 1e6;
@@ -82,7 +82,7 @@ fn degenerate_distributions_are_constant() {
             "{text}"
         );
     }
-    assert_eq!(lab().as_constant_ms(), None);
+    assert_eq!(uniform_0_to_1000_ms().as_constant_ms(), None);
     assert!(parse(DISK).is_continuous());
     assert!(!parse("mixture(1*constant(1),1*uniform(0,9))").is_continuous());
 }
@@ -106,7 +106,7 @@ fn invalid_text_is_rejected_with_the_expected_format() {
         ("pareto(1,1)", "the shape of a Pareto distribution must be 1.01 to 1000, not 1"),
         ("empirical(1)", "2 to 1001 quantiles"),
         ("empirical(2,1)", "ascend"),
-        ("mixture()", "a part of a mixture must be a weight, * and a distribution, not ``"),
+        ("mixture()", "a part of a mixture must be a weight and a distribution joined by `*`, not ``"),
         ("mixture(constant(1))", "a part of a mixture must be a weight"),
         ("mixture(0*constant(1))", "a weight must be 0.000001 to 1000000, not 0"),
         ("mixture(1*mixture(1*constant(1)))", "a part of a mixture must not be a mixture"),
@@ -121,7 +121,7 @@ fn invalid_text_is_rejected_with_the_expected_format() {
 }
 
 #[test]
-fn the_json_form_is_flat_and_has_its_kind() {
+fn json_has_a_kind_field_and_top_level_parameters() {
     let json = |text: &str| serde_json::to_string(&parse(text)).unwrap();
     assert_eq!(json("pareto(1.05,1.51)"), r#"{"kind":"pareto","min_ms":1.05,"shape":1.51}"#);
     assert_eq!(json("3+uniform(0,9)"), r#"{"kind":"uniform","min_ms":0.0,"max_ms":9.0,"extra_ms":3.0}"#);
@@ -131,7 +131,7 @@ fn the_json_form_is_flat_and_has_its_kind() {
 }
 
 /// Generates the text form of any distribution other than a mixture.
-fn simple() -> impl Strategy<Value = String> {
+fn any_non_mixture() -> impl Strategy<Value = String> {
     let member = prop::sample::select(FAMILIES).prop_flat_map(|family| {
         let name = family.name;
         match &family.parameters {
@@ -158,11 +158,11 @@ fn with_parameters<T: ToString>(name: &str, values: &[T]) -> String {
 }
 
 fn any_distribution() -> impl Strategy<Value = Distribution> {
-    let mixture = prop::collection::vec((0.01..10.0_f64, simple()), 1..5).prop_map(|parts| {
+    let mixture = prop::collection::vec((0.01..10.0_f64, any_non_mixture()), 1..5).prop_map(|parts| {
         let parts: Vec<String> = parts.iter().map(|(weight, part)| format!("{weight}*{part}")).collect();
         format!("mixture({})", parts.join(","))
     });
-    prop_oneof![3 => simple(), 2 => mixture].prop_map(|text| parse(&text))
+    prop_oneof![3 => any_non_mixture(), 2 => mixture].prop_map(|text| parse(&text))
 }
 
 proptest! {
@@ -214,7 +214,7 @@ proptest! {
     }
 
     #[test]
-    fn delays_differ_by_follower_write_direction_and_pass(seed: u64, write in 0_u64..u64::MAX) {
+    fn each_follower_write_direction_and_catch_up_pass_gets_a_different_delay(seed: u64, write in 0_u64..u64::MAX) {
         let wide = parse("uniform(0,3600000)");
         let sample = |w, f, path| Duration::from_micros(seeded_delay_us(seed, w, f, path, &wide).into());
         let link = LinkDelays { write: wide.clone(), ack: None };
@@ -228,7 +228,7 @@ proptest! {
     }
 
     #[test]
-    fn no_text_makes_the_parser_panic(text in prop_oneof![
+    fn the_parser_never_panics(text in prop_oneof![
         any::<String>(), "[a-z0-9.+*(),eE-]{0,80}", "(mixture\\(1\\*){1,40}",
     ]) {
         let _ = text.parse::<Distribution>();
@@ -246,7 +246,7 @@ fn without_a_seed_delays_differ_from_call_to_call() {
 #[test]
 fn weibull_draws_and_quantiles_match_known_values() {
     let draws = |text| [0, 1, 2, 3, 4].map(|f| seeded_delay_us(42, 0, f, LinkPath::Write, &parse(text)));
-    // With shape 1 it is the exponential distribution.
+    // With shape 1, a Weibull distribution is the exponential distribution.
     assert_eq!(draws("weibull(100,1)"), draws("exponential(100)"));
     assert_eq!(draws("weibull(100,2)"), [107_022, 121_455, 92_552, 19_802, 47_586]);
     for (text, p, expected) in [
@@ -266,7 +266,7 @@ fn weibull_has_a_description_and_validates_its_shape() {
 }
 
 #[test]
-fn the_hash_has_its_published_values() {
+fn fnv_1a_matches_the_published_test_vectors() {
     assert_eq!(fnv_1a(""), 0xcbf2_9ce4_8422_2325);
     assert_eq!(fnv_1a("a"), 0xaf63_dc4c_8601_ec8c);
     assert_eq!(fnv_1a("foobar"), 0x8594_4171_f739_67e8);

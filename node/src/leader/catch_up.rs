@@ -1,11 +1,12 @@
 //! Catch-up replication for followers that missed writes.
 //!
 //! For each follower, the leader tracks the oldest version that may be missing because its replication failed or timed
-//! out. If the follower reports a new start time, it has restarted and all versions are missing.
+//! out. If the follower reports a new start time, the follower has restarted and lacks all versions.
 //!
 //! A catch-up pass sends the leader's entries with that version or later, one at a time in version order. The follower
-//! applies those that are newer than its own. Client writes continue during a pass, and any that are lost go into the
-//! next pass, so a responsive follower eventually catches up. Catch-up never counts towards a write's quorum.
+//! applies each entry that is newer than its stored version. Client writes continue during a pass, and writes that fail
+//! to replicate are sent in the next pass, so a responsive follower eventually catches up. Catch-up never counts
+//! towards a write's quorum.
 
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::Duration;
@@ -199,7 +200,7 @@ impl CatchUpWorker {
         }
     }
 
-    /// Sends entries one after the other; returns how many of them the follower applied.
+    /// Sends entries sequentially, and returns the number that the follower applied.
     async fn deliver_all(&self, entries: Vec<Entry>, mut delay: Duration) -> Result<usize, String> {
         let mut applied = 0;
         for entry in entries {

@@ -67,8 +67,8 @@ impl Replicator {
 
     /// See [`Leader::in_flight`](super::Leader::in_flight).
     pub(super) fn in_flight(&self) -> u64 {
-        // Read the counter first. A failed replication updates the backlog before it decrements the counter, so this
-        // order cannot miss it.
+        // Read the counter first. A failed replication updates the backlog before it decrements the counter, so reading
+        // in this order cannot miss the failure.
         let replications = self.in_flight.load(Ordering::Acquire);
         replications + self.backlogs.iter().map(|backlog| backlog.pending()).sum::<u64>()
     }

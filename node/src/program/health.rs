@@ -20,8 +20,8 @@ pub(super) fn run() -> ExitCode {
 
 fn check(listen: SocketAddr) -> Result<(), String> {
     let address = connect_address(listen);
-    let response = first_line(address).map_err(|error| format!("no answer from {address}: {error}"))?;
-    if response.starts_with("HTTP/1.1 200 ") { Ok(()) } else { Err(format!("{address} answered {response:?}")) }
+    let response = first_line(address).map_err(|error| format!("no response from {address}: {error}"))?;
+    if response.starts_with("HTTP/1.1 200 ") { Ok(()) } else { Err(format!("{address} responded with {response:?}")) }
 }
 
 /// Replaces a wildcard listen address with the loopback address.
@@ -78,7 +78,7 @@ mod tests {
     fn only_200_is_healthy() {
         assert!(check(serve_once(b"HTTP/1.1 200 OK\r\n\r\n")).is_ok());
         let error = check(serve_once(b"HTTP/1.1 404 Not Found\r\n")).unwrap_err();
-        assert!(error.ends_with("answered \"HTTP/1.1 404 Not Found\""));
+        assert!(error.ends_with("responded with \"HTTP/1.1 404 Not Found\""));
         assert!(check(serve_once(b"")).is_err());
     }
 

@@ -68,7 +68,7 @@ impl Shutdown {
             _ = self.interrupt.recv() => "SIGINT",
             () = parent_exited(self.exit_with_parent) => "end of standard input",
         };
-        info!("{name} stops: {reason}");
+        info!("{name} is stopping: {reason}");
     }
 }
 

@@ -68,7 +68,8 @@ struct Connection<S> {
 
 /// Forwards a connection until both sides close it, either side resets it or a `drop` command arrives.
 ///
-/// If the dialer is the side that sends writes, closing the connection cancels them, and queued data is discarded.
+/// If the dialer is the side that sends writes, closing the connection cancels those writes, and queued data is
+/// discarded.
 pub(super) async fn forward<S: Socket>(
     dialer: S,
     connect: impl Future<Output = io::Result<S>> + Send + 'static,
@@ -167,7 +168,7 @@ fn forward_next<S: Socket>(
 ) -> Poll<Forwarded> {
     flow.poll_forward(cx, to, state).map(|forwarded| {
         forwarded.unwrap_or_else(|error| {
-            log_failure("passing bytes on", &error);
+            log_failure("forwarding data", &error);
             flow.abandon();
             opposite.end_with_reset(state);
             Forwarded::Message

@@ -31,7 +31,7 @@ pub enum Order {
     Cut,
     /// Forward writes, but hold traffic in the opposite direction until the link reopens.
     Mute,
-    /// Start slot 0 of the link's delays at the current time.
+    /// Restart the link's sequence of delays, so that its first time slot begins now.
     Epoch,
     /// Discard all queued data and reset all connections. This models the loss of a killed process's in-flight data.
     Drop,

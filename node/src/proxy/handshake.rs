@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn a_truncated_field_identifies_nobody() {
+    fn a_truncated_field_identifies_no_member() {
         let message = b"\x10hello\0\x01\0\0\0\x02hostInfo\0\x05\0\0\0f1:1\0";
         assert_eq!(host_info(message), Some("f1:1"));
         assert!((0..message.len()).all(|end| host_info(&message[..end]).is_none()));

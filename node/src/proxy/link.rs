@@ -117,7 +117,7 @@ impl LinkState {
         if let Order::Slow { added_ms } = self.mode { u64::from(added_ms) * 1_000 } else { 0 }
     }
 
-    /// The time since the epoch; negative before it.
+    /// The time since the start of slot 0. It is negative before slot 0 starts.
     pub(super) fn since_epoch_us(&self, now_us: u64) -> i64 {
         // All negative times map to slot 0, so the exact value does not matter.
         self.epoch_us.map_or(-1, |epoch_us| now_us.cast_signed() - epoch_us.cast_signed())

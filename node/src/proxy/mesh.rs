@@ -177,8 +177,9 @@ struct Router {
 impl Router {
     async fn forward(&self, dialer: TcpStream) -> io::Result<()> {
         dialer.set_nodelay(true)?;
-        // Clients, and members that are looking for themselves in the list, are anonymous. They use the target's path
-        // to itself, which is never delayed or cut.
+        // Two kinds of connection do not identify a member: those from clients, and those that a member opens to find
+        // its own address in the member list. Both are treated as connections from the target to itself, which are
+        // never delayed or cut.
         let member = handshake::identify(&dialer, &self.members).await?.unwrap_or(self.target);
         let link = self.routes[member].clone();
         let connect = connection::connect(link.config.to.clone(), link.state.clone());

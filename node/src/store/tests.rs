@@ -84,13 +84,13 @@ proptest! {
             let mut model: BTreeMap<String, u64> = BTreeMap::new();
             for &(key, version) in &deliveries {
                 let key = format!("k{key}");
-                let held = model.entry(key.clone()).or_insert(0);
-                let expected = order == ReplicationOrder::Arrival || version > *held;
+                let stored = model.entry(key.clone()).or_insert(0);
+                let expected = order == ReplicationOrder::Arrival || version > *stored;
                 if expected {
-                    *held = version;
+                    *stored = version;
                 }
                 let arrival = store.replicate(&key, &version.to_string(), Some(version), order, |_| ());
-                prop_assert_eq!((arrival.applied, arrival.held), (expected, *held));
+                prop_assert_eq!((arrival.applied, arrival.held), (expected, *stored));
             }
             for (key, version) in model {
                 let entry = store.get(&key).unwrap();
@@ -101,7 +101,7 @@ proptest! {
     }
 
     #[test]
-    fn under_any_permutation_arrival_keeps_the_last_and_version_the_greatest(
+    fn arrival_order_keeps_the_last_write_and_version_order_the_newest(
         versions in Just((1..=20_u64).collect::<Vec<_>>()).prop_shuffle(),
     ) {
         let (by_arrival, by_version) = (Store::default(), Store::default());

@@ -133,7 +133,7 @@ mod tests {
         let done = parse(200, r#"{"applied":true,"version":3}"#).unwrap();
         assert_eq!((done.applied, done.version), (true, 3));
         let refused = parse(403, "no").unwrap_err().to_string();
-        assert_eq!(refused, "answered 403: no");
+        assert_eq!(refused, "responded with status 403: no");
         let redirect = parse(302, r#"{"applied":true,"version":3}"#);
         assert!(matches!(redirect, Err(TransportError::Refused { .. })));
         assert!(matches!(parse(200, "hi"), Err(TransportError::BadAnswer(_))));

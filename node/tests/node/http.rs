@@ -208,7 +208,7 @@ fn idle_and_half_open_connections_do_not_block_clients() {
     let before = node.resident_kb();
     let mut idle: Vec<TcpStream> = (0..connections).map(|_| node.connect()).collect();
     assert_eq!(node.request("GET", "/health", "").0, 200);
-    // An idle connection measured 1.2 kB. Allocating hyper's buffers would raise that to 10 kB.
+    // An idle connection was measured to use 1.2 kB. Allocating hyper's buffers would raise that to 10 kB.
     let grown = node.resident_kb().saturating_sub(before);
     assert!(grown < 4 * connections, "{grown} kB for {connections} connections");
     let half_open: Vec<TcpStream> = (0..1_000)

@@ -16,10 +16,7 @@ fn stderr_of(vars: &[(&str, &str)], args: &[&str]) -> (Option<i32>, String) {
 fn invalid_variable_exits_with_2() {
     let (code, stderr) = stderr_of(&[("ROLE", "leader"), ("WRITE_QUORUM", "many")], &[]);
     assert_eq!(code, Some(2));
-    assert_eq!(
-        stderr,
-        "labnode: WRITE_QUORUM=\"many\" is not accepted: expected a whole number from 0 to 4294967295\n"
-    );
+    assert_eq!(stderr, "labnode: WRITE_QUORUM=\"many\" is not accepted: expected an integer from 0 to 4294967295\n");
     let (code, stderr) = stderr_of(&[("ROLE", "leader"), ("RUST_LOG", "a=b=c")], &[]);
     assert_eq!(code, Some(2));
     assert!(stderr.starts_with("labnode: RUST_LOG=\"a=b=c\" is not accepted"), "{stderr}");
@@ -108,7 +105,7 @@ fn a_quorum_beyond_the_followers_warns_on_standard_error() {
     leader.exit();
     let mut log = String::new();
     leader.child.stderr.take().unwrap().read_to_string(&mut log).unwrap();
-    assert!(log.contains("WRITE_QUORUM=6 is more than the 0 FOLLOWERS"), "{log}");
+    assert!(log.contains("WRITE_QUORUM=6 exceeds the number of FOLLOWERS (0)"), "{log}");
 }
 
 #[test]
@@ -120,10 +117,10 @@ fn health_command_detects_a_stopped_node() {
     drop(node);
     let (code, stderr) = stderr_of(&[("LISTEN_ADDR", address.as_str())], &["health"]);
     assert_eq!(code, Some(1));
-    assert!(stderr.starts_with(&format!("labnode: no answer from {address}: ")), "{stderr}");
+    assert!(stderr.starts_with(&format!("labnode: no response from {address}: ")), "{stderr}");
 }
 
-/// Lets a process open only this many more files.
+/// Lowers a process's limit on open files, so that it can open only the given number of additional files.
 #[cfg(target_os = "linux")]
 fn leave_files(pid: Pid, more: usize) {
     use rustix::process::{Resource, Rlimit, getrlimit, prlimit};

@@ -82,7 +82,7 @@ fn soak_loses_no_write_and_leaks_no_memory() {
     println!("{writes} writes in {seconds} s: none lost");
 }
 
-/// Writes from [`WRITERS`] clients until `end`; every write has to succeed, and is counted.
+/// Sends writes from [`WRITERS`] clients until `end`, counts them, and asserts that every write succeeds.
 fn load(leader: &str, writes: &Arc<AtomicU64>, end: Instant) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {

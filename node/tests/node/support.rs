@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-/// Far more than any step of a test takes.
+/// The timeout for each test step, which is much longer than any step should take.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A labnode command whose environment contains only `vars`.
@@ -59,7 +59,7 @@ impl Node {
         stream
     }
 
-    /// Sends bytes as they are and reads until the node closes the connection.
+    /// Sends raw bytes and reads until the node closes the connection.
     pub(crate) fn raw(&self, bytes: &[u8]) -> String {
         let mut stream = self.connect();
         stream.write_all(bytes).unwrap();

@@ -78,7 +78,7 @@ async fn simultaneous_messages_are_batched_and_get_separate_results() {
         answers.push(with_timeout(copy).await.unwrap().map_err(|error| error.to_string()));
     }
     let done = |version| Ok(Replicated { applied: true, version, started_us: Some(7) });
-    assert_eq!(answers, [done(0), Err("answered 400: bad_key: ".to_owned()), done(2)]);
+    assert_eq!(answers, [done(0), Err("responded with status 400: bad_key: ".to_owned()), done(2)]);
     assert_eq!(seen.recv().await.unwrap(), ["c", "bad", "a"]);
     assert!(seen.try_recv().is_err());
 }

@@ -76,7 +76,7 @@ async fn requests_are_pipelined_and_responses_are_matched_in_order() {
     pair.respond(first).await;
     assert_eq!(version(a).await, 1);
     pair.respond(rest).await;
-    assert_eq!((error(b).await, version(c).await), ("answered 403: no".to_owned(), 3));
+    assert_eq!((error(b).await, version(c).await), ("responded with status 403: no".to_owned(), 3));
 }
 
 #[tokio::test]
@@ -98,7 +98,7 @@ async fn a_follower_disconnect_fails_outstanding_and_new_requests() {
     assert_eq!(version(a).await, 1);
     let Pair { connection, follower } = pair;
     drop(follower);
-    assert!(error(b).await.starts_with("no answer: "));
+    assert!(error(b).await.starts_with("no response: "));
     let body = Replicate { value: "v".to_owned(), version: Some(1), catch_up: false };
     assert!(with_timeout(connection.send("c", &body)).await.is_err());
 }
@@ -111,7 +111,7 @@ async fn a_connect_failure_is_reported_in_the_result() {
     let connection = PipelinedConnection::open(base);
     let body = Replicate { value: "v".to_owned(), version: Some(1), catch_up: false };
     let response = with_timeout(connection.send("a", &body)).await.unwrap();
-    assert!(error(response).await.starts_with("no answer: cannot connect: "));
+    assert!(error(response).await.starts_with("no response: cannot connect: "));
 }
 
 #[tokio::test]
@@ -120,7 +120,7 @@ async fn closing_fails_outstanding_and_new_requests() {
     let a = pair.send("a").await;
     pair.keys(1).await;
     pair.connection.close();
-    assert_eq!(error(a).await, "no answer: the connection is closed");
+    assert_eq!(error(a).await, "no response: the connection is closed");
     let body = Replicate { value: "v".to_owned(), version: Some(1), catch_up: false };
     assert!(with_timeout(pair.connection.send("b", &body)).await.is_err());
     assert_eq!(with_timeout(pair.follower.read(&mut [0])).await.unwrap(), 0);
@@ -154,7 +154,7 @@ async fn a_malformed_response_closes_the_connection() {
         pair.keys(1).await;
         pair.respond(&response).await;
         let message = error(a).await;
-        assert!(message.starts_with("no answer: "), "{message}");
+        assert!(message.starts_with("no response: "), "{message}");
         assert_eq!(with_timeout(pair.follower.read(&mut [0])).await.unwrap_or(0), 0, "{response}");
     }
 }
