@@ -150,7 +150,7 @@ fn errors_quote_the_adapter_output() {
         (
             "",
             "print('{\"ok\": true}', flush=True)",
-            "it wrote a line without the `id` of a request, an integer: \"{\\\"ok\\\": true}\"",
+            "it wrote a line without an integer `id` that identifies the request: \"{\\\"ok\\\": true}\"",
         ),
         ("", "sys.stdout.buffer.write(bytes(range(128, 200)) + b'\\n'); sys.stdout.flush()", garbage),
         // The response has an invalid ID or outcome.
@@ -175,7 +175,8 @@ fn errors_quote_the_adapter_output() {
         (
             "for line in sys.stdin: say(id=0, protocol=2)",
             CORRECT_WRITE,
-            "protocol must be 1, the protocol of this labctl; the response was {\"id\":0,\"protocol\":2}",
+            "protocol must be 1, the protocol version that this labctl supports; the response was \
+             {\"id\":0,\"protocol\":2}",
         ),
     ];
     let check = |(start, write, expected): &(&str, &str, &str)| {
@@ -296,8 +297,8 @@ fn reads_false_disables_polling() {
     let lab = lab_with_adapter("", CORRECT_WRITE, "");
     lab.edit("experiments.toml", |text| text.replace("[experiment.mine.reads]\nprobe = \"off\"\n", ""));
     let line = run_error(&lab);
-    let expected = "value must be a string, or null if the node does not have the key (a system whose adapter cannot read \
-                    has reads = false); the response was {\"id\":";
+    let expected = "value must be a string, or null if the node does not have the key (if the adapter does not \
+        support reads, set reads = false); the response was {\"id\":";
     assert!(line.contains(expected), "{line}");
     lab.edit("experiments.toml", |text| format!("{text}reads = false\n"));
     let result = lab.run_cleanly(&["run", "all"]);
@@ -319,7 +320,7 @@ fn reads_false_disables_polling() {
     let validated = lab.run(&["validate"]);
     assert_eq!(validated.code, Some(2));
     assert!(
-        validated.stderr.contains("nodes of mine cannot be read while the load runs; probe must be \"off\""),
+        validated.stderr.contains("nodes of mine cannot be read while the workload runs; probe must be \"off\""),
         "{}",
         validated.stderr
     );

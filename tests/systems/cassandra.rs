@@ -33,7 +33,7 @@ keys = 4
 fn writes_wait_for_the_consistency_level_and_the_latest_timestamp_wins() {
     require::cassandra();
     let lab = Lab::new(CONFIG);
-    // The second round reuses the nodes and must find them empty.
+    // The second round (`--rounds 2`) reuses the nodes and must find them empty.
     let ended = lab.run(&["run", "all", "--rounds", "2"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert!(!ended.stderr.contains("were not empty"), "{}", ended.stderr);

@@ -42,7 +42,7 @@ impl Drop for Image {
     }
 }
 
-/// The images share layers, so none may be removed while another is being built.
+/// The images share layers, so no image may be removed while another is being built.
 fn lock_images() -> MutexGuard<'static, ()> {
     static LOCK: Mutex<()> = Mutex::new(());
     LOCK.lock().unwrap_or_else(PoisonError::into_inner)
@@ -86,8 +86,8 @@ fn replica_catches_up_after_each_fault() {
         ("kind = \"partition\"\nfrom = \"leader\"", ["f3 partition from leader", "f3 heal from leader"]),
         ("kind = \"partition\"\nfrom = \"all\"", ["f3 partition from all", "f3 heal from all"]),
     ] {
-        // Writes wait for the failed replica, so it recovers during the workload. The slow link gives the engine the
-        // second or so that it needs to inject the fault.
+        // Writes wait for the failed replica, so it recovers during the workload. The slow link gives the Docker engine
+        // the time, about one second, that it needs to inject the fault.
         let lab = with_fault(&image, &format!("{fault_keys}\nnode = \"f3\"\nat = 8\nuntil = 20"));
         use_slow_link(&lab);
         let verdicts = run_and_check(&lab);
@@ -160,5 +160,11 @@ fn missing_image_is_reported_and_auto_uses_processes() {
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     let line = ended.stderr.lines().last().unwrap();
     assert!(line.contains(&missing), "{line}");
-    assert!(line.contains("; and as local processes: cannot find the program `no-such-server` in PATH"), "{line}");
+    assert!(
+        line.contains(
+            "; the nodes cannot run as local processes either: cannot find the program `no-such-server` \
+        in PATH"
+        ),
+        "{line}"
+    );
 }

@@ -143,7 +143,7 @@ fn unsupported_settings_are_rejected_with_their_location() {
     };
     let three = problems(&|text| text.replace("[1, 2]\n", "[1, 2]\nfollowers = 3\n"));
     assert!(
-        three.contains("7:13: experiment.etcd.followers: 4 members tolerate no more failures than 3 do"),
+        three.contains("7:13: experiment.etcd.followers: 4 members tolerate no more failures than 3 members"),
         "{three}"
     );
     let four = problems(&|text| text.replace("[1, 2]\n", "[1, 2]\nfollowers = 4\n"));

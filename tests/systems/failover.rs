@@ -49,7 +49,7 @@ pub(crate) fn etcd_lab() -> Lab {
     lab
 }
 
-/// Asserts for both quorums that a leader was elected, no write was lost, and the workload continued.
+/// Asserts for both values of W that a leader was elected, no write was lost, and the workload continued.
 pub(crate) fn assert_elected(lab: &Lab) {
     for quorum in [1, 2] {
         let failover = failover(lab, quorum);
@@ -172,7 +172,7 @@ pub(crate) fn database_lab(system: &str) -> Lab {
     Lab::new(&config.replace("replication_timeout_s = 2\n", ""))
 }
 
-/// Asserts that a follower was promoted at both quorums and that writes were lost only at W=0.
+/// Asserts that a follower was promoted at both values of W and that writes were lost only at W=0.
 pub(crate) fn assert_loss_only_at_w0(lab: &Lab) {
     for quorum in [0, 1] {
         let failover = failover(lab, quorum);
@@ -215,7 +215,7 @@ pub(crate) fn labnode_lab() -> Lab {
     Lab::new(&CONFIG.replace("SYSTEM\n", ""))
 }
 
-/// Asserts that the most up-to-date follower was read at both quorums and lacks acknowledged writes only at W=0.
+/// Asserts that the most up-to-date follower was read at both values of W and lacks acknowledged writes only at W=0.
 pub(crate) fn assert_read_back(lab: &Lab) {
     for quorum in [0, 1] {
         let failover = failover(lab, quorum);

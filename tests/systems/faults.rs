@@ -15,7 +15,7 @@ fn with_fault(fault_keys: &str) -> Lab {
     lab_with(&fault(fault_keys))
 }
 
-/// Runs all quorums without a report and returns the output of `check-consistency`.
+/// Runs the experiment at every W without a report, and returns the output of `check-consistency`.
 pub(crate) fn run_and_check(lab: &Lab) -> String {
     lab.ok(&["run", "all", "--no-report"]);
     lab.ok(&["check-consistency"])

@@ -248,7 +248,8 @@ fn read_rule_that_always_gives_null_is_reported() {
     let lab = lab_with(&format!("{LAB}[system.mine.read]\nvalue = \".vlaue\"\n"));
     let ended = run(&lab, "1");
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    let reported = " and acknowledged, and no read shows it: read.status = `200` returned 200; experiments.toml:22:9: read.value = \
+    let reported = " and acknowledged, but no read returns that value: read.status = `200` returned 200; \
+        experiments.toml:22:9: read.value = \
                 `.vlaue` returned null: it does not have the key; the response was: {\"value\": \"v";
     assert!(ended.stderr.contains("leader: GET /kv/k") && ended.stderr.contains(reported), "{}", ended.stderr);
 }
@@ -274,7 +275,7 @@ fn quorum_is_set_again_after_a_restart() {
 fn endless_or_oversized_response_is_abandoned() {
     require::python();
     assert_run_fails("stream", &["writes received a response", "the response is longer than 1 MiB"]);
-    assert_run_fails("drip", &["writes received a response", "the response did not end within 2.5 s"]);
+    assert_run_fails("drip", &["writes received a response", "the response was not complete within 2.5 s"]);
     assert_run_fails("large", &["GET /debug/store: the response is longer than 32 MiB"]);
 }
 
@@ -305,14 +306,15 @@ fn node_on_the_wrong_port_is_reported() {
 fn runaway_filter_fails_the_run_cleanly() {
     require::python();
     for (filter, expected) in [
-        ("def f: f; f", "the filter did not end within 5 s: `def f: f; f`"),
+        ("def f: f; f", "the filter did not finish within 5 s: `def f: f; f`"),
         (DOUBLES, &format!("the filter needed more than 1024 MiB of memory: `{DOUBLES}`")),
         ("def f: 1 + f; f", "the filter nests too deeply: `def f: 1 + f; f`"),
     ] {
         let lab = lab_with(&format!("{LAB}[system.mine.write]\nok = '{filter}'\n"));
         // Retry reason: on a busy machine, the filter can reach its fixed 5 s timeout before its memory limit. No other
         // outcome is retried.
-        let is_slow = |ended: &Ended| ended.stderr.contains("did not end within") && !expected.contains("did not end");
+        let is_slow =
+            |ended: &Ended| ended.stderr.contains("did not finish within") && !expected.contains("did not finish");
         let mut tries = (0..5).map(|_| run(&lab, "1"));
         let ended = tries.find(|ended| !is_slow(ended)).unwrap();
         assert_eq!(ended.code, Some(3), "{filter}: {}", ended.stderr);

@@ -1,4 +1,5 @@
-//! Staleness measured by polling, with misleading followers and with an append log.
+//! Tests how labctl measures staleness by reading the followers repeatedly (polling). One test uses followers that
+//! fail, forward or delay reads, and the other uses a store that is an append-only log.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -39,7 +40,7 @@ NAME = "{name}"
 "#;
 
 /// On a read, f1 returns an error, f2 forwards the request to the leader, and f3 takes 200 ms.
-const MISLEADS: &str = r#"
+const MISLEADING_READ_HANDLER: &str = r#"
         name = os.environ["NAME"]
         if name == "f1":
             return self.answer(500, {"error": "no"})
@@ -63,25 +64,25 @@ fn misleading_followers_are_detected_or_widen_the_bounds() {
     let lab = Lab::new(CONFIG);
     let read_handler = "        key = self.path.removeprefix(\"/kv/\")\n";
     let leader = "if role == \"leader\":\n    open(\"leader.port\", \"w\").write(str(port))\n";
-    let node = NODE.replacen(read_handler, MISLEADS, 1).replacen(
+    let node = NODE.replacen(read_handler, MISLEADING_READ_HANDLER, 1).replacen(
         "if bad == \"slow\":",
         &format!("{leader}if bad == \"slow\":"),
         1,
     );
     fs::write(lab.path("node.py"), node).unwrap();
-    let ended = lab.run(&["run", "1"]);
-    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
+    let result = lab.run(&["run", "1"]);
+    assert_eq!(result.code, Some(0), "{}", result.stderr);
     let summary: Value = json(&lab, "report/summary.json");
-    let outside = &summary["runs"][0]["outside"];
+    let polling = &summary["runs"][0]["outside"];
     let early: Vec<&str> =
-        outside["early"].as_array().unwrap().iter().map(|entry| entry["follower"].as_str().unwrap()).collect();
-    assert_eq!(early, ["f2"], "{outside}");
+        polling["early"].as_array().unwrap().iter().map(|entry| entry["follower"].as_str().unwrap()).collect();
+    assert_eq!(early, ["f2"], "{polling}");
     // A write that is visible in less than the constant delay cannot have been replicated.
-    assert_eq!((&outside["early"][0]["link_ms"], &outside["early"][0]["chance"]), (&60.0.into(), &0.0.into()));
-    assert!(outside["failed_reads"].as_u64().unwrap() > 0);
+    assert_eq!((&polling["early"][0]["link_ms"], &polling["early"][0]["chance"]), (&60.0.into(), &0.0.into()));
+    assert!(polling["failed_reads"].as_u64().unwrap() > 0);
     // Only f3's responses are used, and they take 200 ms.
-    assert_eq!((&outside["copies"], &outside["resolved"], &outside["hidden"]), (&90.into(), &30.into(), &0.into()));
-    assert!(outside["median_width_ms"].as_f64().unwrap() >= 200.0, "{outside}");
+    assert_eq!((&polling["copies"], &polling["resolved"], &polling["hidden"]), (&90.into(), &30.into(), &0.into()));
+    assert!(polling["median_width_ms"].as_f64().unwrap() >= 200.0, "{polling}");
     let lag = &summary["runs"][0]["lag"];
     assert_eq!(lag["never_everywhere"], serde_json::json!({ "lower": 0, "upper": 30 }), "{lag}");
     let report = lab.read("report/report.md");
@@ -93,9 +94,9 @@ fn misleading_followers_are_detected_or_widen_the_bounds() {
 #[test]
 #[ignore = "needs python"]
 fn polling_sees_every_log_entry_on_every_follower() {
-    let shape = measured("12-append-log");
+    let example = measured("12-append-log");
     for quorum in 1..=3 {
-        let reads = shape.read(&format!("data/W{quorum}/reads.csv"));
+        let reads = example.read(&format!("data/W{quorum}/reads.csv"));
         let (nodes, writes) = (column(&reads, "node"), column(&reads, "write"));
         for follower in ["f1", "f2", "f3"] {
             let node_reads = nodes.iter().zip(&writes).filter(|(node, write)| *node == follower && !write.is_empty());
@@ -103,10 +104,10 @@ fn polling_sees_every_log_entry_on_every_follower() {
             assert_eq!(seen.len(), 20, "W = {quorum}, {follower}");
         }
     }
-    let summary: Value = serde_json::from_str(&shape.read("report/summary.json")).unwrap();
+    let summary: Value = serde_json::from_str(&example.read("report/summary.json")).unwrap();
     for run in summary["runs"].as_array().unwrap() {
-        let outside = &run["outside"];
-        assert_eq!((&outside["resolved"], &outside["copies"]), (&60.into(), &60.into()), "{outside}");
+        let polling = &run["outside"];
+        assert_eq!((&polling["resolved"], &polling["copies"]), (&60.into(), &60.into()), "{polling}");
         assert_eq!(run["durability"]["overwritten_copies"], 0);
     }
 }

@@ -13,8 +13,8 @@ use crate::kills::assert_nothing_left;
 use crate::redis::assert_all_delayed;
 use crate::refusals::error_and_log;
 
-/// Three standbys with delays of 10, 20 and 30 ms. A fault at write 8 affects at most writes 4 to 22. That is fewer
-/// than the 20 unanswered writes that abort a run, however long the recovery takes.
+/// Three standbys with delays of 10, 20 and 30 ms. A fault at write 8 affects at most writes 4 to 22. However long the
+/// recovery takes, fewer writes are affected than the 20 unanswered writes that abort a run.
 pub(crate) const CONFIG: &str = r#"
 schema = 1
 default = "postgres"

@@ -60,7 +60,8 @@ impl Student {
         fs::read_to_string(self.folder.path().join(name)).unwrap()
     }
 
-    /// Runs two quorums and asserts that both settle and are reported.
+    /// Runs the experiment at two values of W, and asserts that replication finishes in both runs and that both are
+    /// reported.
     fn measure(&self, quorums: [u32; 2], backend: &str) {
         let [first, second] = quorums;
         let ended = self.labctl(&["run", &format!("{first},{second}"), "--backend", backend]);
@@ -133,7 +134,10 @@ fn interactive_init_works_for_processes() {
         &student,
         &[
             ("Number [1]: ", ""),
-            ("The command; {port} is the node's port [python3 node.py {port}]: ", "python3 node.py"),
+            (
+                "Command that starts one node ({port} expands to the node's port) [python3 node.py {port}]: ",
+                "python3 node.py",
+            ),
         ],
     );
     student.measure([1, 2], "process");

@@ -24,7 +24,7 @@ concurrency = 5
 keys = 4
 "#;
 
-/// A lab with `more` appended to [`CONFIG`].
+/// A test directory whose configuration has `more` appended to [`CONFIG`].
 pub(crate) fn lab_with(more: &str) -> Lab {
     Lab::new(&format!("{CONFIG}{more}"))
 }
@@ -53,7 +53,9 @@ fn a_probe_writes_reads_and_dumps() {
     require::redis();
     let probed = Lab::new(CONFIG).run(&["probe", "redis"]);
     assert_eq!(probed.code, Some(0), "{}{}", probed.stdout, probed.stderr);
-    for part in ["leader: write", "leader: read", "leader: dump", "f1: read", "all responses match the mapping"] {
+    for part in
+        ["leader: write", "leader: read", "leader: dump", "f1: read", "all responses match the system's configuration"]
+    {
         assert!(probed.stdout.contains(part), "{part}: {}", probed.stdout);
     }
 }

@@ -19,7 +19,7 @@ pub(crate) fn run_with_script(config: &str, system: &str, script: &str) -> Ended
     lab_with_script(config, system, script).run_cleanly(&["run", "1"])
 }
 
-/// Creates a lab whose server program is a shell script.
+/// Creates a test directory whose server program is a shell script.
 pub(crate) fn lab_with_script(config: &str, system: &str, script: &str) -> Lab {
     let lab = Lab::new(config);
     let program = lab.path("server");
@@ -95,7 +95,7 @@ fn password_requirement_is_reported() {
     // The error must not wait for the readiness timeout of 30 s.
     assert!(begun.elapsed() < Duration::from_secs(25), "{:?}", begun.elapsed());
     assert!(line.contains("W = 1: leader: PING: the server requires a password"), "{line}");
-    assert!(line.ends_with("use an image or program that sets none"), "{line}");
+    assert!(line.ends_with("use an image or program that does not require a password"), "{line}");
 }
 
 #[test]

@@ -42,7 +42,7 @@ impl Shape {
         Command::new(program::labctl()).args(args).current_dir(self.path("")).output().unwrap().into()
     }
 
-    /// Runs three quorums and asserts that all writes succeed and are reported.
+    /// Runs the experiment at three values of W and asserts that all writes succeed and are reported.
     fn measure(&self) {
         let ended = self.labctl(&["run", "all", "--backend", "process"]);
         assert_eq!(ended.code, Some(0), "{}", ended.stderr);
@@ -115,7 +115,7 @@ fn capped_quorum() {
 #[ignore = "needs python"]
 fn quorum_by_request_with_cancelled_replication() {
     let shape = measured("02-quorum-by-request");
-    // At W = 3 nothing is left to cancel.
+    // At W=3 the leader waits for every follower, so it cancels no replication.
     FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
 }
 
@@ -209,7 +209,9 @@ fn probe_accepts_a_correct_mapping_and_locates_a_wrong_rule() {
         "{}",
         correct.stdout
     );
-    assert!(correct.stdout.ends_with("all responses match the mapping: labctl can measure this system\n"));
+    assert!(
+        correct.stdout.ends_with("all responses match the system's configuration: labctl can measure this system\n")
+    );
     let file = shape.path("experiments.toml");
     fs::write(&file, shape.read("experiments.toml").replace("\".success\"", "\".sucess\"")).unwrap();
     let wrong = shape.labctl(&["probe", "always-200", "--backend", "process", "--format", "json"]);
@@ -235,6 +237,7 @@ fn probe_accepts_per_key_versions_and_rejects_constant_ones() {
     fs::write(&file, text).unwrap();
     let wrong = probe();
     assert_eq!(wrong.code, Some(2), "{}", wrong.stderr);
-    let reported = "problem: write.version: at probe-b version 7 came after version 7, but the version must increase";
+    let reported =
+        "problem: write.version: for key probe-b, version 7 came after version 7, but the version must increase";
     assert!(wrong.stdout.contains(reported), "{}", wrong.stdout);
 }

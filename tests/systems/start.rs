@@ -124,7 +124,7 @@ fn compose_services_are_measured_through_proxies() {
 #[ignore = "needs docker"]
 fn restarted_service_is_found_on_its_new_port() {
     build_base_image();
-    // Writes need both followers. The long delay gives the engine time to inject the fault during the workload.
+    // Writes need both followers. The long delay gives the Docker engine time to inject the fault during the workload.
     let fault = "[[experiment.mine.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 2\nuntil = 4\n";
     let lab = lab(&format!("[system.mine.start]\n{SERVICES}{fault}"), COMPOSE);
     lab.edit("theirs/experiments.toml", |text| text.replace("ms = 20 }", "ms = 1500 }"));
@@ -145,7 +145,7 @@ fn services_that_fail_to_start_give_a_one_line_error() {
     let start = format!("[system.mine.start]\nstart_limit_s = 120\n{SERVICES}");
     let names = run_error(&lab(&start.replace("main", "leader"), COMPOSE), &["run", "all"]);
     let expected =
-        "has no service leader, which [system.mine.start] compose names; its services are copy-1, copy-2, main, ui";
+        "has no service leader (set in [system.mine.start] compose); its services are copy-1, copy-2, main, ui";
     assert!(names.contains("theirs/lab.yml ") && names.ends_with(expected), "{names}");
     // The error must not wait for the startup timeout.
     let started = Instant::now();
@@ -211,7 +211,9 @@ fn running_nodes_are_measured_and_left_running() {
     }
     let probed = run(&lab, &["probe", "mine"]);
     assert_eq!(probed.code, Some(0), "{}{}", probed.stdout, probed.stderr);
-    assert!(probed.stdout.ends_with("all responses match the mapping: labctl can measure this system\n"));
+    assert!(
+        probed.stdout.ends_with("all responses match the system's configuration: labctl can measure this system\n")
+    );
     let up = run(&lab, &["up", "2"]);
     assert!(up.stderr.contains("the nodes of mine are already running, so there is nothing to start"), "{}", up.stderr);
     let several = run(&lab, &["run", "1,2", "--no-report"]);

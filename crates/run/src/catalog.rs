@@ -9,9 +9,9 @@ use labctl_core::config::{Config, ConfigError, ExperimentName, Section, sections
 
 use crate::systems::KINDS;
 
-/// The starter `experiments.toml`, which defines only the lab.
+/// The starter `experiments.toml`, which defines only the lab assignment's experiment.
 ///
-/// The file in the repository root is a copy, so that editing it does not recompile labctl.
+/// The file in the repository root is a copy, so that editing the copy does not recompile labctl.
 pub const LAB: &str = include_str!("../catalog/lab.toml");
 
 /// The catalog's name in error messages, in place of a file name.

@@ -1,4 +1,4 @@
-//! Describes the host and the Git checkout for manifests, and checks resource limits before a run.
+//! Describes the host and the Git checkout for each run's `manifest.json`, and checks resource limits before a run.
 
 use std::path::Path;
 use std::process::Command;
@@ -62,7 +62,8 @@ fn query_git() -> Option<GitFacts> {
         output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
     };
     let commit = git(&["rev-parse", "HEAD"])?;
-    // Runs rewrite the committed reports, which does not count as a change to the source.
+    // A run overwrites the reports that are committed to the repository, so changes to them do not count as changes to
+    // the source.
     let status = git(&["status", "--porcelain", "--untracked-files=no", "--", ":/", ":(top,exclude)report"])?;
     Some(GitFacts { commit, dirty: !status.is_empty() })
 }
@@ -76,8 +77,8 @@ const PER_CHILD: u64 = 4;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LimitError {
     #[error(
-        "{who} may need {needed} open files, and the hard limit is {allowed}: raise it (`ulimit -Hn {needed}`, as \
-         root) or lower the experiment's `concurrency` or `followers`"
+        "{who} may need {needed} open files, and the hard limit is {allowed}; raise the limit (`ulimit -Hn {needed}`, \
+         as root) or lower the experiment's `concurrency` or `followers`"
     )]
     TooFew { who: &'static str, needed: u64, allowed: u64 },
     #[error(
@@ -86,8 +87,8 @@ pub enum LimitError {
     )]
     TooLittleMemory { nodes: usize, needed_mib: u64, free_mib: u64 },
     #[error(
-        "{who}: {what}: the run is not saved, because this limit invalidates the measurement; raise the limit \
-         or lower the load"
+        "{who}: {what}: the run is not saved, because reaching this resource limit invalidates the measurement; raise \
+         the limit or reduce the workload"
     )]
     Met { who: String, what: String },
 }

@@ -24,7 +24,7 @@ const START_POLL: Duration = Duration::from_millis(500);
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 const RECOVERY_POLL: Duration = Duration::from_millis(5);
 
-/// Cleans up orphaned processes and prepares the experiment's backend. `nodes` can be those of any W.
+/// Cleans up orphaned processes and prepares the experiment's backend. `nodes` may be the nodes of the run at any W.
 pub async fn choose_backend(
     system: &dyn System,
     experiment: &Experiment,
@@ -66,9 +66,9 @@ fn check_presence(experiment: &Experiment) -> Result<(), String> {
 /// Removes the processes and directories of killed labctl processes, and returns one message for each.
 pub fn end_processes() -> Vec<String> {
     let Orphans { processes, folders, left } = end_orphans();
-    let ended = processes.iter().map(|name| format!("ended {name}, a process"));
-    let removed = folders.iter().map(|folder| format!("removed {}, a folder", folder.display()));
-    let done = ended.chain(removed).map(|what| format!("{what} left behind by a killed labctl"));
+    let ended = processes.iter().map(|name| format!("stopped the process {name}"));
+    let removed = folders.iter().map(|folder| format!("removed the folder {}", folder.display()));
+    let done = ended.chain(removed).map(|what| format!("{what}, left behind by a killed labctl process"));
     done.chain(left.iter().map(|folder| format!("cannot remove the folder {folder}"))).collect()
 }
 

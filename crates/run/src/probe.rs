@@ -19,7 +19,7 @@ const VERSIONED_KEY: &str = "probe-b";
 pub struct Probed {
     /// Each request in order, with its label.
     pub steps: Vec<(&'static str, Explained)>,
-    /// Problems with the mapping or the system. If there are none, the system can be measured.
+    /// Problems with the system or its configured requests. If there are none, the system can be measured.
     pub problems: Vec<String>,
 }
 
@@ -31,8 +31,9 @@ pub async fn probe_session(session: &dyn Session, experiment: &Experiment, clock
         let earlier = probed.write(session, &planned(1, VERSIONED_KEY), "second write, to another key").await;
         let later = probed.write(session, &planned(2, VERSIONED_KEY), "third write, to the same key").await;
         if let Some((earlier, later)) = earlier.zip(later).filter(|(earlier, later)| later <= earlier) {
-            let message =
-                format!("write.version: at {VERSIONED_KEY} version {later} came after version {earlier}, but the");
+            let message = format!(
+                "write.version: for key {VERSIONED_KEY}, version {later} came after version {earlier}, but the"
+            );
             probed
                 .problems
                 .push(format!("{message} version must increase with each write to a key; fix or remove this rule"));
@@ -40,7 +41,8 @@ pub async fn probe_session(session: &dyn Session, experiment: &Experiment, clock
     }
     probed.read_and_dump(session, NodeId::Leader, &first).await;
     if !probed.problems.is_empty() {
-        // The same mapping errors would affect the followers, and would hide whether replication works.
+        // The same configuration errors would affect requests to the followers, so those requests could not show
+        // whether replication works.
         return probed;
     }
     if !is_readable(session, NodeId::Follower(0)).await {
@@ -55,7 +57,10 @@ pub async fn probe_session(session: &dyn Session, experiment: &Experiment, clock
                 probed.steps.iter().any(|(_, step)| !step.node.is_leader() && step.is_absent_by_status());
             let path = if may_lack_path { "that followers serve the read path, and " } else { "" };
             probed.problems.push(format!(
-                "no follower has the write after {0:.1} s: check {path}that the leader receives the follower addresses in the format it expects. Set the variables in [system.{1}.environment]; to omit http://, set follower_list = {{ each = \"{{host}}:{{port}}\" }} in [system.{1}.start]",
+                "no follower has the write after {0:.1} s: check {path}that the leader receives the follower \
+                 addresses in the format it expects. Pass the addresses in [system.{1}.environment]; to omit the \
+                 http:// prefix from each address, set follower_list = {{ each = \"{{host}}:{{port}}\" }} in \
+                 [system.{1}.start]",
                 limit.as_secs_f64(),
                 experiment.system.name,
             ));
@@ -120,7 +125,7 @@ impl Probed {
     async fn read_and_dump(&mut self, session: &dyn Session, node: NodeId, write: &PlannedWrite) {
         let explained = session.explain(ProbeStep::Read(node, &write.key)).await;
         match session.read(node, &write.key).await {
-            // The mapping defines no read request, which is allowed.
+            // The system's settings define no read request, which is allowed.
             Err(_) if explained.is_none() => {}
             read => {
                 let shown = match &read {
@@ -155,7 +160,7 @@ impl Probed {
                 dump.store.keys().all(|key| key.starts_with('#')) && dump.store.values().any(|v| *v == write.value);
             if !in_place && !in_log {
                 let message =
-                    format!("{node}: its dump has {}, and none has key {}", entries(dump.store.len()), write.key);
+                    format!("{node}: its dump has {}, but no entry has key {}", entries(dump.store.len()), write.key);
                 self.problems.push(format!("{message} and value {:?}", write.value));
             }
         }
@@ -169,7 +174,7 @@ impl Probed {
     }
 }
 
-/// `1 entry`, `2 entries`.
+/// Formats a count, such as `1 entry` or `2 entries`.
 fn entries(number: usize) -> String {
     if number == 1 { "1 entry".to_owned() } else { format!("{number} entries") }
 }

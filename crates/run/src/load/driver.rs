@@ -119,7 +119,8 @@ impl Client<'_> {
     }
 }
 
-/// The minimum number of consecutive unanswered writes that aborts a run. Fewer may be a transient failure.
+/// The minimum number of consecutive unanswered writes that aborts a run. A shorter sequence may be caused by a
+/// transient failure.
 const MIN_UNANSWERED: u64 = 20;
 
 /// Counts consecutive unanswered writes, so that a run against a dead leader does not wait for every timeout.

@@ -21,10 +21,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Notification that a fault has stopped the leader permanently.
 #[derive(Debug)]
 pub(super) struct LeaderDeath {
-    /// When the fault began, on the load's clock.
+    /// The time at which the fault began, in microseconds on the load generator's clock.
     pub(super) begun_us: Micros,
     /// The nodes that clients cannot reach, including the leader.
-    pub(super) hidden: BTreeSet<NodeId>,
+    pub(super) unreachable: BTreeSet<NodeId>,
 }
 
 /// The followers that are candidates for failover.
@@ -36,14 +36,15 @@ pub(super) struct Survivors<'a> {
 }
 
 impl Survivors<'_> {
-    /// Waits for the leader to fail, then performs the failover. Returns `None` if the load ends first. Errors are
-    /// recorded as results, because a client would have seen them too. Times are relative to `start_us`.
+    /// Waits for the leader to fail, then performs the failover. Returns `None` if the workload ends before the leader
+    /// fails. If the failover fails, the error is stored in the returned record instead of aborting the run, because a
+    /// real client would have experienced the same failure. Times are relative to `start_us`.
     pub(super) async fn take_over(
         self,
         death: oneshot::Receiver<LeaderDeath>,
         start_us: Micros,
     ) -> Option<FailoverRecord> {
-        let LeaderDeath { begun_us, hidden } = death.await.ok()?;
+        let LeaderDeath { begun_us, unreachable } = death.await.ok()?;
         let mut record = FailoverRecord {
             died_us: begun_us - start_us,
             facts: self.facts.clone(),
@@ -54,13 +55,14 @@ impl Survivors<'_> {
             held: None,
             error: None,
         };
-        let candidates: Vec<NodeId> = NodeId::followers(self.followers).filter(|node| !hidden.contains(node)).collect();
-        record.error = self.fill(&mut record, &candidates, start_us).await.err().map(|error| error.to_string());
+        let candidates: Vec<NodeId> =
+            NodeId::followers(self.followers).filter(|node| !unreachable.contains(node)).collect();
+        record.error = self.run_phases(&mut record, &candidates, start_us).await.err().map(|error| error.to_string());
         Some(record)
     }
 
     /// Runs the phases of the failover and stores each result in `record`.
-    async fn fill(
+    async fn run_phases(
         &self,
         record: &mut FailoverRecord,
         candidates: &[NodeId],
@@ -82,11 +84,11 @@ impl Survivors<'_> {
             self.with_timeout(PHASE_TIMEOUT, chosen, "promote", self.session.promote(chosen)).await?;
         }
         if self.facts.kind != FailoverKind::ReadBack {
-            record.promoted_us = Some(self.now() - start_us);
-            let proven = self.verify_writable(chosen).await;
-            record.first_ack_us = proven.is_ok().then(|| self.now() - start_us);
+            record.promoted_us = Some(self.now_us() - start_us);
+            let first_write = self.verify_writable(chosen).await;
+            record.first_ack_us = first_write.is_ok().then(|| self.now_us() - start_us);
             record.held = Some(dump(self.session, chosen).await?);
-            return proven;
+            return first_write;
         }
         record.held = Some(dump(self.session, chosen).await?);
         Ok(())
@@ -95,26 +97,26 @@ impl Survivors<'_> {
     /// Polls the followers' log positions until they stop changing, because a follower may still be applying data from
     /// its socket buffer. Unresponsive followers are omitted.
     async fn stable_positions(&self, candidates: &[NodeId]) -> Vec<SurvivorRow> {
-        let deadline_us = self.now() + TimeSpan::from(PHASE_TIMEOUT);
-        let mut before = None;
+        let deadline_us = self.now_us() + TimeSpan::from(PHASE_TIMEOUT);
+        let mut previous = None;
         loop {
             let positions = join_all(candidates.iter().map(|node| async move {
                 let request = self.with_timeout(REQUEST_TIMEOUT, *node, "position", self.session.position(*node));
                 let LogPosition { log, position } = request.await.ok()?;
                 Some(SurvivorRow { node: *node, log, position })
             }));
-            let now: Vec<SurvivorRow> = positions.await.into_iter().flatten().collect();
-            if before.as_ref() == Some(&now) || self.now() > deadline_us {
-                return now;
+            let current: Vec<SurvivorRow> = positions.await.into_iter().flatten().collect();
+            if previous.as_ref() == Some(&current) || self.now_us() > deadline_us {
+                return current;
             }
-            before = Some(now);
+            previous = Some(current);
             self.clock.sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Waits until a follower reports that it is the leader.
     async fn elected(&self, candidates: &[NodeId]) -> Result<NodeId, SessionError> {
-        let deadline_us = self.now() + TimeSpan::from(PHASE_TIMEOUT);
+        let deadline_us = self.now_us() + TimeSpan::from(PHASE_TIMEOUT);
         loop {
             let responses =
                 join_all(candidates.iter().map(|node| {
@@ -124,7 +126,7 @@ impl Survivors<'_> {
             if let Some((node, _)) = leading {
                 return Ok(*node);
             }
-            if self.now() > deadline_us {
+            if self.now_us() > deadline_us {
                 let reason = format!("no leader was elected within {} s", PHASE_TIMEOUT.as_secs());
                 return Err(SessionError::new(NodeId::Leader, "leader election", reason));
             }
@@ -134,11 +136,11 @@ impl Survivors<'_> {
 
     /// Retries a write until the new leader acknowledges it.
     async fn verify_writable(&self, node: NodeId) -> Result<(), SessionError> {
-        let deadline_us = self.now() + TimeSpan::from(PHASE_TIMEOUT);
+        let deadline_us = self.now_us() + TimeSpan::from(PHASE_TIMEOUT);
         loop {
             let write = self.session.write_to(node, PROOF_KEY, "is there a leader");
             match self.with_timeout(REQUEST_TIMEOUT, node, "write", write).await {
-                Err(error) if self.now() > deadline_us || error.is_lasting => return Err(error),
+                Err(error) if self.now_us() > deadline_us || error.is_lasting => return Err(error),
                 Err(_) => self.clock.sleep(POLL_INTERVAL).await,
                 Ok(()) => return Ok(()),
             }
@@ -152,11 +154,11 @@ impl Survivors<'_> {
         request: &str,
         response: impl Future<Output = Result<T, SessionError>>,
     ) -> Result<T, SessionError> {
-        let late = || Err(SessionError::new(node, request, format!("no answer within {} s", limit.as_secs())));
-        self.clock.timeout(limit, response).await.unwrap_or_else(|_elapsed| late())
+        let timed_out = || Err(SessionError::new(node, request, format!("no response within {} s", limit.as_secs())));
+        self.clock.timeout(limit, response).await.unwrap_or_else(|_elapsed| timed_out())
     }
 
-    fn now(&self) -> Micros {
+    fn now_us(&self) -> Micros {
         self.clock.now_us().into()
     }
 }

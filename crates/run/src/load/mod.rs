@@ -45,7 +45,8 @@ pub trait Progress: Send + Sync {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunRecord {
     pub writes: Vec<WriteRow>,
-    /// Traces are too large for one JSON document, so a remote client sends them separately.
+    /// The nodes' traces (their logs of replication messages) are too large for one JSON document, so a load generator
+    /// on another machine sends them separately.
     #[serde(skip)]
     pub replication: Packed<ReplicationRow>,
     #[serde(skip)]
@@ -65,13 +66,13 @@ pub struct RunRecord {
     pub run_token: Option<String>,
     /// How many keys or messages nodes held before the first write.
     pub held_before: BTreeMap<NodeId, u64>,
-    /// The load that polling put on the followers. `None` if they were not polled.
+    /// The extra load on the followers from polling them to measure replication lag. `None` if they were not polled.
     pub reading: Option<ReadingCost>,
     /// The contents of each node when the last write completed.
     pub at_last_ack: Snapshot,
     /// The contents of each node after replication drained.
     pub settled: Snapshot,
-    /// When the run began, on the load's clock.
+    /// When the run began, on the load generator's clock.
     pub start_us: Micros,
     /// The time from the start of the run to the last response.
     pub load_us: TimeSpan,
@@ -119,6 +120,6 @@ pub enum RecordError {
     #[error(transparent)]
     Cluster(#[from] ClusterError),
     /// The leader stopped responding although no fault was injected. `last` is the error of the last write.
-    #[error("leader: none of the last {writes} writes was answered; last error: {last}")]
+    #[error("leader: none of the last {writes} writes received a response; last error: {last}")]
     Silent { writes: u64, last: String },
 }

@@ -1,4 +1,4 @@
-//! The writes of a run. They depend only on the experiment, so every quorum receives the same workload.
+//! The writes of a run. They depend only on the experiment, so the run at every W receives the same workload.
 
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::iter::repeat_n;
@@ -28,7 +28,7 @@ pub(super) enum Schedule {
     Window,
     /// When every write in the previous batch has completed.
     Batch,
-    /// At a fixed offset per write from the start of the load, regardless of the writes in flight.
+    /// At a fixed offset per write from the start of the workload, regardless of the writes in flight.
     Open(Vec<Micros>),
 }
 
@@ -78,7 +78,7 @@ impl Plan {
         self.token.is_some() && token.is_some_and(|token| self.token() != Some(token) && is_token(token))
     }
 
-    /// How many connections to open before the load.
+    /// How many connections to open before the workload.
     pub(super) fn connections(&self) -> usize {
         match self.schedule {
             Schedule::Window | Schedule::Batch => self.concurrency,

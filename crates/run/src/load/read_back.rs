@@ -1,8 +1,8 @@
 //! Detects a misconfigured read request.
 //!
-//! If the `value` filter of an HTTP mapping never matches, every follower appears to be empty. The first acknowledged
-//! write is therefore read back once. In addition, status 404 can mean either a missing key or a missing endpoint, so a
-//! run in which no follower ever returns a value is no evidence that the followers are empty.
+//! If the `read.value` filter of an `http` system never matches, every follower appears to be empty. The first
+//! acknowledged write is therefore read back once. In addition, status 404 can mean either a missing key or a missing
+//! endpoint, so a run in which no follower ever returns a value does not prove that the followers are empty.
 
 use std::time::Duration;
 
@@ -24,8 +24,8 @@ const POLL: Duration = Duration::from_millis(20);
 const PATH_POLL: Duration = Duration::from_millis(200);
 const NO_ENDPOINT: &str = "no follower returned any key; the read endpoint may be missing";
 
-/// Whether the check applies. It is skipped for systems with traces, for logs (which have no keys), and for experiments
-/// with a leader fault.
+/// Whether the check applies. It is skipped for systems whose nodes trace their replication messages, for logs (which
+/// have no keys), and for experiments with a leader fault.
 pub(super) fn applies(capabilities: &Capabilities, experiment: &Experiment) -> bool {
     let leader_is_healthy = experiment.faults.iter().all(|fault| !fault.node.is_leader());
     !capabilities.trace && !capabilities.append_log && leader_is_healthy
@@ -73,11 +73,12 @@ async fn invisible_write_error(session: &dyn Session, write: &PlannedWrite) -> S
         Some(explained) => (explained.request.clone(), describe(explained)),
         None => (format!("read {key}"), describe_read(session, key).await),
     };
-    let reason = format!("{:?} was written to {key} and acknowledged, and no read shows it: {why}", write.value);
+    let reason =
+        format!("{:?} was written to {key} and acknowledged, but no read returns that value: {why}", write.value);
     SessionError::new(leader, request, reason).lasting()
 }
 
-/// Describes a response and the result of each mapping rule.
+/// Describes a response and the result of each configured rule that was applied to it.
 fn describe(explained: Explained) -> String {
     let outcome = match explained.result {
         // The error already quotes the rule and the response.
@@ -185,7 +186,8 @@ mod tests {
     async fn invisible_write_fails_after_the_maximum_delay() {
         let (outcome, waited_us) =
             outcome(&OneStore { is_blind: true, ..OneStore::default() }, Some(WriteId::new(3))).await;
-        let expected = "leader: read k3: \"v3\" was written to k3 and acknowledged, and no read shows it: the read returned no value";
+        let expected = "leader: read k3: \"v3\" was written to k3 and acknowledged, but no read returns that value: \
+            the read returned no value";
         assert_eq!(outcome.as_deref(), Some(expected));
         assert_eq!(waited_us, 3_000_000);
     }

@@ -1,4 +1,5 @@
-//! Records one run on a running cluster: warm up, apply the load, wait for replication and collect the traces.
+//! Records one run on a running cluster: warm up, run the workload, wait for replication and collect each node's trace
+//! (its log of replication messages).
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -56,7 +57,7 @@ pub async fn record<I: Injector>(
     Ok(recorded)
 }
 
-/// Like [`record`], for nodes on other machines. Measures their clock offsets before, during and after the load.
+/// Like [`record`], for nodes on other machines. Measures their clock offsets before, during and after the workload.
 pub async fn record_across_machines<I: Injector>(
     session: &dyn Session,
     experiment: &Experiment,

@@ -17,17 +17,17 @@ const MARGIN: Duration = Duration::from_secs(5);
 
 /// The default interval between dumps.
 const DUMP_POLL: Duration = Duration::from_millis(100);
-/// The timeout is this multiple of the quiet period plus [`QUIET_MARGIN`]. It restarts whenever replication makes
-/// progress.
+/// The quiet period is how long the dumps must stay unchanged. The timeout is the quiet period multiplied by this
+/// factor, plus [`QUIET_MARGIN`]. The timeout restarts whenever replication makes progress.
 const QUIET_TIMEOUT_FACTOR: u32 = 10;
 const QUIET_MARGIN: Duration = Duration::from_secs(30);
 
-/// The state of the injected faults at the end of the load.
+/// The state of the injected faults at the end of the workload.
 #[derive(Debug, Default)]
 pub(super) struct ExpectedAfterFaults {
     /// Nodes with an active fault.
     pub(super) broken: BTreeSet<String>,
-    /// The time of the most recent recovery, on the load's clock.
+    /// The time of the most recent recovery, on the load generator's clock.
     pub(super) recovered_us: Option<Micros>,
 }
 

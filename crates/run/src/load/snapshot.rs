@@ -35,26 +35,27 @@ pub(super) async fn dump(session: &dyn Session, node: NodeId) -> Result<StoreDum
 }
 
 /// One node's values by key. Log messages are all stored under the empty key, because their positions may change.
-type Held = BTreeMap<String, BTreeSet<String>>;
+type ValuesByKey = BTreeMap<String, BTreeSet<String>>;
 
 /// Data that the nodes contained before the first write.
 #[derive(Debug)]
 pub(super) struct Leftovers<'a> {
     plan: &'a Plan,
     is_log: bool,
-    held: BTreeMap<NodeId, Held>,
+    existing: BTreeMap<NodeId, ValuesByKey>,
 }
 
 impl<'a> Leftovers<'a> {
-    /// Records the existing data if the plan has a token. A node that cannot be queried is treated as empty.
+    /// Records the existing data if the plan has a run token, which means that the nodes may hold data from earlier
+    /// runs. A node that cannot be queried is treated as empty.
     pub(super) async fn find(session: &dyn Session, plan: &'a Plan, followers: Followers, is_log: bool) -> Self {
-        let mut leftovers = Self { plan, is_log, held: BTreeMap::new() };
+        let mut leftovers = Self { plan, is_log, existing: BTreeMap::new() };
         if plan.token().is_some() {
             let all = NodeId::all(followers).map(|node| async move { (node, store(session, plan, node).await) });
             for (node, store) in join_all(all).await {
-                let held = leftovers.held.entry(node).or_default();
+                let existing = leftovers.existing.entry(node).or_default();
                 for (key, value) in store {
-                    held.entry(if is_log { String::new() } else { key }).or_default().insert(value);
+                    existing.entry(if is_log { String::new() } else { key }).or_default().insert(value);
                 }
             }
         }
@@ -63,16 +64,18 @@ impl<'a> Leftovers<'a> {
 
     /// The number of existing keys or messages on each non-empty node.
     pub(super) fn counts(&self) -> BTreeMap<NodeId, u64> {
-        let counts =
-            self.held.iter().map(|(node, held)| (*node, held.values().map(|values| values.len() as u64).sum()));
+        let counts = self
+            .existing
+            .iter()
+            .map(|(node, existing)| (*node, existing.values().map(|values| values.len() as u64).sum()));
         counts.filter(|(_, count)| *count > 0).collect()
     }
 
     /// Whether `value` predates this run.
     pub(super) fn has(&self, node: NodeId, key: &str, value: &str) -> bool {
         let name = if self.is_log { "" } else { key };
-        let held = self.held.get(&node).and_then(|held| held.get(name));
-        self.plan.is_from_another_run(value) || held.is_some_and(|values| values.contains(value))
+        let existing = self.existing.get(&node).and_then(|existing| existing.get(name));
+        self.plan.is_from_another_run(value) || existing.is_some_and(|values| values.contains(value))
     }
 
     /// Removes the existing data from a dump, and renumbers the remaining messages of a log.
@@ -120,10 +123,10 @@ mod tests {
     use labctl_core::config::Workload;
     use labctl_core::model::Role;
 
-    async fn leftovers_with<'a>(plan: &'a Plan, held: &[(&str, &str)], is_log: bool) -> Leftovers<'a> {
+    async fn leftovers_with<'a>(plan: &'a Plan, existing: &[(&str, &str)], is_log: bool) -> Leftovers<'a> {
         let session = OneStore::default();
-        let held = held.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
-        session.held.lock().unwrap().extend(held);
+        let existing = existing.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
+        session.held.lock().unwrap().extend(existing);
         Leftovers::find(&session, plan, Followers::constant(1), is_log).await
     }
 

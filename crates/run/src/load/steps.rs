@@ -1,4 +1,4 @@
-//! The phases of a run: warm-up, load, and waiting for replication to drain.
+//! The phases of a run: warm-up, workload, and waiting for replication to drain.
 
 use std::sync::Mutex;
 
@@ -81,10 +81,10 @@ impl<'a> RunSteps<'a> {
         }
     }
 
-    /// Injects the faults that precede the first write and opens connections. Returns the start time of the load.
+    /// Injects the faults that precede the first write and opens connections. Returns the start time of the workload.
     pub(super) async fn warm_up(&self, faults: &mut FaultRun<'_>) -> Result<Micros, RecordError> {
         faults.before_load().await?;
-        if !faults.is_hidden(NodeId::Leader) {
+        if !faults.is_unreachable(NodeId::Leader) {
             self.session.warm_up(self.plan.connections()).await?;
         }
         faults.injector().start_delays().await?;
@@ -139,8 +139,8 @@ impl<'a> RunSteps<'a> {
         rows
     }
 
-    /// Runs the client sessions of a workload with reads. They run alongside the phases, because their final reads must
-    /// not delay the snapshot at the last acknowledgement.
+    /// Runs the client sessions of a workload with reads. The sessions run concurrently with the phases of the run,
+    /// because their final reads must not delay the snapshot that is taken at the last acknowledgement.
     async fn run_sessions(&self, start_us: Micros) -> Vec<HistoryRow> {
         let Self { session, experiment, clock, plan, .. } = *self;
         if !experiment.clients.has_reads() {
@@ -189,7 +189,7 @@ impl<'a> RunSteps<'a> {
         loaded: Loaded,
     ) -> Result<RunRecord, RecordError> {
         let session = self.session;
-        let can_dump = |node: &NodeId| !faults.is_hidden(*node) && session.can_dump(*node);
+        let can_dump = |node: &NodeId| !faults.is_unreachable(*node) && session.can_dump(*node);
         let nodes = NodeId::all(self.experiment.followers);
         let (dumpable, absent_nodes): (Vec<NodeId>, Vec<NodeId>) = nodes.partition(can_dump);
         let at_last_ack = snapshot(session, &dumpable, &self.leftovers).await?;
@@ -202,7 +202,7 @@ impl<'a> RunSteps<'a> {
             |facts: &FailoverFacts| matches!(facts.kind, FailoverKind::Election | FailoverKind::AnyNode);
         let survives_leader = self.failover.as_ref().is_some_and(survives_leader);
         let is_settled = match session.quiet() {
-            _ if faults.is_hidden(NodeId::Leader) && !survives_leader => false,
+            _ if faults.is_unreachable(NodeId::Leader) && !survives_leader => false,
             Some(limits) => {
                 let stable_for =
                     settle_quietly(session, &dumpable, limits, &self.leftovers, self.clock, self.progress).await?;
@@ -213,7 +213,7 @@ impl<'a> RunSteps<'a> {
         };
         let settled_us = self.now();
         self.is_over.send_replace(true);
-        let is_unreadable = |node: &&NodeId| !faults.is_hidden(**node);
+        let is_unreadable = |node: &&NodeId| !faults.is_unreachable(**node);
         Ok(RunRecord {
             unreadable: absent_nodes.iter().filter(is_unreadable).map(|node| (*node, Unreadable::NoRequest)).collect(),
             writes: loaded.writes,

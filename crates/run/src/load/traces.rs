@@ -1,4 +1,5 @@
-//! Collects the nodes' traces after a run, and also during a run that would overflow their trace buffers.
+//! Collects the nodes' traces, which log every replication message. Traces are collected after a run, and also during a
+//! run that would otherwise overflow the trace buffers.
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -12,13 +13,13 @@ use crate::systems::{Session, SessionError};
 use labctl_core::config::Experiment;
 use labctl_core::model::{Micros, NodeId};
 
-/// Up to this many replication messages, traces are collected only after the load, to avoid affecting latency. This is
-/// half of labnode's default trace capacity.
+/// Up to this many replication messages, traces are collected only after the workload, to avoid affecting latency. This
+/// is half of labnode's default trace capacity.
 const UNDISTURBED_COPIES: u64 = 500_000;
 /// The number of replication messages between collections.
 const STEP_COPIES: u64 = 25_000;
 
-/// The number of writes between collections, or `None` if traces are collected only after the load.
+/// The number of writes between collections, or `None` if traces are collected only after the workload.
 fn step(experiment: &Experiment) -> Option<u64> {
     let followers = u64::from(experiment.followers.get());
     let copies = u64::from(experiment.workload.writes.get()) * followers;
@@ -27,7 +28,7 @@ fn step(experiment: &Experiment) -> Option<u64> {
     is_incremental.then_some((STEP_COPIES / followers.max(1)).max(1))
 }
 
-/// Collects traces periodically during the load. Never returns.
+/// Collects traces periodically during the workload. Never returns.
 pub(super) async fn take(
     session: &dyn Session,
     experiment: &Experiment,

@@ -37,7 +37,7 @@ pub struct MeasuredRun {
 /// The recorded results of a run, and the conditions under which they were measured.
 #[derive(Serialize, Deserialize)]
 pub struct Measurement {
-    /// The machine that generated the load.
+    /// The machine that generated the workload.
     pub host: HostFacts,
     pub recorded: RunRecord,
     pub cost: Option<LoadCost>,
@@ -123,7 +123,7 @@ impl MeasuredRun {
     }
 }
 
-/// Runs the load on a dedicated single-threaded runtime, because handing a write to another thread costs more than
+/// Runs the workload on a dedicated single-threaded runtime, because handing a write to another thread costs more than
 /// sending it.
 fn on_one_thread<T>(load: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
     block_in_place(|| {

@@ -4,7 +4,7 @@
 //! the same from a container on a swarm, and [`Turns`] decides which runs may overlap.
 //!
 //! The entry points take and return boxed futures. A generic or `async` function would be compiled in the CLI crate,
-//! which is not optimized, and would slow down every write.
+//! which is not optimized, and that would slow down every write.
 
 mod local;
 pub mod remote;

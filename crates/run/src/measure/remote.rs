@@ -1,6 +1,7 @@
-//! Generates the load from a container in the nodes' network. `labctl run` starts `labctl drive` there.
+//! Generates the workload from a container in the nodes' network.
 //!
-//! The two processes exchange lines of JSON. The driver reads its run and then sends messages. The caller confirms
+//! `labctl run` (the caller) starts `labctl drive` (the driver) in that container, and the two processes exchange lines
+//! of JSON. The driver reads the configuration of its run and then sends messages to the caller. The caller confirms
 //! each request with an empty line, or aborts the run if the request fails. The driver exits when its input closes, so
 //! it cannot outlive the caller.
 
@@ -81,7 +82,7 @@ async fn serve_driver(
     thread::Builder::new().spawn(move || {
         BufReader::new(output).lines().map_while(Result::ok).try_for_each(|line| sender.blocking_send(line))
     })?;
-    let lost = |how: &str| ClusterError::Setup(format!("the container that drives the load {how}"));
+    let lost = |how: &str| ClusterError::Setup(format!("the container that generates the workload {how}"));
     // If the driver has exited, the loop below reports the end of its output.
     let _ = writeln!(input, "{}", serde_json::to_string(&(run, controls))?);
     let (mut replication, mut arrivals) = (Packed::default(), Packed::default());
@@ -124,7 +125,10 @@ async fn serve_driver(
 /// The driver's main function. It blocks until standard input closes, and then exits the process. `describe` formats an
 /// error for the caller.
 pub fn drive(describe: fn(&anyhow::Error) -> String, warn: fn(&str)) -> anyhow::Result<Infallible> {
-    let line = io::stdin().lines().next().context("`labctl drive` is started by `labctl run`")??;
+    let line = io::stdin()
+        .lines()
+        .next()
+        .context("`labctl drive` is an internal command and received no input; use `labctl run` instead")??;
     let (run, controls): (MeasuredRun, BTreeMap<NodeId, String>) = serde_json::from_str(&line)?;
     let caller = Caller::listen();
     machine::raise_open_files();
@@ -243,7 +247,8 @@ struct DrivenCluster {
 
 impl DrivenCluster {
     fn perform(&mut self, node: NodeId, act: NodeAction) -> Result<(), ProxyError> {
-        // A swarm takes seconds to kill a container. Hold the node's messages so that none is delivered meanwhile.
+        // A swarm takes seconds to kill a container. Hold the node's messages so that no message is delivered during
+        // that time.
         if act == NodeAction::Kill {
             self.proxies.hold(node)?;
         }
@@ -259,7 +264,8 @@ impl DrivenCluster {
             NodeAction::Mute => self.proxies.order(node, ProxyOrder::Mute),
             NodeAction::Slow { added_ms } => self.proxies.order(node, ProxyOrder::Slow { added_ms }),
             NodeAction::Pass => self.proxies.order(node, ProxyOrder::Pass),
-            // As with local processes, the load generator hides a node by not contacting it.
+            // As with local processes, the load generator makes a node unreachable for clients by not contacting the
+            // node.
             NodeAction::Start | NodeAction::Freeze | NodeAction::Thaw | NodeAction::Hide | NodeAction::Show => Ok(()),
         }
     }

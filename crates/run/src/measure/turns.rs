@@ -31,7 +31,7 @@ pub struct Turns {
     measured: Arc<watch::Sender<usize>>,
     /// The number of runs that have been saved and have released their nodes.
     saved: Arc<watch::Sender<usize>>,
-    /// How many runs have started their nodes, or never will.
+    /// The number of runs that have started their nodes or will never start them.
     started: Arc<watch::Sender<usize>>,
     /// Whether a run has already warned about CPU load.
     has_warned: Arc<AtomicBool>,
@@ -48,7 +48,7 @@ impl Turns {
         }
     }
 
-    /// How many runs may be between their start and the end of their measurement.
+    /// The maximum number of runs that have started but have not finished measuring.
     fn jobs(&self) -> usize {
         match self.overlap {
             Overlap::OneByOne | Overlap::StartWhilePreviousStops => 1,
@@ -173,7 +173,7 @@ mod tests {
     fn only_startup_overlaps_the_previous_run() {
         let turns = Turns::new(Overlap::StartWhilePreviousStops);
         let [first, second] = [0, 1].map(|number| turns.turn(number));
-        // The second run waits even if it asks first.
+        // The second run waits for the first, even if the second run requests its turn earlier.
         assert!(!may_start(&second));
         assert!(may_start(&first) && may_measure(&first));
         assert!(!may_start(&second));

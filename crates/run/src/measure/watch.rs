@@ -47,7 +47,7 @@ impl<'a> RunWatch<'a> {
         Self { watched, write_failed, begun, cost, writes, experiment, quorum, warn }
     }
 
-    /// The CPU cost of the load, or `None` until the load has finished.
+    /// The CPU cost of the workload, or `None` until the workload has finished.
     pub(super) fn cost(&self) -> Option<LoadCost> {
         *ignore_poison(self.cost.lock())
     }
@@ -117,7 +117,7 @@ impl CpuTime {
         Self { writes: ALL_WRITES.load(Ordering::Relaxed), own, machine: MachineTicks::read() }
     }
 
-    /// One run's share of the CPU time until `later`, in proportion to its `writes`.
+    /// One run's share of the CPU time used between this snapshot and `later`, in proportion to the run's `writes`.
     fn until(self, later: Self, writes: u64) -> LoadCost {
         let machine_busy = self.machine.zip(later.machine).and_then(|(before, after)| before.busy_until(after));
         let share = writes as f64 / (later.writes - self.writes).max(writes).max(1) as f64;
@@ -177,7 +177,7 @@ pub(super) struct Gaps {
 /// One sample of the clocks.
 #[derive(Debug, Clone, Copy)]
 struct Reading {
-    /// The load's clock, which stops while the machine is suspended.
+    /// The load generator's clock, which stops while the machine is suspended.
     now_us: Micros,
     /// The total time for which the machine has been suspended.
     slept_us: TimeSpan,
@@ -199,8 +199,8 @@ impl Reading {
 }
 
 impl Gaps {
-    /// Samples the clocks forever. Poll this from the task that drives the load, so that it experiences the same
-    /// stalls.
+    /// Samples the clocks forever. Poll this future from the task that sends the writes, so that the sampling stalls
+    /// whenever the writes do.
     pub(super) async fn watch(&self, clock: &Clock) -> Infallible {
         let mut last = Reading::take(clock);
         loop {
@@ -225,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_machine_is_busy_while_it_neither_idles_nor_waits_for_disks() {
+    fn cpu_utilization_excludes_idle_and_iowait_time() {
         let ticks = |stat: &str| MachineTicks::parse(stat, true).unwrap();
         let before = ticks("cpu  100 0 50 800 50 0 0 0 40 0\ncpu0 1 2 3 4\n");
         assert_eq!(before, MachineTicks { idle: 850, all: 1_000 });

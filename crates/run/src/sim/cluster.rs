@@ -29,7 +29,7 @@ pub(super) struct SimSpec {
     pub(super) name: ExperimentName,
     pub(super) experiment: Experiment,
     pub(super) quorum: Quorum,
-    /// Changes the leader, for tests.
+    /// A hook with which tests modify the leader's behaviour.
     pub(super) alter: AlterLeader,
 }
 

@@ -25,7 +25,7 @@ pub enum SimError {
     /// The Tokio runtime could not be created.
     #[error("cannot start virtual time: {0}")]
     Runtime(#[source] io::Error),
-    /// The run's configuration could not be written into its manifest.
+    /// The run's configuration could not be written to `manifest.json`.
     #[error("cannot write the configuration as JSON: {0}")]
     Configuration(#[source] serde_json::Error),
     /// The user asked to stop.
@@ -45,7 +45,7 @@ impl From<RecordError> for SimError {
     }
 }
 
-/// Converts a failed fault injection to the error type that the load driver expects.
+/// Converts a failed fault injection to the error type that the load generator expects.
 impl From<SimError> for ClusterError {
     fn from(error: SimError) -> Self {
         match error {

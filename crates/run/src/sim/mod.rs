@@ -28,7 +28,7 @@ use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::{LEADER, Manifest, RunData, SCHEMA, WriteRow, config_sha256};
 use labctl_core::model::{BackendFacts, Micros, NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
 
-/// Runs one quorum of an experiment in virtual time.
+/// Runs an experiment at one W in virtual time.
 ///
 /// # Errors
 /// Fails if a node rejects its configuration or does not respond. Returns `Interrupted` if `cancel` is cancelled.
@@ -100,7 +100,7 @@ pub fn simulate_and<T>(
     read: impl FnOnce(&RunData, &[Arc<Follower>], Micros) -> T,
 ) -> Result<T, SimError> {
     let spec = SimSpec::new(name, experiment, quorum);
-    // Read repair adds arrivals beyond the one per write.
+    // A follower normally records one arrival per write, but read repair adds more.
     let arrivals = (!experiment.clients.read_repair).then(|| experiment.workload.writes.get() as usize);
     let result = in_virtual_time(async |clock| {
         spec.check_system()?;

@@ -18,7 +18,7 @@ fn quorum(w: i64) -> Quorum {
     Quorum::try_from(w).unwrap()
 }
 
-/// The lab with ordered links.
+/// The lab assignment's experiment, with ordered links.
 fn ordered(seed: u64) -> Experiment {
     let mut experiment = Experiment { seed, ..Experiment::default() };
     experiment.network.link = Some(LinkOrder::Ordered);
@@ -29,7 +29,7 @@ fn run(experiment: &Experiment, w: i64) -> RunData {
     simulate(&"quorum".parse().unwrap(), experiment, quorum(w), &CancellationToken::new()).unwrap()
 }
 
-/// Every file below a folder with its content.
+/// The path and contents of every file in a folder and its subfolders.
 fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut found = BTreeMap::new();
     let mut folders = vec![folder.to_owned()];
@@ -136,7 +136,7 @@ fn ordered_link_prediction_matches_simulation() {
         assert!((mean - prediction.mean_ms).abs() < 4.0 * error_ms, "W = {w}: {mean} {prediction:?}");
         let Interval { lower, upper } = spread.mean_ms;
         let within = means.iter().filter(|each| (lower.unwrap()..=upper.unwrap()).contains(each)).count();
-        // 57 of 60 are expected; 48 or fewer happen once in 10,000 tries.
+        // The expected count is 57 of 60. The probability of 48 or fewer is 1 in 10,000.
         assert!(within > 48, "W = {w}: {within} of 60 in {spread:?}");
     }
 }

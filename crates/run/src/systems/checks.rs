@@ -32,7 +32,13 @@ pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &
         refuse("after_leader_death", "promote", "nothing", &why, unsupported);
     }
     if experiment.reads.probe == Probing::On && !capabilities.reads {
-        refuse("reads.probe", "on", "off", &format!("nodes of {name} cannot be read while the load runs"), unsupported);
+        refuse(
+            "reads.probe",
+            "on",
+            "off",
+            &format!("nodes of {name} cannot be read while the workload runs"),
+            unsupported,
+        );
     }
     if backend.spans_machines() {
         check_swarm_faults(system, experiment, unsupported);
@@ -59,9 +65,10 @@ fn check_swarm_faults(system: &dyn System, experiment: &Experiment, unsupported:
         let why = if acts.contains(&NodeAction::Freeze) {
             "a swarm cannot pause a container; use kind = \"partition\""
         } else if acts.contains(&NodeAction::Stop) && experiment.killed().any(|node| node == fault.node) {
-            "a swarm service has only one stop signal; either kill this node or stop it"
+            "a swarm service has only one stop signal, so a node cannot have both `kill` and `stop` faults; use only \
+             one of these kinds for this node"
         } else if fault.kind.ends_the_node() && fault.until.is_some() && is_durable {
-            "a swarm restarts a node in a new container, without its data; remove until"
+            "a swarm restarts a node in a new container, without its data; remove `until` from this fault"
         } else {
             continue;
         };
@@ -69,7 +76,7 @@ fn check_swarm_faults(system: &dyn System, experiment: &Experiment, unsupported:
     }
 }
 
-/// Rejects `given` for a setting that must have the value `accepted`.
+/// Reports that a setting has the value `given` but must have the value `accepted`.
 fn refuse(key: &str, given: impl Display, accepted: &str, why: &str, unsupported: &mut UnsupportedSettings) {
     let name = key.rsplit('.').next().unwrap_or(key);
     unsupported.add(key, format!("{why}; {name} must be \"{accepted}\" or omitted, not \"{given}\""));
@@ -105,7 +112,7 @@ fn check_majority(system: &dyn System, experiment: &Experiment, unsupported: &mu
     for (index, quorum) in experiment.quorums.iter().enumerate() {
         let key = format!("quorums[{index}]");
         if experiment.followers_by_quorum.0 && FollowersByQuorum::of(*quorum).is_none() {
-            let why = format!("{name} waits for a majority, and has 2W followers when followers is omitted");
+            let why = format!("{name} waits for a majority, so each run has 2W followers if `followers` is omitted");
             unsupported.add(key, format!("{why}; each value must be from 1 to 49, not {quorum}"));
             continue;
         }

@@ -9,9 +9,11 @@ use labctl_core::config::{Experiment, Timeout, choice};
 
 /// The quantile treated as a link's maximum delay, since some distributions are unbounded.
 const MAX_DELAY_QUANTILE: f64 = 0.9999;
-/// Added to the longest delay to get the quiet period when all followers match the leader.
+/// The margin added to the longest delay to get the quiet period (how long dumps must stay unchanged) when all
+/// followers match the leader.
 const CONVERGED_MARGIN: Duration = Duration::from_secs(1);
-/// The margin when a follower differs. It allows for retries, which nodes commonly send after a second or two.
+/// The margin used instead when a follower differs from the leader. It allows for retries, which nodes commonly send
+/// after a second or two.
 const DIFFERING_MARGIN: Duration = Duration::from_secs(4);
 
 /// Who injects the delays of the network.

@@ -11,7 +11,7 @@ pub struct Explained {
     pub node: NodeId,
     /// The request line, such as `PUT /kv/k0`.
     pub request: String,
-    /// The headers that the mapping sets.
+    /// The headers that the system's settings add to the request.
     pub headers: Vec<(String, String)>,
     /// The request body, if any.
     pub body: Option<String>,
@@ -25,7 +25,7 @@ pub struct Explained {
     pub latency_us: TimeSpan,
     /// Every rule that was evaluated, in order.
     pub rules: Vec<Rule>,
-    /// labctl's interpretation of the response, or the reason why it has none.
+    /// labctl's interpretation of the response, or the reason why the response could not be interpreted.
     pub result: Result<String, String>,
 }
 
@@ -40,7 +40,7 @@ impl Explained {
     }
 }
 
-/// A mapping rule and its result for one response.
+/// A configured rule for interpreting responses, and its result for one response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rule {
     /// The rule's key in the system's table, such as `write.ok`.

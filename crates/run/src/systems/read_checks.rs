@@ -5,7 +5,7 @@ use super::traits::System;
 use labctl_core::config::{Clients, Experiment, Pacing, ReadTarget, UnsupportedSettings};
 use labctl_core::model::{ReadQuorum, ReplicationOrder};
 
-/// The history of a run is kept in memory.
+/// The number of reads is limited because the history of a run's client operations is kept in memory.
 const MAX_READS: f64 = 10_000_000.0;
 
 pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
@@ -51,7 +51,7 @@ fn quorum_problem(system: &dyn System, experiment: &Experiment) -> Option<String
     } else if !system.capabilities().versions {
         Some(format!("{} returns no versions, so the newest response cannot be chosen; R must be 1", system.name()))
     } else if read_quorums.len() > experiment.workload.keys.get() as usize {
-        Some(format!("each R needs its own key; workload.keys must be at least {}", read_quorums.len()))
+        Some(format!("each value of R needs a separate key; workload.keys must be at least {}", read_quorums.len()))
     } else {
         None
     }

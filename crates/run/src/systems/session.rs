@@ -31,12 +31,13 @@ pub trait Session: Send + Sync {
     /// Reads a key from one node's local state. Returns `None` if the key is absent.
     fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>>;
 
-    /// Opens one client of a workload with reads. `None` if [`Self::write`] and [`Self::read`] are sufficient.
+    /// Opens one client for a workload that includes reads. `None` if [`Self::write`] and [`Self::read`] are
+    /// sufficient.
     fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
         None
     }
 
-    /// The means for clients to repair followers, if the system has one.
+    /// The interface for client-side read repair, if the system supports it.
     fn read_repair(&self) -> Option<&dyn ReadRepair> {
         None
     }
@@ -111,7 +112,8 @@ pub trait Session: Send + Sync {
         false
     }
 
-    /// Whether nodes may contain data from an earlier run, because they are external or manage their own files.
+    /// Whether nodes may contain data from an earlier run, because labctl does not start them or they manage their own
+    /// files.
     fn may_hold_earlier_data(&self) -> bool {
         false
     }

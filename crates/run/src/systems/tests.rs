@@ -81,7 +81,7 @@ fn unsupported_settings_are_reported_with_their_location() {
 }
 
 #[test]
-fn a_system_that_waits_for_a_majority_has_no_other_quorum() {
+fn a_majority_system_rejects_other_quorums() {
     let text = |quorums: &str, followers: u32| {
         format!(
             "[experiment.a]\nsystem = \"raft\"\nquorums = {quorums}\nfollowers = {followers}\n[system.raft]\nkind = \

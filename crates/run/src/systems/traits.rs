@@ -22,8 +22,8 @@ pub trait SystemKind: Debug + Sync {
 
     /// Builds the system from `experiment.system.settings`.
     ///
-    /// Implementations add only restrictions specific to this kind to `unsupported`; the caller checks those that
-    /// follow from the capabilities. Returns `None` only after reporting a problem.
+    /// Implementations use `unsupported` only for restrictions that are specific to this kind. The caller checks the
+    /// restrictions that follow from the system's capabilities. Returns `None` only after reporting a problem.
     fn configure(&self, experiment: &Experiment, unsupported: &mut UnsupportedSettings) -> Option<Arc<dyn System>>;
 
     /// Whether the system always waits for a majority, so that W determines the cluster size. If so, an experiment that
@@ -130,7 +130,7 @@ pub trait System: Debug + Send + Sync {
         Vec::new()
     }
 
-    /// The system's entry in the run manifest. `version` is the version of the running server.
+    /// The system's entry in the run's `manifest.json`. `version` is the version of the running server.
     fn facts(&self, version: String) -> SystemFacts {
         let (capabilities, remarks) = (self.capabilities(), self.remarks());
         SystemFacts { name: self.name().to_owned(), version, capabilities, remarks }

@@ -28,7 +28,7 @@ pub trait Injector: Sync {
         action.detail.clone()
     }
 
-    /// Starts the delay schedule of the cluster's proxies, if it has any.
+    /// Makes the cluster's proxies, if it has any, start their sequence of injected delays.
     fn start_epoch(&self) -> impl Future<Output = Result<(), ClusterError>> + Send {
         std::future::ready(Ok(()))
     }
@@ -96,7 +96,7 @@ pub(super) struct FaultRun<'a> {
     clock: &'a Clock,
     /// The completed actions, with absolute times on `clock`.
     timeline: Vec<FaultRow>,
-    hidden: BTreeSet<NodeId>,
+    unreachable: BTreeSet<NodeId>,
     /// Signals a permanent leader failure.
     on_death: Option<oneshot::Sender<LeaderDeath>>,
     death: Option<oneshot::Receiver<LeaderDeath>>,
@@ -112,15 +112,15 @@ impl<'a> FaultRun<'a> {
             steps.extend(fault.until.map(|at| Step { at, action: fault.ending(), after, done: false }));
         }
         let (sender, death) = oneshot::channel();
-        let (timeline, hidden) = (Vec::new(), BTreeSet::new());
-        Self { steps, injector, clock, timeline, hidden, on_death: Some(sender), death: Some(death) }
+        let (timeline, unreachable) = (Vec::new(), BTreeSet::new());
+        Self { steps, injector, clock, timeline, unreachable, on_death: Some(sender), death: Some(death) }
     }
 
     pub(super) const fn injector(&self) -> &'a dyn DynInjector {
         self.injector
     }
 
-    /// Takes the receiver that signals a permanent leader failure. The channel closes if the load ends first.
+    /// Takes the receiver that signals a permanent leader failure. The channel closes if the workload ends first.
     pub(super) fn leader_death(&mut self) -> Option<oneshot::Receiver<LeaderDeath>> {
         self.death.take()
     }
@@ -133,8 +133,8 @@ impl<'a> FaultRun<'a> {
         Ok(())
     }
 
-    /// Applies the steps sequentially as they become due. When the load ends, a step in progress is completed and the
-    /// remaining steps are skipped.
+    /// Applies the steps sequentially as they become due. When the workload ends, a step in progress is completed and
+    /// the remaining steps are skipped.
     pub(super) async fn run(
         &mut self,
         start_us: Micros,
@@ -154,7 +154,7 @@ impl<'a> FaultRun<'a> {
             let wait = next.map(|at| (start_us + TimeSpan::from(at)).since(now_us).to_duration());
             tokio::select! {
                 biased;
-                // The sender lives as long as the load.
+                // The sender is not dropped until the workload has ended.
                 _ = load.changed() => {}
                 () = sleep(self.clock, wait) => {}
             }
@@ -181,8 +181,8 @@ impl<'a> FaultRun<'a> {
         self.injector.apply(&action).await?;
         let ended_us = self.now();
         match NodeAction::leave_reachable(&action.acts) {
-            Some(true) => drop(self.hidden.remove(&action.node)),
-            Some(false) => drop(self.hidden.insert(action.node)),
+            Some(true) => drop(self.unreachable.remove(&action.node)),
+            Some(false) => drop(self.unreachable.insert(action.node)),
             None => {}
         }
         if action.node.is_leader()
@@ -191,7 +191,7 @@ impl<'a> FaultRun<'a> {
             && let Some(sender) = self.on_death.take()
         {
             // There is no receiver unless the experiment requests a failover.
-            let _ = sender.send(LeaderDeath { begun_us, hidden: self.hidden.clone() });
+            let _ = sender.send(LeaderDeath { begun_us, unreachable: self.unreachable.clone() });
         }
         self.timeline.push(FaultRow {
             begun_us,
@@ -208,8 +208,8 @@ impl<'a> FaultRun<'a> {
     }
 
     /// Whether a fault currently prevents clients from reaching `node`.
-    pub(super) fn is_hidden(&self, node: NodeId) -> bool {
-        self.hidden.contains(&node)
+    pub(super) fn is_unreachable(&self, node: NodeId) -> bool {
+        self.unreachable.contains(&node)
     }
 
     pub(super) fn after_faults(&self) -> ExpectedAfterFaults {
@@ -221,7 +221,7 @@ impl<'a> FaultRun<'a> {
         ExpectedAfterFaults { broken: broken.collect(), recovered_us: recovered }
     }
 
-    /// The completed actions, with times relative to the start of the load.
+    /// The completed actions, with times relative to the start of the workload.
     pub(super) fn rows(&self, start_us: Micros) -> Vec<FaultRow> {
         let row = |row: &FaultRow| FaultRow {
             begun_us: row.begun_us - start_us,

@@ -59,7 +59,7 @@ async fn load(clock: &Clock, state: watch::Sender<LoadState>, writes: u64) {
     state.send_modify(|state| state.over = true);
 }
 
-/// Injects `faults` during a load that starts at 1000 ms.
+/// Injects `faults` during a workload that starts at 1000 ms.
 async fn run<'a>(faults: &[Fault], cluster: &'a Scripted, writes: u64) -> (FaultRun<'a>, Result<(), ClusterError>) {
     let clock = &cluster.clock;
     let mut run = FaultRun::new(faults, cluster, clock);
@@ -102,7 +102,7 @@ async fn steps_trigger_on_write_number_or_time() {
         (NodeId::Follower(4), FaultEvent::Kill, Some("SIGKILL"))
     );
     assert_eq!(rows[2].detail.as_deref(), Some("from leader"));
-    assert!(!run.is_hidden(NodeId::Follower(3)));
+    assert!(!run.is_unreachable(NodeId::Follower(3)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -123,7 +123,7 @@ async fn initial_faults_precede_the_first_write() {
     assert_eq!(cluster.done(), texts(&[(0, "slow f3"), (200, "pause f4"), (1400, "heal f3")]));
     let rows = run.rows(Micros::new(1_000_000));
     assert_eq!((rows[0].begun_us, rows[0].detail.as_deref()), (Micros::new(-1_000_000), Some("+1500 ms")));
-    assert!(run.is_hidden(NodeId::Follower(3)));
+    assert!(run.is_unreachable(NodeId::Follower(3)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -136,7 +136,7 @@ async fn end_of_load_completes_the_current_step_and_skips_the_rest() {
     assert_eq!(cluster.clock.now_us(), 1_600_000);
     assert_eq!(cluster.done(), texts(&[(1400, "kill f1")]));
     assert_eq!(run.rows(Micros::new(1_000_000))[0].ended_us, Micros::new(600_000));
-    assert!(run.is_hidden(NodeId::Follower(0)) && !run.is_hidden(NodeId::Follower(1)));
+    assert!(run.is_unreachable(NodeId::Follower(0)) && !run.is_unreachable(NodeId::Follower(1)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -145,7 +145,7 @@ async fn failed_injection_is_an_error() {
     let (run, ended) = run(&[fault("f1", FaultKind::Kill(Kill {}), "1", Some("5"))], &cluster, 20).await;
     assert_eq!(ended.unwrap_err().to_string(), "no");
     // The failed restart is not in the timeline, and the node remains unreachable.
-    assert!(run.rows(Micros::ZERO).len() == 1 && run.is_hidden(NodeId::Follower(0)));
+    assert!(run.rows(Micros::ZERO).len() == 1 && run.is_unreachable(NodeId::Follower(0)));
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,8 +1,9 @@
 //! Measures replication lag by polling the followers.
 //!
-//! Each follower has one poller, which repeatedly reads the keys whose writes it has not yet seen. A write arrived
-//! between the last response without it and the first response with it. Polling starts when a write is sent, not when
-//! it is acknowledged, because an earlier arrival would otherwise have no lower bound.
+//! Each follower has one poller, which repeatedly reads the keys whose writes it has not yet seen. One pass over these
+//! keys is called a round. A write must have arrived between the last response that lacked it and the first response
+//! that contained it. Polling starts when a write is sent, not when it is acknowledged, because an earlier arrival
+//! would otherwise have no lower bound.
 //!
 //! If the system supports multi-key reads or stores a single log, one request covers many keys.
 
@@ -33,11 +34,11 @@ const MAX_CONCURRENT: usize = 4;
 const DUTY_CYCLE_DIVISOR: u32 = 2;
 /// Above this mean response time, polling competes noticeably with the writes for CPU.
 const COSTLY: Duration = Duration::from_micros(500);
-/// When reads are costly, the pollers together are active for a fifth of the time. Each reads one key at a time,
-/// because writes would queue behind a burst of reads.
+/// When reads are costly, the pollers together are active for a fifth of the time. Each poller then reads one key at a
+/// time, because writes would queue behind a burst of reads.
 const COSTLY_DUTY_CYCLE_DIVISOR: u32 = 5;
-/// A key is polled at most once per hundredth of the age of its newest unseen write, so polling backs off for late or
-/// lost writes. With the default interval, the backoff begins at twice the maximum delay.
+/// The minimum interval between polls of a key is 1% of the age of the key's newest unseen write, so polling backs off
+/// for late or lost writes. With the default interval, the backoff begins at twice the maximum delay.
 const BACKOFF_DIVISOR: i64 = 100;
 const MAX_KEYS_IN_A_REQUEST: usize = 500;
 /// If this many reads fail and none succeeds, the follower is not polled again until the final round.
@@ -105,8 +106,8 @@ impl RequestKind {
 }
 
 impl Readers<'_> {
-    /// Polls until `over` becomes true, then reads every key with an unseen write once more. Returns the reads and the
-    /// load that they caused.
+    /// Polls until `over` becomes true, then reads every key with an unseen write once more. Returns the reads and a
+    /// measure of the extra load on the followers.
     pub(super) async fn run(&self, over: watch::Receiver<bool>) -> (Vec<ReadRow>, ReadingCost) {
         let followers = self.experiment.followers.get();
         let readers = (0..followers).map(|index| Reader::new(self, index, followers).run(over.clone()));

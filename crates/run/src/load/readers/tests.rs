@@ -37,7 +37,7 @@ impl Followers {
         sent.entry(write.key.to_string()).or_default().push((write.value.clone(), self.clock.now_us()));
     }
 
-    fn held(&self, node: NodeId, key: &str) -> Option<Option<String>> {
+    fn visible_value(&self, node: NodeId, key: &str) -> Option<Option<String>> {
         let delay_ms = self.delays_ms[node.follower_index().unwrap()]?;
         let sent = self.sent.lock().unwrap();
         Some(self.arrived(sent.get(key), delay_ms).last().map(|(value, _)| value.clone()))
@@ -65,7 +65,7 @@ impl Followers {
 
     fn found(&self, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
         let refusal = || SessionError::new(node, format!("GET {key}"), "refused");
-        Ok(self.held(node, key).ok_or_else(refusal)?.map(|value| Found { value, version: None }))
+        Ok(self.visible_value(node, key).ok_or_else(refusal)?.map(|value| Found { value, version: None }))
     }
 }
 

@@ -53,16 +53,18 @@ impl BreakableCluster {
     /// Fails if the node does not exist, or rejects its configuration on restart.
     pub(super) fn apply(&self, node: NodeId, act: NodeAction) -> Result<(), SimError> {
         match act {
-            NodeAction::Kill | NodeAction::Stop => self.change(node, NodeState::die),
+            NodeAction::Kill | NodeAction::Stop => self.update_process(node, NodeState::stop),
             NodeAction::Start => self.restart(node),
-            NodeAction::Freeze => self.change(node, |current| current.frozen = true),
-            NodeAction::Thaw => self.change(node, |current| current.frozen = false),
-            NodeAction::Cut => self.change_links(node, LinkMode::Cut),
-            NodeAction::Mute => self.change_links(node, LinkMode::Mute),
-            NodeAction::Slow { added_ms } => self.change_links(node, LinkMode::Slow { added_ms }),
-            NodeAction::Pass => self.change_links(node, LinkMode::Pass),
-            NodeAction::Hide => self.change_link(node, |current| current.hidden = true),
-            NodeAction::Show => self.change_link(node, |current| current.hidden = false),
+            NodeAction::Freeze => self.update_process(node, |state| state.paused = true),
+            NodeAction::Thaw => self.update_process(node, |state| state.paused = false),
+            NodeAction::Cut => self.set_link_mode(node, LinkMode::Cut),
+            NodeAction::Mute => self.set_link_mode(node, LinkMode::Mute),
+            NodeAction::Slow { added_ms } => self.set_link_mode(node, LinkMode::Slow { added_ms }),
+            // Ends a `Cut`, `Mute` or `Slow` action.
+            NodeAction::Pass => self.set_link_mode(node, LinkMode::Open),
+            // `Hide` makes the node unreachable for clients, and `Show` makes it reachable again.
+            NodeAction::Hide => self.update_inbound(node, |state| state.unreachable = true),
+            NodeAction::Show => self.update_inbound(node, |state| state.unreachable = false),
         }
     }
 
@@ -79,27 +81,28 @@ impl BreakableCluster {
         found.ok_or(SimError::UnknownNode(node))
     }
 
-    /// Updates the state of a node's inbound link.
-    fn change_link(&self, node: NodeId, change: impl Fn(&mut NodeState)) -> Result<(), SimError> {
-        self.link(node)?.change(&change);
+    /// Updates the state that governs requests to a node. Messages that the leader sends are not affected.
+    fn update_inbound(&self, node: NodeId, update: impl Fn(&mut NodeState)) -> Result<(), SimError> {
+        self.link(node)?.update(&update);
         Ok(())
     }
 
     /// Sets the mode of all of a node's links. For the leader, this includes its links to the followers.
-    fn change_links(&self, node: NodeId, mode: LinkMode) -> Result<(), SimError> {
-        let change = |current: &mut NodeState| current.mode = mode;
+    fn set_link_mode(&self, node: NodeId, mode: LinkMode) -> Result<(), SimError> {
+        let update = |state: &mut NodeState| state.mode = mode;
         if node.is_leader() {
-            self.links.iter().for_each(|link| link.change(change));
+            self.links.iter().for_each(|link| link.update(update));
         }
-        self.change_link(node, change)
+        self.update_inbound(node, update)
     }
 
-    /// Updates a node's state. For the leader, this also affects its outgoing messages.
-    fn change(&self, node: NodeId, change: impl Fn(&mut NodeState)) -> Result<(), SimError> {
+    /// Updates the state of a node's process. For the leader, this affects both the requests that it receives and the
+    /// messages that it sends.
+    fn update_process(&self, node: NodeId, update: impl Fn(&mut NodeState)) -> Result<(), SimError> {
         if node.is_leader() {
-            self.current().transport.leader.change(&change);
+            self.current().transport.leader.update(&update);
         }
-        self.change_link(node, change)
+        self.update_inbound(node, update)
     }
 
     /// Replaces a stopped node with an empty one.
@@ -114,6 +117,6 @@ impl BreakableCluster {
             current.nodes.leader = new_leader(&self.spec, self.clock, None, Arc::new(current.transport.clone()))?;
         }
         drop(current);
-        self.change_link(node, |current| (current.down, current.frozen) = (false, false))
+        self.update_inbound(node, |state| (state.down, state.paused) = (false, false))
     }
 }

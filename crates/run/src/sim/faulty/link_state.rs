@@ -14,13 +14,13 @@ use labctl_core::model::ignore_poison;
 pub(super) struct NodeState {
     /// The node is not running, so connections are refused.
     pub(super) down: bool,
-    /// The number of times the node has stopped. A change drops the messages in transit, even if the node restarts
-    /// before they would have arrived.
-    pub(super) deaths: u32,
+    /// The number of times the node has stopped. When this number changes, the messages in transit are dropped, even if
+    /// the node restarts before they would have arrived.
+    pub(super) stops: u32,
     /// The node is paused.
-    pub(super) frozen: bool,
+    pub(super) paused: bool,
     /// Clients cannot reach the node.
-    pub(super) hidden: bool,
+    pub(super) unreachable: bool,
     pub(super) mode: LinkMode,
 }
 
@@ -28,7 +28,7 @@ pub(super) struct NodeState {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum LinkMode {
     #[default]
-    Pass,
+    Open,
     /// Messages to the node take `added_ms` longer.
     Slow { added_ms: u32 },
     /// Messages are blocked in both directions.
@@ -42,7 +42,7 @@ impl LinkMode {
     fn added(self) -> Duration {
         match self {
             Self::Slow { added_ms } => Duration::from_millis(added_ms.into()),
-            Self::Pass | Self::Cut | Self::Mute => Duration::ZERO,
+            Self::Open | Self::Cut | Self::Mute => Duration::ZERO,
         }
     }
 }
@@ -66,9 +66,9 @@ struct Shared {
 }
 
 impl NodeState {
-    pub(super) fn die(&mut self) {
+    pub(super) fn stop(&mut self) {
         self.down = true;
-        self.deaths = self.deaths.saturating_add(1);
+        self.stops = self.stops.saturating_add(1);
     }
 }
 
@@ -78,9 +78,9 @@ impl NodeLink {
     }
 
     /// Updates the state and wakes the waiting tasks.
-    pub(super) fn change(&self, change: impl FnOnce(&mut NodeState)) {
+    pub(super) fn update(&self, update: impl FnOnce(&mut NodeState)) {
         let mut state = ignore_poison(self.0.state.lock());
-        change(&mut state);
+        update(&mut state);
         drop(state);
         self.0.changed.notify_waiters();
     }
@@ -90,7 +90,7 @@ impl NodeLink {
     /// # Errors
     /// [`Refused`] if the node is down, or goes down meanwhile.
     pub(super) async fn pass(&self, clock: &Clock) -> Result<(), Refused> {
-        let NodeState { down, deaths, .. } = self.state();
+        let NodeState { down, stops, .. } = self.state();
         if down {
             return Err(Refused);
         }
@@ -102,7 +102,7 @@ impl NodeLink {
         };
         tokio::select! {
             biased;
-            _ = self.until(|state| state.deaths != deaths) => Err(Refused),
+            _ = self.until(|state| state.stops != stops) => Err(Refused),
             passed = passed => passed,
         }
     }
@@ -116,22 +116,22 @@ impl NodeLink {
     ///
     /// # Errors
     /// [`Refused`] if the node is down, or goes down meanwhile.
-    pub(super) async fn answers_pass(&self) -> Result<(), Refused> {
-        let NodeState { down, deaths, .. } = self.state();
+    pub(super) async fn until_responses_pass(&self) -> Result<(), Refused> {
+        let NodeState { down, stops, .. } = self.state();
         let state = self
-            .until(|state| down || state.deaths != deaths || !matches!(state.mode, LinkMode::Cut | LinkMode::Mute))
+            .until(|state| down || state.stops != stops || !matches!(state.mode, LinkMode::Cut | LinkMode::Mute))
             .await;
-        if down || state.deaths != deaths { Err(Refused) } else { Ok(()) }
+        if down || state.stops != stops { Err(Refused) } else { Ok(()) }
     }
 
     /// Waits until the node is not paused.
-    pub(super) async fn thawed(&self) -> Result<(), Refused> {
-        self.unless_down(|state| !state.frozen).await
+    pub(super) async fn until_resumed(&self) -> Result<(), Refused> {
+        self.unless_down(|state| !state.paused).await
     }
 
     /// Waits until the node is reachable by clients and not paused.
-    pub(super) async fn answers_clients(&self) -> Result<(), Refused> {
-        self.unless_down(|state| !state.hidden && !state.frozen).await
+    pub(super) async fn until_serving_clients(&self) -> Result<(), Refused> {
+        self.unless_down(|state| !state.unreachable && !state.paused).await
     }
 
     /// Waits until the node is down.

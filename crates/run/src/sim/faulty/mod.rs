@@ -146,16 +146,16 @@ impl BreakableClient {
     /// Waits until `node` can serve a client's request.
     async fn reach(&self, node: NodeId) -> Result<(), String> {
         let Some(link) = self.link_to(node) else { return Ok(()) };
-        let reached = self.clock.timeout(READ_LIMIT, link.answers_clients()).await;
+        let reached = self.clock.timeout(READ_LIMIT, link.until_serving_clients()).await;
         reached.map_err(|_elapsed| "no answer in time")?.map_err(|refused| refused.to_string())
     }
 
     /// Sends a write over the leader's link and waits for the response.
     async fn exchange(&self, write: &PlannedWrite) -> Result<WriteAnswer, Refused> {
         self.link.pass(&self.clock).await?;
-        self.link.thawed().await?;
+        self.link.until_resumed().await?;
         let answer = self.inner().put(write).await;
-        self.link.thawed().await?;
+        self.link.until_resumed().await?;
         self.link.healed().await?;
         Ok(answer)
     }

@@ -82,7 +82,7 @@ fn killed_follower_refuses_connections_and_restarts_empty() {
 #[test]
 fn restarted_follower_catches_up_if_enabled() {
     let crash = json!([{"at": 80, "node": "f5", "kind": "kill", "until": 95}]);
-    let held = |catch_up| {
+    let final_contents = |catch_up| {
         let run = run(crash.clone(), 3, |experiment| {
             experiment.network.order = ReplicationOrder::Version;
             experiment.network.catch_up = catch_up;
@@ -90,9 +90,9 @@ fn restarted_follower_catches_up_if_enabled() {
         });
         (run.settled[&NodeId::Follower(4)].versions.clone(), run.settled[&NodeId::Leader].versions.clone())
     };
-    let (follower, leader) = held(CatchUp::Off);
+    let (follower, leader) = final_contents(CatchUp::Off);
     assert!(follower.len() < leader.len());
-    let (follower, leader) = held(CatchUp::Snapshot);
+    let (follower, leader) = final_contents(CatchUp::Snapshot);
     assert_eq!(follower, leader);
 }
 
@@ -107,7 +107,7 @@ fn run_settles_despite_a_permanent_partition() {
 
 #[test]
 fn final_dump_waits_for_late_catch_up() {
-    // The load ends a few milliseconds after f2 restarts, when the leader has already marked it unreachable.
+    // The workload ends a few milliseconds after f2 restarts, when the leader has already marked it unreachable.
     let crash = json!([{"at": 1, "node": "f2", "kind": "kill", "until": 99}]);
     let run = run(crash, 3, |experiment| {
         experiment.network.catch_up = CatchUp::Snapshot;

@@ -40,7 +40,7 @@ impl BreakableTransport {
         follower: usize,
         exchange: impl FnOnce(Arc<dyn Transport>) -> BoxFuture<'static, Result<T, TransportError>> + Send + 'static,
     ) -> Result<T, TransportError> {
-        self.leader.thawed().await?;
+        self.leader.until_resumed().await?;
         let link = self.link(follower)?;
         // If the leader times out, dropping this future also drops the message.
         link.pass(&self.clock).await?;
@@ -53,17 +53,17 @@ impl BreakableTransport {
         let (link, followers) = (link.clone(), Arc::clone(&self.followers));
         tokio::spawn(async move {
             let exchanged = async {
-                link.thawed().await?;
+                link.until_resumed().await?;
                 let followers = Arc::clone(&*ignore_poison(followers.read()));
                 let answer = exchange(followers).await;
-                link.answers_pass().await?;
+                link.until_responses_pass().await?;
                 answer
             };
             // The leader may already have timed out.
             let _ = answer.send(exchanged.await);
         });
         let answer = answered.await.map_err(|_| Refused)?;
-        self.leader.thawed().await?;
+        self.leader.until_resumed().await?;
         answer
     }
 }
@@ -123,8 +123,8 @@ impl OrderedConnection {
         Arc::new(Self { route, closed: CancellationToken::new(), last: Mutex::new(nothing) })
     }
 
-    /// Appends a message to the queue. Returns the sender that releases its successor and the receiver that waits for
-    /// its predecessor.
+    /// Appends a message to the queue. Returns a sender that lets the next message proceed, and a receiver that waits
+    /// for the previous message.
     fn queue(&self) -> (oneshot::Sender<()>, oneshot::Receiver<()>) {
         let (arrived, predecessor) = oneshot::channel();
         let mut last = ignore_poison(self.last.lock());
@@ -135,7 +135,7 @@ impl OrderedConnection {
 impl Connection for OrderedConnection {
     fn send<'a>(&'a self, key: &'a str, body: &'a Replicate) -> BoxFuture<'a, Result<Answer, Closed>> {
         async move {
-            if let Err(refused) = self.route.transport.leader.thawed().await {
+            if let Err(refused) = self.route.transport.leader.until_resumed().await {
                 return Ok(async move { Err(refused.into()) }.boxed());
             }
             if self.closed.is_cancelled() {
@@ -156,7 +156,7 @@ impl Connection for OrderedConnection {
             let leader = self.route.transport.leader.clone();
             let answer = async move {
                 let answer = answered.await.unwrap_or_else(|_ended| Err(Closed.into()))?;
-                leader.thawed().await?;
+                leader.until_resumed().await?;
                 Ok(answer)
             };
             Ok(answer.boxed())
@@ -184,7 +184,7 @@ async fn deliver_response(
     let answer = exchanged?;
     tokio::select! {
         biased;
-        passed = link.answers_pass() => passed?,
+        passed = link.until_responses_pass() => passed?,
         () = closed.cancelled() => return Err(Closed.into()),
     }
     Ok(answer)
@@ -214,6 +214,6 @@ async fn deliver(
         return Err(Refused.into());
     }
     // A message that has reached a paused node stays in its socket buffer, even if the leader times out.
-    route.link.thawed().await?;
+    route.link.until_resumed().await?;
     route.transport.followers().replicate(route.follower, key, body).await
 }

@@ -124,7 +124,7 @@ impl Adapters {
         text
     }
 
-    /// Updates the node addresses and discards idle processes that have the old ones.
+    /// Updates the node addresses and discards idle processes that were given the old addresses.
     pub(super) fn redirect(&self, addresses: BTreeMap<NodeId, String>) {
         let mut hello = ignore_poison(self.hello.lock());
         if hello.addresses != addresses {
@@ -168,7 +168,9 @@ impl Adapters {
     /// Starts a process and sends it `hello`.
     async fn start(&self) -> Result<Arc<Process>, Failure> {
         let started = self.launch.start();
-        let process = started.map_err(|error| Failure::Broken(format!("its supervisor cannot be started: {error}")))?;
+        let process = started.map_err(|error| {
+            Failure::Broken(format!("cannot start `labctl supervise`, which runs the adapter: {error}"))
+        })?;
         ignore_poison(self.handles.lock()).push(process.handle.clone());
         let hello = ignore_poison(self.hello.lock()).clone();
         let greeted = match process.request(&Operation::Hello(&hello), START_LIMIT).await {
@@ -205,7 +207,7 @@ impl Lease<'_> {
 }
 
 impl Drop for Lease<'_> {
-    /// Kills a process with an outstanding request, unless it is shared.
+    /// Kills a process with an outstanding request, unless the process is shared by concurrent requests.
     fn drop(&mut self) {
         match (self.adapters.overlaps, self.is_reusable) {
             (true, _) => {}
@@ -216,7 +218,8 @@ impl Drop for Lease<'_> {
 }
 
 impl Drop for Adapters {
-    /// Closes every process's input and waits for it to exit. Its supervisor kills it if necessary.
+    /// Closes the input of every process and waits for the processes to exit. If a process does not exit, its
+    /// supervisor kills it.
     fn drop(&mut self) {
         ignore_poison(self.idle.get_mut()).clear();
         *self.shared.get_mut() = None;

@@ -81,30 +81,32 @@ fn check(settings: &AdapterSettings, experiment: &Experiment, unsupported: &mut 
         let replication = Replication { dialer: settings.dialer, proxied: by_proxies };
         settings.start.check(&settings.environment, experiment, replication, unsupported);
     } else if !is_default(&settings.environment) {
-        let why = format!("environment applies to nodes that labctl starts, but there is no [system.{name}.start]");
+        let why = format!(
+            "`environment` applies only to nodes that labctl starts, but there is no [system.{name}.start] table"
+        );
         unsupported.add("system.environment", why);
     }
     if !is_started {
         if by_proxies && experiment.network.has_delays(experiment.followers.get()) {
             let why = format!(
-                "labctl does not start the nodes of {name}, so it cannot put proxies between them; delays must be \
-                 \"own\" \
-                 in [system.{name}] if the adapter or its store delays messages, or the experiment's network must have \
-                 delay = {{ kind = \"constant\", ms = 0 }}"
+                "labctl does not start the nodes of {name}, so it cannot put proxies between them; if the adapter or \
+                 its store delays messages itself, set delays = \"own\" in [system.{name}]; otherwise set delay = {{ \
+                 kind = \"constant\", ms = 0 }} in the experiment's network"
             );
             unsupported.add("network.delay", why);
         }
         for (index, fault) in experiment.faults.iter().enumerate() {
-            let why =
-                format!("`{fault}`: labctl does not start the nodes of {name}, so it cannot inject faults; remove it");
+            let why = format!(
+                "`{fault}`: labctl does not start the nodes of {name}, so it cannot inject faults; remove this fault"
+            );
             unsupported.add(format!("fault[{index}]"), why);
         }
     }
     let concurrency = experiment.workload.concurrency.get();
     if !settings.overlap && concurrency > MAX_PROCESSES {
         let why = format!(
-            "each concurrent write needs its own process; concurrency must be at most {MAX_PROCESSES}, or \
-             [system.{name}] overlap = true if the adapter handles concurrent requests"
+            "each concurrent write needs its own process; concurrency must be at most {MAX_PROCESSES}; if the adapter \
+             handles concurrent requests, set overlap = true in [system.{name}] instead"
         );
         unsupported.add("workload.concurrency", why);
     }

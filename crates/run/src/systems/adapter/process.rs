@@ -92,7 +92,7 @@ impl Launch {
         command.env("PYTHONUNBUFFERED", "1").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         // Use a separate process group, so that only labctl receives Ctrl-C.
         let mut supervisor = command.process_group(0).spawn()?;
-        let no_stream = || io::Error::other("it has no streams");
+        let no_stream = || io::Error::other("the standard streams of the process are not available");
         let input = ChildStdin::from_std(supervisor.stdin.take().ok_or_else(no_stream)?)?;
         let output = ChildStdout::from_std(supervisor.stdout.take().ok_or_else(no_stream)?)?;
         let errors = ChildStderr::from_std(supervisor.stderr.take().ok_or_else(no_stream)?)?;

@@ -11,7 +11,7 @@ use labctl_core::model::{Distribution, NodeId, Version, WriteOutcome};
 
 /// The version of the protocol.
 pub(super) const PROTOCOL: u64 = 1;
-/// How much of a line a message quotes, in characters.
+/// The maximum number of characters of a line that an error message quotes.
 const QUOTED: usize = 120;
 
 #[derive(Debug, Serialize)]
@@ -127,7 +127,7 @@ impl AdapterResponse {
         let Value::Object(fields) = value else { return Err(invalid("it wrote a line that is not a JSON object")) };
         match fields.get("id").and_then(Value::as_u64) {
             Some(id) => Ok(Self { id, fields }),
-            None => Err(invalid("it wrote a line without the `id` of a request, an integer")),
+            None => Err(invalid("it wrote a line without an integer `id` that identifies the request")),
         }
     }
 
@@ -144,7 +144,10 @@ impl AdapterResponse {
     pub(super) fn hello(&self) -> Result<String, String> {
         match self.fields.get("protocol").and_then(Value::as_u64) {
             Some(PROTOCOL) => {}
-            _ => return Err(self.field_error("protocol", &format!("{PROTOCOL}, the protocol of this labctl"))),
+            _ => {
+                let accepted = format!("{PROTOCOL}, the protocol version that this labctl supports");
+                return Err(self.field_error("protocol", &accepted));
+            }
         }
         match self.fields.get("version") {
             None | Some(Value::Null) => Ok(String::new()),
@@ -184,8 +187,8 @@ impl AdapterResponse {
             }
             _ => Err(self.field_error(
                 "value",
-                "a string, or null if the node does not have the key (a system whose adapter cannot read has reads = \
-                 false)",
+                "a string, or null if the node does not have the key (if the adapter does not support reads, set \
+                 reads = false)",
             )),
         }
     }
@@ -207,7 +210,7 @@ impl AdapterResponse {
                 entry.as_object().ok_or_else(|| self.field_error(&format!("entries[{index}]"), "an object"))?;
             let version = self.version_of(fields, &name("version"), reads_versions)?;
             if found.insert(key.clone(), Found { value, version }).is_some() {
-                return Err(format!("entries has the key {key:?} twice"));
+                return Err(format!("`entries` contains the key {key:?} twice"));
             }
         }
         Ok(found)

@@ -60,7 +60,7 @@ fn an_invalid_line_is_quoted_and_truncated() {
     );
     assert_eq!(refuse(b"7"), "it wrote a line that is not a JSON object: \"7\"");
     for line in ["{}", r#"{"id":"1"}"#, r#"{"id":-1}"#, r#"{"id":1.5}"#, r#"{"id":null}"#] {
-        assert!(refuse(line.as_bytes()).starts_with("it wrote a line without the `id` of a request"), "{line}");
+        assert!(refuse(line.as_bytes()).starts_with("it wrote a line without an integer `id`"), "{line}");
     }
     assert!(refuse(b"").ends_with(": \"\""));
     assert!(refuse(&[0xff, 0x00, b'x']).ends_with("\"\u{fffd}\\0x\""), "{}", refuse(&[0xff, 0x00, b'x']));
@@ -76,7 +76,7 @@ fn hello_requires_the_protocol_version() {
     assert_eq!(response(json!({"id": 0, "protocol": 1})).hello(), Ok(String::new()));
     assert_eq!(
         refusal(response(json!({"id": 0})).hello()),
-        r#"protocol must be 1, the protocol of this labctl; the response was {"id":0}"#
+        r#"protocol must be 1, the protocol version that this labctl supports; the response was {"id":0}"#
     );
     assert!(
         refusal(response(json!({"id": 0, "protocol": 1, "version": 3})).hello())
@@ -125,12 +125,15 @@ fn a_read_returns_a_string_or_null() {
 fn a_dump_has_each_key_once() {
     let entries = |entries: Value, has_versions| response(json!({"id": 1, "entries": entries})).entries(has_versions);
     assert_eq!(entries(json!([]), true), Ok(BTreeMap::new()));
-    let held =
+    let dumped =
         entries(json!([{"key": "a", "value": "1", "version": 4}, {"key": "b", "value": "2", "version": 3}]), true);
-    let versions: Vec<_> = held.unwrap().values().map(|found| found.version.unwrap().get()).collect();
+    let versions: Vec<_> = dumped.unwrap().values().map(|found| found.version.unwrap().get()).collect();
     assert_eq!(versions, [4, 3]);
     let pair = |value: Value| json!([{"key": "a", "value": "1"}, value]);
-    assert_eq!(refusal(entries(pair(json!({"key": "a", "value": "2"})), false)), "entries has the key \"a\" twice");
+    assert_eq!(
+        refusal(entries(pair(json!({"key": "a", "value": "2"})), false)),
+        "`entries` contains the key \"a\" twice"
+    );
     assert!(
         refusal(entries(pair(json!("b")), false)).starts_with("entries[1].key must be a string; the response was {")
     );

@@ -31,7 +31,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) struct AdapterSession {
     adapters: Adapters,
     settings: AdapterSettings,
-    /// W as the store counts it.
+    /// The quorum that the store is configured with: W, or W + 1 if the store counts the leader.
     quorum: u32,
     /// The store's write timeout.
     timeout: Duration,

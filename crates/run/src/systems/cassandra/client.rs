@@ -1,4 +1,5 @@
-//! Sends each statement to one named node. A driver would also route requests to other nodes.
+//! A minimal CQL client that sends each statement to the node that the caller specifies. labctl does not use a
+//! Cassandra client library, because such a library may route a request to a different node.
 
 use std::io;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use crate::systems::connections::CONNECT_TIMEOUT;
 use crate::systems::exclusive_pool::ExclusivePool;
 use labctl_core::model::{Endpoints, NodeId};
 
-/// A failed connection attempt or request.
+/// A failure to connect to a node or to execute a statement on it.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CqlError {
     /// The connection failed, so the request was not sent.
@@ -24,7 +25,10 @@ pub(super) enum CqlError {
     TimedOut(Duration),
     #[error(transparent)]
     Refused(#[from] CqlRefusal),
-    #[error("the server requires a password, but labctl connects without one; use an image or program that sets none")]
+    #[error(
+        "the server requires a password, but labctl connects without one; use an image or program that does not \
+         require a password"
+    )]
     WantsPassword,
     #[error("the response is not valid in native protocol version 4; is this Cassandra?")]
     Unreadable,

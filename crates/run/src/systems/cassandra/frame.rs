@@ -22,7 +22,8 @@ const VOID: i32 = 1;
 const ROWS: i32 = 2;
 const SCHEMA_CHANGE: i32 = 5;
 
-/// A node builds each page on its small heap. With the largest values, a page of this many rows is 6.4 MiB.
+/// Pages must be small, because a node builds each page in its small JVM heap. With the largest values, a page of this
+/// many rows is 6.4 MiB.
 const PAGE_ROWS: i32 = 100;
 
 /// The first request on a connection.
@@ -168,7 +169,7 @@ impl CqlRefusal {
 
     fn read(body: &mut Body<'_>) -> Option<Self> {
         let (code, message) = (body.int()?, body.string()?);
-        // The count follows the consistency level.
+        // In the message body, the acknowledgement count comes after the consistency level.
         let acknowledged = if code == Self::WRITE_TIMEOUT { body.short().and_then(|_| body.int()) } else { None };
         let acknowledged = acknowledged.and_then(|replicas| u32::try_from(replicas).ok());
         Some(Self { code, message, acknowledged })

@@ -24,11 +24,11 @@ use labctl_core::model::{
 const NAME: &str = "cassandra";
 /// The first version that accepts settings with units, such as `1000ms`.
 const MIN_VERSION: (u64, u64) = (4, 1);
-/// Printing the version starts a JVM.
+/// This timeout is long because printing the version starts a JVM.
 const VERSION_TIMEOUT: Duration = Duration::from_secs(30);
-/// Allows for several nodes starting concurrently on two CPU cores.
+/// This timeout allows for several nodes starting concurrently on two CPU cores.
 const START_TIMEOUT: Duration = Duration::from_mins(3);
-/// Allows for flushing the memtables.
+/// This timeout allows for flushing the memtables.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The client port inside a container.
 const PORT: u16 = 9042;
@@ -311,7 +311,7 @@ impl System for Cassandra {
     }
 
     fn connections_to_a_follower(&self, _: u64) -> u64 {
-        // Three in each direction: small messages, large messages and gossip.
+        // There are three connections in each direction, for small messages, large messages and gossip.
         6
     }
 

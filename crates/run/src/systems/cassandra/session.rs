@@ -45,7 +45,8 @@ struct Statements {
 
 impl Statements {
     fn new() -> Self {
-        // The name must be unique across processes: runs share nodes, and on a swarm each run has its own driver.
+        // The name must be unique across processes: runs share nodes, and on a swarm each run has its own `labctl
+        // drive` process.
         let keyspace = format!("labctl_{}", UNIX_EPOCH.elapsed().unwrap_or_default().as_micros());
         Self {
             write: format!("INSERT INTO {keyspace}.store (key, value) VALUES (?, ?)"),
@@ -238,7 +239,7 @@ fn version(time_us: i64) -> Option<Version> {
 /// Classifies an error response to a write.
 fn refused(refusal: &CqlRefusal) -> WriteAnswer {
     let why = if refusal.is_unavailable() { "too few replicas are alive: " } else { "" };
-    // The coordinator counts itself.
+    // The coordinator includes its own replica in this count.
     let acks = refusal.acknowledged.map(|replicas| replicas.saturating_sub(1));
     let message = format!("{why}{refusal}");
     if refusal.missed_level() {
@@ -253,7 +254,8 @@ fn session_error(node: NodeId, request: &str, error: &CqlError) -> SessionError 
     if matches!(error, CqlError::WantsPassword | CqlError::Unreadable) { refusal.lasting() } else { refusal }
 }
 
-/// A workload client, which reads at the configured level. Dumps and polling always use `ONE`.
+/// A workload client, which reads at the configured level. Dumps and the reads that measure replication lag always use
+/// `ONE`.
 struct WorkloadClient<'a>(&'a CassandraSession);
 
 impl ClientSession for WorkloadClient<'_> {

@@ -123,7 +123,7 @@ fn parse_version(output: &str) -> Option<((u64, u64), String)> {
 fn check_members(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
     let followers = experiment.followers.get();
     if followers % 2 == 1 {
-        let why = format!("{} members tolerate no more failures than {followers} do", followers + 1);
+        let why = format!("{} members tolerate no more failures than {followers} members", followers + 1);
         unsupported.add("followers", format!("{why}; followers must be 2W or omitted, not {followers}"));
     }
 }
@@ -139,8 +139,8 @@ fn check_links(experiment: &Experiment, unsupported: &mut UnsupportedSettings) {
                 _ => "network",
             },
             format!(
-                "{reason} and no acknowledgement delay; set delay = {{ kind = \"constant\", ms = 50 }}, or equal \
-                 min_delay_ms and max_delay_ms, and remove ack_delay and follower"
+                "{reason} and no acknowledgement delay; set delay = {{ kind = \"constant\", ms = 50 }}, or give \
+                 min_delay_ms and max_delay_ms the same value, and remove the `ack_delay` and `follower` settings"
             ),
         ),
         Some(ms) if ms > MAX_DELAY_MS => {

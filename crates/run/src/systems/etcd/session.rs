@@ -49,7 +49,7 @@ pub(super) struct EtcdSession {
     /// The write timeout.
     limit: Duration,
     leadership: Leadership,
-    /// Held during leader discovery.
+    /// The lock that is held during leader discovery.
     search: tokio::sync::Mutex<()>,
     /// When the last write was sent, on the session's clock.
     sent_us: AtomicU64,
@@ -113,7 +113,7 @@ impl EtcdSession {
             }
             self.clock.sleep(RETRY_DELAY).await;
         }
-        WriteAnswer::none(format!("{last}, for {} s", self.limit.as_secs_f64()))
+        WriteAnswer::none(format!("{last} (retried for {} s)", self.limit.as_secs_f64()))
     }
 
     /// Returns the leader, polling the members until `deadline` if it is unknown.
@@ -348,7 +348,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refused_write_is_unknown_unless_it_was_not_put_into_the_log() {
+    fn a_refused_write_has_an_unknown_outcome_unless_it_never_entered_the_log() {
         let outcome = |text: &str| refused(503, text.to_owned()).outcome;
         assert_eq!(outcome("etcdserver: request timed out"), WriteOutcome::Unknown);
         assert_eq!(

@@ -174,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_text_and_bytes_are_base64() {
+    fn integers_are_strings_and_bytes_are_base64() {
         let put = PutRequest { key: "k0".into(), value: "v".into() };
         assert_eq!(serde_json::to_string(&put).unwrap(), r#"{"key":"azA=","value":"dg=="}"#);
         let text = r#"{"header":{"cluster_id":"9","member_id":"18","revision":"5","raft_term":"2"},
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn ranges_of_one_request_are_answered_in_its_order() {
+    fn range_responses_are_in_request_order() {
         let operation = RangeOperation { request_range: RangeRequest::local("k0") };
         let text = r#"{"success":[{"request_range":{"key":"azA=","limit":0,"revision":0,"serializable":true}}]}"#;
         assert_eq!(serde_json::to_string(&RangesRequest { success: vec![operation] }).unwrap(), text);

@@ -37,7 +37,7 @@ pub(super) struct HttpResponse {
 pub(super) struct ExchangeResult {
     /// The status, if the response headers arrived.
     pub(super) status: Option<u16>,
-    /// The complete response, or the reason why there is none.
+    /// The complete response, or the reason why no complete response arrived.
     pub(super) response: Result<HttpResponse, String>,
     /// The start and end of the request, on the session's clock.
     pub(super) sent_us: Micros,
@@ -96,7 +96,7 @@ impl HttpClient {
             Ok(request) => match tokio::time::timeout(limits.time, self.exchange(request, limits, &mut status)).await {
                 Ok(response) => response,
                 Err(_) => {
-                    let what = if status.is_some() { "the response did not end" } else { "no response" };
+                    let what = if status.is_some() { "the response was not complete" } else { "no response" };
                     Err(format!("{what} within {} s", limits.time.as_secs_f64()))
                 }
             },

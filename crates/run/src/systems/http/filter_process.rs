@@ -26,7 +26,7 @@ const MEMORY_MIB: u64 = 1_024;
 const WORKERS: usize = 2;
 /// The timeout for a small response.
 const BASE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The timeout grows by one second for each this many bytes of input.
+/// The number of input bytes that adds one second to the timeout.
 const BYTES_PER_SECOND: usize = 1 << 20;
 const MAX_OUTPUT_MIB: u64 = 128;
 /// How much of a failed worker's standard error to read.
@@ -69,7 +69,7 @@ impl FilterPool {
         // Dropping a worker kills it.
         let outputs = match timeout(limit, worker.run(&job, body)).await {
             Ok(outputs) => outputs?,
-            Err(_) => return Err(format!("the filter did not end within {} s", limit.as_secs())),
+            Err(_) => return Err(format!("the filter did not finish within {} s", limit.as_secs())),
         };
         ignore_poison(self.idle.lock()).push(worker);
         Ok(outputs)
@@ -97,7 +97,8 @@ impl Worker {
             .spawn()
             .map_err(|error| start_error(error.to_string()))?;
         let pipes = child.stdin.take().zip(child.stdout.take());
-        let (input, output) = pipes.ok_or_else(|| start_error("it has no pipes".to_owned()))?;
+        let (input, output) =
+            pipes.ok_or_else(|| start_error("its standard input and output are not available".to_owned()))?;
         Ok(Self { child, input, output: BufReader::new(output) })
     }
 

@@ -1,4 +1,4 @@
-//! Interprets HTTP responses according to the rules of a mapping.
+//! Interprets HTTP responses according to the rules in the `[system.NAME]` table.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +48,7 @@ impl WriteRules {
             rules.push(rule("write.ok", filter.as_str(), success.clone().map(|is_ok| is_ok.to_string())));
             rejected = rejected.or_else(|| match success {
                 Ok(true) => None,
-                Ok(false) => Some((WriteOutcome::Failed, with_response("ok returned false", response))),
+                Ok(false) => Some((WriteOutcome::Failed, with_response("the `ok` filter returned false", response))),
                 Err(message) => Some((WriteOutcome::Unknown, rule_failed("ok", filter, &message, response))),
             });
         }

@@ -50,7 +50,8 @@ impl SystemKind for HttpKind {
         let lacks_read_version =
             settings.write.version.is_some() && settings.read.as_ref().is_some_and(|read| read.version.is_none());
         if lacks_read_version && experiment.clients.read_quorums.iter().any(|quorum| quorum.get() > 1) {
-            let message = "R above 1 compares the versions of the responses; set read.version in the system's table";
+            let message = "a read with R above 1 needs versions to choose the newest response; set read.version in \
+                the system's table";
             unsupported.add("clients.read_quorums", message);
         }
         Some(Arc::new(Http { name: experiment.system.name.clone(), settings }))

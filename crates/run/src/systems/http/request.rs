@@ -35,7 +35,7 @@ pub(super) struct RequestValues<'a> {
     pub(super) value: &'a str,
     /// The write's number in the plan.
     pub(super) write: u64,
-    /// W as the system counts it.
+    /// The quorum that the system is configured with: W, or W + 1 if the system counts the leader.
     pub(super) quorum: u32,
 }
 
@@ -121,8 +121,8 @@ impl Exchange {
         Self { request, headers: BTreeMap::new(), body, status: vec![Status::constant(200)] }
     }
 
-    /// Reads a table's request. If neither the table nor the preset has one, returns `None` and leaves the error to the
-    /// caller.
+    /// Reads a table's request. If neither the table nor the preset defines a request, returns `None` and leaves the
+    /// error to the caller.
     pub(super) fn read_from(
         fields: &mut Fields<'_>,
         default: Option<Self>,
@@ -177,7 +177,7 @@ impl Exchange {
     }
 }
 
-/// The headers of a request. `None` if the table has none.
+/// The headers of a request. `None` if the table sets no headers.
 fn read_headers(
     fields: &mut Fields<'_>,
     known: &[&str],
@@ -264,7 +264,7 @@ pub(super) enum Body {
 }
 
 impl Body {
-    /// Reads the body of a table: at most one of `json`, `form` and `text`. `None` if it has none.
+    /// Reads the body of a table: at most one of `json`, `form` and `text`. `None` if the table sets no body.
     fn read(fields: &mut Fields<'_>, known: &[&str], problems: &mut Problems<'_>) -> Option<Self> {
         let path = fields.path.clone();
         let mut given =

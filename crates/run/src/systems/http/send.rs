@@ -1,4 +1,4 @@
-//! Sends the requests of a mapping and applies its rules to the responses.
+//! Sends the requests that are configured for an `http` system, and applies the configured rules to the responses.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, OnceLock};
@@ -35,7 +35,7 @@ pub(super) struct HttpSession {
     table: SystemSettings,
     filters: FilterPool,
     pub(super) followers: Followers,
-    /// W as the system counts it.
+    /// The quorum that the system is configured with: W, or W + 1 if the system counts the leader.
     quorum: u32,
     /// The leader's write timeout.
     write_limit: Duration,
@@ -218,9 +218,10 @@ impl HttpSession {
             return Ok(Entries { versions: Default::default(), ..entries });
         }
         match entries.store.keys().find(|key| !entries.versions.contains_key(*key)) {
-            Some(key) => {
-                Err(format!("`write` has a version, and entry {key} of the dump has none: give both or neither"))
-            }
+            Some(key) => Err(format!(
+                "`write.version` is set, but the dump has no version for key {key}; make `dump.entries` return a \
+                 `version` for each key, or remove `write.version`"
+            )),
             None => Ok(entries),
         }
     }

@@ -45,15 +45,15 @@ impl HttpSession {
     /// The dump rules, and the dump request if this node supports it.
     fn dump_rules(&self, node: NodeId) -> Option<(&DumpRules, Option<&Exchange>)> {
         let rules = self.settings.dump.as_ref()?;
-        let answers = rules.of == DumpOf::All || !node.is_leader();
-        Some((rules, rules.exchange.as_ref().filter(|_| answers)))
+        let supports_request = rules.of == DumpOf::All || !node.is_leader();
+        Some((rules, rules.exchange.as_ref().filter(|_| supports_request)))
     }
 
     async fn entries(&self, node: NodeId) -> Result<Entries, SessionError> {
         match (self.dump_rules(node), &self.settings.read) {
             (Some((rules, Some(exchange))), _) => self.send_dump(rules, exchange, node).await.into_result(),
             (Some((_, None)), Some(read)) => self.read_all(read, node).await,
-            _ => Err(SessionError::new(node, "dump", "the mapping defines no dump for this node")),
+            _ => Err(SessionError::new(node, "dump", "the system's settings define no dump request for this node")),
         }
     }
 
@@ -65,10 +65,10 @@ impl HttpSession {
         }
     }
 
-    /// Opens connections to the leader, then tries another one while they are idle.
+    /// Opens connections to the leader, then tries one more connection while the others are idle.
     ///
-    /// This detects servers that handle one connection at a time. An idle keep-alive connection would block their other
-    /// clients, including replication, so keep-alive is disabled for them.
+    /// This detects servers that handle one connection at a time. An idle keep-alive connection would block all other
+    /// clients of such a server, including replication, so keep-alive is disabled for it.
     async fn open_connections(&self, connections: usize) -> Result<(), SessionError> {
         let all = || join_all((0..connections).map(|_| self.send_ready(NodeId::Leader)));
         let had_to_wait = |done: &Done<()>| {
@@ -117,7 +117,7 @@ impl Session for HttpSession {
         let read = async move {
             match &self.settings.read {
                 Some(rules) => self.send_read(rules, node, key).await.into_result(),
-                None => Err(SessionError::new(node, "read", "the mapping has no read table")),
+                None => Err(SessionError::new(node, "read", "the system's settings have no `read` table")),
             }
         };
         read.boxed()

@@ -14,7 +14,7 @@ use crate::systems::start::{Environment, StartSettings, Template};
 use labctl_core::config::{Fields, Problems, Setting};
 use labctl_core::model::{QuorumControl, RestartState, one_of};
 
-/// The variable that names a leader's followers.
+/// The environment variable that lists a leader's followers.
 pub(super) const FOLLOWERS: &str = "FOLLOWERS";
 /// The variables of the lab assignment, plus labnode's `LISTEN_ADDR`, `NODE_NAME` and `DELAY_SEED`.
 const LAB_ENVIRONMENT: [(&str, &str); 11] = [
@@ -100,7 +100,7 @@ pub(super) fn read_table(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -
         Preparation::read(fields, Receivers::All, problems)
     });
     if !has_write {
-        let accepted = "a table with the request of a write, or preset \"lab\"";
+        let accepted = "a table that defines the write request, unless preset = \"lab\" is set";
         problems.add(fields.span.clone(), format!("{}write is missing; it must be {accepted}", fields.path));
     }
     let settings = HttpSettings {
@@ -163,7 +163,9 @@ fn check(settings: &HttpSettings, path: &str, problems: &mut Problems<'_>) {
     let write = &settings.write.exchange;
     let mut add =
         |key: &str, message: &str| problems.add_at(&format!("{path}{key}"), format!("{path}{key}: {message}"));
-    let missing = |placeholder: &str| format!("{{{placeholder}}} must be in its request, headers or body");
+    let missing = |placeholder: &str| {
+        format!("the placeholder {{{placeholder}}} must appear in `request`, the headers or the body")
+    };
     if !write.has("value") {
         add("write", &missing("value"));
     }
@@ -179,27 +181,33 @@ fn check(settings: &HttpSettings, path: &str, problems: &mut Problems<'_>) {
             add("write", &format!("{}, since quorum is \"per_write\"", missing("quorum")));
         }
         (QuorumControl::PerStart, _) if !settings.start.mentions(&settings.environment, "quorum") => {
-            add("start", "{quorum} must be in its command or in environment, since quorum is \"per_start\"");
+            add(
+                "start",
+                "the placeholder {quorum} must appear in `command` or `environment`, since quorum is \"per_start\"",
+            );
         }
         (QuorumControl::ByRequest, None) => {
-            add("set_quorum", "it must be a table with the request that sets W, since quorum is \"by_request\"");
+            add("set_quorum", "add this table with the request that sets W, since quorum is \"by_request\"");
         }
         (QuorumControl::ByRequest, Some(set)) if !set.exchange.has("quorum") => add("set_quorum", &missing("quorum")),
         (QuorumControl::PerStart | QuorumControl::PerWrite, Some(_)) => {
-            add("set_quorum", "it is sent only if quorum is \"by_request\"");
+            add("set_quorum", "this request is sent only if quorum is \"by_request\"");
         }
         _ => {}
     }
     let Some(dump) = &settings.dump else { return };
     if dump.by == DumpBy::Reads && settings.read.is_none() {
-        add("dump.by", "dumping by reads requires a read table");
+        add("dump.by", "dumping a node with one read per key requires a `read` table");
     }
     if dump.by == DumpBy::Reads && !has_keys {
-        add("dump.by", "a log has no keys to read; dump it by a request");
+        add("dump.by", "a log has no keys to read one by one; define a dump request instead");
     }
     let reads_some = dump.by == DumpBy::Reads || dump.of == DumpOf::Followers;
     let has_read_version = settings.read.as_ref().is_none_or(|read| read.version.is_some());
     if settings.write.version.is_some() && reads_some && !has_read_version {
-        add("read.version", "this setting is required because write has a version and nodes are dumped by reads");
+        add(
+            "read.version",
+            "this setting is required because `write.version` is set and some nodes are dumped with one read per key",
+        );
     }
 }

@@ -110,7 +110,7 @@ fn errors_give_the_location_and_accepted_values() {
         "[system.mine.write]\nrequest = \"PUT /{key}/{value}\"\n[system.mine.dump]\nentries = '.[]'\n",
     ];
     insta::assert_snapshot!(wrong.map(problems).join("\n---\n"), @r#"
-    4:1: system.mine.write is missing; it must be a table with the request of a write, or preset "lab"
+    4:1: system.mine.write is missing; it must be a table that defines the write request, unless preset = "lab" is set
     ---
     7:10: system.mine.preset must be "lab", not "labs"
     8:1: system.mine.write.request is missing; it must be a method and a path in quotes, such as "PUT /kv/{key}"
@@ -135,14 +135,14 @@ fn errors_give_the_location_and_accepted_values() {
     10:11: system.mine.write.version must be a jq filter in quotes, not 3
     11:11: system.mine.write.headers: "a b" is not a valid header name
     ---
-    8:1: system.mine.write: {value} must be in its request, headers or body
-    8:1: system.mine.write: {quorum} must be in its request, headers or body, since quorum is "per_write"
+    8:1: system.mine.write: the placeholder {value} must appear in `request`, the headers or the body
+    8:1: system.mine.write: the placeholder {quorum} must appear in `request`, the headers or the body, since quorum is "per_write"
     ---
-    4:1: system.mine.set_quorum: it must be a table with the request that sets W, since quorum is "by_request"
+    4:1: system.mine.set_quorum: add this table with the request that sets W, since quorum is "by_request"
     ---
-    8:1: system.mine.set_quorum: it is sent only if quorum is "by_request"
+    8:1: system.mine.set_quorum: this request is sent only if quorum is "by_request"
     ---
-    10:6: system.mine.dump.by: dumping by reads requires a read table
+    10:6: system.mine.dump.by: dumping a node with one read per key requires a `read` table
     ---
     9:1: system.mine.dump.request is missing; it must be a method and a path in quotes, such as "PUT /kv/{key}"
     "#);
@@ -187,7 +187,7 @@ fn status_and_filter_determine_the_write_outcome() {
     Unknown None status 307: not among the successful statuses (200)
     Ok None
     Ok Some(7)
-    Failed Some(8) status 200: ok returned false: {"status":"partial","version":"8"}
+    Failed Some(8) status 200: the `ok` filter returned false: {"status":"partial","version":"8"}
     Failed Some(9) status 503: {"status":"ok","version":9}
     Unknown None status 200: version = `.version`: it returned 1.5, not an integer version; the response was: {"status":"ok","version":1.5}
     Ok None

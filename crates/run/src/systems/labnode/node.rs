@@ -200,7 +200,7 @@ pub fn environment(experiment: &Experiment, quorum: Quorum) -> BTreeMap<String, 
     pairs.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
-/// The environment variables for the delays. Unused ones are set to an empty string, so that nodes do not inherit
+/// The environment variables for the delays. Unused variables are set to an empty string, so that nodes do not inherit
 /// values from the user's shell.
 fn delays(experiment: &Experiment) -> Vec<(&'static str, String)> {
     let network = &experiment.network;

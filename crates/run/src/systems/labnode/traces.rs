@@ -1,5 +1,6 @@
-//! Collects and validates node traces, and converts their timestamps to time since the start of the run. Traces are
-//! fetched incrementally because a long run produces more records than a node retains.
+//! Collects and validates the nodes' traces (their logs of replication messages), and converts their timestamps to time
+//! since the start of the run. Traces are fetched incrementally because a long run produces more records than a node
+//! retains.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -20,7 +21,8 @@ use labctl_core::model::{
 #[path = "traces_tests.rs"]
 mod tests;
 
-/// Clock readings per comparison. The first wakes the node, and the one with the shortest round trip is used.
+/// The number of clock readings per comparison. The first request wakes the node, and the reading with the shortest
+/// round trip is used.
 const EXCHANGES: usize = 4;
 
 /// The trace records fetched so far, per node.

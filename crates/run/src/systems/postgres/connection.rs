@@ -155,7 +155,8 @@ fn wants_password(error: &Error) -> bool {
 /// Formats an error, adding advice for known causes.
 fn text(error: &Error) -> String {
     if wants_password(error) || error.code() == Some(&SqlState::INVALID_PASSWORD) {
-        return "the server requires a password, but labctl connects without one; use an image or program that sets none"
+        return "the server requires a password, but labctl connects without one; use an image or program that does \
+            not require a password"
             .to_owned();
     }
     match (error.as_db_error(), std::error::Error::source(error)) {

@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn databases_in_memory_are_for_local_processes() {
+    fn in_memory_storage_requires_local_processes() {
         let settings = PostgresSettings { storage: StorageMedium::Tmpfs, ..PostgresSettings::default() };
         let kind = SystemName::try_from(NAME.to_owned()).unwrap();
         let system = SystemConfig { name: kind.clone(), kind, settings: SystemSettings::of(&settings) };

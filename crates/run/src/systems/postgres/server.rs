@@ -20,7 +20,7 @@ pub(super) const DATABASE: &str = "postgres";
 
 /// The OS user that runs the servers in containers, or locally when labctl runs as root.
 const USER: &str = "postgres";
-/// Includes creating the data directory, which can be slow.
+/// This timeout includes creating the data directory, which can be slow.
 const START_TIMEOUT: Duration = Duration::from_mins(2);
 /// The time allowed for a fast shutdown, excluding the time to send the remaining WAL to standbys.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -65,7 +65,8 @@ fn data() -> Text {
     Text::new().place(Place::Storage).text("/database")
 }
 
-/// Each server's files. They let anyone who can reach the port connect as the unprivileged role without a password.
+/// Each server's configuration files, which let anyone who can reach the port connect as the unprivileged role without
+/// a password.
 fn files() -> BTreeMap<String, Text> {
     let hba = format!("host all {DATABASE_USER} all trust\nhost replication {DATABASE_USER} all trust\n");
     let sql = [

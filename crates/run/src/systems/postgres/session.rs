@@ -22,7 +22,7 @@ use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, StoreDump, ignore_poison};
 
 const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
-/// In containers, this includes creating the data directories.
+/// In containers, this timeout includes creating the data directories.
 const READY_TIMEOUT: Duration = Duration::from_mins(2);
 /// Standbys report their position once per second. A standby counts as unreachable after this much silence, plus the
 /// link delay.
@@ -177,7 +177,7 @@ impl PostgresSession {
         if standbys(&rows).contains_key(&node.to_string()) {
             return Ok(());
         }
-        let reason = "the leader does not list it among its standbys; see its log";
+        let reason = "the leader does not list this node among its standbys; see the node's log";
         Err(SessionError::new(node, "pg_stat_replication", reason))
     }
 
@@ -280,7 +280,7 @@ impl Session for PostgresSession {
     fn promote(&self, node: NodeId) -> SessionFuture<'_, ()> {
         let promote = async move {
             let is_done: bool = self.query_one(node, PROMOTE).await?.get(0);
-            is_done.then_some(()).ok_or_else(|| SessionError::new(node, PROMOTE, "it is still a standby"))
+            is_done.then_some(()).ok_or_else(|| SessionError::new(node, PROMOTE, "the node is still a standby"))
         };
         promote.boxed()
     }

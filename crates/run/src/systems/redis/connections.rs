@@ -52,7 +52,8 @@ pub(super) fn is_lasting(error: &RedisError) -> bool {
 pub(super) fn text(error: &RedisError) -> String {
     match error.code() {
         Some("NOAUTH") => {
-            "the server requires a password, but labctl connects without one; use an image or program that sets none"
+            "the server requires a password, but labctl connects without one; use an image or program that does not \
+             require a password"
                 .to_owned()
         }
         _ => error.to_string(),

@@ -44,7 +44,7 @@ impl SystemKind for RedisKind {
         let path = format!("{}appendfsync", fields.path);
         let settings = RedisSettings::read_from(fields, RedisSettings::default(), problems);
         if !settings.appendonly && settings.appendfsync != AppendFsync::default() {
-            let needs = "applies only to the append-only file; set appendonly = true or remove it";
+            let needs = "applies only to the append-only file; set appendonly = true or remove appendfsync";
             problems.add_at(&path, format!("{path} {needs}"));
         }
         SystemSettings::of(&settings)
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_first_leader_needs_replicas_to_take_a_write() {
+    fn only_the_initial_leader_requires_replicas_to_accept_writes() {
         let settings = RedisSettings { min_replicas_to_write: Some(Quorum::constant(1)), ..RedisSettings::default() };
         let nodes = redis(settings, false).nodes(&Experiment::default(), Quorum::constant(1));
         let name = Text::from("--min-replicas-to-write");

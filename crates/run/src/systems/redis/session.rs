@@ -30,7 +30,8 @@ const REPLICATION_ID_TIMEOUT: Duration = Duration::from_millis(200);
 /// The timeout of the `WAIT` that prompts replicas to acknowledge.
 const ACKNOWLEDGEMENT_PROBE_MS: u64 = 20;
 
-/// Returns the next cursor and one page of keys and values. As a script, each page is an atomic snapshot.
+/// Returns the next cursor and one page of keys and values. Redis runs a script atomically, so each page is a
+/// consistent snapshot.
 const DUMP_PAGE: &str = "local cursor, keys = unpack(redis.call('SCAN', ARGV[1], 'COUNT', 2000))
 return {cursor, keys, #keys > 0 and redis.call('MGET', unpack(keys)) or {}}";
 
@@ -161,8 +162,8 @@ impl RedisSession {
         leader.log_id().into_iter().for_each(|id| self.logs.note(id));
         match leader.replicas().get(&node.to_string()) {
             Some(replica) if replica.has(1) => Ok(()),
-            Some(_) => Err(fail("the leader is still synchronising it")),
-            None => Err(fail("the leader does not list it among its replicas")),
+            Some(_) => Err(fail("the leader is still synchronizing this replica")),
+            None => Err(fail("the leader does not list this node among its replicas")),
         }
     }
 

@@ -49,7 +49,8 @@ impl StartSettings {
         unsupported.add(
             "backend",
             format!(
-                "{name} has no settings for running {place}; add {missing} to [system.{name}.start], or remove backend"
+                "{name} has no settings for running {place}; add {missing} to [system.{name}.start], or remove the \
+                 `backend` setting"
             ),
         );
     }
@@ -58,7 +59,8 @@ impl StartSettings {
     fn check_number(&self, followers: Followers, unsupported: &mut UnsupportedSettings) {
         let mut report = |key: &str, listed: usize| {
             let problem = format!("the experiment has {followers} followers, but this list has {listed}");
-            unsupported.add(key, format!("{problem}; add the others, or set followers = {listed} in the experiment"));
+            unsupported
+                .add(key, format!("{problem}; add the missing entries, or set followers = {listed} in the experiment"));
         };
         let wanted = followers.get() as usize;
         if let Some(running) = self.urls.as_ref().filter(|running| running.followers.len() < wanted) {
@@ -92,24 +94,27 @@ impl StartSettings {
         for (key, template) in self.templates(environment) {
             if let Some(name) = template.names().find(|name| DELAYS.contains(name)) {
                 let key = key.replacen("system", &format!("[system.{system}]"), 1).replacen("].", "] ", 1);
-                let needs = "needs one uniform or constant delay for all followers, and none for acknowledgements";
+                let needs = "needs one uniform or constant delay for all followers, and no acknowledgement delay";
                 unsupported.add("network", format!("{{{name}}} in {key} {needs}"));
             }
         }
     }
 
-    /// Requires a placeholder for peer addresses. Without one, the nodes would bypass the proxies.
+    /// Requires a placeholder for peer addresses. Without such a placeholder, the nodes would bypass the proxies.
     fn check_addresses(&self, environment: &Environment, dialer: Dialer, unsupported: &mut UnsupportedSettings) {
         let (names, hint): (&[&str], _) = match dialer {
-            Dialer::Leader => (&["followers"], "{followers} is where the leader reaches its followers"),
+            Dialer::Leader => {
+                (&["followers"], "{followers} expands to the addresses at which the leader reaches its followers")
+            }
             Dialer::Follower | Dialer::Both | Dialer::All | Dialer::Mesh => {
-                (&["leader", "leader_url"], "{leader} is where followers reach the leader")
+                (&["leader", "leader_url"], "{leader} expands to the address at which followers reach the leader")
             }
         };
         let mut templates = self.templates(environment);
         if !templates.any(|(_, template)| names.iter().any(|name| template.has(name))) {
-            let why = "the nodes must connect through labctl's proxies, but are not given their addresses";
-            unsupported.add("system.start", format!("{why}; {hint}: use it in environment or in the command"));
+            let why = "the nodes must connect through labctl's proxies, but are not given the proxies' addresses";
+            unsupported
+                .add("system.start", format!("{why}; {hint}, so use this placeholder in `environment` or `command`"));
         }
     }
 

@@ -55,7 +55,7 @@ impl ComposeStart {
         }
     }
 
-    /// The port on which a node listens in its container. `None` if the setting has none for it.
+    /// The port on which a node listens in its container. `None` if the setting gives no port for that node.
     pub(super) fn port_of(&self, node: NodeId) -> Option<u16> {
         let leader_port = self.leader_port.filter(|_| node.is_leader()).map(ContainerPort::get);
         leader_port.or_else(|| self.port.resolve(node))
@@ -98,7 +98,7 @@ pub(crate) enum FollowerServices {
 }
 
 impl FollowerServices {
-    /// The service of each follower. `None` if there are not enough.
+    /// The service of each follower. `None` if fewer services are listed than there are followers.
     pub(super) fn resolve(&self, followers: Followers) -> Option<Vec<String>> {
         let nodes = NodeId::followers(followers);
         match self {

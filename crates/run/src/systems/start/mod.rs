@@ -131,7 +131,10 @@ fn check_keys(table: &DeTable<'_>, path: &str, span: &Range<usize>, problems: &m
         problems.add(urls.span(), message);
     }
     if let Some((folder, _)) = table.get_key_value("folder").filter(|_| !has("command")) {
-        problems.add(folder.span(), format!("{path}.folder is where the command runs, and there is no command"));
+        problems.add(
+            folder.span(),
+            format!("{path}.folder sets the working directory of `command`, but `command` is not set"),
+        );
     }
 }
 
@@ -178,7 +181,7 @@ fn read_command(
         }
     };
     let read = words.iter().enumerate().map(|(index, word)| {
-        // The program is located before ports are assigned.
+        // labctl locates the program before it assigns ports, so the program's name cannot depend on a port.
         let known = if index == 0 { &IDENTITY_PLACEHOLDERS[..] } else { &ALL };
         Template::read(word, &format!("{path}[{index}]"), known, problems)
     });
@@ -197,7 +200,7 @@ pub(crate) struct RunningNodes {
 }
 
 impl RunningNodes {
-    /// Addresses of the leader and this number of followers. `None` if there are fewer.
+    /// The addresses of the leader and the given number of followers. `None` if fewer followers are listed.
     fn endpoints(&self, followers: usize) -> Option<Endpoints> {
         let followers = self.followers.get(..followers)?.iter().map(NodeUrl::address).collect();
         Some(Endpoints { leader: self.leader.address(), followers })

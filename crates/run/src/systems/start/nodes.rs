@@ -14,8 +14,8 @@ use labctl_core::programs::{NoProgram, find_program};
 const UNBUFFERED: &str = "PYTHONUNBUFFERED";
 
 impl StartSettings {
-    /// The nodes of one run. Followers come first, because some leaders connect to them at startup. `quorum` is W as
-    /// the system counts it.
+    /// The nodes of one run. Followers come first, because some leaders connect to them at startup. `quorum` is W, or W
+    /// + 1 if the system counts the leader.
     pub(in crate::systems) fn nodes(
         &self,
         environment: &Environment,
@@ -124,7 +124,7 @@ impl StartSettings {
 }
 
 /// The minimum and maximum replication delay in milliseconds. `None` unless all followers share one uniform or constant
-/// delay and acknowledgements have none.
+/// delay and acknowledgements are not delayed.
 pub(super) fn delay_bounds_ms(network: &Network, followers: u32) -> Option<(f64, f64)> {
     let delay = network.common_delay(followers)?;
     delay.as_uniform_ms().or_else(|| delay.as_constant_ms().map(|ms| (ms, ms)))

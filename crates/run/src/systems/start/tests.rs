@@ -275,7 +275,7 @@ fn errors_give_the_location_and_accepted_values() {
         7:1: system.mine.start is missing; it must be a table that has command (starts one node), dockerfile (defines that command), compose (a Compose file whose services are the nodes), or urls (for nodes that are already running)
     start.folder = "x"
         9:1: system.mine.start must have command (starts one node), dockerfile (defines that command), compose (a Compose file whose services are the nodes), or urls (for nodes that are already running)
-        9:7: system.mine.start.folder is where the command runs, and there is no command
+        9:7: system.mine.start.folder sets the working directory of `command`, but `command` is not set
     start = 3
         9:9: system.mine.start must be a table, [system.mine.start], not 3
     start.command = "python3 app.py"
@@ -365,23 +365,23 @@ fn unsupported_settings_are_rejected_with_advice() {
     });
     insta::assert_snapshot!(actual.collect::<Vec<_>>().join("\n"), @r##"
     start.command = ["a"] | backend = "compose"
-        6:11: experiment.a.backend: mine has no settings for running in containers; add compose = { file = ..., port = ... } to [system.mine.start], or remove backend
+        6:11: experiment.a.backend: mine has no settings for running in containers; add compose = { file = ..., port = ... } to [system.mine.start], or remove the `backend` setting
     start.compose.port = 80 | backend = "process"
-        6:11: experiment.a.backend: mine has no settings for running as local processes; add command = [...], which runs one node, to [system.mine.start], or remove backend
+        6:11: experiment.a.backend: mine has no settings for running as local processes; add command = [...], which runs one node, to [system.mine.start], or remove the `backend` setting
     start.command = ["a"] own_delays = false | 
-        9:1: system.mine.start: the nodes must connect through labctl's proxies, but are not given their addresses; {followers} is where the leader reaches its followers: use it in environment or in the command
+        9:1: system.mine.start: the nodes must connect through labctl's proxies, but are not given the proxies' addresses; {followers} expands to the addresses at which the leader reaches its followers, so use this placeholder in `environment` or `command`
     start.command = ["a"] environment.MAX = "{max_delay_ms}" | network.delay = { kind = "exponential", mean_ms = 5 }
-        6:1: experiment.a.network: {max_delay_ms} in [system.mine] environment.MAX needs one uniform or constant delay for all followers, and none for acknowledgements
+        6:1: experiment.a.network: {max_delay_ms} in [system.mine] environment.MAX needs one uniform or constant delay for all followers, and no acknowledgement delay
     start.command = ["a"] environment.MAX = "{max_delay_s}" | network.ack_delay = { kind = "constant", ms = 5 }
-        6:1: experiment.a.network: {max_delay_s} in [system.mine] environment.MAX needs one uniform or constant delay for all followers, and none for acknowledgements
+        6:1: experiment.a.network: {max_delay_s} in [system.mine] environment.MAX needs one uniform or constant delay for all followers, and no acknowledgement delay
     start.compose = { followers = ["x"], port = 80 } | 
-        9:31: system.mine.start.compose.followers: the experiment has 2 followers, but this list has 1; add the others, or set followers = 1 in the experiment
+        9:31: system.mine.start.compose.followers: the experiment has 2 followers, but this list has 1; add the missing entries, or set followers = 1 in the experiment
     start.compose = { port = [80], leader_port = 81 } | 
-        9:26: system.mine.start.compose.port: the experiment has 2 followers, but this list has 1; add the others, or set followers = 1 in the experiment
+        9:26: system.mine.start.compose.port: the experiment has 2 followers, but this list has 1; add the missing entries, or set followers = 1 in the experiment
     start.compose = { port = "{index}" } | 
         9:26: system.mine.start.compose.port: "{index}" is not a whole number from 1 to 65535 for leader
     start.urls = { leader = "a:1", followers = ["b:1"] } | 
-        9:44: system.mine.start.urls.followers: the experiment has 2 followers, but this list has 1; add the others, or set followers = 1 in the experiment
+        9:44: system.mine.start.urls.followers: the experiment has 2 followers, but this list has 1; add the missing entries, or set followers = 1 in the experiment
     start.urls = { leader = "a:1", followers = ["b:1", "c:1"] } | backend = "process"
         6:11: experiment.a.backend: labctl does not start the nodes of mine; backend must be "auto" or omitted, not "process"
     start.urls = { leader = "a:1", followers = ["b:1", "c:1"] } | quorums = [1, 2]
