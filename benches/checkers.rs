@@ -111,7 +111,7 @@ fn model(bencher: Bencher<'_, '_>, writes: u32) {
 
 /// Analyzes the polling results of a run with 100 writes.
 #[divan::bench]
-fn outside(bencher: Bencher<'_, '_>) {
+fn polling(bencher: Bencher<'_, '_>) {
     let mut experiment = input::lab(100);
     experiment.reads.probe = Probing::On;
     let run = input::simulated(&experiment, QUORUM);

@@ -44,7 +44,7 @@ fn around(text: &str, bad: &str) -> String {
     text[from..].chars().take(200).collect()
 }
 
-fn answer(rendered: &Rendered) -> String {
+fn main_results(rendered: &Rendered) -> String {
     let json: Value = serde_json::from_str(&rendered.json).unwrap();
     json["answer"].as_str().unwrap().to_owned()
 }
@@ -57,13 +57,13 @@ fn warnings(rendered: &Rendered) -> Vec<String> {
 #[test]
 fn renders_the_default_lab() {
     let rendered = render(&sample::runs("quorum", &Experiment::default()));
-    let answer = answer(&rendered);
-    assert!(answer.starts_with("Waiting for 1 of 5 followers (W = 1), a write took 1"), "{answer}");
-    assert!(answer.contains("waiting for all 5 (W = 5), it took 8"), "{answer}");
-    assert!(answer.contains("based on 100 acknowledged writes per quorum"), "{answer}");
+    let main_results = main_results(&rendered);
+    assert!(main_results.starts_with("Waiting for 1 of 5 followers (W = 1), a write took 1"), "{main_results}");
+    assert!(main_results.contains("waiting for all 5 (W = 5), it took 8"), "{main_results}");
+    assert!(main_results.contains("based on 100 acknowledged writes per quorum"), "{main_results}");
     assert_eq!(warnings(&rendered), Vec::<String>::new());
     assert!(
-        answer.split(". ").all(|sentence| rendered.markdown.contains(sentence))
+        main_results.split(". ").all(|sentence| rendered.markdown.contains(sentence))
             && rendered.markdown.contains("quorum_vs_latency_full.png")
     );
 }
@@ -76,23 +76,26 @@ fn without_runs_there_is_no_report() {
 #[test]
 fn renders_a_single_quorum() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[3])));
-    let answer = answer(&rendered);
-    assert!(answer.starts_with("Waiting for 3 of 5 followers (W = 3), a write took "), "{answer}");
-    assert!(answer.contains("where the injected delays alone predict 500.0 ms."), "{answer}");
-    assert!(!answer.contains("additional acknowledgement"), "{answer}");
+    let main_results = main_results(&rendered);
+    assert!(main_results.starts_with("Waiting for 3 of 5 followers (W = 3), a write took "), "{main_results}");
+    assert!(main_results.contains("where the injected delays alone predict 500.0 ms."), "{main_results}");
+    assert!(!main_results.contains("additional acknowledgement"), "{main_results}");
     assert!(rendered.markdown.contains("labctl run all -e quorum"));
 }
 
 #[test]
 fn renders_asynchronous_and_impossible_quorums() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[0, 6])));
-    let answer = answer(&rendered);
-    assert!(answer.starts_with("Waiting for no follower (W = 0), a write took 0.3 ms on average"), "{answer}");
+    let main_results = main_results(&rendered);
     assert!(
-        answer.contains(
+        main_results.starts_with("Waiting for no follower (W = 0), a write took 0.3 ms on average"),
+        "{main_results}"
+    );
+    assert!(
+        main_results.contains(
             "Of 200 writes, 100 missed the quorum; they are excluded from the latency statistics. W = 6 exceeds"
         ),
-        "{answer}"
+        "{main_results}"
     );
     assert!(rendered.csv.lines().nth(2).unwrap().starts_with("6,0,100,0,,,,,,,,,,,"), "{}", rendered.csv);
 }
@@ -100,7 +103,7 @@ fn renders_asynchronous_and_impossible_quorums() {
 #[test]
 fn renders_a_run_without_acknowledged_writes() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[6])));
-    assert!(answer(&rendered).starts_with("No write was acknowledged."));
+    assert!(main_results(&rendered).starts_with("No write was acknowledged."));
     assert!(rendered.html.contains("there is no latency to show"));
 }
 
@@ -113,9 +116,9 @@ fn failed_and_unanswered_writes_are_reported() {
         row.error = Some("quorum_unreachable: a \"reason\" | with <marks>".to_owned());
     }
     let rendered = render(&runs);
-    let answer = answer(&rendered);
-    assert!(answer.contains("based on 97 to 100 acknowledged writes per quorum"), "{answer}");
-    assert!(answer.contains("Of 200 writes, 2 missed the quorum and 1 received no response"), "{answer}");
+    let main_results = main_results(&rendered);
+    assert!(main_results.contains("based on 97 to 100 acknowledged writes per quorum"), "{main_results}");
+    assert!(main_results.contains("Of 200 writes, 2 missed the quorum and 1 received no response"), "{main_results}");
     assert!(rendered.csv.lines().nth(1).unwrap().starts_with("1,97,2,1,"));
 }
 
@@ -163,7 +166,7 @@ fn an_unsettled_run_has_no_consistency_verdict() {
     runs[0].manifest.settled = false;
     runs[0].manifest.trace_dropped = 1;
     let rendered = render(&runs);
-    assert!(answer(&rendered).contains("It is unknown whether the followers converged."));
+    assert!(main_results(&rendered).contains("It is unknown whether the followers converged."));
     assert_eq!(warnings(&rendered).len(), 2);
     assert!(warnings(&rendered)[1].contains("1 trace record because"));
 }
@@ -238,16 +241,16 @@ fn faults_and_their_effects_are_reported() {
     let rendered = render(&runs);
     assert!(rendered.markdown.contains("Planned faults: kill f5 at write 30 until write 70."));
     assert!(rendered.html.contains("Injected faults</h2>"));
-    let answer = answer(&rendered);
-    assert!(answer.contains("Failed writes among those that overlapped a fault: 0 of "), "{answer}");
+    let main_results = main_results(&rendered);
+    assert!(main_results.contains("Failed writes among those that overlapped a fault: 0 of "), "{main_results}");
     assert!(
-        answer.contains(
+        main_results.contains(
             "At W = 5, the recovered followers caught up on the writes that they had missed. At W = 1, a recovered \
              follower did not catch up on the writes that it had missed."
         ),
-        "{answer}"
+        "{main_results}"
     );
-    assert!(!answer.contains("alone predict"), "{answer}");
+    assert!(!main_results.contains("alone predict"), "{main_results}");
 }
 
 #[test]
@@ -264,11 +267,11 @@ fn a_planned_leader_failure_causes_no_warning() {
     run.manifest.settled = false;
     let rendered = render(&runs);
     assert_eq!(warnings(&rendered), Vec::<String>::new());
-    let answer = answer(&rendered);
-    assert!(answer.contains("Acknowledged writes lost in the leader failure: at W = 1, "), "{answer}");
+    let main_results = main_results(&rendered);
+    assert!(main_results.contains("Acknowledged writes lost in the leader failure: at W = 1, "), "{main_results}");
     assert!(
-        answer.contains(" on average with a random survivor, and 0 with all survivors' data combined."),
-        "{answer}"
+        main_results.contains(" on average with a random survivor, and 0 with all survivors' data combined."),
+        "{main_results}"
     );
 }
 
@@ -296,7 +299,7 @@ fn renders_the_smallest_experiment() {
         ..Experiment::default()
     };
     let rendered = render(&sample::runs("quorum", &config));
-    assert!(answer(&rendered).starts_with("Waiting for the only follower (W = 1), a write took "));
+    assert!(main_results(&rendered).starts_with("Waiting for the only follower (W = 1), a write took "));
 }
 
 #[test]
@@ -324,7 +327,7 @@ fn renders_constant_and_zero_delays() {
             ..Experiment::default().network
         };
         let rendered = render(&sample::runs("quorum", &Experiment { network, ..Experiment::default() }));
-        assert_eq!(answer(&rendered).contains("No delay was injected"), high == 0);
+        assert_eq!(main_results(&rendered).contains("No delay was injected"), high == 0);
     }
 }
 
@@ -337,16 +340,16 @@ fn renders_twenty_thousand_writes() {
     };
     let config = Experiment { workload, ..with_quorums(&[1, 5]) };
     let rendered = render(&sample::runs("throughput", &config));
-    assert!(answer(&rendered).contains("based on 20,000 acknowledged writes per quorum"));
+    assert!(main_results(&rendered).contains("based on 20,000 acknowledged writes per quorum"));
     assert!(rendered.html.len() < 1_000_000, "{} bytes", rendered.html.len());
 }
 
 #[test]
 fn report_text_reflects_changed_measurements() {
     let mut runs = sample::runs("quorum", &with_quorums(&[1, 5]));
-    let before = answer(&render(&runs));
+    let before = main_results(&render(&runs));
     runs[0].writes.iter_mut().for_each(|row| row.latency_us += TimeSpan::new(40_000));
-    let after = answer(&render(&runs));
+    let after = main_results(&render(&runs));
     assert_ne!(before, after);
 }
 

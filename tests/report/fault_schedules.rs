@@ -93,20 +93,23 @@ fn check(schedule: &Schedule) -> usize {
     let root = tempfile::tempdir().unwrap();
     let dir = root.path().join(format!("W{}", schedule.quorum));
     let rendered = schedule.run(&dir);
-    let answer = records(&rendered.answer.csv).remove(0);
+    let summary_row = records(&rendered.answer.csv).remove(0);
     let mut acknowledged = records(&fs::read_to_string(dir.join("writes.csv")).unwrap());
     acknowledged.retain(|write| write["outcome"] == "ok");
-    assert_eq!(answer["failed_writes"], (WRITES as usize - acknowledged.len()).to_string());
+    assert_eq!(summary_row["failed_writes"], (WRITES as usize - acknowledged.len()).to_string());
     assert!(rendered.terminal.lines().all(|line| line.len() <= 100), "{}", rendered.terminal);
-    check_latency(&dir, &acknowledged, &answer);
-    check_divergence(&dir, &answer);
+    check_latency(&dir, &acknowledged, &summary_row);
+    check_divergence(&dir, &summary_row);
 
     let Some(failover) = json(&dir.join("failover.json")) else {
-        assert_ne!(answer["lost_source"], "measured");
+        assert_ne!(summary_row["lost_source"], "measured");
         return 0;
     };
     let lost = acknowledged.iter().filter(|write| failover["held"]["store"][&write["key"]] != write["value"]).count();
-    assert_eq!((answer["lost_source"].as_str(), &answer["lost_if_leader_dies"]), ("measured", &lost.to_string()));
+    assert_eq!(
+        (summary_row["lost_source"].as_str(), &summary_row["lost_if_leader_dies"]),
+        ("measured", &lost.to_string())
+    );
     assert!(rendered.answer.rows[0].contains(&format!("{lost}/{}", acknowledged.len())));
     let headline = &rendered.answer.sentence;
     let loss = format!("Acknowledged writes were lost when the leader failed: {lost} of {} ", acknowledged.len());
@@ -119,8 +122,8 @@ fn check(schedule: &Schedule) -> usize {
     lost
 }
 
-fn check_latency(dir: &Path, acknowledged: &[Record], answer: &Record) {
-    let cutoff = match answer["latency_before_fault"].as_str() {
+fn check_latency(dir: &Path, acknowledged: &[Record], summary_row: &Record) {
+    let cutoff = match summary_row["latency_before_fault"].as_str() {
         "true" => number(&records(&fs::read_to_string(dir.join("faults.csv")).unwrap())[0], "begun_us"),
         _ => f64::INFINITY,
     };
@@ -128,17 +131,17 @@ fn check_latency(dir: &Path, acknowledged: &[Record], answer: &Record) {
         acknowledged.iter().filter(|write| number(write, "start_us") + number(write, "latency_us") <= cutoff);
     let latencies: Vec<f64> = included.map(|write| number(write, "latency_us") / 1000.0).collect();
     let mean = latencies.iter().sum::<f64>() / latencies.len() as f64;
-    assert!((number(answer, "mean_ms") - mean).abs() < 1e-4, "{mean}: {answer:?}");
+    assert!((number(summary_row, "mean_ms") - mean).abs() < 1e-4, "{mean}: {summary_row:?}");
 }
 
-fn check_divergence(dir: &Path, answer: &Record) {
-    let Some(leader) = json(&dir.join("leader.json")) else { return assert_eq!(answer["divergent_values"], "") };
+fn check_divergence(dir: &Path, summary_row: &Record) {
+    let Some(leader) = json(&dir.join("leader.json")) else { return assert_eq!(summary_row["divergent_values"], "") };
     let followers: Vec<Value> = (1..=3).filter_map(|number| json(&dir.join(format!("f{number}.json")))).collect();
     let values = leader["store"].as_object().unwrap();
     let mismatches = |dump: &Value| values.iter().filter(|(key, value)| dump["store"][key] != **value).count();
     let divergent: usize = followers.iter().map(mismatches).sum();
     let is_conclusive = divergent > 0 || followers.len() == 3;
-    assert_eq!(answer["divergent_values"], if is_conclusive { divergent.to_string() } else { String::new() });
+    assert_eq!(summary_row["divergent_values"], if is_conclusive { divergent.to_string() } else { String::new() });
 }
 
 #[test]

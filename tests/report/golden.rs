@@ -105,7 +105,7 @@ fn a_new_report_replaces_all_previous_files() {
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), written.paths().count());
     assert!(written.figures[0].ends_with("answer.png") && written.figures[1].ends_with("quorum_vs_latency_full.png"));
     let png = fs::read(&written.figures[1]).unwrap();
-    // Width and height in the header of a PNG file: twice 900 by 550.
+    // The PNG header contains the width and the height, which are twice the logical size of 900 by 550.
     assert_eq!((&png[16..20], &png[20..24]), (&1800_u32.to_be_bytes()[..], &1100_u32.to_be_bytes()[..]));
 }
 

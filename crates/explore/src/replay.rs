@@ -38,7 +38,7 @@ pub(super) struct TracedRun<'a> {
     pub(super) followers: &'a [Arc<Follower>],
     /// The key index of each write.
     pub(super) keys: &'a [u32],
-    /// When the load began, on the followers' clock.
+    /// When the workload began, on the followers' clock.
     pub(super) start_us: Micros,
     /// The time from the first request to the last response.
     pub(super) load_us: TimeSpan,
@@ -74,7 +74,7 @@ struct Replayer {
     /// For each key, the indices of the writes to that key, in version order.
     by_key: Vec<Vec<u32>>,
     /// Indexed by follower and key: the number of the key's writes that are no newer than the follower's value.
-    held: Vec<Vec<u32>>,
+    stored: Vec<Vec<u32>>,
     /// Acknowledged writes that no follower holds now.
     lost: u64,
     /// The current number of (acknowledged write, follower that lacks it) pairs.
@@ -155,7 +155,7 @@ impl Replayer {
         Self {
             followers: to_u32(load.followers.len()),
             writes,
-            held: vec![vec![0; keys]; load.followers.len()],
+            stored: vec![vec![0; keys]; load.followers.len()],
             by_key,
             lost: 0,
             lacking: 0,
@@ -190,8 +190,8 @@ impl Replayer {
         if !applied {
             return;
         }
-        let held = &mut self.held[follower][key];
-        let before = std::mem::replace(held, holds);
+        let stored = &mut self.stored[follower][key];
+        let before = std::mem::replace(stored, holds);
         for position in before.min(holds)..before.max(holds) {
             self.update_replica_count(key, position, holds > before);
         }

@@ -12,7 +12,7 @@ use labctl_metrics::{Durability, Lag, RunConsistency, Staleness, ok_latencies};
 use labctl_run::sim::SimError;
 use labctl_run::sim::simulate;
 
-/// The lab at every quorum, one run each.
+/// The default experiment at every quorum, with one run each.
 fn lab() -> Grid {
     let base = Experiment::default();
     Grid {
@@ -143,7 +143,7 @@ fn divergence_matches_theory() {
             let PointMetrics { diverged, diverged_se, mean_ms, mean_se_ms, predicted_mean_ms, .. } = row.figures;
             // Allow four standard errors, plus the rounding of the expected values.
             assert!((diverged - expected).abs() <= 4.0 * diverged_se.unwrap() + 0.05, "{row:?}");
-            // More than four standard errors at every W.
+            // The tolerance is more than four standard errors at every W.
             let (t99_ms, predicted_t99_ms) = (row.figures.t99_ms.unwrap(), row.figures.predicted_t99_ms.unwrap());
             assert!((t99_ms - predicted_t99_ms).abs() <= 40.0, "{row:?}");
             assert!((mean_ms.unwrap() - predicted_mean_ms.unwrap()).abs() <= 4.0 * mean_se_ms.unwrap(), "{row:?}");

@@ -64,7 +64,7 @@ pub(crate) struct RunBuilder {
 }
 
 impl RunBuilder {
-    /// A run of the default experiment without a write.
+    /// A run of the default experiment that has no writes yet.
     pub(crate) fn new(quorum: u32) -> Self {
         Self { quorum, config: Experiment::default(), planned: Vec::new() }
     }

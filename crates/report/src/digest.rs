@@ -27,7 +27,9 @@ impl Digest {
         let with_finding = TOPICS.iter().filter(|topic| !matches!(topic.finding, Finding::None));
         let findings = with_finding.map(|topic| (topic.id, topic.finding(report)));
         Self {
-            answer: total_failures(report).chain(TOPICS.iter().filter_map(|topic| topic.answer(report))).collect(),
+            answer: total_failures(report)
+                .chain(TOPICS.iter().filter_map(|topic| topic.main_results(report)))
+                .collect(),
             method: method(&report.runs),
             warnings: notes.iter().map(|note| format!("{note}.")).chain(warnings(report)).collect(),
             findings: findings.chain(FORMER_TOPICS.map(|id| (id, None))).collect(),

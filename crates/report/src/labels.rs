@@ -142,7 +142,7 @@ fn version_or(version: Option<Version>, name: &str) -> String {
 }
 
 /// Describes the follower's and the leader's value.
-pub(super) fn held(cell: &Cell) -> String {
+pub(super) fn describe_values(cell: &Cell) -> String {
     let label = |version: Option<Version>, write: Option<WriteId>| match (version, write) {
         (Some(version), _) => format!("version {version}"),
         (None, Some(write)) => format!("write {write}"),
@@ -161,7 +161,7 @@ pub(super) fn held(cell: &Cell) -> String {
 /// Describes a mismatch and its cause.
 pub(super) fn describe(cell: &Cell) -> String {
     let cause = cell.cause.map(|cause| format!(": {}", explain(cause))).unwrap_or_default();
-    format!("{}, key {}: {}{cause}", cell.follower, cell.key, held(cell))
+    format!("{}, key {}: {}{cause}", cell.follower, cell.key, describe_values(cell))
 }
 
 #[cfg(test)]

@@ -43,7 +43,7 @@ pub(super) enum Range {
     Bounds(Bounds<f64>),
 }
 
-/// The prefix of a value that is the midpoint of its bounds.
+/// The prefix that marks a value as the midpoint between a lower and an upper bound.
 const ABOUT: &str = "about ";
 
 /// Shown where a guarantee rules out any loss.

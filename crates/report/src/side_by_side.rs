@@ -89,12 +89,8 @@ impl<'a> NamedSystems<'a> {
                 let values = condition.values.iter().map(|value| labels::condition(value.as_deref()));
                 std::iter::once(condition.path.clone()).chain(values).collect()
             });
-        let table = Table::new(
-            "Conditions that differ between the systems. Each is named by its path in manifest.json, the file that \
-             records a run's settings.",
-        )
-        .text(&["condition"])
-        .text(&self.names);
+        let caption = "Conditions that differ between the systems, each named by its path in a run's manifest.json.";
+        let table = Table::new(caption).text(&["condition"]).text(&self.names);
         let table = table.rows(rows);
         (!table.rows.is_empty()).then_some(table)
     }
@@ -127,12 +123,8 @@ impl<'a> NamedSystems<'a> {
             ];
             cells.into_iter().map(|(cell, concerns)| marked(cell, entry, concerns)).collect()
         });
-        let added: Vec<&str> = bases.into_iter().map(basis_in_words).collect();
-        let added = if added.is_empty() {
-            String::new()
-        } else {
-            format!(" Overhead is computed as follows: {}.", added.join("; "))
-        };
+        let added: Vec<&str> = bases.into_iter().map(describe_basis).collect();
+        let added = if added.is_empty() { String::new() } else { format!(" Overhead: {}.", added.join("; ")) };
         let table = Table::new(format!(
             "Times are in ms.{added} Writes/s: median throughput over repeated runs without injected delay. Stale at \
              ack: the probability that a random follower lacks a write when it is acknowledged. Behind at last ack \
@@ -296,7 +288,7 @@ const DIFFERENCES: [(Concern, &str); 5] = [
     ),
 ];
 
-const fn basis_in_words(basis: OverheadBasis) -> &'static str {
+const fn describe_basis(basis: OverheadBasis) -> &'static str {
     match basis {
         OverheadBasis::ConstantDelay => "with constant delays, the median latency minus the W-th smallest delay",
         OverheadBasis::WriteByWrite => "the median of each write's latency minus its W-th smallest delay",

@@ -29,8 +29,8 @@ pub(super) struct Topic {
     /// The evidence that the topic requires. If the system cannot provide it, the topic only states the reason.
     pub(super) needs: &'static [Need],
     pub(super) finding: Finding,
-    /// The topic's contribution to the `answer` of `summary.json`.
-    pub(super) answer: fn(&Report) -> Option<String>,
+    /// The topic's main results in prose. They form part of the `answer` field of `summary.json`.
+    pub(super) main_results: fn(&Report) -> Option<String>,
     pub(super) blocks: fn(&Report, &mut Page<'_>) -> Blocks,
 }
 
@@ -93,7 +93,7 @@ impl Topic {
         chapter: Chapter,
         blocks: fn(&Report, &mut Page<'_>) -> Blocks,
     ) -> Self {
-        Self { id, heading, chapter, file: None, needs: &[], finding: Finding::None, answer: |_| None, blocks }
+        Self { id, heading, chapter, file: None, needs: &[], finding: Finding::None, main_results: |_| None, blocks }
     }
 
     /// Returns the finding, or the reason why it is unavailable.
@@ -107,11 +107,11 @@ impl Topic {
         Some(self.with_source(report, finding))
     }
 
-    pub(super) fn answer(&self, report: &Report) -> Option<String> {
+    pub(super) fn main_results(&self, report: &Report) -> Option<String> {
         if self.unavailable(report).is_some() {
             return None;
         }
-        (self.answer)(report).map(|answer| self.with_source(report, answer))
+        (self.main_results)(report).map(|text| self.with_source(report, text))
     }
 
     /// Marks a sentence that is based on polling.
@@ -151,7 +151,7 @@ impl Topic {
             blocks.push(Block::paragraph(POLLING_NOTE));
         }
         blocks.extend((self.blocks)(report, &mut page)?);
-        // The summary table keeps its columns, because its notes explain the gaps.
+        // The summary table keeps its empty columns, because its notes explain the missing values.
         if self.chapter != Chapter::Overview && report.runs.iter().any(|run| !run.withheld.is_empty()) {
             blocks.iter_mut().for_each(Block::drop_empty_columns);
         }

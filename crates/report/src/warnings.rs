@@ -57,7 +57,7 @@ fn run_warnings(run: &RunReport) -> Vec<String> {
     warnings.extend(gaps(run));
     warnings.extend(load_limits(run));
     warnings.extend(leader_changes(manifest));
-    for early in run.outside.iter().flat_map(|outside| &outside.early) {
+    for early in run.outside.iter().flat_map(|polling| &polling.early) {
         warnings.push(format!(
             "{} returned writes sooner than its link delay allows, so it may be forwarding reads to the leader. Reads \
              from this follower are excluded from the results.",
@@ -119,7 +119,7 @@ fn gaps(run: &RunReport) -> Vec<String> {
 fn load_limits(run: &RunReport) -> Vec<String> {
     let Some(load) = &run.load else { return Vec::new() };
     let open_loop = load.open_loop.filter(|stats| stats.is_late).map(|stats| {
-        let held_up = match stats.held_up {
+        let blocked = match stats.held_up {
             0 => String::new(),
             number => format!(
                 ", {} of them because the `concurrency` limit of {} was reached",
@@ -128,7 +128,7 @@ fn load_limits(run: &RunReport) -> Vec<String> {
             ),
         };
         format!(
-            "writes were sent late: {} of {} started more than {LATE_MS} ms behind schedule (up to {} ms){held_up}. \
+            "writes were sent late: {} of {} started more than {LATE_MS} ms behind schedule (up to {} ms){blocked}. \
              Their latency includes this wait. The cluster or labctl cannot sustain {} writes/s.",
             grouped(stats.late),
             count(run.course.writes, "write"),

@@ -5,7 +5,7 @@ use labctl_core::config::KeyOrder;
 use labctl_report::number::{count, grouped, list};
 
 /// Describes each setting except N and W. The points of one panel share these settings.
-fn words(conditions: &PointConditions) -> [String; 7] {
+fn setting_labels(conditions: &PointConditions) -> [String; 7] {
     [
         conditions.delays_in_words(),
         format!("{} order", conditions.order),
@@ -23,7 +23,7 @@ fn words(conditions: &PointConditions) -> [String; 7] {
     ]
 }
 
-/// The points of one condition at every N and W.
+/// The points that share all settings except N and W.
 pub(super) struct ConditionGroup<'a> {
     /// The settings that distinguish this panel, or an empty string if there is only one panel.
     pub(super) title: String,
@@ -36,11 +36,11 @@ pub(super) fn condition_groups(points: &[PointRow]) -> Vec<ConditionGroup<'_>> {
     let varied = varied(points);
     let mut panels: Vec<([String; 7], ConditionGroup<'_>)> = Vec::new();
     for point in points {
-        let words = words(&point.conditions);
-        let index = panels.iter().position(|(shared, _)| *shared == words).unwrap_or_else(|| {
-            let varying = words.iter().zip(varied).filter(|(_, varied)| *varied).map(|(word, _)| word.clone());
+        let labels = setting_labels(&point.conditions);
+        let index = panels.iter().position(|(shared, _)| *shared == labels).unwrap_or_else(|| {
+            let varying = labels.iter().zip(varied).filter(|(_, varied)| *varied).map(|(label, _)| label.clone());
             let title = varying.collect::<Vec<_>>().join(", ");
-            panels.push((words, ConditionGroup { title, by_followers: Vec::new() }));
+            panels.push((labels, ConditionGroup { title, by_followers: Vec::new() }));
             panels.len() - 1
         });
         let groups = &mut panels[index].1.by_followers;
@@ -53,9 +53,9 @@ pub(super) fn condition_groups(points: &[PointRow]) -> Vec<ConditionGroup<'_>> {
     panels.into_iter().map(|(_, panel)| panel).collect()
 }
 
-/// Whether each setting in [`words`] varies between the points.
+/// Whether each setting in [`setting_labels`] varies between the points.
 fn varied(points: &[PointRow]) -> [bool; 7] {
-    let all: Vec<_> = points.iter().map(|point| words(&point.conditions)).collect();
+    let all: Vec<_> = points.iter().map(|point| setting_labels(&point.conditions)).collect();
     std::array::from_fn(|i| all.windows(2).any(|pair| pair[0][i] != pair[1][i]))
 }
 
@@ -70,8 +70,8 @@ pub(super) fn columns(points: &[PointRow]) -> Vec<&'static str> {
 pub(super) fn cells(points: &[PointRow]) -> impl Fn(&PointRow) -> Vec<String> {
     let varied = varied(points);
     move |point| {
-        let words = words(&point.conditions).into_iter().zip(varied);
-        let varying = words.filter_map(|(word, varied)| varied.then_some(word));
+        let labels = setting_labels(&point.conditions).into_iter().zip(varied);
+        let varying = labels.filter_map(|(label, varied)| varied.then_some(label));
         varying.chain([point.conditions.followers.to_string(), point.conditions.quorum.to_string()]).collect()
     }
 }
@@ -83,7 +83,7 @@ pub(super) fn subtitle(points: &[PointRow]) -> String {
     };
     let followers = distinct(points, |conditions| conditions.followers.to_string());
     let axes: Vec<String> =
-        (0..7).map(|axis| list(&distinct(points, |conditions| words(conditions)[axis].clone()))).collect();
+        (0..7).map(|axis| list(&distinct(points, |conditions| setting_labels(conditions)[axis].clone()))).collect();
     format!(
         "Experiment {}, simulated in virtual time: {} followers; {}. {} per point (combination of settings), seeds {} \
          to {}.",

@@ -28,7 +28,7 @@ pub(super) struct Measure {
     /// The predicted value, if any.
     pub(super) predicted: fn(&PointRow) -> Option<f64>,
     /// Formats a value with its unit.
-    pub(super) words: fn(f64) -> String,
+    pub(super) format_value: fn(f64) -> String,
     /// The metric's name as the subject of a sentence.
     pub(super) subject: &'static str,
 }
@@ -47,7 +47,7 @@ pub(super) const LATENCY: Measure = Measure {
         Some((value, interval))
     },
     predicted: |point| point.figures.predicted_mean_ms,
-    words: |ms| format!("{} ms", fixed(ms, 1)),
+    format_value: |ms| format!("{} ms", fixed(ms, 1)),
     subject: "Mean latency",
 };
 
@@ -67,7 +67,7 @@ pub(super) const DIVERGENCE: Measure = Measure {
         Some((share * 100.0, Some(ends)))
     },
     predicted: |_| None,
-    words: |share| percent(share / 100.0),
+    format_value: |share| percent(share / 100.0),
     subject: "The share of runs with divergent values",
 };
 
@@ -80,7 +80,7 @@ pub(super) const STALENESS: Measure = Measure {
     one_scale: true,
     value: |point| Some((point.figures.stale_at_ack? * 100.0, None)),
     predicted: |point| Some(point.figures.predicted_stale_at_ack? * 100.0),
-    words: |share| percent(share / 100.0),
+    format_value: |share| percent(share / 100.0),
     subject: "The probability of a stale read from one follower",
 };
 
@@ -92,7 +92,7 @@ pub(super) const VISIBLE: Measure = Measure {
     one_scale: false,
     value: |point| Some((point.figures.t99_ms?, None)),
     predicted: |point| point.figures.predicted_t99_ms,
-    words: |ms| format!("{} ms", fixed(ms, 1)),
+    format_value: |ms| format!("{} ms", fixed(ms, 1)),
     subject: "The time until 99% of reads see a write",
 };
 
@@ -105,7 +105,7 @@ pub(super) const CRASH: Measure = Measure {
     one_scale: true,
     value: |point| Some((point.figures.crash_loses_chance * 100.0, None)),
     predicted: |_| None,
-    words: |share| percent(share / 100.0),
+    format_value: |share| percent(share / 100.0),
     subject: "The probability that a crash loses a write",
 };
 
@@ -117,7 +117,7 @@ pub(super) const FAILOVER: Measure = Measure {
     one_scale: false,
     value: |point| Some((point.figures.failover_loses, None)),
     predicted: |_| None,
-    words: |writes| format!("{} writes", fixed(writes, 2)),
+    format_value: |writes| format!("{} writes", fixed(writes, 2)),
     subject: "The loss when a random follower is promoted",
 };
 
@@ -125,15 +125,15 @@ fn around(value: f64, error: f64) -> Interval {
     Interval { lower: Some(value - Z * error), upper: Some(value + Z * error) }
 }
 
-/// How a measure changes with the quorum under the conditions where it changes most.
+/// How a metric changes with W, under the settings for which that change is largest.
 pub(super) struct Trend {
-    /// Without a full stop.
+    /// A description of the change, without a full stop.
     pub(super) sentence: String,
     /// The conditions to which the sentence refers, and the number of conditions in which the metric is always 0.
     pub(super) place: String,
 }
 
-/// A measure under one condition at one N, at the smallest and the largest W.
+/// The two ends of one plotted line: a metric's values at the smallest and the largest W.
 struct Ends {
     name: String,
     first: (u32, f64),
@@ -154,18 +154,23 @@ impl Trend {
                 place: String::new(),
             };
         };
-        let words = measure.words;
-        let sentence = if words(first.1) == words(last.1) {
-            format!("{} is {} at W = {}", measure.subject, words(first.1), first.0)
+        let format_value = measure.format_value;
+        let sentence = if format_value(first.1) == format_value(last.1) {
+            format!("{} is {} at W = {}", measure.subject, format_value(first.1), first.0)
         } else {
             let verb = if last.1 < first.1 { "falls" } else { "rises" };
-            let (from, to) = (words(first.1), words(last.1));
+            let (from, to) = (format_value(first.1), format_value(last.1));
             format!("{} {verb} from {from} at W = {} to {to} at W = {}", measure.subject, first.0, last.0)
         };
         let zeros = line_ends.iter().filter(|ends| ends.is_zero).count();
         let elsewhere = match zeros {
             0 => String::new(),
-            _ => format!("; {} at every W in {} of {}", words(0.0), zeros, count(line_ends.len() as u64, "condition")),
+            _ => format!(
+                "; {} at every W in {} of {}",
+                format_value(0.0),
+                zeros,
+                count(line_ends.len() as u64, "condition")
+            ),
         };
         Self { sentence, place: format!("{name}{elsewhere}") }
     }

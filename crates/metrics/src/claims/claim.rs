@@ -25,7 +25,7 @@ pub enum ClaimFinding {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Claim {
-    /// The lab's statement.
+    /// The claim as the lab assignment states it.
     pub statement: &'static str,
     /// The result of the evaluation.
     pub finding: ClaimFinding,

@@ -161,11 +161,11 @@ fn evaluate_below_n(runs: &[Divergence]) -> (ClaimFinding, String) {
     }
     let counts: Vec<String> =
         runs.iter().map(|run| format!("{} of {} at W = {}", run.diverged, run.pairs, run.quorum)).collect();
-    let lucky = runs.iter().filter(|run| run.verdict == Verdict::Consistent);
-    let lucky: String = lucky
+    let converged_by_chance = runs.iter().filter(|run| run.verdict == Verdict::Consistent);
+    let converged_by_chance: String = converged_by_chance
         .map(|run| format!(" At W = {}, convergence is not guaranteed: {}.", run.quorum, run.divergence_evidence()))
         .collect();
-    (Confirmed, format!("Divergent follower values: {}.{lucky}", counts.join(", ")))
+    (Confirmed, format!("Divergent follower values: {}.{converged_by_chance}", counts.join(", ")))
 }
 
 pub(super) fn consistent_at_n(experiment: &ExperimentFigures) -> Claim {
@@ -320,17 +320,17 @@ fn evaluate_ordered(runs: &[Divergence]) -> (ClaimFinding, String) {
         return (NotTestable, "No run confirms that every message was delivered.".to_owned());
     }
     let reason = Mechanism::OrderedLinks.reason();
-    let held =
+    let guarantee_text =
         format!("At {}, all followers converged, which is guaranteed because {reason}.", quorum_list(&guaranteed));
     if others.is_empty() {
-        return (Confirmed, held);
+        return (Confirmed, guarantee_text);
     }
     let rest = quorum_list(&others);
     (
         NotTestable,
         format!(
-            "{held} At {rest}, the claim could not be tested: either some messages are not known to have arrived, or \
-             followers use version checks."
+            "{guarantee_text} At {rest}, the claim could not be tested: either some messages are not known to \
+             have arrived, or followers use version checks."
         ),
     )
 }

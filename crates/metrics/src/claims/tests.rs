@@ -32,7 +32,7 @@ fn figures(runs: &[RunData]) -> ExperimentFigures {
     ExperimentFigures::with_trials(runs, |_| Some(100)).unwrap()
 }
 
-/// The lab with a seed under which W = 5 diverges.
+/// The default experiment, with a seed for which the followers diverge at W = 5.
 fn quorum() -> ExperimentFigures {
     (0..20)
         .map(|seed| lab("quorum", 1..=5, |config| config.seed = seed, right_leader))

@@ -54,7 +54,7 @@ impl<'a> History<'a> {
         }
     }
 
-    /// The write of this value to this key, if some client made it.
+    /// The write that stored this value under this key, or `None` if no client wrote the value.
     pub(super) fn write(&self, key: &str, value: &str) -> Option<&'a WriteRow> {
         self.writes.find(key, value)
     }
@@ -93,7 +93,7 @@ impl<'a> History<'a> {
         arrived_later.then_some(Cause::Lagging { version: Some(newest), arrived_us: Some(newer.at_us) })
     }
 
-    /// The cause where no arrival of the leader's version was recorded.
+    /// The cause of a mismatch if no arrival of the leader's version was recorded.
     fn cause_without_arrival(&self, replication: &ReplicationRow, moment_us: Micros) -> Option<Cause> {
         let ReplicationRow { version, outcome, follower, acked_us, .. } = *replication;
         let lagging = Cause::Lagging { version: Some(version), arrived_us: None };

@@ -241,7 +241,7 @@ impl Checker<'_> {
 #[derive(Default)]
 struct StoredValue<'a> {
     value: Option<&'a str>,
-    /// The write of this value, if some client made it.
+    /// The write that produced this value, or `None` if no client wrote it.
     write: Option<WriteId>,
     /// The version from the client's record of the write, or else from the dump.
     version: Option<Version>,

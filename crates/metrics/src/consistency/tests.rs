@@ -311,7 +311,7 @@ fn polling_detects_out_of_order_arrival() {
     );
     // If the newest write was never observed, reordering cannot be distinguished from loss.
     assert_eq!(cause_by(&run, &[(30, None), (890, Some(0))]), Some(Cause::Unknown));
-    // A leader that was started again may hold an older value.
+    // A restarted leader may hold an older value.
     let mut restarted = run;
     let row = |node| FaultRow {
         begun_us: Micros::new(200_000),

@@ -74,12 +74,12 @@ pub(crate) fn merged<T, K: Ord>(
     })
 }
 
-/// The time integral and the maximum of a count during the load.
+/// The time integral and the maximum of a count during the workload.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct CountOverTime {
     /// The integral, in count times microseconds.
     area: Bounds<f64>,
-    /// The maximum during the load.
+    /// The maximum during the workload.
     pub(crate) most: Bounds<f64>,
     /// When the upper bound first reached its maximum.
     pub(crate) most_at_us: Micros,
@@ -95,7 +95,7 @@ impl CountOverTime {
         }
     }
 
-    /// The time-weighted mean over a load of this duration.
+    /// The time-weighted mean over a workload of this duration.
     pub(crate) fn mean(&self, load_us: Micros) -> Bounds<f64> {
         self.area.map(|area| if load_us > Micros::ZERO { area / load_us.get() as f64 } else { 0.0 })
     }
@@ -115,7 +115,7 @@ pub(crate) struct AtAck {
 pack_fields!(AtAck: held, asked, asked_held);
 pack_fields!(Bounds<usize>: lower, upper);
 
-/// The writes that an immediate failover would lose.
+/// The acknowledged writes that an immediate failover would lose.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Losses {
     /// Acknowledged writes that the follower with the newest write does not hold.

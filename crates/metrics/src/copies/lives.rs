@@ -224,7 +224,7 @@ impl<'a> TracedFollower<'a> {
             TimeSpan::ZERO => Arrival::at(at_us),
             error => Arrival::between(at_us - error, self.latest_us(write, row, at_us)),
         };
-        let proven = match (self.acked(row), self.first_us[write]) {
+        let recorded = match (self.acked(row), self.first_us[write]) {
             (Some((sent_us, acked_us)), _) => {
                 self.traced_ack(write, acked_us).map_or(Arrival::between(sent_us, acked_us), traced)
             }
@@ -234,10 +234,10 @@ impl<'a> TracedFollower<'a> {
         let unproven_us =
             self.incarnations.all.iter().filter_map(|incarnation| self.unproven_us(row, incarnation)).min();
         match unproven_us {
-            Some(at_us) if proven.earliest_us.is_none_or(|proven_us| at_us < proven_us) => {
-                Arrival { earliest_us: Some(at_us), ..proven }
+            Some(at_us) if recorded.earliest_us.is_none_or(|recorded_us| at_us < recorded_us) => {
+                Arrival { earliest_us: Some(at_us), ..recorded }
             }
-            _ => proven,
+            _ => recorded,
         }
     }
 

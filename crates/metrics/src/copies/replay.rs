@@ -10,7 +10,7 @@ use labctl_core::model::{Micros, NodeId};
 /// The candidates for one key on one follower. Each is a one-based write position (0 for no value) and the latest time
 /// at which it can have been applied.
 #[derive(Debug, Clone, Default)]
-struct Held {
+struct StoredWrite {
     least: usize,
     most: usize,
     /// The position that was last observed.
@@ -39,7 +39,7 @@ pub(crate) struct Replay {
     /// Indexed by key and position.
     writes: Vec<Vec<Write>>,
     /// The write that each follower currently has, indexed by follower and key.
-    held: Vec<Vec<Held>>,
+    stored: Vec<Vec<StoredWrite>>,
     /// For each follower, bounds on the one-based global position of the newest write received.
     newest: Vec<Bounds<usize>>,
     /// For each follower, the number of active faults that make it unreachable.
@@ -60,7 +60,7 @@ impl Replay {
         is_by_version: bool,
         load_us: Micros,
     ) -> Self {
-        let nothing = Held { candidates: vec![(0, Micros::MIN)], ..Held::default() };
+        let nothing = StoredWrite { candidates: vec![(0, Micros::MIN)], ..StoredWrite::default() };
         let write = |(overall, will_be_acknowledged): (usize, bool)| Write {
             overall: overall as u32,
             will_be_acknowledged,
@@ -71,7 +71,7 @@ impl Replay {
             is_log: false,
             load_us,
             now_us: Micros::ZERO,
-            held: vec![vec![nothing; writes.len()]; followers],
+            stored: vec![vec![nothing; writes.len()]; followers],
             newest: vec![Bounds::default(); followers],
             outages: vec![0; followers],
             lacking: vec![Bounds::default(); followers],
@@ -91,31 +91,31 @@ impl Replay {
         self.advance_to(at_us);
         match event {
             Event::Arrive { follower, key, place } => {
-                let Held { least, most, .. } = self.held[follower][key];
+                let StoredWrite { least, most, .. } = self.stored[follower][key];
                 if least == most {
                     self.replace(key, most, place);
                 }
                 self.receive(follower, key, place, true);
-                let candidates = &mut self.held[follower][key].candidates;
+                let candidates = &mut self.stored[follower][key].candidates;
                 candidates.retain(|(_, latest_us)| *latest_us > at_us);
                 candidates.push((place + 1, at_us));
                 self.update_counts(follower, key);
             }
             Event::MayArrive { follower, key, place, latest_us } => {
                 self.receive(follower, key, place, false);
-                let held = &mut self.held[follower][key];
-                if !self.is_by_version || place + 1 > held.least {
-                    held.candidates.push((place + 1, latest_us));
+                let stored = &mut self.stored[follower][key];
+                if !self.is_by_version || place + 1 > stored.least {
+                    stored.candidates.push((place + 1, latest_us));
                     self.update_counts(follower, key);
                 }
             }
             Event::MustHaveArrived { follower, key, place, earliest_us } => {
                 self.receive(follower, key, place, true);
-                let candidates = &mut self.held[follower][key].candidates;
+                let candidates = &mut self.stored[follower][key].candidates;
                 if self.is_by_version {
-                    candidates.retain(|(held, _)| *held > place);
+                    candidates.retain(|(stored, _)| *stored > place);
                 } else {
-                    candidates.retain(|(held, latest_us)| *held == place + 1 || *latest_us > earliest_us);
+                    candidates.retain(|(stored, latest_us)| *stored == place + 1 || *latest_us > earliest_us);
                 }
                 if candidates.is_empty() {
                     candidates.push((place + 1, at_us));
@@ -131,7 +131,7 @@ impl Replay {
         }
     }
 
-    /// Advances to the end of the load and returns the results.
+    /// Advances to the end of the workload and returns the results.
     pub(crate) fn finish(mut self) -> Tally {
         self.advance_to(Micros::MAX);
         Tally { in_the_end: self.by_copies, ..self.tally }
@@ -139,7 +139,7 @@ impl Replay {
 
     /// The writes that an immediate failover would lose.
     pub(crate) fn losses(&self) -> Losses {
-        let reachable = (0..self.held.len()).filter(|follower| self.outages[*follower] == 0);
+        let reachable = (0..self.stored.len()).filter(|follower| self.outages[*follower] == 0);
         let Some(best) = reachable.clone().map(|follower| self.newest[follower].lower).max() else {
             let all = Bounds::exactly(self.acknowledged as f64);
             return Losses { most_advanced: all, random: all };
@@ -154,7 +154,7 @@ impl Replay {
             let candidates = reachable.filter(|follower| self.newest[*follower].upper >= best);
             let lacking = candidates.take(if is_certain { 1 } else { count }).map(|follower| self.lacking[follower]);
             lacking.reduce(|a, b| Bounds { lower: a.lower.min(b.lower), upper: a.upper.max(b.upper) })
-        } else if count == self.held.len() {
+        } else if count == self.stored.len() {
             // The follower with the longest log lacks only the writes that every follower lacks.
             self.by_copies.first().copied()
         } else {
@@ -175,7 +175,7 @@ impl Replay {
         lost.map(|(key, place, write)| (key, place, write.copies))
     }
 
-    /// How many followers hold a write of a key, or a newer one, now.
+    /// The number of followers that currently have this write or a newer write to the same key.
     #[cfg(test)]
     pub(crate) fn copies_of(&self, key: usize, place: usize) -> Bounds<usize> {
         self.writes[key][place].copies
@@ -217,22 +217,22 @@ impl Replay {
         if least == most {
             if let Some(place) = most.checked_sub(1) {
                 self.receive(follower, key, place, true);
-                self.replace(key, self.held[follower][key].shown, place);
+                self.replace(key, self.stored[follower][key].shown, place);
             }
-            self.held[follower][key].shown = most;
+            self.stored[follower][key].shown = most;
         }
-        let candidates = &mut self.held[follower][key].candidates;
+        let candidates = &mut self.stored[follower][key].candidates;
         candidates.retain(|(_, latest_us)| *latest_us > at_us);
         candidates.extend(places.map(|place| (place, at_us)));
         self.update_counts(follower, key);
     }
 
-    /// Counts an overwrite if the write at `place` is older than the stored write at one-based position `held`.
-    fn replace(&mut self, key: usize, held: usize, place: usize) {
-        if held <= place + 1 {
+    /// Counts an overwrite if the write at `place` is older than the stored write at one-based position `stored`.
+    fn replace(&mut self, key: usize, stored: usize, place: usize) {
+        if stored <= place + 1 {
             return;
         }
-        let replaced = &mut self.writes[key][held - 1];
+        let replaced = &mut self.writes[key][stored - 1];
         if replaced.will_be_acknowledged {
             self.tally.overwritten_copies += 1;
             self.tally.overwritten_writes += u64::from(!replaced.is_overwritten);
@@ -243,13 +243,13 @@ impl Replay {
     /// Erases a follower's store: certainly if `emptied_us` is set, and otherwise only possibly.
     fn empty(&mut self, follower: usize, emptied_us: Option<Micros>) {
         for key in 0..self.writes.len() {
-            let held = &mut self.held[follower][key];
+            let stored = &mut self.stored[follower][key];
             if emptied_us.is_some() {
-                held.candidates.clear();
+                stored.candidates.clear();
             }
             // The first arrival after a crash is not an overwrite.
-            held.shown = 0;
-            held.candidates.push((0, emptied_us.unwrap_or(Micros::MAX)));
+            stored.shown = 0;
+            stored.candidates.push((0, emptied_us.unwrap_or(Micros::MAX)));
             self.update_counts(follower, key);
         }
         self.newest[follower].lower = 0;
@@ -260,11 +260,11 @@ impl Replay {
 
     /// Updates all counts after a follower's candidates for a key have changed.
     fn update_counts(&mut self, follower: usize, key: usize) {
-        let held = &mut self.held[follower][key];
-        let (least, most) = (held.least, held.most);
-        let places = || held.candidates.iter().map(|(place, _)| *place);
-        (held.least, held.most) = (places().min().unwrap_or(0), places().max().unwrap_or(0));
-        let now = (held.least, held.most);
+        let stored = &mut self.stored[follower][key];
+        let (least, most) = (stored.least, stored.most);
+        let places = || stored.candidates.iter().map(|(place, _)| *place);
+        (stored.least, stored.most) = (places().min().unwrap_or(0), places().max().unwrap_or(0));
+        let now = (stored.least, stored.most);
         self.recount(follower, key, (least, now.0), true);
         self.recount(follower, key, (most, now.1), false);
     }
@@ -307,9 +307,9 @@ impl Replay {
         let copies = self.writes[key][place].copies;
         self.count(copies, true);
         let mut at_ack = AtAck { held: copies, asked: 0, asked_held: Bounds::default() };
-        for follower in 0..self.held.len() {
-            let held = &self.held[follower][key];
-            let has = Bounds { lower: held.least > place, upper: held.most > place };
+        for follower in 0..self.stored.len() {
+            let stored = &self.stored[follower][key];
+            let has = Bounds { lower: stored.least > place, upper: stored.most > place };
             let lacking = &mut self.lacking[follower];
             lacking.upper += u64::from(!has.lower);
             lacking.lower += u64::from(!has.upper);

@@ -23,7 +23,7 @@ pub(super) struct PolledFollower {
 }
 
 impl PolledFollower {
-    /// `index` maps write IDs to write indices. Polls of an untrusted follower are ignored.
+    /// `index` maps write IDs to write indices. Polls of a follower that returned writes implausibly early are ignored.
     pub(super) fn new(run: &RunData, node: NodeId, is_trusted: bool, index: &HashMap<WriteId, usize>) -> Self {
         let uptime = Uptime::new(run, node);
         let mut seen = Self {

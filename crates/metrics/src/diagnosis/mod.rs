@@ -81,7 +81,7 @@ struct Compared {
 struct ExperimentEvidence<'a> {
     experiment: &'a Experiment,
     evidence: &'a [LeaderEvidence],
-    /// Runs at 1 to N, by quorum.
+    /// The runs with W from 1 to N, sorted by W.
     compared: Vec<Compared>,
 }
 

@@ -263,7 +263,7 @@ impl LostCopies {
     }
 }
 
-/// Describes the fault events that were skipped because the load ended first, e.g. "kill f1 at 60s". They are in
+/// Describes the fault events that were skipped because the workload ended first, e.g. "kill f1 at 60s". They are in
 /// configuration order.
 pub fn faults_left_out(run: &RunData) -> Vec<String> {
     let mut rows: Vec<(NodeId, FaultEvent)> = run.faults.iter().map(|row| (row.node, row.kind)).collect();

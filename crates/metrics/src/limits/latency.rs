@@ -6,7 +6,7 @@ use super::verdict::LimitVerdict;
 /// The smallest sample whose maximum exceeds the true p99 with 95% confidence: 0.99^299 < 0.05.
 pub const LEAST_SAMPLES_FOR_P99: u64 = 299;
 
-/// With at least this many rounds, agreement between the rounds decides a limit.
+/// With at least this many rounds, the verdict is conclusive if all rounds are on the same side of the limit.
 pub const LEAST_ROUNDS: usize = 3;
 
 /// Checks the `p` quantile. A write that was not acknowledged counts as slower than any limit.

@@ -17,7 +17,7 @@ pub struct AskedNetwork {
     pub no_median: Option<String>,
     /// The reason why the p99 cannot be predicted, if there is one.
     pub no_p99: Option<String>,
-    /// A longer delay represents a lost probe.
+    /// The longest real delay. Any longer delay represents a lost network probe.
     pub longest_ms: f64,
     /// Whether a write waits for every follower, regardless of W.
     pub waits_for_all: bool,

@@ -9,7 +9,7 @@ use super::verdict::LimitVerdict;
 /// Loss estimates are accurate to one decimal place, so a smaller mean is not evidence of a loss.
 const MIN_ESTIMATED_LOSS: f64 = 0.05;
 
-/// A run in which a larger fraction of the writes failed was not available.
+/// The store counts as unavailable if more than this fraction of a run's writes were not acknowledged.
 const MAX_UNACKNOWLEDGED: f64 = 0.01;
 
 pub(super) fn check(

@@ -74,9 +74,8 @@ fn one_run_is_judged_by_its_interval_and_several_by_their_spread() {
     assert_eq!(verdict(&[plain(40.0), plain(45.0), plain(59.0)]), LimitVerdict::Passes);
     assert!(matches!(verdict(&[plain(70.0), plain(61.0), plain(90.0)]), LimitVerdict::Fails(_)));
     let mixed = verdict(&[plain(23.0), plain(69.0), plain(40.0), plain(30.0)]);
-    assert!(
-        matches!(mixed, LimitVerdict::NotJudged(why) if why.starts_with("the latency is 23.0 ms to 69.0 ms, and 1 of 4 rounds exceeded"))
-    );
+    let reason = "the latency is 23.0 ms to 69.0 ms, and 1 of 4 rounds exceeded";
+    assert!(matches!(mixed, LimitVerdict::NotJudged(why) if why.starts_with(reason)));
 }
 
 #[test]

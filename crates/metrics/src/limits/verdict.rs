@@ -23,7 +23,8 @@ pub struct JudgedLimit {
     pub verdict: LimitVerdict,
 }
 
-/// The limit that rules out a W: the first that fails, or else the first that is inconclusive. `None` if all pass.
+/// The limit that rules out a W: the first that the W does not meet, or else the first that is inconclusive. `None` if
+/// the W meets every limit.
 pub fn decisive(judged: &[JudgedLimit]) -> Option<&JudgedLimit> {
     let first = |matches: fn(&LimitVerdict) -> bool| judged.iter().find(|limit| matches(&limit.verdict));
     first(|verdict| matches!(verdict, LimitVerdict::Fails(_)))

@@ -186,7 +186,8 @@ impl Visible for Steps {
         })
     }
 
-    /// Uses Student's margins, because the score interval's upper margin is too small near a probability of 1.
+    /// Uses the margins of Student's t interval, because the score interval's upper margin is too small near a
+    /// probability of 1.
     fn margins(&self, probability: &Probability) -> Option<[f64; 2]> {
         let half = probability.standard_error? * t_quantile(self.writes as f64 - 1.0)?;
         Some([half.min(probability.value), half.min(1.0 - probability.value)])

@@ -32,7 +32,7 @@ pub(super) struct Wars {
     pub(super) links: Vec<LinkDelays>,
     /// The write quorum.
     pub(super) quorum: u32,
-    /// R and S.
+    /// The delays of a read's request (R) and response (S).
     pub(super) path: ReadPath,
     /// The replication timeout. A write that has not arrived by then is lost, and a later acknowledgement does not
     /// count.

@@ -184,7 +184,8 @@ fn check_experiment(coverage: &mut Coverage, experiment: &ExperimentFigures, exp
         let median_ms = 1000.0 * (1.0 - 0.5_f64.powf(0.2));
         coverage.quantile(9, "paired step: median", pair.to, pair.median, median_ms);
     }
-    // The cost is missing in about one run in 1,000, when the autocorrelation test gives a false positive.
+    // The latency per acknowledgement is missing in about one run in 1,000, when the autocorrelation test gives a false
+    // positive.
     if let Some(cost) = experiment.cost_per_ack {
         coverage.count(10, "cost of each further acknowledgement", 5, cost.interval_ms, cost.predicted_ms.unwrap());
     }

@@ -84,7 +84,7 @@ impl Line {
     fn draw_predicted(&self, scene: &mut Scene, (x, y): (Scale, Scale)) {
         let place = |quorum: f64, value: f64| (x.at(quorum), y.at(value));
         let points: Vec<Point> = match self.predicted.as_slice() {
-            // A single value is a short line.
+            // Draw a single value as a short line.
             [(quorum, value)] => [-0.25, 0.25].map(|offset| place(f64::from(*quorum) + offset, *value)).into(),
             points => points.iter().map(|(quorum, value)| place(f64::from(*quorum), *value)).collect(),
         };
@@ -120,7 +120,7 @@ impl Chart {
         let (mut scene, frame) = framed((width, height), f64::from(width) - label_space, title);
         let x = quorum_axis(&mut scene, frame, &quorums, (0.075, width as usize / 45), "Write quorum W");
         let high = self.highest();
-        // The 10% margin adds a tick above values that end just below it.
+        // The 10% margin adds another tick if the largest value is just below a tick.
         let y = frame.y_axis(&mut scene, &ticks(0.0, high * 1.1, 6), high, self.y_title);
         for (limit, hue) in &self.limits {
             let (left, right, height) = (frame.left, frame.right, y.at(*limit));

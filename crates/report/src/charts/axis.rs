@@ -20,7 +20,7 @@ pub(super) fn draw_title(scene: &mut Scene, title: Option<(&str, &str)>) {
     }
 }
 
-/// Returns `size`, reduced if necessary so that the text fits in `width` logical pixels.
+/// Returns the font size `size`, reduced if necessary so that the text fits in `width` logical pixels.
 fn fitting(text: &str, size: f64, width: f64) -> f64 {
     size * (width / text_width(text, size).max(1.0)).min(1.0)
 }

@@ -16,7 +16,7 @@ const SMALL: f64 = 11.0;
 #[derive(Debug, Clone, Serialize)]
 pub struct QuorumMaps {
     pub(crate) quorum: u32,
-    /// The name of its colour.
+    /// The name of the quorum's colour.
     pub(crate) hue: &'static str,
     pub(crate) maps: [Map; 2],
 }

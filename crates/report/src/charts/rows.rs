@@ -55,7 +55,7 @@ fn draw_bar(scene: &mut Scene, bar: &StackedBar, y: f64, x: Scale) {
         let (top, bottom) = (y - HEIGHT / 2.0, y + HEIGHT / 2.0);
         let opacity = 1.0 - 0.85 * rank as f64 / count;
         let corners = vec![(left, top), (right, top), (right, bottom), (left, bottom)];
-        // Grid lines must not show through.
+        // Grid lines must not show through the translucent bars.
         scene.rect((left, top), (right, bottom), Colour::Paper);
         scene.area(corners, Colour::Hue(bar.hue), opacity);
         scene.line((right, top), (right, bottom), Stroke::solid(Colour::Paper, 1.0));

@@ -31,7 +31,7 @@ impl ShareCurve {
         self.solid.iter().flatten().chain(&self.dashed)
     }
 
-    /// The share at its first point.
+    /// The fraction at the curve's first point.
     fn begin(&self) -> Option<f64> {
         self.solid[0].first().or(self.dashed.first()).map(|(_, share)| *share)
     }

@@ -55,7 +55,7 @@ impl<'a> Facts<'a> {
             reads: reads::Reads::new(report, reads),
             checks: checks::Checks::new(report),
             recommendation: limits_sentence(&report.limits),
-            details: TOPICS.iter().map(|topic| (topic.id, topic.answer(report).unwrap_or_default())).collect(),
+            details: TOPICS.iter().map(|topic| (topic.id, topic.main_results(report).unwrap_or_default())).collect(),
             method: &digest.method,
         })
     }

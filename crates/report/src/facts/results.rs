@@ -115,7 +115,7 @@ pub(super) struct Consistency {
     unknown_at: String,
     /// Why followers had to converge. Present only if it applies to every run and no run diverged.
     mechanism: Option<Mechanism>,
-    /// The highest W, if it ended consistent although simulated runs of it diverge.
+    /// The run at the highest W, if it ended consistent although some simulated runs at that W diverge.
     lucky: Option<LuckyRun>,
     race: Option<Race>,
     constant_rate: Option<ConstantRate>,
@@ -206,7 +206,7 @@ impl Race {
 #[derive(Serialize)]
 pub(super) struct Durability {
     leader_failed: bool,
-    /// Certain measured losses, such as `41 of 41 at W = 1`.
+    /// Measured losses whose lower bound is above zero, such as `41 of 41 at W = 1`.
     lost: String,
     /// Measured losses whose lower bound is zero.
     possibly_lost: String,

@@ -23,7 +23,7 @@ pub(crate) struct RunDetails {
     pub(crate) reads: Vec<ClientReads>,
 }
 
-/// A bounded excerpt of the final node dumps that prefers divergent keys.
+/// A size-limited excerpt of the final node dumps. Divergent keys are included first.
 #[derive(Debug, Default)]
 pub(crate) struct FinalValues {
     pub(crate) nodes: Vec<NodeId>,

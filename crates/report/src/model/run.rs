@@ -120,12 +120,12 @@ impl RunReport {
         let withheld = figures.withheld.clone();
         let keeps_trace = withheld.iter().all(|missing| missing.need() != Need::Trace);
         let keeps_arrivals = withheld.iter().all(|missing| missing.need() != Need::Arrivals);
-        let mut outside = PollingResults::of(run);
+        let mut polling = PollingResults::of(run);
         let arrivals = if keeps_trace {
             Some(ArrivalFigures::by_account(account).with_model(run))
         } else {
-            // Move the results out of `outside`, so that they are not serialized twice.
-            outside.as_mut().filter(|_| keeps_arrivals).and_then(|seen| seen.figures.take())
+            // Move these metrics out of the polling results, so that they are not serialized twice.
+            polling.as_mut().filter(|_| keeps_arrivals).and_then(|seen| seen.figures.take())
         };
         let has_trace = !run.replication.is_empty() || run.writes.is_empty();
         let latency = &figures.latency;
@@ -156,10 +156,10 @@ impl RunReport {
             evidence: LeaderEvidence::by(account, latency, &figures.consistency),
             withheld,
             has_trace,
-            is_outside: !keeps_trace && keeps_arrivals && outside.is_some(),
+            is_outside: !keeps_trace && keeps_arrivals && polling.is_some(),
             // The followers' traces record arrivals even if the leader's trace was lost.
-            has_arrivals: if keeps_trace { has_trace || !run.arrivals.is_empty() } else { outside.is_some() },
-            outside,
+            has_arrivals: if keeps_trace { has_trace || !run.arrivals.is_empty() } else { polling.is_some() },
+            outside: polling,
             has_stores: !run.settled.is_empty(),
             overtaking: Overtaking::of(run, figures.consistency.settled.differing()),
             keeps_order: keeps_order(&run.manifest.config),

@@ -29,7 +29,8 @@ pub enum LossScope {
 
 /// Returns the loss over all rounds of one W. An estimate or a guarantee is used only if the leader never failed.
 pub(super) fn lost_writes(report: &Report, rounds: &[&RunReport]) -> Sourced<LostWrites> {
-    // If any run lost writes while its leader was alive, as in a rollback, the other runs show the same measurement.
+    // If any run lost writes while its leader was alive, as in a rollback, report the measured loss for the other runs
+    // too.
     let has_rollback = report.all_rounds().any(|run| run.lost_acknowledged_writes() && !run.leader_failed());
     let measured = |run: &RunReport| measured_loss(run, has_rollback);
     let add = |total: LostWrites, round: LostWrites| LostWrites {

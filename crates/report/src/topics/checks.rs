@@ -83,7 +83,7 @@ fn mechanism_table(experiments: &[ComparedExperiment]) -> Option<Table> {
     Some(table.rows(experiments.iter().map(row)))
 }
 
-/// Returns whether the hypothesis held in all of these runs. A guarantee cannot be observed.
+/// Returns whether the hypothesis held in all of these runs. A run alone cannot demonstrate a guarantee.
 fn was_observed(evidence: &Evidence) -> bool {
     match evidence {
         Evidence::Steps { steps } => !steps.is_empty() && steps.iter().all(|step| step.rise.value_ms > 0.0),
@@ -166,15 +166,15 @@ fn readings(diagnosis: &Diagnosis) -> Table {
 
 /// Reports whether acknowledged writes had reached W followers, and how many were later overwritten.
 fn guarantee(runs: &[RunReport]) -> String {
-    // W = 0 guarantees nothing, so it would only inflate the count.
+    // W = 0 guarantees nothing, so its writes would only inflate the number of writes checked.
     let has_quorum = |run: &&RunReport| run.quorum > 0 || runs.iter().all(|run| run.quorum == 0);
     let all = || runs.iter().filter(has_quorum).filter_map(|run| run.durability());
     let sum = |field: fn(&Durability) -> u64| all().map(field).sum::<u64>();
-    let is_outside = runs.iter().any(|run| run.is_outside);
+    let is_polled = runs.iter().any(|run| run.is_outside);
     let (checked, unchecked) = (sum(|durability| durability.checked), sum(|durability| durability.unchecked));
     let breaches = breaches(all());
     let mut text = if breaches.is_empty() {
-        verified(checked, unchecked, is_outside)
+        verified(checked, unchecked, is_polled)
     } else {
         let unknown =
             if unchecked > 0 { format!(" {} could not be checked.", grouped(unchecked)) } else { String::new() };
@@ -185,7 +185,7 @@ fn guarantee(runs: &[RunReport]) -> String {
         upper: sum(|durability| durability.held_by_fewer.upper),
     };
     // Polling cannot detect a write that a follower had but did not return.
-    if !is_outside && fewer.upper > 0 {
+    if !is_polled && fewer.upper > 0 {
         let failures = if runs.iter().any(|run| run.faults.is_some()) { " or a follower had failed" } else { "" };
         text += &format!(
             " A follower can lose a write after receiving it. At the moment of acknowledgement, {} of these writes \
@@ -208,14 +208,14 @@ fn guarantee(runs: &[RunReport]) -> String {
 }
 
 /// Reports how many writes were verified, given that no violation was found.
-fn verified(checked: u64, unchecked: u64, is_outside: bool) -> String {
-    let evidence = if is_outside { "the polls" } else { "the trace" };
+fn verified(checked: u64, unchecked: u64, is_polled: bool) -> String {
+    let evidence = if is_polled { "the polls" } else { "the trace" };
     let all = count(checked + unchecked, "acknowledged write");
     match (checked, unchecked) {
         (0, _) => format!(
             "It is not possible to determine from {evidence} whether acknowledged writes had reached W followers."
         ),
-        (_, 1..) if is_outside => format!(
+        (_, 1..) if is_polled => format!(
             "No write is known to have been acknowledged before it reached W followers. Polling is too coarse to \
              verify every write, but it confirmed {} of {all}.",
             grouped(checked)

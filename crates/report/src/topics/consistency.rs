@@ -20,7 +20,7 @@ pub(super) const TOPIC: Topic = Topic {
     file: Some("consistency_maps.png"),
     needs: &[Need::Stores],
     finding: Finding::Always(|report| finding(&report.runs)),
-    answer: |report| Some(format!("{}.", finding(&report.runs))),
+    main_results: |report| Some(format!("{}.", finding(&report.runs))),
     ..Topic::new("consistency", "Divergent values and their causes", Chapter::Consistency, blocks)
 };
 
@@ -81,8 +81,9 @@ fn is_drained(runs: &[RunReport]) -> bool {
 
 /// Gives the simulated probability of divergence if the highest W ended consistent.
 fn probability(runs: &[RunReport]) -> String {
-    let lucky = |run: &&RunReport| run.consistency.verdict == Verdict::Consistent;
-    let expected = runs.last().filter(lucky).and_then(|run| Some((run.quorum, run.expected.as_ref()?.chance_of_any)));
+    let is_consistent = |run: &&RunReport| run.consistency.verdict == Verdict::Consistent;
+    let expected =
+        runs.last().filter(is_consistent).and_then(|run| Some((run.quorum, run.expected.as_ref()?.chance_of_any)));
     expected.filter(|(_, probability)| *probability > 0.0).map_or_else(String::new, |(quorum, probability)| {
         format!("; in simulation, {} of runs diverge at W = {quorum}", percent(probability))
     })
@@ -230,7 +231,7 @@ fn causes(runs: &[RunReport]) -> Table {
             cell.follower.to_string(),
             cell.key.clone(),
             labels::state(cell.state).to_owned(),
-            labels::held(cell),
+            labels::describe_values(cell),
             labels::cause(cause).to_owned(),
             labels::explain(cause),
         ]

@@ -31,7 +31,7 @@ pub(super) const DURABILITY: Topic = Topic {
     file: Some("durability.png"),
     needs: &[Need::Arrivals, Need::Received],
     finding: Finding::Always(|report| unprotected(&report.runs)),
-    answer: |report| answer(&report.runs),
+    main_results: |report| main_results(&report.runs),
     ..Topic::new("durability", "Writes at risk from a leader failure", Chapter::Durability, durability)
 };
 
@@ -136,7 +136,7 @@ fn unprotected(runs: &[RunReport]) -> String {
     }
 }
 
-fn answer(runs: &[RunReport]) -> Option<String> {
+fn main_results(runs: &[RunReport]) -> Option<String> {
     // If the leader did fail, the measured loss is reported instead.
     let has_died = |run: &RunReport| run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some());
     if runs.iter().any(|run| has_died(run) || run.failover.is_some()) {
@@ -224,11 +224,11 @@ fn copies_table(all: &[(&RunReport, &Durability)]) -> Table {
         format!("{} ({})", bounds(e.mean_writes, |writes| fixed(writes, 2)), bounds(e.max_writes, grouped))
     };
     // Polling cannot detect a write that a follower had but did not return.
-    let is_outside = all.iter().any(|(run, _)| run.is_outside);
+    let is_polled = all.iter().any(|(run, _)| run.is_outside);
     let row = |(_, d): &(&RunReport, &Durability)| {
         let mut row = vec![d.quorum.to_string(), grouped(d.acknowledged)];
         row.extend((0..copies).map(|n| maybe(d.exposure.get(n), cell)));
-        row.push(maybe((!is_outside).then_some(d.held_by_fewer), |estimate| bounds(estimate, grouped)));
+        row.push(maybe((!is_polled).then_some(d.held_by_fewer), |estimate| bounds(estimate, grouped)));
         row.extend([d.overwritten_writes, d.overwritten_copies].map(grouped));
         row
     };

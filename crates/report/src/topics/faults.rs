@@ -15,7 +15,7 @@ const MAX_WRITES: usize = 200;
 pub(super) const TOPIC: Topic = Topic {
     file: Some("faults.png"),
     finding: Finding::IfAny(|report| finding(&report.runs)),
-    answer: |report| answer(&report.runs),
+    main_results: |report| main_results(&report.runs),
     ..Topic::new("faults", "Effects of the faults", Chapter::Faults, blocks)
 };
 
@@ -60,7 +60,7 @@ fn finding(runs: &[RunReport]) -> Option<String> {
 }
 
 /// Summarizes failed writes, losses and recovery. Returns `None` if there were no faults.
-fn answer(runs: &[RunReport]) -> Option<String> {
+fn main_results(runs: &[RunReport]) -> Option<String> {
     let sentences = [finding(runs).map(|finding| format!("{finding}.")), leader_loss(runs), caught_up(runs)];
     let sentences: Vec<String> = sentences.into_iter().flatten().collect();
     (!sentences.is_empty()).then(|| sentences.join(" "))

@@ -33,23 +33,23 @@ pub(super) const LAG: Topic = Topic {
     ..Topic::new("lag", "Replication lag", Chapter::Reads, lag_blocks)
 };
 
-pub(super) const OUTSIDE: Topic = Topic {
+pub(super) const POLLING: Topic = Topic {
     file: Some("outside.png"),
-    finding: Finding::IfAny(|report| outside_finding(&report.runs)),
-    ..Topic::new("outside", "Follower polling", Chapter::Reads, outside_blocks)
+    finding: Finding::IfAny(|report| polling_finding(&report.runs)),
+    ..Topic::new("outside", "Follower polling", Chapter::Reads, polling_blocks)
 };
 
 fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let lags: Vec<&Lag> = report.runs.iter().filter_map(|run| run.lag()).collect();
-    let is_outside = report.runs.iter().any(|run| run.is_outside);
+    let is_polled = report.runs.iter().any(|run| run.is_outside);
     let clock_error = report.runs.iter().filter_map(|run| run.manifest.greatest_clock_error()).max();
     let blur_ms = 2.0 * clock_error.unwrap_or_default().as_ms();
-    let statistics: Vec<Statistics> = lags.iter().map(|lag| statistics(lag, is_outside, blur_ms)).collect();
+    let statistics: Vec<Statistics> = lags.iter().map(|lag| statistics(lag, is_polled, blur_ms)).collect();
     let reading = format!(
         "Lag is the time from a write's acknowledgement until the last follower receives it. A write that never \
          reaches some follower has infinite lag. Values known only as a range are {}; the table gives the \
          range. {}",
-        if is_outside {
+        if is_polled {
             "plotted at the midpoint"
         } else if clock_error.is_some() {
             "plotted at the midpoint if clock error explains the range, and omitted otherwise"
@@ -63,7 +63,7 @@ fn lag_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let chart = chart(&statistics, "Lag of the last follower (ms)");
     let table = intervals(&statistics, "Lag of the last follower");
     let figure = page.figure(reading, &subtitle, table, |title| chart.scene(title))?;
-    Ok(vec![figure, Block::Table(lag_table(&lags, &statistics, is_outside))])
+    Ok(vec![figure, Block::Table(lag_table(&lags, &statistics, is_polled))])
 }
 
 fn lag_finding(runs: &[RunReport]) -> String {
@@ -93,13 +93,13 @@ fn lag_finding(runs: &[RunReport]) -> String {
 
 /// Selects the values to plot. A range caused by polling, or by clock error of up to `blur_ms`, is plotted at its
 /// midpoint. A range caused by missing traces is omitted.
-fn statistics(lag: &Lag, is_outside: bool, blur_ms: f64) -> Statistics {
+fn statistics(lag: &Lag, is_polled: bool, blur_ms: f64) -> Statistics {
     let measured = |stats: &LagFigures| estimates(stats.mean, [stats.median, stats.p95, stats.p99]);
     let (earliest, latest) = (measured(&lag.figures), measured(lag.at_latest.as_ref().unwrap_or(&lag.figures)));
     let drawn = |i: usize| -> Estimate {
         let ((lower, earliest), (upper, latest)) = (earliest[i]?, latest[i]?);
         let is_blurred = blur_ms > 0.0 && upper - lower <= blur_ms + MAX_PLOTTED_RANGE_MS;
-        if !is_outside && !is_blurred {
+        if !is_polled && !is_blurred {
             return (upper - lower <= MAX_PLOTTED_RANGE_MS).then_some((lower, earliest));
         }
         // Without a confidence interval, the error bars show the bounds.
@@ -110,7 +110,7 @@ fn statistics(lag: &Lag, is_outside: bool, blur_ms: f64) -> Statistics {
     Statistics::new(lag.quorum, lag.n, [0, 1, 2, 3].map(drawn), predicted, lag.dependence.is_dependent)
 }
 
-fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_outside: bool) -> Table {
+fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_polled: bool) -> Table {
     let row = |lag: &&Lag| {
         vec![
             lag.quorum.to_string(),
@@ -126,7 +126,7 @@ fn lag_table(lags: &[&Lag], statistics: &[Statistics], is_outside: bool) -> Tabl
             predicted_time(lag, "never", |stats| stats.p99_ms),
         ]
     };
-    let (from, bounded) = if is_outside {
+    let (from, bounded) = if is_polled {
         ("from polling", "Ranges reflect the polling interval.")
     } else {
         ("from the traces", "A range is shown where the replication traces give only a lower and an upper bound.")
@@ -165,7 +165,7 @@ fn time(lag: &Lag, never: &str, figure: fn(&LagFigures) -> Option<f64>) -> Strin
     }
 }
 
-fn outside_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn polling_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let runs: Vec<(&RunReport, &PollingResults)> =
         report.runs.iter().filter_map(|run| Some((run, run.outside.as_ref()?))).collect();
     let is_traced = runs.iter().any(|(run, _)| !run.is_outside);
@@ -173,7 +173,7 @@ fn outside_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let chart = ShareChart {
         x_title: "Time since the acknowledgement (ms)",
         y_title: "Acknowledged writes on every follower (%)",
-        curves: evenly(&runs, MAX_CURVES).into_iter().map(|(run, outside)| curve(run.quorum, outside)).collect(),
+        curves: evenly(&runs, MAX_CURVES).into_iter().map(|(run, polling)| curve(run.quorum, polling)).collect(),
     };
     let reading = format!(
         "The percentage of acknowledged writes present on every follower, by time since the acknowledgement. labctl \
@@ -186,7 +186,7 @@ fn outside_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok([figure, Block::Table(polling_table(&runs))].into_iter().chain(early(&runs).map(Block::Table)).collect())
 }
 
-fn outside_finding(runs: &[RunReport]) -> Option<String> {
+fn polling_finding(runs: &[RunReport]) -> Option<String> {
     let early = runs.iter().filter_map(|run| run.outside.as_ref()).flat_map(|polls| &polls.early);
     let early: BTreeSet<NodeId> = early.map(|polls| polls.follower).collect();
     if !early.is_empty() {
@@ -207,9 +207,9 @@ fn outside_finding(runs: &[RunReport]) -> Option<String> {
 }
 
 /// The distribution of lags at one W.
-fn curve(quorum: u32, outside: &PollingResults) -> ShareCurve {
+fn curve(quorum: u32, polling: &PollingResults) -> ShareCurve {
     let line = |share: fn(&LagPoint) -> Option<f64>| -> Vec<(f64, f64)> {
-        outside.lag_curve.iter().filter_map(|point| Some((point.ms, share(point)?))).collect()
+        polling.lag_curve.iter().filter_map(|point| Some((point.ms, share(point)?))).collect()
     };
     ShareCurve {
         name: format!("W = {quorum}"),

@@ -19,7 +19,7 @@ use labctl_metrics::{CostPerAck, Need, NotPredicted, Paired};
 pub(super) const TOPIC: Topic = Topic {
     file: Some("quorum_vs_latency_full.png"),
     finding: Finding::Always(|report| finding(&report.runs)),
-    answer,
+    main_results,
     ..Topic::new("latency", "Latency by quorum", Chapter::Latency, blocks)
 };
 
@@ -68,7 +68,7 @@ fn finding(runs: &[RunReport]) -> String {
     }
 }
 
-fn answer(report: &Report) -> Option<String> {
+fn main_results(report: &Report) -> Option<String> {
     let runs = &report.runs;
     let cost = report.cost_per_ack.as_ref().map(per_acknowledgement);
     let bias_note = quorums_where(runs, is_biased);

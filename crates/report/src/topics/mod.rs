@@ -17,7 +17,7 @@ mod statistics;
 mod survival;
 mod writes;
 
-pub use staleness::after as visible_after;
+pub use staleness::visible_after;
 
 use super::topic::Topic;
 
@@ -32,7 +32,7 @@ pub(super) const TOPICS: &[Topic] = &[
     overview::VALUES,
     faults::TOPIC,
     survival::FAILOVER,
-    overtaking::OVERTAKING,
+    overtaking::REORDERING,
     overtaking::CONSTANT_RATE,
     consistency::TOPIC,
     survival::SURVIVAL,
@@ -40,7 +40,7 @@ pub(super) const TOPICS: &[Topic] = &[
     checks::MECHANISMS,
     checks::DIAGNOSIS,
     writes::DISTRIBUTION,
-    writes::COURSE,
+    writes::LATENCY_OVER_TIME,
     writes::TIMELINES,
     lag::LAG,
     durability::LOSSES,
@@ -51,7 +51,7 @@ pub(super) const TOPICS: &[Topic] = &[
     client_reads::COUNTEREXAMPLE,
     client_reads::LATENCY,
     staleness::TOPIC,
-    lag::OUTSIDE,
+    lag::POLLING,
     overhead::OVERHEAD,
     overhead::LOAD,
     comparison::SYSTEMS,

@@ -1,4 +1,4 @@
-//! Overhead per write, and the punctuality and CPU cost of the load generator.
+//! Overhead per write, and the schedule adherence and CPU cost of the load generator.
 
 use crate::charts::Hue;
 use crate::charts::rows::{self, Strip};
@@ -10,14 +10,14 @@ use crate::number::{capitalized, count, fixed, grouped, interval, listed, maybe,
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{DriverCost, LATE_MS, Need, OpenLoop};
 
-/// Half of the last displayed digit.
+/// Half of the smallest displayed unit. A smaller overhead is displayed as zero.
 const ROUNDING_MS: f64 = 0.005;
 
 pub(super) const OVERHEAD: Topic = Topic {
     file: Some("overhead.png"),
     needs: &[Need::Delays],
     finding: Finding::Always(|report| overhead_finding(&report.runs)),
-    answer: |report| answer(&report.runs),
+    main_results: |report| main_results(&report.runs),
     ..Topic::new("overhead", "Overhead", Chapter::Latency, overhead)
 };
 
@@ -89,7 +89,7 @@ fn overhead_finding(runs: &[RunReport]) -> String {
     }
 }
 
-fn answer(runs: &[RunReport]) -> Option<String> {
+fn main_results(runs: &[RunReport]) -> Option<String> {
     if !runs.iter().any(RunReport::has_delays) {
         let alone = || "No delay was injected, so all of the latency is overhead.".to_owned();
         return Some(queueing(runs).unwrap_or_else(alone));
@@ -155,7 +155,7 @@ fn open_loops(runs: &[RunReport]) -> impl Iterator<Item = OpenLoop> + Clone {
     runs.iter().filter_map(|run| run.load?.open_loop)
 }
 
-/// Summarizes the load generator's punctuality and CPU time, if either was recorded.
+/// Summarizes the load generator's schedule adherence and CPU time, if either was recorded.
 fn load_finding(runs: &[RunReport]) -> Option<String> {
     let late = range(open_loops(runs).map(|schedule| schedule.late_p99_ms), short_ms)
         .map(|range| format!("99% of the writes were sent within {range} ms of their scheduled time"));

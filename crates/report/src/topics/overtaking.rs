@@ -11,7 +11,7 @@ use crate::number::{fixed, grouped, maybe, ms};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Need, Overtaking, RacingCopy, SteadyLoad};
 
-pub(super) const OVERTAKING: Topic = Topic {
+pub(super) const REORDERING: Topic = Topic {
     file: Some("overtaking.png"),
     needs: &[Need::Trace],
     finding: Finding::IfAny(|report| {

@@ -21,7 +21,7 @@ pub(super) const TOPIC: Topic = Topic {
     file: Some("staleness.png"),
     needs: &[Need::Arrivals],
     finding: Finding::Always(|report| finding(&report.runs)),
-    answer: |report| answer(&report.runs),
+    main_results: |report| main_results(&report.runs),
     ..Topic::new("staleness", "Stale reads", Chapter::Reads, blocks)
 };
 
@@ -62,7 +62,7 @@ fn finding(runs: &[RunReport]) -> String {
     }
 }
 
-fn answer(runs: &[RunReport]) -> Option<String> {
+fn main_results(runs: &[RunReport]) -> Option<String> {
     let describe = |(quorum, (missed, older)): (u32, (String, Option<String>))| {
         let older = older.map(|older| format!(" and been stale in {older}")).unwrap_or_default();
         format!("missed the write in {missed} of cases{older} at W = {quorum}")
@@ -78,7 +78,7 @@ fn figure(runs: &[RunReport], page: &mut Page<'_>) -> Result<Block, ReportError>
         y_title: "Reads that would return the write (%)",
         curves: evenly(runs, MAX_CURVES).into_iter().filter_map(curve).collect(),
     };
-    let readers = maybe(all_reads(runs).next(), |(_, read)| reader_in_words(read, runs));
+    let readers = maybe(all_reads(runs).next(), |(_, read)| describe_read(read, runs));
     let (source, from) = if runs.iter().any(|run| run.is_outside) {
         (
             "Solid lines are estimated by polling; the true probability is between the two lines of each W.",
@@ -114,7 +114,7 @@ fn curve(run: &RunReport) -> Option<ShareCurve> {
 }
 
 /// Describes the followers that a read queries, as in `one random follower`.
-fn reader_in_words(read: &ReadStaleness, runs: &[RunReport]) -> String {
+fn describe_read(read: &ReadStaleness, runs: &[RunReport]) -> String {
     let followers = runs.first().map_or(0, RunReport::followers);
     match (read.reader, read.replicas) {
         (Reader::Random, 1) => "one random follower".to_owned(),
@@ -147,7 +147,7 @@ fn known(runs: &[RunReport]) -> impl Iterator<Item = &Staleness> {
     runs.iter().filter_map(|run| run.staleness())
 }
 
-/// Every kind of read of every run, with the run.
+/// Returns each run paired with each kind of read that was analysed for it.
 fn all_reads(runs: &[RunReport]) -> impl Iterator<Item = (&Staleness, &ReadStaleness)> {
     known(runs).flat_map(|staleness| staleness.reads.iter().map(move |read| (staleness, read)))
 }
@@ -184,7 +184,7 @@ fn kinds(runs: &[RunReport]) -> Table {
         for result in
             [(|result: &Visibility| result.p99) as fn(&Visibility) -> Option<VisibleAfter>, |result| result.p999]
         {
-            row.push(after(read.from_trace.as_ref(), read.at_latest.as_ref(), result));
+            row.push(visible_after(read.from_trace.as_ref(), read.at_latest.as_ref(), result));
             row.push(predicted_after(predicted, result));
         }
         let lag = lag_of(staleness.quorum);
@@ -220,7 +220,7 @@ fn kinds(runs: &[RunReport]) -> Table {
 }
 
 /// Formats the bounds of the time until the percentile `p` of reads returns a write, or `never` if it is not reached.
-pub fn after(
+pub fn visible_after(
     visibility: Option<&Visibility>,
     at_latest: Option<&Visibility>,
     p: fn(&Visibility) -> Option<VisibleAfter>,
@@ -232,7 +232,7 @@ pub fn after(
 /// Formats a range, or one value if both ends are equal.
 fn up_to(earliest: String, latest: Option<String>) -> String {
     match latest {
-        // A lower bound cannot start a range.
+        // A value formatted as "at least ..." cannot be the start of a range.
         Some(latest) if latest != earliest && !earliest.starts_with(AT_LEAST) => format!("{earliest} to {latest}"),
         _ => earliest,
     }
@@ -240,7 +240,7 @@ fn up_to(earliest: String, latest: Option<String>) -> String {
 
 /// Formats a predicted visibility time with its simulation error.
 fn predicted_after(visibility: Option<&Visibility>, p: fn(&Visibility) -> Option<VisibleAfter>) -> String {
-    let time = after(visibility, None, p);
+    let time = visible_after(visibility, None, p);
     let ends = visibility.and_then(p).and_then(|after| after.interval_ms.lower.zip(after.interval_ms.upper));
     let ends = ends.map(|(lower, upper)| (fixed(lower, 1), fixed(upper, 1))).filter(|(lower, upper)| lower != upper);
     ends.map_or(time.clone(), |(lower, upper)| format!("{time} ({lower} to {upper})"))
@@ -284,7 +284,7 @@ fn numbers(runs: &[RunReport]) -> Table {
             let read = read.filter(|read| read.from_trace.is_some());
             maybe(read, |read| match &read.at_latest {
                 None => time(read.from_trace.as_ref().and_then(p)),
-                latest => after(read.from_trace.as_ref(), latest.as_ref(), p),
+                latest => visible_after(read.from_trace.as_ref(), latest.as_ref(), p),
             })
         };
         row.extend([
@@ -346,7 +346,7 @@ fn replicas(runs: &[RunReport]) -> Table {
         let older = is_replayed.then(|| format!("stale, R = {}", at.replicas));
         [Some(format!("missed, R = {}", at.replicas)), older].into_iter().flatten()
     };
-    // Runs may have fewer followers than others.
+    // Some runs may have fewer followers than others.
     let widest =
         known(runs).map(|result| result.at_ack.as_slice()).max_by_key(|at_ack| at_ack.len()).unwrap_or_default();
     let row = |staleness: &Staleness| {
@@ -380,7 +380,7 @@ fn latencies(runs: &[RunReport]) -> Option<Table> {
     let writes =
         known(runs).filter_map(|result| Some(row(format!("write, W = {}", result.quorum), result.write_latency?)));
     let reads = first.reads.iter();
-    let reads = reads.filter_map(|read| Some(row(format!("read from {}", reader_in_words(read, runs)), read.latency?)));
+    let reads = reads.filter_map(|read| Some(row(format!("read from {}", describe_read(read, runs)), read.latency?)));
     Some(
         Table::new("Modelled latency in ms, excluding overhead.")
             .text(&["operation"])

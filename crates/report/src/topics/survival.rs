@@ -21,14 +21,14 @@ const MAX_NODES: usize = 8;
 
 pub(super) const FAILOVER: Topic = Topic {
     finding: Finding::IfAny(|report| failover_finding(&failovers(&report.runs))),
-    answer: |report| failover_finding(&failovers(&report.runs)).map(|finding| format!("{finding}.")),
+    main_results: |report| failover_finding(&failovers(&report.runs)).map(|finding| format!("{finding}.")),
     ..Topic::new("failover", "Failover", Chapter::Faults, failover_blocks)
 };
 
 pub(super) const SURVIVAL: Topic = Topic {
     needs: &[Need::Stores],
     finding: Finding::IfAny(|report| is_relevant(&report.runs).then(|| survival_finding(&report.runs))),
-    answer: |report| survival_answer(&report.runs),
+    main_results: |report| survival_results(&report.runs),
     ..Topic::new("survival", "Acknowledged writes that were lost", Chapter::Durability, survival_blocks)
 };
 
@@ -84,7 +84,7 @@ fn failover_finding(all: &[&FailoverFigures]) -> Option<String> {
         let lost = failover.lost.map_or_else(|| "an unknown number".to_owned(), |lost| bounds(lost, grouped));
         format!("{lost} of {} at W = {}", grouped(failover.acknowledged), failover.quorum)
     };
-    // Only a certain loss contradicts the guarantee.
+    // The guarantee is contradicted only if a write was definitely lost.
     let is_broken = |failover: &&&FailoverFigures| {
         failover.promises_none_lost() && failover.lost.is_some_and(|lost| lost.lower > 0)
     };
@@ -226,7 +226,7 @@ fn survival_finding(runs: &[RunReport]) -> String {
 }
 
 /// Reports the losses, unless the topic on faults already does.
-fn survival_answer(runs: &[RunReport]) -> Option<String> {
+fn survival_results(runs: &[RunReport]) -> Option<String> {
     let is_reported = |run: &RunReport| run.faults.as_ref().is_some_and(|faults| faults.figures.leader_loss.is_some());
     if !runs.iter().any(|run| has_loss(&run.survival)) || runs.iter().any(is_reported) {
         return None;

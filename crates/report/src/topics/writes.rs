@@ -28,10 +28,10 @@ pub(super) const DISTRIBUTION: Topic = Topic {
     ..Topic::new("distribution", "Latency distributions", Chapter::Latency, distribution)
 };
 
-pub(super) const COURSE: Topic = Topic {
+pub(super) const LATENCY_OVER_TIME: Topic = Topic {
     file: Some("latency_over_time.png"),
     finding: Finding::IfAny(|report| halves(&report.runs)),
-    ..Topic::new("course", "Latency over time", Chapter::Latency, course)
+    ..Topic::new("course", "Latency over time", Chapter::Latency, latency_over_time)
 };
 
 pub(super) const TIMELINES: Topic = Topic {
@@ -90,7 +90,7 @@ fn fastest_and_slowest(runs: &[RunReport]) -> String {
     }
 }
 
-fn course(report: &Report, page: &mut Page<'_>) -> Blocks {
+fn latency_over_time(report: &Report, page: &mut Page<'_>) -> Blocks {
     let panel = |run: &RunReport| panel(run.quorum, &run.course.plotted, Vec::new());
     let scatter = scatter(evenly(&report.runs, MAX_PANELS).into_iter().map(panel).collect());
     let reading = "Each mark shows a write's start time and latency. Dots are acknowledged writes, crosses are \

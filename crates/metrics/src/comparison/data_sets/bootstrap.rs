@@ -112,7 +112,7 @@ impl Side {
         Resample { side: self, counts: vec![0; self.len()], cumulative: vec![0; self.len()] }
     }
 
-    /// The sample is the resample that takes each value once.
+    /// The original sample equals the resample that takes each value exactly once.
     fn sample_statistics(&self) -> Option<Statistics> {
         let mut once = self.resample();
         once.counts.fill(1);
@@ -145,7 +145,7 @@ impl Resample<'_> {
         [mean_ms, p50, p95, p99]
     }
 
-    /// Type 7, as in [`Sample::quantile_ms`](crate::Sample::quantile_ms).
+    /// The type 7 quantile of Hyndman and Fan, as in [`Sample::quantile_ms`](crate::Sample::quantile_ms).
     fn quantile_ms(&self, p: f64) -> f64 {
         let position = (self.side.len() - 1) as f64 * p;
         let below = position.floor();

@@ -29,11 +29,11 @@ pub struct Comparison {
     pub right: ExperimentName,
     /// Differences in configuration and environment, sorted by path. Timestamps and quorums are ignored.
     pub conditions: Vec<ConditionDifference>,
-    /// Quorums that only the left has.
+    /// Quorums that were run only in the left data set.
     pub only_left: Vec<u32>,
-    /// Quorums that only the right has.
+    /// Quorums that were run only in the right data set.
     pub only_right: Vec<u32>,
-    /// Quorums that both have, ascending.
+    /// Quorums that were run in both data sets, in ascending order.
     pub runs: Vec<RunComparison>,
 }
 
@@ -42,9 +42,9 @@ pub struct Comparison {
 pub struct RunComparison {
     /// W.
     pub quorum: u32,
-    /// Acknowledged writes on the left.
+    /// Acknowledged writes in the left run.
     pub left_n: u64,
-    /// Acknowledged writes on the right.
+    /// Acknowledged writes in the right run.
     pub right_n: u64,
     /// Whether both runs acknowledged the same writes with the same delays. If so, they are resampled in pairs, which
     /// removes delay noise from the intervals.
@@ -63,7 +63,7 @@ pub struct RunComparison {
     pub p95: Shift,
     /// 99th percentile of latency.
     pub p99: Shift,
-    /// The followers' agreement with their leaders, pair by pair.
+    /// A comparison of the two runs' divergence for each follower-key pair.
     pub pairs: PairAgreement,
     /// Acknowledged writes in the left run for which no node ends up with that value or a newer one. `None` if no node
     /// was reachable.
@@ -91,19 +91,19 @@ pub struct PairAgreement {
     pub right_verdict: Verdict,
     /// Pairs that could be checked in both runs.
     pub judged: u64,
-    /// Pairs that are in the same state on both.
+    /// Pairs that are in the same state in both runs.
     pub agreeing: u64,
-    /// Pairs that differ from their leader on both sides.
+    /// Pairs that differ from the leader in both runs.
     pub diverged_both: u64,
     /// Pairs that diverged only in the left run.
     pub diverged_left: u64,
     /// Pairs that diverged only in the right run.
     pub diverged_right: u64,
-    /// Each pair that is not in the same state on both sides, by follower, then key.
+    /// Each pair that is not in the same state in both runs, by follower, then key.
     pub disagreeing: Vec<PairDisagreement>,
 }
 
-/// A pair that is not in the same state on both sides.
+/// A pair that is not in the same state in both runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct PairDisagreement {
     pub follower: NodeId,

@@ -63,7 +63,8 @@ fn unpaired_noise_hides_a_three_millisecond_shift() {
     let run = &comparison.runs[2];
     assert!(!run.paired);
     assert!(run.mean.interval_ms.lower.unwrap() < 3.0 && 3.0 < run.mean.interval_ms.upper.unwrap(), "{:?}", run.mean);
-    // About 4 standard errors of the difference of two means with a deviation of 189 ms.
+    // The tolerance is about 4 standard errors of the difference of two means, each with a standard deviation of 189
+    // ms.
     assert!((80.0..140.0).contains(&(run.mean.interval_ms.upper.unwrap() - run.mean.interval_ms.lower.unwrap())));
     let paths: Vec<&str> = comparison.conditions.iter().map(|condition| condition.path.as_str()).collect();
     assert_eq!(paths, ["config.seed", "seed"]);

@@ -40,7 +40,7 @@ pub struct SideBySide {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ComparedSystem {
-    /// The experiment that measured it.
+    /// The experiment that measured the system.
     pub experiment: ExperimentName,
     /// The system's name.
     pub system: String,
@@ -111,8 +111,8 @@ fn has_delays(config: &Experiment) -> bool {
     config.network.has_delays(config.followers.get())
 }
 
-/// Whether exactly one system varies its follower count with W and both have constant delays. Either both or neither
-/// must have zero delay.
+/// Whether exactly one system varies its follower count with W and both have constant delays. If one system has zero
+/// delay, the other must also have zero delay.
 fn have_comparable_constant_delays(this: &Experiment, that: &Experiment) -> bool {
     let is_constant = |experiment: &Experiment| experiment.network.has_constant_delays(experiment.followers.get());
     this.followers_by_quorum.0 != that.followers_by_quorum.0

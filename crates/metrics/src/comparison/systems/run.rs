@@ -216,7 +216,7 @@ pub enum OverheadBasis {
     SimulatedRuns,
 }
 
-/// Half of the last displayed digit.
+/// Half of the smallest displayed unit, which is the tolerance for rounding.
 const ROUNDING_MS: f64 = 0.005;
 
 impl SystemOverhead {

@@ -17,7 +17,7 @@ pub const MIN_WRITES: u32 = 1_000;
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Throughput {
-    /// The experiment that measured it.
+    /// The experiment that measured the throughput.
     pub experiment: ExperimentName,
     /// The system's name.
     pub system: String,
@@ -145,7 +145,7 @@ impl Throughput {
     }
 }
 
-/// Whether each round of a series began after the earlier rounds of all others under the same load at the same W.
+/// Whether each round of a series began after the earlier rounds of all others with the same workload and W.
 fn is_interleaved(series: &[(&RunFigures, Vec<Round>)], index: usize) -> Option<bool> {
     let (own, rounds) = series.get(index)?;
     let is_comparable = |run: &RunFigures| load(run) == load(own) && run.manifest.quorum == own.manifest.quorum;

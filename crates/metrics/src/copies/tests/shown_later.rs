@@ -71,7 +71,7 @@ fn delayed_visibility_is_not_a_violation() {
 #[test]
 fn followers_that_return_no_writes_are_inconclusive() {
     assert_eq!(check_quorum(&run(5, |_, _| None)), (0, 10, 0));
-    // The follower shows all other writes, so the missing one did not arrive.
+    // The follower returns all other writes, so the missing one did not arrive.
     assert_eq!(check_quorum(&run(32, |write, arrived_ms| (write != 4).then_some(arrived_ms))), (10, 0, 1));
 }
 

@@ -1,4 +1,4 @@
-//! Estimates the writes that a leader failure would lose at each instant of the load, and checks that acknowledged
+//! Estimates the writes that a leader failure would lose at each instant of the workload, and checks that acknowledged
 //! writes had reached W followers.
 
 use serde::Serialize;
@@ -29,9 +29,9 @@ pub(crate) const CLOCK_TOLERANCE: TimeSpan = TimeSpan::new(1_000);
 pub struct Exposure {
     /// The number of followers that hold a copy. Writes with 0 copies would be lost with the leader.
     pub copies: u32,
-    /// The time-weighted mean number of such writes during the load.
+    /// The time-weighted mean number of such writes during the workload.
     pub mean_writes: Bounds<f64>,
-    /// The maximum number of such writes during the load.
+    /// The maximum number of such writes during the workload.
     pub max_writes: Bounds<u64>,
     /// When the upper bound of `max_writes` was first reached, in milliseconds since the start of the run.
     pub max_at_ms: f64,
@@ -44,9 +44,9 @@ pub struct Exposure {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Loss {
-    /// The time-weighted mean during the load.
+    /// The time-weighted mean during the workload.
     pub mean_writes: Bounds<f64>,
-    /// The maximum during the load.
+    /// The maximum during the workload.
     pub max_writes: Bounds<f64>,
 }
 
@@ -72,7 +72,7 @@ pub struct Durability {
     pub acknowledged: u64,
     /// Acknowledged writes whose version is not known.
     pub without_version: u64,
-    /// By number of copies, from 0 to N.
+    /// The acknowledged writes, grouped by their number of copies from 0 to N.
     pub exposure: Vec<Exposure>,
     /// The acknowledged writes that a leader failure would lose.
     pub loss: LossAtDeath,
@@ -132,11 +132,11 @@ pub struct ExpectedLoss {
     /// Simulated runs.
     #[cfg_attr(feature = "schema", schemars(range(min = 1)))]
     pub trials: u32,
-    /// If the follower that has received the newest write takes over.
+    /// The loss if the follower that has received the newest write is promoted.
     pub most_advanced: LossExpectation,
-    /// If a random follower takes over.
+    /// The loss if a random follower is promoted.
     pub random: LossExpectation,
-    /// If all followers' data are merged.
+    /// The loss if all followers' data are merged.
     pub union: LossExpectation,
 }
 

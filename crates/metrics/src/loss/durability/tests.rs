@@ -32,7 +32,7 @@ fn exactly(state: &Exposure) -> (f64, u64, u64) {
 fn a_single_write_goes_from_w_copies_to_n() {
     let load_until = planned(1, "other", 60, [1, 1, 1, 1, 1]);
     let run = RunBuilder::new(2).write(planned(0, "k", 0, STAIRS)).write(load_until).build();
-    // The first write is acknowledged at 20 us with two copies. The second ends the load at 61 us.
+    // The first write is acknowledged at 20 us with two copies. The second ends the workload at 61 us.
     let durability = Durability::of(&run);
     assert_eq!(run.manifest.load_us, TimeSpan::new(61));
     let expected =
@@ -47,7 +47,7 @@ fn asynchronous_writes_would_be_lost_until_their_first_copy() {
     let run = RunBuilder::new(0).write(planned(0, "k", 0, STAIRS)).write(planned(1, "k2", 20, STAIRS)).build();
     let durability = Durability::of(&run);
     assert_eq!(run.manifest.load_us, TimeSpan::new(20));
-    // The first write has no copy from 0 to 10 us. The second starts at 20 us, when the load ends.
+    // The first write has no copy from 0 to 10 us. The second starts at 20 us, when the workload ends.
     assert_eq!(exactly(&durability.exposure[0]), (0.5, 1, 0));
     assert_eq!(durability.guarantee(), Ok(()));
 }

@@ -25,7 +25,8 @@ pub struct FailoverFigures {
     pub facts: FailoverFacts,
     /// Followers that were reachable after the leader failed.
     pub survivors: Vec<NodeId>,
-    /// The follower that became the leader, or was read in its place. `None` if no follower was reachable.
+    /// The follower that became the leader, or whose data were read instead of the failed leader's. `None` if no
+    /// follower was reachable.
     pub chosen: Option<NodeId>,
     /// The number of writes acknowledged before the new leader's store was read.
     pub acknowledged: u64,
@@ -175,7 +176,7 @@ pub fn keeps_order(config: &Experiment) -> bool {
     let limit_ms = config.network.replication_timeout_s.secs() * 1000.0;
     let is_in_time = |link: &LinkDelays| match link.write.upper_bound_ms() {
         Some(max_ms) => max_ms < limit_ms,
-        // With this probability, a timeout is not expected in a cluster's lifetime.
+        // A timeout with this probability is too rare to be expected in a cluster's lifetime.
         None => link.write.survival(limit_ms) < 1e-15,
     };
     config.link_order() == LinkOrder::Ordered && config.network.links(config.followers.get()).iter().all(is_in_time)

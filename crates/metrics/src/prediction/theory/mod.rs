@@ -39,7 +39,7 @@ pub enum NotPredicted {
     /// Every write times out or, for lag, no write reaches all followers in time.
     #[error("the delays are so long that writes or their replication messages time out")]
     Truncated,
-    /// A fault changed the network or stopped nodes during the load.
+    /// A fault changed the network or stopped nodes during the workload.
     #[error("a fault changed the conditions during the run")]
     Faults,
     /// A new leader was elected, and the configured delays do not apply to its links.
@@ -88,8 +88,8 @@ pub struct PredictedFigures {
     pub run_spread: Option<RunSpread>,
 }
 
-/// The experiment with the delays that actually applied during the run. A `slow` fault that covers the entire load is
-/// treated as extra link delay.
+/// The experiment with the delays that actually applied during the run. A `slow` fault that covers the entire workload
+/// is treated as extra link delay.
 ///
 /// # Errors
 ///

@@ -28,7 +28,7 @@ pub struct Lag {
     pub quorum: u32,
     /// The sample size: the number of acknowledged writes.
     pub n: u64,
-    /// Acknowledged writes that some follower never got.
+    /// Acknowledged writes that some follower never received.
     pub never_everywhere: Bounds<u64>,
     /// Acknowledged writes whose arrival at the last follower is not known exactly.
     pub not_exact: u64,
