@@ -27,8 +27,8 @@ fn command(lab: &Lab, fake: &Fake, args: &[&str]) -> Command {
     command
 }
 
-fn run(answers: &[&str], args: &[&str]) -> Ended {
-    let (lab, fake) = (Lab::new(SMALL), Fake::new(answers));
+fn run(responses: &[&str], args: &[&str]) -> Ended {
+    let (lab, fake) = (Lab::new(SMALL), Fake::new(responses));
     let ended: Ended = command(&lab, &fake, args).output().unwrap().into();
     assert!(!lab.path("data/W1").exists());
     ended
@@ -54,10 +54,10 @@ fn unavailable_docker_gives_advice() {
         ),
         (no_compose, "no Docker Compose: docker: 'compose' is not a docker command.", "install the Compose plug-in"),
     ];
-    for (answers, problem, advice) in cases {
-        let ended = run(&[answers], &["run", "all", "--backend", "compose"]);
+    for (responses, problem, advice) in cases {
+        let ended = run(&[responses], &["run", "all", "--backend", "compose"]);
         assert_eq!((ended.code, ended.stdout.as_str()), (Some(3), ""), "{}", ended.stderr);
-        for part in [problem, advice, "or use the process backend"] {
+        for part in [problem, advice, "or use the `process` backend"] {
             assert!(ended.stderr.contains(part), "{part}: {}", ended.stderr);
         }
     }
@@ -118,7 +118,7 @@ fn down_removes_only_orphaned_projects() {
     let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
     assert_eq!((ended.code, ended.stdout.as_str()), (Some(0), "removed labctl-dead-w1-00\n"), "{}", ended.stderr);
     for name in ["labctl-else-w1-00", "labctl-old-w1-00"] {
-        assert!(ended.stderr.contains(&format!("left alone {name}: it was started in /z")), "{}", ended.stderr);
+        assert!(ended.stderr.contains(&format!("did not remove {name}: it was started in /z")), "{}", ended.stderr);
     }
     let calls = fake.calls("?");
     let removed: Vec<_> = calls.iter().filter(|call| call.starts_with("docker rm ")).collect();
@@ -143,7 +143,7 @@ fn stuck_network_is_reported_only_by_down() {
     let down: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
     assert_eq!((down.code, down.stdout.as_str()), (Some(0), ""), "{}", down.stderr);
     assert!(
-        down.stderr.contains("left alone labctl-dead-w1-00: the engine reports its empty network"),
+        down.stderr.contains("did not remove labctl-dead-w1-00: the project's network could not be removed"),
         "{}",
         down.stderr
     );
@@ -180,7 +180,7 @@ fn up_replaces_only_its_own_cluster_and_only_on_request() {
         (ended.stderr, called("docker rm "), called(" up "))
     };
     let (stderr, removed, started) = up(&ours, &["up", "1", "--backend", "compose"]);
-    assert!(stderr.contains("`labctl up --replace` replaces it"), "{stderr}");
+    assert!(stderr.contains("`labctl up --replace` to replace the cluster"), "{stderr}");
     assert_eq!((removed, started), (None, None));
 
     let (stderr, removed, started) = up(&ours, &["up", "1", "--backend", "compose", "--replace"]);
@@ -212,7 +212,7 @@ fn down_leaves_the_cluster_of_another_folder() {
     let fake = Fake::new(&[ENGINE, &running_cluster(other.path())]);
     let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
     assert_eq!((ended.code, ended.stdout.as_str()), (Some(0), ""), "{}", ended.stderr);
-    assert!(ended.stderr.contains("`labctl down` there removes it"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("to remove it, run `labctl down` in that folder"), "{}", ended.stderr);
     assert!(!fake.path("gone").exists());
 }
 
@@ -243,8 +243,8 @@ fn down_reports_an_unreachable_engine() {
         ("echo 'permission denied while trying to connect' >&2; exit 1", Some(3), "this user cannot access"),
         ("echo 'Cannot connect to the Docker daemon.' >&2; exit 1", Some(0), "skipped the container cleanup"),
     ];
-    for (answers, code, expected) in cases {
-        let (lab, fake) = (Lab::new(SMALL), Fake::new(&[answers]));
+    for (responses, code, expected) in cases {
+        let (lab, fake) = (Lab::new(SMALL), Fake::new(&[responses]));
         let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
         assert_eq!((ended.code, ended.stdout.as_str()), (code, ""), "{}", ended.stderr);
         assert!(ended.stderr.contains(expected), "{}", ended.stderr);
@@ -258,7 +258,7 @@ fn used_and_ignored_variables_are_listed() {
     command.env("DOCKER_HOST", "tcp://127.0.0.1:1").env("WRITE_QUORUM", "3").env("DELAY_SEED", "4").env("ROLE", " ");
     let ended: Ended = command.output().unwrap().into();
     assert!(ended.stderr.contains("used: DOCKER_HOST=tcp://127.0.0.1:1\n"), "{}", ended.stderr);
-    assert!(ended.stderr.contains("ignored: DELAY_SEED, WRITE_QUORUM ("), "{}", ended.stderr);
+    assert!(ended.stderr.contains("configures the nodes: DELAY_SEED, WRITE_QUORUM\n"), "{}", ended.stderr);
 }
 
 #[test]

@@ -10,7 +10,7 @@ fn exported_variables_do_not_reach_the_nodes() {
     let mut command = lab.command(&["run", "1", "--no-report"]);
     let ended: Ended = command.env("TRACE_CAPACITY", "10").env("WRITE_QUORUM", "3").output().unwrap().into();
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert!(ended.stderr.contains("ignored: TRACE_CAPACITY, WRITE_QUORUM ("), "{}", ended.stderr);
+    assert!(ended.stderr.contains("configures the nodes: TRACE_CAPACITY, WRITE_QUORUM\n"), "{}", ended.stderr);
     let manifest: serde_json::Value = serde_json::from_str(&lab.read("data/W1/manifest.json")).unwrap();
     assert_eq!(manifest["trace_dropped"], 0);
     assert_eq!(lab.read("data/W1/replication.csv").lines().count(), 1 + 20 * 3);

@@ -160,11 +160,6 @@ fn missing_image_is_reported_and_auto_uses_processes() {
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
     let line = ended.stderr.lines().last().unwrap();
     assert!(line.contains(&missing), "{line}");
-    assert!(
-        line.contains(
-            "; the nodes cannot run as local processes either: cannot find the program `no-such-server` \
-        in PATH"
-        ),
-        "{line}"
-    );
+    let local = "; the nodes cannot run as local processes either: cannot find the program `no-such-server` in PATH";
+    assert!(line.contains(local), "{line}");
 }

@@ -40,7 +40,7 @@ pub trait BackendKind: Debug + Sync {
 
 /// A backend that is ready to create clusters.
 pub trait Backend: Debug + Send + Sync {
-    /// The name recorded in manifests.
+    /// The name recorded in each run's `manifest.json`.
     fn name(&self) -> &'static str;
 
     /// The name, followed by version information or the reason why `auto` chose the backend.
@@ -167,5 +167,5 @@ pub struct DoctorLine {
 }
 
 /// The advice shown if a `labctl up` cluster already exists.
-pub const REPLACE_ADVICE: &str = "`labctl up --replace` replaces it and discards its data; \
-                                  `labctl down` removes it";
+pub const REPLACE_ADVICE: &str =
+    "run `labctl up --replace` to replace the cluster and discard its data, or `labctl down` to remove it";

@@ -125,9 +125,8 @@ const ADVICE: [(&str, &str); 4] = [
 ];
 
 /// Each cluster uses one network, and the default address pools allow about 30.
-const ADDRESS_POOLS: &str = "the engine has no addresses left for another network: remove networks that nothing uses \
-                             (`docker network prune`), or give it more (`default-address-pools` in \
-                             /etc/docker/daemon.json)";
+const ADDRESS_POOLS: &str = "the Docker engine has no addresses left for another network: remove unused networks \
+    (`docker network prune`), or configure more addresses (`default-address-pools` in /etc/docker/daemon.json)";
 
 /// Two networks cannot have overlapping subnets.
 const SUBNET: &str = "an existing network overlaps a subnet in the Compose file (`ipam`): remove that network, \
@@ -135,10 +134,10 @@ const SUBNET: &str = "an existing network overlaps a subnet in the Compose file 
 
 /// docker-compose 1.29 uses API 1.41, but Docker Engine 29.0 requires 1.44 or later.
 const OLD_CLIENT: &str =
-    "the engine is too new for this client: install the Compose plug-in (package docker-compose-plugin)";
+    "the Docker engine is too new for this client: install the Compose plug-in (package docker-compose-plugin)";
 
 /// The advice for an error message, or an empty string.
 fn advice(output: &str) -> &'static str {
     let output = output.to_lowercase();
-    ADVICE.iter().find(|(words, _)| output.contains(words)).map_or("", |(_, advice)| advice)
+    ADVICE.iter().find(|(fragment, _)| output.contains(fragment)).map_or("", |(_, advice)| advice)
 }

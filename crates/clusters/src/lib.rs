@@ -128,7 +128,7 @@ impl ClusterSpec {
     }
 }
 
-/// A `labctl drive` process that generates load from inside the nodes' network.
+/// A `labctl drive` process that generates the workload from inside the nodes' network.
 #[derive(Debug)]
 pub struct RemoteDriver {
     pub input: PipeWriter,
@@ -165,7 +165,7 @@ pub trait Cluster: Send {
         Ok(None)
     }
 
-    /// Restarts every proxy's delay sequence at its first time slot.
+    /// Restarts every proxy's sequence of delays from the beginning.
     fn start_epoch(&mut self) -> Result<(), ClusterError>;
 
     /// Checks that no node has exited unexpectedly.
@@ -196,6 +196,6 @@ pub trait Cluster: Send {
     /// Keeps the nodes running after drop, if the backend supports it. See [`UpCluster::outlives_labctl`].
     fn detach(&mut self) {}
 
-    /// The backend's name and versions, for the manifest.
+    /// The backend's name and versions, which are recorded in the run's `manifest.json`.
     fn facts(&self) -> BackendFacts;
 }

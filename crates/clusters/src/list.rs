@@ -42,7 +42,10 @@ pub fn choose(
         lab.flat_map(|node| set_variables(node.environment.keys().map(String::as_str))).map(|(name, _)| name).collect();
     if !ignored.is_empty() {
         let ignored: Vec<&str> = ignored.into_iter().collect();
-        (request.tell)(&format!("ignored: {} (nodes are configured by experiments.toml)", ignored.join(", ")));
+        (request.tell)(&format!(
+            "ignoring these environment variables, because experiments.toml configures the nodes: {}",
+            ignored.join(", ")
+        ));
     }
     match BACKENDS.iter().find(|(named, _)| *named == choice) {
         Some(named) if !is_possible(named, hosting) => Err(ClusterError::Setup(impossible(named))),

@@ -1,4 +1,5 @@
-//! Identifies the process that created a resource, despite PID reuse and engines shared between containers or machines.
+//! Identifies the process that created a resource, even if PIDs are reused or several containers or machines share one
+//! Docker engine.
 
 use std::fmt;
 use std::fs;

@@ -171,10 +171,13 @@ fn unavailable_image_gives_a_one_line_error() {
     let prepared =
         Deployment::prepare(docker, ContainerSpec::Image(spec), &[], own_image(), &log, &CancellationToken::new());
     let error = prepared.unwrap_err().to_string();
-    assert_eq!(messages.borrow()[0], "the engine has no image 127.0.0.1:1/labctl/none:1: pulling it");
+    assert_eq!(
+        messages.borrow()[0],
+        "pulling the image 127.0.0.1:1/labctl/none:1, which the Docker engine does not have yet"
+    );
     assert!(error.starts_with("the image 127.0.0.1:1/labctl/none:1 is not on this machine and cannot be pulled: "));
     assert!(error.contains("scripts/image-from-binary NAME PROGRAM"), "{error}");
-    assert!(error.ends_with("name it in experiments.toml ([system.redis] image = \"NAME\")"), "{error}");
+    assert!(error.ends_with("set its name in experiments.toml ([system.redis] image = \"NAME\")"), "{error}");
     assert_eq!(error.lines().count(), 1, "{error}");
 }
 

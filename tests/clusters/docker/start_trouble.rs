@@ -30,7 +30,8 @@ services:
 "#;
     for deployment in deployments(folder.path(), file) {
         let error = cluster_of(&deployment, nodes()).up(&CancellationToken::new()).unwrap_err().to_string();
-        let check = "copy-1: other services are waiting for its failing health check: `no-such-curl http://localhost";
+        let check = "copy-1: its health check is failing, and other services are waiting for it to pass: `no-such-curl \
+             http://localhost";
         assert!(error.starts_with(check) && error.contains("executable file not found"), "{error}");
     }
 }
@@ -52,7 +53,8 @@ services:
         let mut cluster = cluster_of(&deployment, nodes.clone());
         cluster.up(&CancellationToken::new()).unwrap();
         let message = cluster.unreachable(LEADER).unwrap();
-        let expected = "nothing is reachable on port 8000 of its container; usually the program listens on 127.0.0.1";
+        let expected = "nothing is reachable on port 8000 of its container; the usual cause is that the program \
+                        listens on 127.0.0.1";
         assert!(message.starts_with(expected), "{message}");
         assert!(cluster.unreachable(F2).is_some());
         assert_eq!(cluster.unreachable(F1), None);

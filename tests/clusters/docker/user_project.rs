@@ -234,11 +234,11 @@ fn invalid_compose_file_gives_a_one_line_error() {
         };
         assert_eq!(
             error_for(FILE, &|project| project.file.set_file_name("docker-compose.yml")),
-            "there is no DIR/docker-compose.yml, which [system.mine.start] compose names; in DIR there is compose.yml"
+            "cannot find DIR/docker-compose.yml (set in [system.mine.start] compose); DIR contains compose.yml"
         );
         assert_eq!(
             error_for(FILE, &|project| drop(project.services.insert(F2, "copy-3".to_owned()))),
-            "DIR/compose.yml has no service copy-3, which [system.mine.start] compose names; its services are copy-1, \
+            "DIR/compose.yml has no service copy-3 (set in [system.mine.start] compose); its services are copy-1, \
              copy-2, main, ui"
         );
         assert_eq!(
@@ -248,7 +248,7 @@ fn invalid_compose_file_gives_a_one_line_error() {
             ),
             "the service copy-2 of DIR/compose.yml has network_mode host, which prevents publishing its ports; remove network_mode"
         );
-        let prefix = "Compose cannot parse DIR/compose.yml, which [system.mine.start] compose names: ";
+        let prefix = "Compose cannot parse DIR/compose.yml (set in [system.mine.start] compose): ";
         for (file, text) in [("services: [", ""), ("services: {main: {imgae: x}}", "imgae"), ("", "")] {
             let refused = error_for(file, &|_| {});
             assert!(refused.starts_with(prefix) && refused.contains(text), "{refused}");

@@ -199,11 +199,15 @@ fn mounts_that_services_can_write_are_listed_before_the_run() {
     for programs in composes(tools.path()) {
         let name = &resources.name;
         let expected = [
-            format!("because of the mounts in compose.yml, runs write to ./FOLDER (as does the container {name}-app)"),
             format!(
-                "each run uses temporary replacements and leaves these unchanged: volume data ({name}-data), volume disk ({}), \
-                 volume more ({name}-more), network lab ({name}-net), network web ({name}-web); keep_volumes and keep_networks of \
-                 [system.mine.start] compose select the originals instead",
+                "because of the mounts in compose.yml, each run will write to ./FOLDER (as does the container \
+                 {name}-app)"
+            ),
+            format!(
+                "these volumes and networks stay unchanged, because each run uses temporary replacements: volume \
+                 data ({name}-data), volume disk ({}), volume more ({name}-more), network lab ({name}-net), network \
+                 web ({name}-web); to use the originals, list them in keep_volumes or keep_networks of \
+                 [system.mine.start] compose",
                 resources.folder.path().display()
             ),
         ];

@@ -40,12 +40,12 @@ fn read_log(cluster: &mut ProcessCluster, node: &str) -> String {
     String::from_utf8_lossy(&cluster.logs()[node]).into_owned()
 }
 
-/// Waits until the node's log contains `words`, and returns the log.
-fn wait_for_log(cluster: &mut ProcessCluster, node: &str, words: &str) -> String {
+/// Waits until the node's log contains `expected`, and returns the log.
+fn wait_for_log(cluster: &mut ProcessCluster, node: &str, expected: &str) -> String {
     let mut text = String::new();
-    wait_until(words, || {
+    wait_until(expected, || {
         text = read_log(cluster, node);
-        text.contains(words)
+        text.contains(expected)
     });
     text
 }
@@ -202,7 +202,7 @@ fn large_output_is_truncated_without_blocking() {
     let log = wait_for_log(&mut cluster, "leader", "listens on ");
     assert!(log.len() < 3 * 1024 * 1024, "{}", log.len());
     assert!(log.starts_with("first\n") && log.contains("\nlast\n"));
-    assert!(log.contains("bytes of this log are not kept]"));
+    assert!(log.contains("bytes of this log were discarded]"));
 }
 
 #[test]

@@ -193,8 +193,8 @@ fn failed_health_check_shows_the_service_and_output() {
         esac"#;
     let fake = Fake::new(&[ENGINE, RUNNING, fails]);
     let error = cluster(&fake).up(&CancellationToken::new()).unwrap_err().to_string();
-    let expected = "f1: other services are waiting for its failing health check: `curl -f localhost` (exit code 127)\n    \
-                    sh: curl: not found";
+    let expected = "f1: its health check is failing, and other services are waiting for it to pass: \
+                    `curl -f localhost` (exit code 127)\n    sh: curl: not found";
     assert_eq!(error, expected);
 }
 

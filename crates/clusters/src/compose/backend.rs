@@ -64,7 +64,8 @@ impl BackendKind for ComposeKind {
         })?;
         if let Some(engine) = remote_engine(&docker, cancel) {
             let found = format!("the Docker engine is on another machine ({engine}), so labctl cannot reach the nodes");
-            let advice = "run labctl there, or select a local engine (`docker context use`, DOCKER_HOST)".to_owned();
+            let advice =
+                "run labctl on that machine, or select a local engine (`docker context use`, DOCKER_HOST)".to_owned();
             return Err(ClusterError::Unusable { found, advice }.into());
         }
         let deployment = Deployment::prepare(docker, containers, nodes, OwnImage::default(), notify, cancel)?;

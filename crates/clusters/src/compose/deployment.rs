@@ -99,7 +99,7 @@ fn fetch(
         }
     }
     let image = spec.pulled_as();
-    notify(&format!("the engine has no image {image}: pulling it"));
+    notify(&format!("pulling the image {image}, which the Docker engine does not have yet"));
     let progress = |elapsed: Duration| notify(&format!("pulling {image} ({} s so far)", elapsed.as_secs()));
     let pulled = docker.client(PULL_LIMIT).args(["pull", "--quiet", image]).read_with_progress(&progress, cancel);
     match pulled {
@@ -126,8 +126,8 @@ fn unobtainable(spec: &ImageSpec, why: &str) -> ClusterError {
     ClusterError::Unusable {
         found: format!("the image {image} is not on this machine and cannot be pulled: {why}"),
         advice: format!(
-            "build one from a local program (`scripts/image-from-binary NAME PROGRAM`) or load one, and name it \
-             in experiments.toml ({setting} = \"NAME\")"
+            "build an image from a local program (`scripts/image-from-binary NAME PROGRAM`) or load an image, and \
+             then set its name in experiments.toml ({setting} = \"NAME\")"
         ),
     }
 }

@@ -47,13 +47,13 @@ impl ComposeCluster {
         }
         let other = match &self.deployment.containers {
             ContainerSpec::Project(project) => {
-                format!(", or listens on a port other than the one in {}", project.setting)
+                format!("; also check that the program listens on the port set in {}", project.setting)
             }
             ContainerSpec::Image(_) => String::new(),
         };
         Some(format!(
-            "nothing is reachable on port {} of its container; usually the program listens on 127.0.0.1 there and has to \
-             listen on 0.0.0.0{other}",
+            "nothing is reachable on port {} of its container; the usual cause is that the program listens on \
+             127.0.0.1 instead of 0.0.0.0{other}",
             self.deployment.containers.port_of(node)
         ))
     }
@@ -69,7 +69,10 @@ fn failed(service: &str, inspected: &Value) -> Option<ClusterError> {
     let words: Vec<&str> = check.as_array()?.iter().skip(1).filter_map(Value::as_str).collect();
     let last = health["Log"].as_array().and_then(|log| log.last());
     let ended = last.map_or("still running".to_owned(), |last| format!("exit code {}", last["ExitCode"]));
-    let reason = format!("other services are waiting for its failing health check: `{}` ({ended})", words.join(" "));
+    let reason = format!(
+        "its health check is failing, and other services are waiting for it to pass: `{}` ({ended})",
+        words.join(" ")
+    );
     let output = last.and_then(|last| last["Output"].as_str()).unwrap_or_default();
     Some(ClusterError::of_node(service, reason, output.as_bytes()))
 }

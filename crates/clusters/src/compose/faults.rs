@@ -41,7 +41,7 @@ impl ComposeCluster {
             NodeAction::Mute => self.order(node, ProxyOrder::Mute)?,
             NodeAction::Slow { added_ms } => self.order(node, ProxyOrder::Slow { added_ms })?,
             NodeAction::Pass => self.order(node, ProxyOrder::Pass)?,
-            // Clients reach the leader through a proxy, so cutting its links already hides it.
+            // Clients reach the leader through a proxy, so cutting its links already makes it unreachable for them.
             NodeAction::Hide | NodeAction::Show if node.is_leader() => {}
             NodeAction::Hide => self.network("disconnect", name, cancel)?,
             NodeAction::Show => self.network("connect", name, cancel)?,

@@ -43,7 +43,7 @@ impl OwnContainer {
     }
 
     /// The host path of a file, or `None` if the file is not on a mount.
-    pub(super) fn outside(&self, path: &Path) -> Option<String> {
+    pub(super) fn host_path(&self, path: &Path) -> Option<String> {
         self.mounts.iter().find_map(|mount| {
             let rest = path.strip_prefix(&mount.destination).ok()?.to_str()?;
             Some(if rest.is_empty() { mount.source.clone() } else { format!("{}/{rest}", mount.source) })
@@ -55,8 +55,8 @@ impl OwnContainer {
         let services = file["services"].as_object_mut().into_iter().flat_map(|services| services.values_mut());
         let volumes = services.filter_map(|service| service.get_mut("volumes")?.as_array_mut()).flatten();
         for volume in volumes.filter(|volume| volume["type"] == "bind") {
-            if let Some(outside) = volume["source"].as_str().and_then(|source| self.outside(Path::new(source))) {
-                volume["source"] = outside.into();
+            if let Some(host_path) = volume["source"].as_str().and_then(|source| self.host_path(Path::new(source))) {
+                volume["source"] = host_path.into();
             }
         }
     }

@@ -142,7 +142,7 @@ impl ComposeCluster {
         match containers {
             ContainerSpec::Image(image) => {
                 // The files must be in a directory that the engine can access.
-                let is_seen = inside.as_ref().is_none_or(|inside| inside.outside(&env::temp_dir()).is_some());
+                let is_seen = inside.as_ref().is_none_or(|inside| inside.host_path(&env::temp_dir()).is_some());
                 let files = if is_seen { OwnedFolder::new() } else { OwnedFolder::new_in(folder) };
                 let files = self.files.insert(files.map_err(ClusterError::temporary)?);
                 let nodes = ImageNodes { run, image, image_id: &self.deployment.image, files: files.path() };
@@ -167,7 +167,7 @@ impl ComposeCluster {
         let mut running = BTreeMap::new();
         for node in self.names().into_iter().filter(|node| !self.faulty.contains(node)) {
             let Some(container) = found.remove(&self.deployment.containers.service_of(&node)) else {
-                let reason = "the engine lists no container for it".to_owned();
+                let reason = "the Docker engine lists no container for this service".to_owned();
                 return Err(ClusterError::Node { node, reason, log: String::new() });
             };
             if container.state != "running" {
@@ -194,7 +194,9 @@ impl ComposeCluster {
         let address = |node: NodeId| {
             let name = self.spec.name_for_clients(node);
             let address = self.addresses.get(&name).cloned();
-            address.ok_or_else(|| ClusterError::of_node(&name, "the engine published no port for it", b""))
+            address.ok_or_else(|| {
+                ClusterError::of_node(&name, "the Docker engine published no port for this service", b"")
+            })
         };
         Ok(Endpoints {
             leader: address(NodeId::Leader)?,
@@ -218,7 +220,7 @@ impl Cluster for ComposeCluster {
         let call = self.prepare_command(cancel)?.args(["up", "--detach", "--no-build"]);
         self.progress = Progress::Starting;
         let call = match &self.deployment.containers {
-            // The other services in the user's file must run too.
+            // Also start the services in the user's file that are not nodes.
             ContainerSpec::Project(_) => call,
             ContainerSpec::Image(_) => call.args(self.names()),
         };

@@ -14,7 +14,8 @@ use crate::{ClusterError, Notify, OwnerStatus};
 /// The project name that `labctl up` uses.
 pub(super) const UP_PROJECT: &str = "labctl-play";
 
-const NETWORK_KEPT: &str = "the engine reports its empty network as in use; restart the engine to remove the network";
+const NETWORK_KEPT: &str = "the project's network could not be removed, because Docker reports it as in use although \
+    it has no containers; restart the Docker engine, then run `labctl down` again";
 
 /// labctl's working directory, which determines who owns the `labctl up` cluster.
 pub(super) struct WorkingDir {
@@ -27,7 +28,7 @@ impl WorkingDir {
     pub(super) fn new(path: &Path, container: Option<&OwnContainer>) -> Self {
         Self {
             path: path.to_owned(),
-            on_host: container.and_then(|container| container.outside(path)).map(PathBuf::from),
+            on_host: container.and_then(|container| container.host_path(path)).map(PathBuf::from),
         }
     }
 
@@ -37,7 +38,7 @@ impl WorkingDir {
     }
 }
 
-/// The projects that a cleanup spares.
+/// The projects that a cleanup does not remove.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Keep {
     /// Keep the cluster of `labctl up`.
@@ -110,15 +111,16 @@ fn decide(project: &ExistingProject, here: &WorkingDir, keep: Keep) -> Cleanup {
         return Cleanup::Keep;
     }
     let folder = project.folder.display();
-    let started_elsewhere = Cleanup::LeaveAlone(format!("it was started in {folder}; `labctl down` there removes it"));
+    let started_elsewhere =
+        Cleanup::LeaveAlone(format!("it was started in {folder}; to remove it, run `labctl down` in that folder"));
     // Each `docker run` has a new PID namespace and the same mount point, so only the host path identifies the owner.
     if is_up_cluster && let Some(on_host) = &here.on_host {
         return if project.folder == *on_host { Cleanup::Remove } else { started_elsewhere };
     }
     match project.owner.fate() {
         OwnerStatus::Unknown => Cleanup::LeaveAlone(format!(
-            "it was started in {folder} on another machine or in another container, by process {}; `docker compose -p {} down` \
-             removes it",
+            "it was started in {folder} on another machine or in another container, by process {}; to remove it, run \
+             `docker compose -p {} down`",
             project.owner, project.name
         )),
         // This cluster outlives the process that started it, so it belongs to a directory.

@@ -119,11 +119,12 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
 fn from_source(docker: &Docker, notify: Notify, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
     let root = checkout().ok_or_else(|| {
         ClusterError::Setup(format!(
-            "a labctl for {OS} cannot run in containers itself: run it in a checkout of its repository, where a container \
-             compiles the node, or use the process backend"
+            "this labctl was built for {OS}, so it cannot run as a node in a Linux container; run labctl in a \
+             checkout of its repository, so that the node can be compiled in a container, or use the `process` \
+             backend"
         ))
     })?;
-    notify("the node is compiled in a container, which takes some minutes the first time");
+    notify("the node is compiled in a container, which takes several minutes the first time");
     let options = ["--target", "source", "--file", "node/Dockerfile"];
     let call = build_call(docker, SOURCE_LIMIT, &options, &root);
     let progress =

@@ -123,7 +123,10 @@ impl Project {
         let problem = self.compose(DOWN_LIMIT).args(arguments).read(&never).err();
         if let Removal::NetworkKept(why) = sweep_until_gone(&self.docker, &self.name, confirmations, problem)? {
             let name = &self.name;
-            tracing::warn!("an empty network of the project {name} is left, which the engine does not remove: {why}");
+            tracing::warn!(
+                "an empty network of the Compose project {name} remains, because the Docker engine refused to remove \
+                 it: {why}"
+            );
         }
         Ok(())
     }
@@ -195,8 +198,8 @@ fn parse_container(line: &str) -> Option<Container> {
     let mut fields = line.splitn(4, '|').map(str::to_owned);
     let (service, id, state, ports) = (fields.next()?, fields.next()?, fields.next()?, fields.next()?);
     let ports = ports.split(", ").filter_map(|mapping| {
-        let (outside, inside) = mapping.split_once("->")?;
-        Some((inside.strip_suffix("/tcp")?.parse().ok()?, outside.parse().ok()?))
+        let (published, inside) = mapping.split_once("->")?;
+        Some((inside.strip_suffix("/tcp")?.parse().ok()?, published.parse().ok()?))
     });
     Some(Container { service, id, state, addresses: ports.collect() })
 }
@@ -252,7 +255,7 @@ mod tests {
     fn listing_gives_state_and_port() {
         let read = |line| parse_container(line).map(|c| (c.service, c.id, c.state, c.addresses));
         let owned = |service: &str, state: &str, ports: &[(u16, u16)]| {
-            let addresses = ports.iter().map(|(inside, outside)| (*inside, ([127, 0, 0, 1], *outside).into()));
+            let addresses = ports.iter().map(|(inside, published)| (*inside, ([127, 0, 0, 1], *published).into()));
             Some((service.to_owned(), "c12".to_owned(), state.to_owned(), addresses.collect()))
         };
         assert_eq!(read("f1|c12|running|127.0.0.1:32768->8000/tcp"), owned("f1", "running", &[(8000, 32768)]));

@@ -37,8 +37,8 @@ pub(super) struct ComposeSettings<'a> {
 impl ComposeSettings<'_> {
     /// The `ports` entry that publishes a node's container port on loopback.
     pub(super) fn published(&self, node: NodeId, port: u16) -> String {
-        let outside = self.first_port.map_or(0, |first| port_after(first, node));
-        format!("127.0.0.1:{outside}:{port}")
+        let host_port = self.first_port.map_or(0, |first| port_after(first, node));
+        format!("127.0.0.1:{host_port}:{port}")
     }
 
     /// The service for a proxy that listens on `port` and forwards to the same port on host `to`.

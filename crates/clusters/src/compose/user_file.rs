@@ -83,7 +83,7 @@ impl ResolvedFile {
         resolved.remove_optional_services(project);
         resolved.user_resources = UserResources::separate(&mut resolved.content, name, project).map_err(|what| {
             let (file, setting) = (file.display(), &project.setting);
-            ClusterError::Setup(format!("{file}, which {setting} names: {what}"))
+            ClusterError::Setup(format!("{file} (set in {setting}): {what}"))
         })?;
         Ok(resolved)
     }
@@ -120,7 +120,7 @@ impl ResolvedFile {
         for service in project.services.values() {
             let Some(found) = self.service(service) else {
                 let available: Vec<&str> = self.services().map(|(name, _)| name).collect();
-                let what = format!("{file} has no service {service}, which {setting} names");
+                let what = format!("{file} has no service {service} (set in {setting})");
                 return Err(ClusterError::Setup(format!("{what}; its services are {}", available.join(", "))));
             };
             if let Some(mode) = found.get("network_mode").and_then(Value::as_str) {
@@ -194,12 +194,12 @@ fn no_file(file: &Path, folder: &Path, project: &ProjectSpec) -> String {
     available.sort();
     let available = if available.is_empty() { "no Compose file".to_owned() } else { available.join(", ") };
     let (file, folder, setting) = (file.display(), folder.display(), &project.setting);
-    format!("there is no {file}, which {setting} names; in {folder} there is {available}")
+    format!("cannot find {file} (set in {setting}); {folder} contains {available}")
 }
 
 fn invalid_file(file: &Path, project: &ProjectSpec, why: &str) -> ClusterError {
     let (file, setting) = (file.display(), &project.setting);
-    ClusterError::Setup(format!("Compose cannot parse {file}, which {setting} names: {why}"))
+    ClusterError::Setup(format!("Compose cannot parse {file} (set in {setting}): {why}"))
 }
 
 /// Joins Compose's error output into one line, without the warnings.

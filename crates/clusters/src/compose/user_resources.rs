@@ -129,11 +129,12 @@ impl UserResources {
         let read: Vec<String> = self.read.iter().map(shown).collect();
         let uses = [("write to", written), ("read", read)].into_iter().filter(|(_, what)| !what.is_empty());
         let uses: Vec<String> = uses.map(|(verb, what)| format!("{verb} {}", what.join(", "))).collect();
-        let used = (!uses.is_empty()).then(|| format!("because of the mounts in {file}, runs {}", uses.join("; and ")));
+        let used = (!uses.is_empty())
+            .then(|| format!("because of the mounts in {file}, each run will {}", uses.join("; and ")));
         let replaced = (!self.replaced.is_empty()).then(|| {
             format!(
-                "each run uses temporary replacements and leaves these unchanged: {}; keep_volumes and keep_networks of \
-                 {setting} select the originals instead",
+                "these volumes and networks stay unchanged, because each run uses temporary replacements: {}; to use \
+                 the originals, list them in keep_volumes or keep_networks of {setting}",
                 self.replaced.join(", ")
             )
         });

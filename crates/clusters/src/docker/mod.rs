@@ -130,18 +130,21 @@ impl Unavailable {
     /// The remedy as an imperative clause, or an empty string.
     pub fn advice(&self) -> &'static str {
         match self {
-            Self::NoClient(_) => "install Docker Engine with its Compose plug-in, or use the process backend",
+            Self::NoClient(_) => "install Docker Engine with its Compose plug-in, or use the `process` backend",
             Self::Denied(_) => {
                 "add the user to the group `docker` (`sudo usermod -aG docker $USER`) and log in again, \
-                 or use the process backend"
+                 or use the `process` backend"
             }
-            Self::Mismatch(_) => "update the older of the two, or use the process backend",
+            Self::Mismatch(_) => {
+                "update the Docker client or the Docker engine, whichever is older, or use the `process` backend"
+            }
             Self::NoEngine(_) | Self::Silent(_) => {
-                "start it (`sudo systemctl start docker`), check DOCKER_HOST, or use the process backend"
+                "start the Docker engine (`sudo systemctl start docker`), check DOCKER_HOST, or use the `process` \
+                 backend"
             }
             Self::NoCompose { .. } => {
                 "install the Compose plug-in (package docker-compose-plugin, docker-compose-v2 or docker-compose, \
-                 version 2; `.ci/setup` does it on Debian), or use the process backend"
+                 version 2; `.ci/setup` installs it on Debian), or use the `process` backend"
             }
             Self::Unasked(_) => "",
         }

@@ -40,7 +40,7 @@ impl BackendKind for ProcessKind {
     fn prepare(&self, request: &BackendRequest<'_>, reason: Option<String>) -> Result<Arc<dyn Backend>, Refusal> {
         let explained = |lack: String| {
             ClusterError::Setup(match &reason {
-                Some(reason) => format!("{reason}; and as local processes: {lack}"),
+                Some(reason) => format!("{reason}; the nodes cannot run as local processes either: {lack}"),
                 None => lack,
             })
         };

@@ -88,7 +88,8 @@ pub(super) fn find_user(wanted: &NodeUser) -> Result<Option<RunAs>, ClusterError
         Some(user) if user.uid == own.as_raw() => Ok(None),
         Some(user) if own.is_root() => Ok(Some(user)),
         Some(_) => Err(ClusterError::Setup(format!(
-            "labctl may not start nodes as the user {name} (run_as): run labctl as root or as {name}, or remove run_as"
+            "labctl lacks permission to start nodes as the user {name} (run_as): run labctl as root or as {name}, or \
+             remove run_as"
         ))),
         None => Err(ClusterError::Setup(format!(
             "the nodes cannot run as root, and {USERS} lists no user {name}: set run_as to an existing user, or run labctl as \
@@ -101,8 +102,8 @@ pub(super) fn find_user(wanted: &NodeUser) -> Result<Option<RunAs>, ClusterError
 fn change_owner(folder: &Path, user: RunAs) -> Result<(), ClusterError> {
     if let Some(closed) = folder.ancestors().skip(1).find(|above| !may_enter(user, above)) {
         return Err(ClusterError::Setup(format!(
-            "the user {user} (UID:GID) runs the nodes but cannot access {}: set TMPDIR to a folder that everybody \
-             may enter",
+            "the user {user} (UID:GID) runs the nodes but cannot access {}: set TMPDIR to a folder that all users \
+             can access",
             closed.display()
         )));
     }

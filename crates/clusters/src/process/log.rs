@@ -63,7 +63,7 @@ impl BoundedLog {
             return self.part(0, printed);
         }
         let mut kept = self.part(0, HEAD_BYTES)?;
-        let note = format!("\n[labctl: {} bytes of this log are not kept]\n", printed - HELD_BYTES);
+        let note = format!("\n[labctl: {} bytes of this log were discarded]\n", printed - HELD_BYTES);
         kept.extend(note.into_bytes());
         kept.extend(self.tail(printed)?);
         Ok(kept)
@@ -145,7 +145,7 @@ mod tests {
             assert!(kept[..head] == printed[..head], "{length}");
             assert!(kept[kept.len() - tail..] == printed[printed.len() - tail..], "{length}");
             let note = String::from_utf8(kept[head..kept.len() - tail].to_vec()).unwrap();
-            assert_eq!(note, format!("\n[labctl: {} bytes of this log are not kept]\n", length - HELD_BYTES));
+            assert_eq!(note, format!("\n[labctl: {} bytes of this log were discarded]\n", length - HELD_BYTES));
         }
     }
 

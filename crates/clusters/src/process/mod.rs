@@ -302,7 +302,7 @@ impl ProcessCluster {
             NodeAction::Mute => self.order(node, ProxyOrder::Mute),
             NodeAction::Slow { added_ms } => self.order(node, ProxyOrder::Slow { added_ms }),
             NodeAction::Pass => self.order(node, ProxyOrder::Pass),
-            // labctl is the only client, and it does not contact hidden nodes.
+            // labctl is the only client, and it does not contact nodes that a fault has made unreachable.
             NodeAction::Hide | NodeAction::Show => Ok(()),
         }
     }
@@ -325,7 +325,8 @@ impl Cluster for ProcessCluster {
         let mut tries = 1;
         loop {
             match self.start_all(cancel) {
-                // Restart all nodes, because those already running are configured with the lost port.
+                // Restart all nodes, because those already running are configured with the port that another program
+                // took.
                 Err(ClusterError::PortTaken { .. }) if self.first_port.is_none() && tries < TRIES => {
                     self.down()?;
                     tries += 1;

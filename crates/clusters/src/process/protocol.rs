@@ -78,7 +78,7 @@ impl FromStr for NodeCommand {
 
     fn from_str(line: &str) -> Result<Self, String> {
         let found = Self::ALL.into_iter().find(|order| order.word() == line);
-        found.ok_or_else(|| format!("{line:?} is not an order"))
+        found.ok_or_else(|| format!("{line:?} is not a supervisor command"))
     }
 }
 
@@ -109,7 +109,7 @@ impl FromStr for Notice {
             "refused" => Self::Refused(detail),
             "ended" => Self::Ended(detail),
             "left" => Self::Left(detail),
-            _ => return Err(format!("{line:?} is not a notice")),
+            _ => return Err(format!("{line:?} is not a supervisor notice")),
         })
     }
 }

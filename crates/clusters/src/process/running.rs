@@ -135,8 +135,8 @@ impl Running {
             self.control = control.parse().ok();
         }
         match readiness {
-            Readiness::Announces(words) => {
-                let announced = lines.iter().find_map(|line| line.strip_prefix(words.as_str())?.parse().ok());
+            Readiness::Announces(prefix) => {
+                let announced = lines.iter().find_map(|line| line.strip_prefix(prefix.as_str())?.parse().ok());
                 self.address = announced.or(self.address);
                 Ok(announced.is_some())
             }

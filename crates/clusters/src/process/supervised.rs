@@ -14,7 +14,7 @@ use super::protocol::{COMMAND, NodeCommand, Notice};
 use crate::error::status_text;
 
 /// The timeout for each supervisor operation. It exceeds the supervisor's own timeouts.
-const ANSWER_LIMIT: Duration = Duration::from_secs(20);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A program and its supervisor.
 #[derive(Debug)]
@@ -72,13 +72,13 @@ impl Supervised {
     }
 
     fn send(&mut self, order: NodeCommand) -> io::Result<()> {
-        let orders = self.orders.as_mut().ok_or_else(|| io::Error::other("it is ending"))?;
+        let orders = self.orders.as_mut().ok_or_else(|| io::Error::other("the supervisor is shutting down"))?;
         writeln!(orders, "{order}")
     }
 
     /// Waits for a specific notice from the supervisor.
     fn await_notice(&mut self, wanted: &Notice) -> io::Result<()> {
-        let deadline = Instant::now() + ANSWER_LIMIT;
+        let deadline = Instant::now() + RESPONSE_TIMEOUT;
         loop {
             match self.notices.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
                 Ok(notice) if notice == *wanted => return Ok(()),
@@ -87,7 +87,7 @@ impl Supervised {
                 Err(RecvTimeoutError::Timeout) => return Err(io::Error::other("the supervisor does not respond")),
                 Err(RecvTimeoutError::Disconnected) => {
                     let ended = self.ended()?.unwrap_or_default();
-                    return Err(io::Error::other(format!("it has ended ({ended})")));
+                    return Err(io::Error::other(format!("the process has exited ({ended})")));
                 }
             }
         }
@@ -145,7 +145,7 @@ impl Child for Supervised {
         // Sending fails only if the supervisor is already exiting.
         let _ = self.send(NodeCommand::Kill);
         self.orders = None;
-        if !self.ends_by(Instant::now() + ANSWER_LIMIT)? {
+        if !self.ends_by(Instant::now() + RESPONSE_TIMEOUT)? {
             self.supervisor.kill()?;
         }
         if !self.supervisor.wait()?.success() {
@@ -178,6 +178,6 @@ impl Drop for Supervised {
     fn drop(&mut self) {
         // Closing stdin makes the supervisor kill its node and exit. Waiting reaps the supervisor.
         self.orders = None;
-        let _ = self.ends_by(Instant::now() + ANSWER_LIMIT);
+        let _ = self.ends_by(Instant::now() + RESPONSE_TIMEOUT);
     }
 }

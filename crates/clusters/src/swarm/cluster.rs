@@ -75,8 +75,8 @@ impl SwarmCluster {
         let plan = StackPlan {
             images: &self.swarm.images,
             machines: self.members().map(|(name, machine)| (self.service(name), machine.id.as_str())).collect(),
-            first_machine: self.placed.get(&NodeId::Leader).map_or("", |machine| &machine.id),
-            killed: self.spec.killed.iter().map(|node| self.service(node)).collect(),
+            default_machine: self.placed.get(&NodeId::Leader).map_or("", |machine| &machine.id),
+            stop_with_sigkill: self.spec.killed.iter().map(|node| self.service(node)).collect(),
         };
         StackFile::from_compose(&compose.map_err(ClusterError::temporary)?, &plan).map_err(ClusterError::Setup)
     }
@@ -135,7 +135,8 @@ impl Cluster for SwarmCluster {
         Ok(Some(RemoteDriver { input, output, controls: self.spec.links.iter().map(control).collect() }))
     }
 
-    /// Stops and starts containers. Link faults are applied by the remote driver, which alone can reach the proxies.
+    /// Stops and starts containers. Link faults are applied by `labctl drive`, the load generator inside the stack's
+    /// network, because only that process can reach the proxies.
     fn inject(
         &mut self,
         node: NodeId,
@@ -151,7 +152,7 @@ impl Cluster for SwarmCluster {
                     self.stack.scale(&service, 0)?;
                     wait(CHANGE_LIMIT, || {
                         let is_running = self.stack.tasks(cancel)?.get(&service).is_some_and(|task| !task.has_ended());
-                        Ok(is_running.then(|| format!("{node} still runs")))
+                        Ok(is_running.then(|| format!("{node} is still running")))
                     })?;
                 }
                 NodeAction::Start if !has_data => {
@@ -165,7 +166,8 @@ impl Cluster for SwarmCluster {
                 }
                 _ => {
                     return Err(ClusterError::Setup(format!(
-                        "a swarm can only stop {node} or restart it without its data"
+                        "the `swarm` backend cannot inject this fault into {node}; it can only stop a node, or \
+                         restart a node that has no persistent data"
                     )));
                 }
             }

@@ -30,7 +30,7 @@ pub(super) fn check_route(
     lacking.map_or(Ok(()), |machine| {
         let name = &machine.name;
         Err(ClusterError::Setup(format!(
-            "cannot deliver images to the machine {name}; in a table [swarm] of experiments.toml, set registry = \
+            "cannot deliver images to the machine {name}; in the [swarm] table of experiments.toml, set registry = \
              \"HOST:PORT\", or engines = [\"ssh://{name}\", ...]"
         )))
     })
@@ -47,7 +47,7 @@ pub(super) fn distribute(
 ) -> Result<BTreeMap<String, String>, ClusterError> {
     let progress =
         |elapsed: Duration| notify(&format!("sending an image to the machines ({} s so far)", elapsed.as_secs()));
-    let run = |words: &[&str]| docker.client(TRANSFER_LIMIT).args(words).read_with_progress(&progress, cancel);
+    let run = |arguments: &[&str]| docker.client(TRANSFER_LIMIT).args(arguments).read_with_progress(&progress, cancel);
     let send = |id: &str| {
         if let Some(registry) = &settings.registry {
             let place = registry.rsplit("://").next().unwrap_or(registry).trim_end_matches('/');
@@ -64,7 +64,7 @@ pub(super) fn distribute(
             }
             run(&["--host", engine, "load", "--input", &archive])?;
         }
-        // An engine would try to pull a name, but never an ID.
+        // Refer to the image by ID: given a name, a Docker engine would try to pull the image.
         Ok(id.to_owned())
     };
     ids.iter().map(|id| Ok(((*id).clone(), send(id)?))).collect()

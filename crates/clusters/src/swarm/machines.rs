@@ -64,13 +64,18 @@ impl Machines {
         let mut all: Vec<Machine> = inspected.iter().filter(is_usable).filter_map(machine).collect();
         all.sort_by_key(|machine| (machine.id != manager, machine.name.clone()));
         let usable = Self { all, zone_label: settings.zone_label.clone() };
-        let wanted = format!("ready, active and Linux on {ARCH}");
+        let wanted = format!("ready, active and running Linux on {ARCH}");
         if usable.all.is_empty() {
-            return Err(format!("no machine of the swarm is {wanted}; `docker node ls` lists them"));
+            return Err(format!("no machine of the swarm is {wanted}; run `docker node ls` to list the machines"));
         }
         let named = |name: &String| {
             let found = usable.all.iter().find(|machine| machine.name == *name).cloned();
-            found.ok_or_else(|| format!("[swarm] machines must be {wanted} ({}), and {name:?} is not", usable.names()))
+            found.ok_or_else(|| {
+                format!(
+                    "[swarm] machines lists {name:?}, which is not among the machines that are {wanted} ({})",
+                    usable.names()
+                )
+            })
         };
         let all: Vec<Machine> = settings.machines.iter().map(named).collect::<Result<_, _>>()?;
         Ok(if all.is_empty() { usable } else { Self { all, ..usable } })
@@ -94,8 +99,12 @@ impl Machines {
             fitting.cycle().nth(turn).map(|machine| (node, machine.clone())).ok_or_else(|| {
                 let (zone, label) = (zone.unwrap_or_default(), &self.zone_label);
                 let label = shell_word(&format!("{label}={zone}"));
-                let advice = format!("`docker node update --label-add {label} MACHINE` puts one there");
-                format!("{node} is in zone {zone}, and none of the machines ({}) is; {advice}", self.names())
+                let advice =
+                    format!("to add a machine to the zone, run `docker node update --label-add {label} MACHINE`");
+                format!(
+                    "{node} is in zone {zone}, but none of the machines ({}) is in that zone; {advice}",
+                    self.names()
+                )
             })
         };
         nodes.map(place).collect()
@@ -139,6 +148,9 @@ mod tests {
     fn an_unavailable_machine_or_zone_is_reported() {
         assert!(placed(&["d"], Value::Null).unwrap_err().ends_with("(b, a, c), and \"d\" is not"));
         let error = placed(&[], json!({ "west": ["leader", "f1", "f3"], "north": ["f2"] })).unwrap_err();
-        assert!(error.starts_with("f2 is in zone north, and none of the machines (b, a, c) is;"), "{error}");
+        assert!(
+            error.starts_with("f2 is in zone north, but none of the machines (b, a, c) is in that zone;"),
+            "{error}"
+        );
     }
 }

@@ -1,7 +1,7 @@
 //! Runs the nodes on several machines as Docker Swarm services, with one stack per run.
 //!
 //! No ports are published, because a swarm would expose them on every interface of every machine. Instead, a container
-//! in the stack's network generates the load, and communicates with labctl through the engine.
+//! in the stack's network generates the workload, and communicates with labctl through the engine.
 
 mod cluster;
 mod images;
@@ -21,7 +21,8 @@ use super::{
 };
 use labctl_core::platform;
 
-const ONLY_RUN: &str = "backend swarm publishes no port, so only `labctl run` reaches its nodes; add --backend compose";
+const ONLY_RUN: &str = "the `swarm` backend publishes no ports, so it supports only `labctl run`; \
+                        for this command, pass --backend compose";
 
 #[derive(Debug)]
 pub(super) struct SwarmKind;
@@ -45,13 +46,14 @@ impl BackendKind for SwarmKind {
         let (settings, containers) = request.swarm.zip(request.containers).ok_or_else(|| refuse(ONLY_RUN))?;
         if !platform::RUNS_IN_CONTAINERS {
             return Err(refuse(
-                "backend swarm needs a labctl for Linux: run it on a manager, or in its container image",
+                "the `swarm` backend needs a Linux build of labctl: run labctl on a swarm manager, or from its \
+                 container image",
             )
             .into());
         }
         let docker = Docker::new(Programs::default(), cancel).map_err(ClusterError::from)?;
         let no_manager =
-            "this Docker engine manages no swarm: run `docker swarm init`, or set DOCKER_HOST to a manager";
+            "this Docker engine is not a swarm manager: run `docker swarm init`, or set DOCKER_HOST to a manager";
         let manager = manager_id(&docker, cancel)?.ok_or_else(|| refuse(no_manager))?;
         let machines = Machines::find(&docker, &manager, settings, cancel)?;
         images::check_route(&docker, settings, &machines, &manager, cancel)?;

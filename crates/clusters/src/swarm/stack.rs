@@ -44,7 +44,7 @@ pub(super) fn wait(
     let start = Instant::now();
     while let Some(what) = missing()? {
         if start.elapsed() > limit {
-            let advice = "`docker node ls` says whether all machines are ready";
+            let advice = "run `docker node ls` to check that all machines are ready";
             return Err(ClusterError::Setup(format!("{what} after {} s; {advice}", limit.as_secs())));
         }
         thread::sleep(POLL);
@@ -60,8 +60,8 @@ impl Stack {
 
     /// Runs a command that cannot be cancelled. An interrupted command could create resources after the stack is
     /// removed.
-    fn change(&self, words: &[&str]) -> Result<String, ClusterError> {
-        self.docker.client(CHANGE_LIMIT).args(words).read(&CancellationToken::new())
+    fn change(&self, arguments: &[&str]) -> Result<String, ClusterError> {
+        self.docker.client(CHANGE_LIMIT).args(arguments).read(&CancellationToken::new())
     }
 
     pub(super) fn deploy(&self, file: &Path) -> Result<(), ClusterError> {
@@ -121,13 +121,13 @@ impl Stack {
                     return Ok(None);
                 }
                 let refusal = self.change(&[&[kind, "rm"], options, &Vec::from_iter(ids.lines())].concat()).err();
-                Ok(refusal.map(|error| format!("{error}\n{} is still there", self.name)))
+                Ok(refusal.map(|error| format!("{error}\nthe stack {} still exists", self.name)))
             })
         };
         remove_all("service", &[])?;
         wait(CHANGE_LIMIT, || {
             let is_running = self.tasks(&CancellationToken::new())?.values().any(|task| !task.has_ended());
-            Ok(is_running.then(|| format!("containers of {} still run", self.name)))
+            Ok(is_running.then(|| format!("containers of the stack {} are still running", self.name)))
         })?;
         remove_all("container", &["--force"])?;
         remove_all("config", &[])?;
@@ -149,7 +149,8 @@ pub(super) fn remove_orphans(docker: &Docker, cancel: &CancellationToken) -> Res
                 cleared.removed.push(name.to_owned());
             }
             OwnerStatus::Unknown => cleared.left_alone.push(format!(
-                "{name}: it was started on another machine or in another container; `docker stack rm {name}` removes it"
+                "{name}: it was started on another machine or in another container; to remove it, run `docker stack \
+                 rm {name}`"
             )),
         }
     }

@@ -25,9 +25,9 @@ pub(super) struct StackPlan<'a> {
     /// Maps service names to machine IDs.
     pub(super) machines: BTreeMap<String, &'a str>,
     /// The machine for services that are not in `machines`.
-    pub(super) first_machine: &'a str,
+    pub(super) default_machine: &'a str,
     /// Services whose stop signal must be SIGKILL.
-    pub(super) killed: BTreeSet<String>,
+    pub(super) stop_with_sigkill: BTreeSet<String>,
 }
 
 #[derive(Debug, Default)]
@@ -35,16 +35,16 @@ pub(super) struct StackFile {
     services: Map<String, Value>,
     configs: Map<String, Value>,
     volumes: BTreeSet<String>,
-    /// The dependencies of each service. A swarm ignores `depends_on`, so a service with dependencies starts with no
-    /// replicas.
+    /// The dependencies of each service. A swarm ignores `depends_on`, so a service with dependencies is deployed with
+    /// zero containers (`replicas: 0`), and labctl scales it to one container when its dependencies are up.
     pub(super) needs: BTreeMap<String, Vec<String>>,
 }
 
 /// The keys of an object, the strings of an array, or a single string.
-fn words(value: &Value) -> Vec<String> {
+fn string_list(value: &Value) -> Vec<String> {
     match value {
         Value::Object(table) => table.keys().cloned().collect(),
-        Value::Array(list) => list.iter().flat_map(words).collect(),
+        Value::Array(list) => list.iter().flat_map(string_list).collect(),
         other => other.as_str().map(str::to_owned).into_iter().collect(),
     }
 }
@@ -54,7 +54,7 @@ impl StackFile {
         let mut file = Self::default();
         for (name, service) in compose["services"].as_object().into_iter().flatten() {
             file.add(name, service, plan)
-                .map_err(|what| format!("the service {name} {what}, or use backend compose"))?;
+                .map_err(|what| format!("the service {name} {what}, or use the `compose` backend"))?;
         }
         Ok(file)
     }
@@ -66,20 +66,21 @@ impl StackFile {
     }
 
     fn add(&mut self, name: &str, compose: &Value, plan: &StackPlan<'_>) -> Result<(), String> {
-        // The swarm's DNS knows a name only once the container runs, but a node may resolve its own name immediately.
+        // Set the host name, because a node may look up its own name at startup, before the swarm's DNS has an entry
+        // for it.
         let mut service = json!({ "hostname": name });
         for (key, value) in compose.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null()) {
             let is_in = |keys: &str| keys.split(' ').any(|known| known == key);
             if is_in(KEPT) {
                 service[key] = value.clone();
             } else if !is_in(REPLACED) && !key.starts_with("x-") {
-                return Err(format!("has `{key}`, which is not supported on a swarm; remove it"));
+                return Err(format!("has `{key}`, which is not supported on a swarm; remove that key"));
             }
         }
-        let needs = words(&compose["depends_on"]);
-        let machine = plan.machines.get(name).unwrap_or(&plan.first_machine);
+        let needs = string_list(&compose["depends_on"]);
+        let machine = plan.machines.get(name).unwrap_or(&plan.default_machine);
         let networks = compose["networks"].as_object().into_iter().flatten();
-        let aliases: BTreeSet<String> = networks.flat_map(|(_, network)| words(&network["aliases"])).collect();
+        let aliases: BTreeSet<String> = networks.flat_map(|(_, network)| string_list(&network["aliases"])).collect();
         service["image"] = json!(compose["image"].as_str().and_then(|id| plan.images.get(id)));
         service["networks"] = json!({ NETWORK: { "aliases": aliases } });
         service["deploy"] = json!({
@@ -90,10 +91,10 @@ impl StackFile {
             "placement": { "constraints": [format!("node.id=={machine}")] },
             "resources": compose["deploy"].get("resources").unwrap_or(&json!({})),
         });
-        if plan.killed.contains(name) {
+        if plan.stop_with_sigkill.contains(name) {
             service["stop_signal"] = json!("SIGKILL");
         }
-        self.mount(compose, &mut service)?;
+        self.convert_mounts(compose, &mut service)?;
         self.services.insert(name.to_owned(), service);
         self.needs.insert(name.to_owned(), needs);
         Ok(())
@@ -101,10 +102,10 @@ impl StackFile {
 
     /// Converts bind-mounted files to configs. Volumes become anonymous, so that they are removed with their
     /// containers.
-    fn mount(&mut self, compose: &Value, service: &mut Value) -> Result<(), String> {
+    fn convert_mounts(&mut self, compose: &Value, service: &mut Value) -> Result<(), String> {
         let in_memory = |place: String| json!({ "type": "tmpfs", "target": place.split(':').next() });
         let (mut volumes, mut configs): (Vec<Value>, _) =
-            (words(&compose["tmpfs"]).into_iter().map(in_memory).collect(), Vec::new());
+            (string_list(&compose["tmpfs"]).into_iter().map(in_memory).collect(), Vec::new());
         for volume in compose["volumes"].as_array().into_iter().flatten() {
             let (source, target) = match volume.as_str().map(|short| short.split(':').collect::<Vec<_>>()).as_deref() {
                 Some(&[source, target, ..]) => (Some(source), Some(target)),
@@ -118,11 +119,15 @@ impl StackFile {
                     self.configs.insert(name, json!({ "file": file }));
                 }
                 Some(folder) if folder.starts_with('/') => {
-                    return Err(format!("mounts {folder}, which other machines lack; copy it into the image"));
+                    return Err(format!(
+                        "mounts {folder}, a local path that the swarm's other machines cannot access; copy its \
+                         contents into the service's image"
+                    ));
                 }
                 Some(name) if !self.volumes.insert(name.to_owned()) => {
                     return Err(format!(
-                        "shares the volume {name}, which is impossible across machines; give it a separate volume"
+                        "shares the volume {name} with another service, but a volume cannot be shared across \
+                         machines; give each service a separate volume"
                     ));
                 }
                 _ => volumes.push(json!({ "type": volume["type"].as_str().unwrap_or("volume"), "target": target })),
@@ -143,8 +148,8 @@ mod tests {
         let plan = StackPlan {
             images,
             machines: [("f1".to_owned(), "b")].into(),
-            first_machine: "a",
-            killed: ["f1".to_owned()].into(),
+            default_machine: "a",
+            stop_with_sigkill: ["f1".to_owned()].into(),
         };
         let compose = json!({ "services": { "db": { "volumes": ["shared:/db:rw"] }, "f1": f1 } });
         Ok(StackFile::from_compose(&compose, &plan)?.content())
