@@ -187,12 +187,13 @@ fn ineffective_settings_cause_warnings() {
         warnings("quorums = [2, 5]\n[experiment.a.network.follower.f3]\nextra_ms = 2500\n"),
         [
             "3: no write at W = 5 can be acknowledged: only 4 followers can respond within replication_timeout_s",
-            "4: every message to f3 times out: it takes at least 2500 ms, and replication_timeout_s is 2",
+            "4: every message to f3 times out: the round trip takes at least 2500 ms, and replication_timeout_s is 2",
         ]
     );
     assert_eq!(
         warnings("quorums = [0, 1]\n[experiment.a.network]\nmin_delay_ms = 900\nglobal_request_timeout_s = 0.5\n"),
-        ["3: no write at W = 1 can be acknowledged: it takes at least 900 ms, and global_request_timeout_s is 0.5"]
+        ["3: no write at W = 1 can be acknowledged: reaching the quorum takes at least 900 ms, and \
+             global_request_timeout_s is 0.5"]
     );
     let fault = |lines: &str| format!("[[experiment.a.fault]]\nnode = \"f1\"\n{lines}\n");
     let quick = "[experiment.a.network]\nmax_delay_ms = 100\n";
@@ -210,10 +211,8 @@ fn ineffective_settings_cause_warnings() {
     );
     assert_eq!(
         warnings(&fault("kind = \"slow\"\nat = 3\ndelay_ms = 2000")),
-        [
-            "3: `slow f1 by 2000 ms at write 3`: during this fault, every message to f1 times out: it takes at least 2000 ms, \
-          and replication_timeout_s is 2"
-        ]
+        ["3: `slow f1 by 2000 ms at write 3`: during this fault, every message to f1 times out: the round trip \
+             takes at least 2000 ms, and replication_timeout_s is 2"]
     );
 }
 

@@ -55,12 +55,18 @@ fn tampering_is_reported_with_file_line_node_and_key() {
     type Change = fn(&mut RunData);
     let cases: [(Change, &str); 23] = [
         (|run| run.writes[3].version = None, "writes.csv:5: k3: write 3 is `ok` but has no version"),
-        (|run| run.writes[3].acks = Some(0), "writes.csv:5: k3: write 3 is `ok` with 0 acknowledgements where W = 1"),
+        (
+            |run| run.writes[3].acks = Some(0),
+            "writes.csv:5: k3: write 3 is `ok` with 0 acknowledgements, fewer than W = 1",
+        ),
         (|run| run.writes[3].acks = None, "write 3 is `ok` but has no acknowledgement count"),
         (|run| run.writes[3].acks = Some(6), "write 3 has 6 acknowledgements from only 5 followers"),
         (|run| run.writes[3].latency_us = TimeSpan::new(900_000_000), "writes.csv:5: k3: write 3 ended at "),
         (|run| run.writes[3].key = "k4".into(), "write 3 wrote key k4, but version 4 belongs to key k3"),
-        (|run| run.writes[3].version = Some(Version::new(5)), "write 3 has version 5, but 4 in replication.csv"),
+        (
+            |run| run.writes[3].version = Some(Version::new(5)),
+            "write 3 has version 5, but replication.csv gives it version 4",
+        ),
         (
             |run| {
                 run.writes[2].error = Some("two\nlines".to_owned());
@@ -68,10 +74,10 @@ fn tampering_is_reported_with_file_line_node_and_key() {
             },
             "writes.csv:6: k3: write 3 has the same version as write 2",
         ),
-        (|run| run.manifest.seed = 7, "manifest.json: the seed is 7, but 42 in the configuration"),
+        (|run| run.manifest.seed = 7, "manifest.json: the recorded seed is 7, but the configuration has seed 42"),
         (
             |run| run.manifest.system.as_mut().unwrap().name = "redis".to_owned(),
-            "manifest.json: the system is `redis`, but `labnode` in the configuration",
+            "manifest.json: the recorded system is `redis`, but the configuration has system `labnode`",
         ),
         (
             |run| run.replication.edit()[0].acked_us = run.replication.at(0).sent_us.map(|us| us - TimeSpan::new(1)),
@@ -136,10 +142,10 @@ fn tampering_is_reported_with_file_line_node_and_key() {
 fn an_impossible_read_is_reported_and_all_reads_are_discarded() {
     type Change = fn(&mut labctl::data::ReadRow, &labctl::data::WriteRow);
     let cases: [(Change, &str); 4] = [
-        (|read, _| read.key = "k4".into(), "found write 3, which wrote key k3"),
-        (|read, write| read.start_us = write.start_us - TimeSpan::new(9_000), "found write 3 at "),
+        (|read, _| read.key = "k4".into(), "returned the value of write 3, which wrote a different key, k3"),
+        (|read, write| read.start_us = write.start_us - TimeSpan::new(9_000), "returned the value of write 3 at "),
         (|read, _| read.version = Some(Version::new(99)), "found version 99 of write 3, which has version "),
-        (|read, _| (read.write, read.version) = (Some(WriteId::new(93)), None), "found write 93 at "),
+        (|read, _| (read.write, read.version) = (Some(WriteId::new(93)), None), "returned the value of write 93 at "),
     ];
     let name = "quorum".parse().unwrap();
     let mut experiment = lab().experiments[&name].clone();
@@ -220,11 +226,11 @@ fn a_leader_dump_saved_as_a_follower_dump_is_rejected() {
     let differing = own.store.iter().filter(|(key, value)| leader.store.get(*key) != Some(value)).count();
     assert!(differing > 0);
     let messages = messages(&run);
-    assert_eq!(messages[0], "f2.json: f2: this is the dump of `leader`");
+    assert_eq!(messages[0], "f2.json: f2: the file contains the dump of another node, `leader`");
     assert_eq!(messages.len(), 1 + differing, "{messages:?}");
     // Even with the node name changed, the arrivals expose the wrong dump.
     run.settled.get_mut(&NodeId::Follower(1)).unwrap().node = "f2".to_owned();
-    assert_eq!(self::messages(&run)[0], "f2.json: f2: this is the dump of a leader");
+    assert_eq!(self::messages(&run)[0], "f2.json: f2: the dump has the wrong role for this node: leader");
     run.settled.get_mut(&NodeId::Follower(1)).unwrap().role = own.role;
     assert_eq!(self::messages(&run).len(), differing);
     let checked = run.clone().without_contradicted();
@@ -268,7 +274,7 @@ fn applied_flags_must_agree_with_version_order() {
     run.arrivals.edit()[place].applied = true;
     let messages = messages(&run);
     assert!(messages[0].starts_with(&format!("arrivals.csv:{}: ", place + 2)), "{messages:?}");
-    assert!(messages[0].contains("which is not older"), "{messages:?}");
+    assert!(messages[0].contains("must apply only newer versions"), "{messages:?}");
 }
 
 #[test]

@@ -126,7 +126,7 @@ fn malformed_tables() {
         ),
         (
             "host,latency_us (ms)\ndb2,1\n",
-            "line 1: the header must name one unit, and `latency_us (ms)` names microseconds and milliseconds",
+            "line 1: the header must name one unit, but `latency_us (ms)` names microseconds and milliseconds",
         ),
         ("flush_lag\n00:00:00.1\n", "line 2: one column must name the standby; select `application_name`, too"),
         ("application_name,flush_lag\n", "line 1: the view is empty: no standby is connected to this server"),

@@ -132,7 +132,7 @@ pub(super) fn warn(
     problems: &mut Problems<'_>,
 ) {
     let mut warn = |key: String, message: String| problems.warn_at(&format!("{path}{key}"), name, message);
-    // A replicated log waits for a slow follower, whereas labnode abandons the message.
+    // A replicated log waits for a slow follower, whereas labnode gives up on a message after the replication timeout.
     let can_time_out = capabilities.is_none_or(|capabilities| !capabilities.ordered_log);
     let links = Links::new(&experiment.network, experiment.followers.get(), can_time_out);
     for (node, min_ms) in NodeId::followers(experiment.followers).zip(&links.min_ms) {
@@ -200,7 +200,8 @@ impl Links {
 
     fn timeout_message(&self, follower: NodeId, min_ms: f64) -> String {
         format!(
-            "every message to {follower} times out: it takes at least {min_ms} ms, and replication_timeout_s is {}",
+            "every message to {follower} times out: the round trip takes at least {min_ms} ms, and \
+             replication_timeout_s is {}",
             self.replication_timeout_ms / 1000.0
         )
     }
@@ -217,7 +218,7 @@ impl Links {
                 Some(format!("only {} followers can respond within replication_timeout_s", in_time.len()))
             }
             Some(min_ms) if *min_ms >= self.request_timeout_ms => Some(format!(
-                "it takes at least {min_ms} ms, and global_request_timeout_s is {}",
+                "reaching the quorum takes at least {min_ms} ms, and global_request_timeout_s is {}",
                 self.request_timeout_ms / 1000.0
             )),
             _ => None,

@@ -205,7 +205,7 @@ pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
     match (delay, min_delay_ms, max_delay_ms) {
         (Some(delay), None, None) => Ok(delay),
         (None, Some(min), Some(max)) => uniform_ms(min, max),
-        _ => Err("a network has either delay, or min_delay_ms and max_delay_ms".to_owned()),
+        _ => Err("a network must have either `delay` or both `min_delay_ms` and `max_delay_ms`".to_owned()),
     }
     .map_err(serde::de::Error::custom)
 }

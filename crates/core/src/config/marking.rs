@@ -91,7 +91,8 @@ fn read_points(
     for (name, value) in table.table {
         let (path, name_span, span) = (format!("{}{}", table.path, name.get_ref()), name.span(), value.span());
         let Ok(check) = CheckName::from_str(name.get_ref(), false) else {
-            problems.add(name_span, format!("{path}: there is no such check; it must be {}", CheckName::accepted()));
+            problems
+                .add(name_span, format!("{path}: there is no such check; the name must be {}", CheckName::accepted()));
             continue;
         };
         match Points::deserialize(value.into_deserializer()) {

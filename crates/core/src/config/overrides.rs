@@ -92,7 +92,7 @@ impl Overrides {
         if followers > before && has_only_individual_delays(experiment) && !self.sets_delay() {
             return Err(format!(
                 "--followers {followers}: network.follower defines delays for only {before} followers; pass \
-                 --max-delay-ms to set the delay of the others"
+                 --max-delay-ms to set the delay of the additional followers"
             ));
         }
         experiment.network.follower.retain(|node, _| node.is_in(followers));
@@ -105,7 +105,8 @@ fn has_only_individual_delays(experiment: &Experiment) -> bool {
     NodeId::followers(experiment.followers).all(|node| individual.get(&node).is_some_and(|link| link.delay.is_some()))
 }
 
-/// Adapts the quorums to a new follower count. A sweep of every quorum remains one; other lists lose unreachable values.
+/// Adapts the quorums to a new follower count. A list of every quorum is adjusted to the new count; from any other
+/// list, unreachable quorums are removed.
 fn resize_quorums(experiment: &mut Experiment, followers: Followers) -> Result<(), String> {
     let (before, after) = (experiment.followers.get(), followers.get());
     let sweep = |followers: u32| (1..=followers).map(Quorum::constant).collect::<Vec<_>>();
@@ -158,7 +159,7 @@ fn validate(name: &ExperimentName, experiment: &Experiment, kinds: &dyn SystemKi
     let capabilities = SystemTables::new(BTreeMap::new(), kinds).check("", experiment, &mut problems);
     if !problems.found.is_empty() {
         let messages: Vec<String> = problems.found.into_iter().map(|problem| problem.message).collect();
-        return Err(format!("the flags make it invalid: {}", messages.join("; ")));
+        return Err(format!("the command-line flags make the experiment invalid: {}", messages.join("; ")));
     }
     checks::warn(name, "", experiment, capabilities, &mut problems);
     Ok(problems.warnings.into_iter().map(|warning| warning.problem.message).collect())

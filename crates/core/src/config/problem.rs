@@ -44,7 +44,8 @@ impl fmt::Display for ConfigError {
             Self::Read { path, source } if source.kind() == io::ErrorKind::NotFound => {
                 write!(
                     f,
-                    "{}: no such file; run labctl in a folder with an experiments.toml, or name one with --config",
+                    "{}: no such file; run labctl in a folder with an experiments.toml, or pass the file's path to \
+                     --config",
                     path.display()
                 )
             }

@@ -14,7 +14,8 @@ use super::saved_text;
 use crate::input::without_passwords;
 use crate::model::{Accepted, ExperimentName, Followers, Zones};
 
-/// Further problems are dropped. Locating a problem scans the file, so a large invalid file would take quadratic time.
+/// The maximum number of problems to report; further problems are dropped. Locating a problem scans the file, so a
+/// large invalid file would take quadratic time.
 const MAX_PROBLEMS: usize = 100;
 
 /// Reads a file whose path is relative to `experiments.toml`.

@@ -79,7 +79,7 @@ impl SystemSettings {
     #[expect(clippy::panic, reason = "passing any other type is a programming error")]
     pub fn of(settings: &impl Serialize) -> Self {
         match serde_json::to_value(settings) {
-            // Recipes are written in TOML, which has no null.
+            // A run's configuration is also saved as TOML (`recipe.toml`), which has no null.
             Ok(Value::Object(settings)) => {
                 let settings = settings.into_iter().filter(|(_, value)| !value.is_null()).collect();
                 Self { settings, ..Self::default() }

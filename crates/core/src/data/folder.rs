@@ -138,7 +138,10 @@ impl DataFolder {
         let path = self.path();
         if read::manifest(path).is_ok() {
             let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-            return Some(format!("this is a single run; `--data {}` reads its parent folder", parent.display()));
+            return Some(format!(
+                "this folder contains a single run; pass its parent folder instead: `--data {}`",
+                parent.display()
+            ));
         }
         if let Some(misnamed) = self.misnamed().first() {
             return Some(format!("there are no runs here, and {misnamed}"));
@@ -146,7 +149,7 @@ impl DataFolder {
         let (name, folder) = find_runs_below(path, SEARCH_DEPTH)?;
         let is_experiment = folder.parent() == Some(path) && folder.file_name().is_some_and(|last| *last == *name);
         let option = if is_experiment { format!("-e {name}") } else { format!("--data {}", folder.display()) };
-        Some(format!("the runs are not directly in this folder but in {}; `{option}` reads them", folder.display()))
+        Some(format!("the runs are in the subfolder {}; pass `{option}` to read them", folder.display()))
     }
 
     /// Lists a few of the directory's files if it contains only files unrelated to labctl.

@@ -77,7 +77,7 @@ pub struct RunData {
     pub failover: Option<FailoverRecord>,
     /// The nodes' stores immediately after the last write completed.
     pub at_last_ack: Snapshot,
-    /// The nodes' stores once nothing was in flight.
+    /// The nodes' stores after replication finished.
     pub settled: Snapshot,
     /// Each node's log. Logs are saved but not loaded, because no analysis uses them.
     pub logs: BTreeMap<String, Vec<u8>>,
@@ -127,11 +127,12 @@ pub enum DataError {
     Io { path: PathBuf, action: &'static str, source: io::Error },
     #[error("{}: the files of this run contradict each other{}: {first}", path.display(), match .more {
         0 => String::new(),
-        more => format!(" in {} places, first", more + 1),
+        more => format!(" in {} places; the first contradiction", more + 1),
     })]
     Contradicted { path: PathBuf, first: Box<Contradiction>, more: usize },
     /// The output path contains something that labctl did not create.
-    #[error("{}: cannot save a run here because {what}; move it or pass another folder to --data", path.display())]
+    #[error("{}: cannot save a run here because {what}; move the existing file or folder elsewhere, or pass another \
+         folder to --data", path.display())]
     Occupied { path: PathBuf, what: &'static str },
     /// Another program's file has the same name as labctl's lock file.
     #[error("{}: cannot create the lock file because another program's file has the same name; choose another folder", path.display())]

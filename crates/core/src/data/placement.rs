@@ -53,19 +53,19 @@ impl Conditions {
 
     /// Describes the differences, e.g. `seed 42 instead of 8, another configuration`.
     pub fn difference(&self, other: &Self) -> String {
-        let mut words = Vec::new();
+        let mut differences = Vec::new();
         if self.seed != other.seed {
-            words.push(format!("seed {} instead of {}", self.seed, other.seed));
+            differences.push(format!("seed {} instead of {}", self.seed, other.seed));
         }
         if self.config != other.config {
-            words.push("another configuration".to_owned());
+            differences.push("another configuration".to_owned());
         }
         if self.backend != other.backend {
-            words.push(format!("backend {} instead of {}", self.backend, other.backend));
+            differences.push(format!("backend {} instead of {}", self.backend, other.backend));
         } else if self.node_sha256 != other.node_sha256 {
-            words.push("another node binary".to_owned());
+            differences.push("another node binary".to_owned());
         }
-        words.join(", ")
+        differences.join(", ")
     }
 }
 
@@ -157,8 +157,8 @@ impl Placement {
             let paths: Vec<PathBuf> = matching.map(|(path, _)| path.clone()).collect();
             notes.push(format!(
                 "the conditions of {} differ from those of the new runs ({difference}); these results will be \
-                 archived in {} when the first new run finishes. To keep them in place, stop now and pass another \
-                 folder to --data",
+                 archived in {} when the first new run finishes. To keep the existing results in place, stop now and \
+                 pass another folder to --data",
                 list(&paths),
                 next_archive_path(&self.folder).display(),
             ));

@@ -89,13 +89,16 @@ fn open(path: &Path) -> Result<File, DataError> {
     let mut file = File::open(path).map_err(|source| match source.kind() {
         io::ErrorKind::NotFound => {
             if let Some(nested) = nested(path) {
-                let what = format!("missing; it is one folder deeper, in {}: move that folder up", nested.display());
+                let what = format!(
+                    "missing; the file is one level too deep, in {}: move that folder up one level",
+                    nested.display()
+                );
                 return DataError::Missing { path: path.to_owned(), what };
             }
             let folder = path.parent().and_then(Path::file_name).and_then(OsStr::to_str);
             let quorum = folder.and_then(|name| name.strip_prefix('W')?.parse::<Quorum>().ok());
             let command = quorum.map_or_else(String::new, |quorum| format!(": `labctl run {quorum}`"));
-            DataError::Missing { path: path.to_owned(), what: format!("missing; run this quorum again{command}") }
+            DataError::Missing { path: path.to_owned(), what: format!("missing; repeat the run at this W{command}") }
         }
         _ => io(source),
     })?;

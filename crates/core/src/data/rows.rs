@@ -123,7 +123,7 @@ impl ReadRow {
         let found = self.write.is_some() || self.version.is_some();
         match self.outcome {
             ReadOutcome::Absent | ReadOutcome::Failed if found => {
-                Some(format!("read {} has a write or a version, but found no value", self.read))
+                Some(format!("read {} has a write ID or a version, but returned no value", self.read))
             }
             ReadOutcome::Failed if self.error.is_none() => {
                 Some(format!("read {} failed, but has no error message", self.read))

@@ -134,10 +134,13 @@ fn write_csv<T: Serialize + Columns>(
 }
 
 /// Creates a file, writes its contents and syncs it to disk.
-fn write_with(path: &Path, fill: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>) -> Result<(), DataError> {
+fn write_with(
+    path: &Path,
+    write_contents: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
+) -> Result<(), DataError> {
     let write = || {
         let mut file = BufWriter::new(File::create(path)?);
-        fill(&mut file)?;
+        write_contents(&mut file)?;
         file.into_inner().map_err(io::IntoInnerError::into_error)?.sync_all()
     };
     write().map_err(DataError::io(path, "write"))

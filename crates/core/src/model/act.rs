@@ -27,7 +27,7 @@ pub enum NodeAction {
     },
     /// Restore the node's links and remove any added delay.
     Pass,
-    /// Make the node unreachable for clients. Cutting the leader's links also hides the leader.
+    /// Make the node unreachable for clients. For the leader, cutting its links has the same effect.
     Hide,
     /// Make the node reachable for clients again.
     Show,

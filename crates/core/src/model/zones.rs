@@ -23,7 +23,7 @@ impl Zones {
                 assignments.iter().filter(|(other, _)| **other == node).map(|(_, name)| *name).collect();
             match names.as_slice() {
                 [_] => {}
-                [] => return Err(format!("each node must be in a zone, but {node} is in none")),
+                [] => return Err(format!("each node must be in a zone, but {node} is not in any zone")),
                 [first, second, ..] => {
                     return Err(format!("each node must be in one zone, but {node} is in {first} and in {second}"));
                 }
@@ -72,7 +72,7 @@ mod tests {
         let east_west = zones(&[("east", &["leader", "f1"]), ("west", &["f2", "f3"])]).unwrap();
         assert_eq!(east_west.followers_beside_leader(), Some(1));
         for (all, expected) in [
-            (&[("east", &["leader", "f1", "f2"][..])][..], "f3 is in none"),
+            (&[("east", &["leader", "f1", "f2"][..])][..], "f3 is not in any zone"),
             (&[("a", &["leader", "f1", "f2", "f3"]), ("b", &["f2"])], "f2 is in a and in b"),
             (&[("a", &["leader", "f1", "f2", "f3", "f4"])], "not f4"),
         ] {

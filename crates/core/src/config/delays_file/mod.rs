@@ -19,7 +19,7 @@ impl fmt::Display for MeasuredDelays {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let count = self.delays.len();
         match self.unit {
-            Some(unit) => write!(f, "{count} delays, read as {unit}, as the header says"),
+            Some(unit) => write!(f, "{count} delays, read as {unit}, the unit in the header"),
             None => write!(f, "{count} delays, read as milliseconds: no header names a unit, such as latency_us"),
         }
     }
@@ -191,7 +191,7 @@ pub fn unit_of(header: &str) -> Result<Option<Unit>, String> {
         [] => Ok(None),
         [unit] => Ok(Some(*unit)),
         [first, second, ..] => {
-            Err(format!("the header must name one unit, and `{}` names {first} and {second}", excerpt(header)))
+            Err(format!("the header must name one unit, but `{}` names {first} and {second}", excerpt(header)))
         }
     }
 }

@@ -17,7 +17,7 @@ pub enum Trigger {
     After(Elapsed),
 }
 
-/// A time since the start of the load, in whole milliseconds, at most an hour; written `"3.5s"`
+/// A time since the start of the workload, in whole milliseconds, at most an hour; written `"3.5s"`
 /// or `"250ms"`.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

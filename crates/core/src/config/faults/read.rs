@@ -98,7 +98,7 @@ fn read_kind(fields: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<Fau
     let kind = kind?;
     if kind.value == FaultEvent::Slow && delay.value.is_none() && delay.good {
         let (path, accepted) = (&fields.path, AddedMillis::accepted());
-        let message = format!("{path}kind = \"slow\" needs delay_ms, the milliseconds it adds: {accepted}");
+        let message = format!("{path}kind = \"slow\" needs delay_ms, the added delay in milliseconds: {accepted}");
         problems.add(kind.span, message);
     }
     FaultKind::new(kind.value, from.value.or(Some(CutFrom::Leader)), delay.value.map(AddedMillis::get)).ok()
@@ -199,8 +199,8 @@ fn check_overlaps(faults: &[Located<Fault>], path: &str, problems: &mut Problems
             }
             if share_target(earlier, later) && !are_disjoint(earlier, later) {
                 let message = format!(
-                    "{path}: `{later}` may overlap `{earlier}`. One must end before the other begins, both with write \
-                     numbers or both with times"
+                    "{path}: `{later}` may overlap `{earlier}`. One fault must end before the other begins, and that \
+                     end and beginning must both be write numbers or both be times"
                 );
                 problems.add(span.clone(), message);
             }

@@ -73,7 +73,7 @@ fn a_manifest_with_both_forms_or_none_is_refused() {
     let constant = r#""delay":{"kind":"constant","ms":1}"#;
     for delays in ["", r#""min_delay_ms":0,"#, &format!(r#""min_delay_ms":0,"max_delay_ms":1,{constant},"#)] {
         let error = serde_json::from_str::<Network>(&format!("{{{delays}{limits}}}")).unwrap_err().to_string();
-        assert!(error.contains("either delay, or min_delay_ms and max_delay_ms"), "{error}");
+        assert!(error.contains("either `delay` or both `min_delay_ms` and `max_delay_ms`"), "{error}");
     }
 }
 

@@ -35,12 +35,14 @@ pub(super) fn check_writes(facts: &Facts<'_>) -> Vec<Contradiction> {
 fn manifest(facts: &Facts<'_>) -> Vec<Contradiction> {
     let manifest = &facts.run.manifest;
     let (measured, configured) = (manifest.system_name(), &manifest.config.system);
-    let seed = (manifest.seed != manifest.config.seed)
-        .then(|| format!("the seed is {}, but {} in the configuration", manifest.seed, manifest.config.seed));
+    let seed = (manifest.seed != manifest.config.seed).then(|| {
+        format!("the recorded seed is {}, but the configuration has seed {}", manifest.seed, manifest.config.seed)
+    });
     // The recorded name is that of the system's table, except for labnode, where it is the kind.
     let is_other = [&configured.name, &configured.kind].iter().all(|name| name.as_str() != measured);
-    let system =
-        is_other.then(|| format!("the system is `{measured}`, but `{}` in the configuration", configured.name));
+    let system = is_other.then(|| {
+        format!("the recorded system is `{measured}`, but the configuration has system `{}`", configured.name)
+    });
     seed.into_iter().chain(system).map(|message| Contradiction::new(RunFile::Manifest, None, message)).collect()
 }
 
@@ -51,7 +53,7 @@ fn against_manifest(facts: &Facts<'_>, row: &WriteRow) -> Vec<String> {
     let end_us = row.end();
     if end_us > manifest.last_ack_us() {
         problems.push(format!(
-            "ended at {end_us} us, but the load ended at {} us according to manifest.json",
+            "ended at {end_us} us, but the workload ended at {} us according to manifest.json",
             manifest.load_us
         ));
     }
@@ -67,7 +69,7 @@ fn against_manifest(facts: &Facts<'_>, row: &WriteRow) -> Vec<String> {
     if row.outcome == WriteOutcome::Ok {
         match row.acks {
             Some(acks) if acks < required => {
-                problems.push(format!("is `ok` with {acks} acknowledgements where W = {required}"));
+                problems.push(format!("is `ok` with {acks} acknowledgements, fewer than W = {required}"));
             }
             None if facts.has_trace() => problems.push("is `ok` but has no acknowledgement count".to_owned()),
             _ => {}
@@ -83,7 +85,7 @@ fn against_trace(facts: &Facts<'_>, row: &WriteRow) -> Option<String> {
     let version = row.version?;
     match (facts.traced_version(row.write), facts.traced_key(version)) {
         (Some(traced), _) if traced != version => {
-            Some(format!("has version {version}, but {traced} in replication.csv"))
+            Some(format!("has version {version}, but replication.csv gives it version {traced}"))
         }
         (_, Some(key)) if row.key != key => {
             Some(format!("wrote key {}, but version {version} belongs to key {key} in replication.csv", row.key))
@@ -116,11 +118,12 @@ fn check_read(facts: &Facts<'_>, row: &ReadRow) -> Option<String> {
     // Every write in the workload has a row.
     let written = facts.write(write)?;
     if written.key != row.key {
-        return Some(format!("found write {write}, which wrote key {}", written.key));
+        return Some(format!("returned the value of write {write}, which wrote a different key, {}", written.key));
     }
     if row.end() < written.start_us {
         return Some(format!(
-            "found write {write} at {} us, which was sent at {} us according to writes.csv",
+            "returned the value of write {write} at {} us, but according to writes.csv that write was not sent until \
+             {} us",
             row.end(),
             written.start_us
         ));

@@ -35,11 +35,11 @@ pub(super) fn check(facts: &Facts<'_>) -> Vec<Contradiction> {
                 key.map_or(base.clone(), |key| base.with_key(key))
             };
             if dump.node != node.to_string() {
-                found.push(contradiction(None, format!("this is the dump of `{}`", dump.node)));
+                found.push(contradiction(None, format!("the file contains the dump of another node, `{}`", dump.node)));
             }
             let role = if node.is_leader() { Role::Leader } else { Role::Follower };
             if dump.node == node.to_string() && dump.role != role {
-                found.push(contradiction(None, format!("this is the dump of a {}", dump.role)));
+                found.push(contradiction(None, format!("the dump has the wrong role for this node: {}", dump.role)));
             }
             let problems = keys(facts, node, dump, &window);
             found.extend(problems.into_iter().map(|(key, message)| contradiction(Some(&key), message)));

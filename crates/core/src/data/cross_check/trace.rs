@@ -132,7 +132,7 @@ fn against_leader(facts: &Facts<'_>, row: &ArrivalRow) -> Option<String> {
 #[derive(Default)]
 struct Follower {
     last_us: Option<Micros>,
-    held: HashMap<Key, Version>,
+    stored: HashMap<Key, Version>,
 }
 
 impl Follower {
@@ -140,9 +140,9 @@ impl Follower {
     fn arrive(&mut self, facts: &Facts<'_>, row: &ArrivalRow) -> Option<String> {
         let network = &facts.run.manifest.config.network;
         let before_us = self.last_us.replace(row.at_us);
-        let held = self.held.get(row.key.as_str()).copied();
+        let stored = self.stored.get(row.key.as_str()).copied();
         if row.applied {
-            self.held.insert(row.key, row.version);
+            self.stored.insert(row.key, row.version);
         }
         if let Some(before_us) = before_us.filter(|before_us| *before_us > row.at_us) {
             return Some(format!("arrived at {} us, earlier than the previous row at {before_us} us", row.at_us));
@@ -152,11 +152,17 @@ impl Follower {
                 Some("was not applied, although followers apply writes in arrival order".to_owned())
             }
             ReplicationOrder::Version if facts.run.manifest.trace_dropped == 0 => {
-                let newer = held.is_none_or(|held| row.version > held);
-                let held = held.map_or(0, Version::get);
+                let newer = stored.is_none_or(|stored| row.version > stored);
+                let stored = stored.map_or(0, Version::get);
                 match (newer, row.applied) {
-                    (true, false) => Some(format!("was not applied over version {held}, which is older")),
-                    (false, true) => Some(format!("was applied over version {held}, which is not older")),
+                    (true, false) => Some(format!(
+                        "was not applied, although the follower had the older version {stored} and must keep the \
+                         newest version"
+                    )),
+                    (false, true) => Some(format!(
+                        "was applied, although the follower already had version {stored} and must apply only newer \
+                         versions"
+                    )),
                     _ => None,
                 }
             }

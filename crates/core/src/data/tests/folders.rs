@@ -171,12 +171,12 @@ fn suggests_the_location_of_misplaced_runs() {
     run().save(&folder.path().join("lower/w3")).unwrap();
     run().save(&folder.path().join("other/quorum/W3")).unwrap();
     for (name, expected) in [
-        ("deep/data", "deep/data/data` reads them"),
-        ("deep", "deep/data/data` reads them"),
-        ("deep/data/data/W3", "this is a single run; `--data "),
+        ("deep/data", "deep/data/data` to read them"),
+        ("deep", "deep/data/data` to read them"),
+        ("deep/data/data/W3", "this folder contains a single run; pass its parent folder instead: `--data "),
         ("lower", "w3 is ignored: the run at W = 3 must be in the folder W3"),
-        ("other", "but in "),
-        ("other", "`-e quorum` reads them"),
+        ("other", "the runs are in the subfolder "),
+        ("other", "`-e quorum` to read them"),
     ] {
         let found = at(name).elsewhere().unwrap();
         assert!(found.contains(expected), "{name}: {found}");

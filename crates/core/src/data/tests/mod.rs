@@ -234,7 +234,11 @@ fn reports_corruption_with_file_and_line() {
             |text| text.replacen("found,0,", "found,100,", 1),
             "write 100 is not among the 100 planned writes",
         ),
-        ("reads.csv", |text| text.replacen("found,0,", "absent,0,", 1), "reads.csv:3: read 1 has a write or a version"),
+        (
+            "reads.csv",
+            |text| text.replacen("found,0,", "absent,0,", 1),
+            "reads.csv:3: read 1 has a write ID or a version",
+        ),
         ("reads.csv", |text| text.replacen("absent,,,", "failed,,,", 1), "read 0 failed, but has no error message"),
         ("reads.csv", |text| text.replacen("probe,", "curious,", 1), "reads.csv:2: unknown variant `curious`"),
         ("reads.csv", |text| text.replacen(",250,", ",-250,", 1), "reads.csv:2: column `latency_us`"),
