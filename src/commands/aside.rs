@@ -53,8 +53,8 @@ fn choose(found: Vec<Archive>, name: &Path) -> anyhow::Result<Vec<Archive>> {
     for Archive { path, foreign_files, .. } in kept {
         let (path, files) = (path.display(), foreign_files.join(", "));
         note!(
-            "kept {path}: it contains {files}, which labctl did not write; `labctl aside --remove {path}` \
-             removes it anyway"
+            "kept {path}: it contains {files}, which labctl did not write; to remove the archive anyway, run `labctl \
+             aside --remove {path}`"
         );
     }
     Ok(chosen)
@@ -73,7 +73,7 @@ fn list(paths: &Paths, found: &[Archive]) {
     let row = |archive: &Archive| {
         let foreign = match archive.foreign_files.join(", ") {
             files if files.is_empty() => String::new(),
-            files => format!("; with {files}, which labctl did not write"),
+            files => format!("; also contains {files}, which labctl did not write"),
         };
         [
             archive.path.display().to_string(),

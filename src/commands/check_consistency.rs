@@ -67,7 +67,11 @@ pub(super) fn check_consistency(paths: &Paths, args: &CheckConsistency) -> anyho
     all.iter().for_each(SavedRuns::warn_about_excluded);
     all.iter().try_for_each(SavedRuns::check_sound)?;
     for run in checked.iter().filter(|run| !run.expectation_held) {
-        note!("experiment {} expects W = {} to end consistent, but it did not", run.experiment, run.consistency.quorum);
+        note!(
+            "experiment {} expects the followers to match the leader at W = {}, but they did not",
+            run.experiment,
+            run.consistency.quorum
+        );
     }
     checked.iter().flat_map(|run| &run.unmet_guarantees).for_each(note_unmet);
     if checked.iter().any(|run| !run.expectation_held || !run.unmet_guarantees.is_empty()) {

@@ -47,7 +47,8 @@ pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {
 fn simulated(args: &Compare, saved: &SavedRuns) -> anyhow::Result<Vec<RunData>> {
     if let Some(run) = saved.runs.iter().find(|run| run.manifest.system_name() != SystemName::LABNODE) {
         bail!(
-            "{}: these runs measured `{}`, and only `{}` can be simulated; to compare with other runs, name their folder",
+            "{}: these runs measured `{}`, and only `{}` can be simulated; to compare with other runs, pass their \
+             folder as the second argument",
             args.left.display(),
             run.manifest.system_name(),
             SystemName::LABNODE
@@ -76,7 +77,7 @@ fn pair(args: &Compare, left: &SavedRuns, right_name: &str, right: &[RunData]) -
 fn load<R>(folder: &Path, keep: fn(RunData) -> R) -> Result<SavedRuns<R>, DataError> {
     let found = DataFolder::experiments(folder)?.into_iter().find(|(_, found)| found.path() == folder);
     let Some((name, folder)) = found else {
-        let no_runs = || "there are no runs here; name a folder that holds W1, W2, ...".to_owned();
+        let no_runs = || "there are no runs here; pass a folder that contains W1, W2, ...".to_owned();
         let what = DataFolder::at(folder).elsewhere().unwrap_or_else(no_runs);
         return Err(DataError::Missing { path: folder.to_owned(), what });
     };
@@ -95,7 +96,7 @@ fn render(layout: &Layout, [left, right]: [&str; 2], comparison: &Comparison) ->
         comparison.left, comparison.right
     );
     if comparison.conditions.is_empty() {
-        text += "The same on both sides.\n";
+        text += "The conditions of A and B are the same.\n";
     } else {
         text += &layout.table(
             ["", "A", "B"],
@@ -139,20 +140,24 @@ fn missing_value_notes(comparison: &Comparison) -> String {
         (!quorums.is_empty()).then(|| quorums.join(", "))
     };
     let cut_off = at(|run| run.is_cut_off).map(|quorums| {
-        format!("No latencies at W = {quorums}: a fault interrupted the slowest writes, which would bias the results.")
+        format!(
+            "Latencies are not compared at W = {quorums}: a fault interrupted the slowest writes, so the results \
+             would be biased."
+        )
     });
     let dependent = at(|run| run.is_dependent && !run.is_cut_off).map(|quorums| {
         format!(
-            "No intervals at W = {quorums}: latencies within a run are correlated, so one run per side is not \
-             enough."
+            "No confidence intervals at W = {quorums}: latencies within a run are correlated, so one run each of A \
+             and B is not enough."
         )
     });
     let is_unbounded = |run: &RunComparison| {
         let ends = run.p99.interval_ms;
         !run.is_dependent && run.p99.difference_ms.is_some() && (ends.lower.is_none() || ends.upper.is_none())
     };
-    let few = at(is_unbounded)
-        .map(|quorums| format!("The p99 interval is unbounded (?) at W = {quorums}: there are too few writes."));
+    let few = at(is_unbounded).map(|quorums| {
+        format!("The p99 confidence interval is unbounded (shown as ?) at W = {quorums}: there are too few writes.")
+    });
     [cut_off, dependent, few].into_iter().flatten().map(|sentence| format!("\n{sentence}\n")).collect()
 }
 
@@ -163,7 +168,7 @@ fn one_sided(comparison: &Comparison) -> Vec<String> {
     named
         .map(|(side, quorums)| {
             let list: Vec<String> = quorums.iter().map(ToString::to_string).collect();
-            format!("Only {side} has W = {}.", list.join(", "))
+            format!("Only {side} has a run at W = {}.", list.join(", "))
         })
         .collect()
 }

@@ -28,7 +28,9 @@ pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
         read => return Ok(read?),
     }
     if let Some(similar) = similar_file(Path::new(".")) {
-        bail!("{FILE}: no such file, but there is {similar}: rename it, or pass --config {similar}");
+        bail!(
+            "{FILE}: no such file, but a similar file exists: rename {similar} to {FILE}, or pass --config {similar}"
+        );
     }
     note!("using the built-in experiments; run `labctl init --lab` to create an editable {FILE}");
     Ok(Config::from_bytes(catalog::text().into(), file, &KINDS)?)
@@ -36,7 +38,7 @@ pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
 
 /// The current definition of an experiment, whose limits are applied to its saved runs. An invalid configuration file
 /// causes only a warning, so that it cannot prevent a report.
-pub(super) fn today(paths: &Paths, name: &ExperimentName) -> Option<Experiment> {
+pub(super) fn current_definition(paths: &Paths, name: &ExperimentName) -> Option<Experiment> {
     match Config::read(&paths.config, &KINDS) {
         Ok(config) => lookup(&config, name).ok().flatten(),
         Err(ConfigError::Read { source, .. }) if source.kind() == ErrorKind::NotFound => None,

@@ -1,4 +1,4 @@
-//! `labctl probe`: sends one write, one read and one dump, and shows how each mapping rule interprets the responses.
+//! `labctl probe`: sends one write, one read and one dump, and shows how each configured rule interprets the responses.
 
 use anyhow::{Context, bail};
 use labctl_run::probe::{Probed, probe_session};
@@ -121,7 +121,7 @@ fn print(probed: &Probed) {
         lines(what, step).iter().for_each(|line| say!("{line}"));
     }
     match probed.problems.as_slice() {
-        [] => say!("all responses match the mapping: labctl can measure this system"),
+        [] => say!("all responses match the system's configuration: labctl can measure this system"),
         problems => problems.iter().for_each(|problem| say!("problem: {problem}")),
     }
 }

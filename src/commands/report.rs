@@ -91,12 +91,16 @@ pub(super) fn write(
     let SavedRuns { name, runs, unsound: contradicted, left_out, .. } = saved;
     let (runs, impossible) = reachable(runs, |run| &run.figures);
     impossible.iter().for_each(|sentence| note!("{sentence}"));
-    let notes: Vec<String> =
-        left_out.into_iter().chain(unsound(&contradicted)).chain(impossible).chain(old_schema_warning(&runs)).collect();
+    let notes: Vec<String> = left_out
+        .into_iter()
+        .chain(contradiction_warnings(&contradicted))
+        .chain(impossible)
+        .chain(old_schema_warning(&runs))
+        .collect();
     let config = runs.first().map(|run| &run.figures.manifest.config);
     let promise = config.and_then(|config| system_of(config).ok()?.failover()?.none_lost_from);
-    let today = experiments::today(paths, &name);
-    let extras = Extras { notes: &notes, none_lost_from: promise, today: today.as_ref() };
+    let current = experiments::current_definition(paths, &name);
+    let extras = Extras { notes: &notes, none_lost_from: promise, today: current.as_ref() };
     let mut all = ReportedRuns { runs, rounds, ..ReportedRuns::default() };
     add_others(&mut all, &paths.data, &name)?;
     let rendered = report::render_with(all, extras, &presentation)?;
@@ -134,11 +138,11 @@ fn reachable<R>(runs: Vec<R>, figures: fn(&R) -> &RunFigures) -> (Vec<R>, Vec<St
     let sentence = |run: &R| {
         let manifest = &figures(run).manifest;
         let (quorum, followers) = (manifest.quorum, manifest.config.followers);
-        let never = format!("{followers} followers can never acknowledge a write {quorum} times");
+        let never = format!("{followers} followers cannot provide {quorum} acknowledgements");
         let though = match figures(run).latency.n {
             0 => String::new(),
             some => {
-                format!(", though {some} writes were acknowledged: the system silently waits for fewer followers")
+                format!("; {some} writes were acknowledged anyway, so the system silently waits for fewer followers")
             }
         };
         format!("W = {quorum} is excluded from the report: {never}{though}")
@@ -148,7 +152,7 @@ fn reachable<R>(runs: Vec<R>, figures: fn(&R) -> &RunFigures) -> (Vec<R>, Vec<St
 }
 
 /// Warns about each run that is excluded because its files contradict each other.
-fn unsound(runs: &[RunData]) -> impl Iterator<Item = String> {
+fn contradiction_warnings(runs: &[RunData]) -> impl Iterator<Item = String> {
     runs.iter().map(|run| {
         let first = run.contradictions.first().map(ToString::to_string).unwrap_or_default();
         format!("W = {} is excluded: its files contradict each other: {first}", run.manifest.quorum)

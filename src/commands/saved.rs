@@ -19,7 +19,7 @@ pub(super) struct SavedRuns<R = RunData> {
     /// The experiment, as the manifests name it.
     pub(super) name: ExperimentName,
     pub(super) folder: DataFolder,
-    /// The usable runs, with contradicted data removed.
+    /// The usable runs, without the data that their other files contradict.
     pub(super) runs: Vec<R>,
     /// The manifest and contradictions of every run, including unusable runs.
     pub(super) checked: Vec<CheckedFiles>,
@@ -123,7 +123,8 @@ pub(super) fn read<R>(
         let manifest = &run.manifest;
         if manifest.experiment != name || manifest.quorum != quorum {
             let message = format!(
-                "this is W = {} of experiment {}; in this folder it must be W = {quorum} of {name}",
+                "this is the run at W = {} of experiment {}, but this folder must contain the run at W = {quorum} of \
+                 {name}",
                 manifest.quorum, manifest.experiment
             );
             return Err(DataError::Invalid { path: path.join("manifest.json"), line: 1, message });

@@ -30,7 +30,8 @@ fn flags_of_existing_runs(folder: &Path, command: &str, paths: &Paths) -> Option
     if !command.ends_with(&format!("-e {name}")) {
         return None;
     }
-    let defined = experiments::today(paths, name).or_else(|| catalog::config().ok()?.experiments.remove(name))?;
+    let defined =
+        experiments::current_definition(paths, name).or_else(|| catalog::config().ok()?.experiments.remove(name))?;
     let implied = flags(&defined.at(manifest.quorum));
     Some(flags(&manifest.config).into_iter().filter(|flag| !implied.contains(flag)).collect())
 }

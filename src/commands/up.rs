@@ -49,10 +49,10 @@ pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     cluster.start_epoch()?;
     announce(system.as_ref(), &cluster.host_endpoints().unwrap_or(endpoints));
     if outlives_labctl {
-        say!("`labctl down` stops it");
+        say!("to stop the cluster, run `labctl down`");
         cluster.detach();
     } else {
-        say!("Ctrl-C here, or `labctl down` elsewhere, stops it");
+        say!("to stop the cluster, press Ctrl-C here or run `labctl down` in another terminal");
         cancel.cancelled().await;
         cluster.down()?;
     }
@@ -94,7 +94,7 @@ fn is_port_taken(error: &ClusterError) -> bool {
     let message = error.to_string().to_lowercase();
     ["address already in use", "address in use", "port is already allocated"]
         .iter()
-        .any(|words| message.contains(words))
+        .any(|fragment| message.contains(fragment))
 }
 
 async fn ready(
@@ -134,7 +134,7 @@ pub(super) async fn down(paths: &Paths) -> anyhow::Result<Exit> {
         let Cleared { removed, left_alone, not_looked } =
             spawn_blocking(remove).await.context("removing leftover resources")??;
         removed.iter().for_each(|name| say!("removed {name}"));
-        left_alone.iter().for_each(|project| note!("left alone {project}"));
+        left_alone.iter().for_each(|project| note!("did not remove {project}"));
         not_looked.iter().for_each(|why| note!("{why}"));
         found += removed.len() + left_alone.len();
         has_looked &= not_looked.is_none();
@@ -150,7 +150,8 @@ async fn stop_processes(data: &Path) -> anyhow::Result<usize> {
     let Some(pid) = Lock::holder(data, UP_LOCK) else {
         return Ok(0);
     };
-    let process = i32::try_from(pid).ok().and_then(Pid::from_raw).context("the lock names no process")?;
+    let process =
+        i32::try_from(pid).ok().and_then(Pid::from_raw).context("the lock file contains no valid process ID")?;
     kill_process(process, Signal::TERM).with_context(|| format!("cannot stop labctl up, process {pid}"))?;
     let deadline = Instant::now() + DOWN_LIMIT;
     while Lock::holder(data, UP_LOCK).is_some() {

@@ -115,7 +115,7 @@ fn misplaced_runs_are_reported_and_ignored() {
     lab.ok(&["run", "all", "--backend", "sim", "--data", "data/data", "--no-report"]);
     let ended = lab.run(&["report"]);
     assert_eq!(ended.code, Some(4), "{ended:?}");
-    assert!(ended.stderr.contains("`--data data/data` reads them"), "{ended:?}");
+    assert!(ended.stderr.contains("`--data data/data` to read them"), "{ended:?}");
     fs::rename(lab.path("data/data/W1"), lab.path("data/w1")).unwrap();
     fs::remove_dir_all(lab.path("data/data")).unwrap();
     let ended = lab.run(&["check-consistency"]);

@@ -49,7 +49,11 @@ fn expectations_decide_the_exit_code() {
         "{}",
         ended.stdout
     );
-    assert!(ended.stderr.contains("expects W = 1 to end consistent, but it did not"), "{}", ended.stderr);
+    assert!(
+        ended.stderr.contains("expects the followers to match the leader at W = 1, but they did not"),
+        "{}",
+        ended.stderr
+    );
 }
 
 #[test]
@@ -99,7 +103,9 @@ fn a_run_in_the_wrong_place_is_refused() {
     let ended = lab.run(&["check-consistency"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
     assert!(
-        ended.stderr.contains("this is W = 1 of experiment small; in this folder it must be W = 2"),
+        ended
+            .stderr
+            .contains("this is the run at W = 1 of experiment small, but this folder must contain the run at W = 2"),
         "{}",
         ended.stderr
     );
@@ -128,7 +134,7 @@ fn simulated() -> Lab {
 fn dump_that_contradicts_the_trace_gives_no_verdict() {
     let lab = simulated();
     fs::copy(lab.path("data/W1/leader.json"), lab.path("data/W1/f2.json")).unwrap();
-    let expected = "data/W1/f2.json: f2: this is the dump of `leader`";
+    let expected = "data/W1/f2.json: f2: the file contains the dump of another node, `leader`";
     for args in [
         &["check-consistency"][..],
         &["staleness"],
@@ -163,7 +169,7 @@ fn run_with_contradictory_writes_is_excluded() {
     lab.edit("data/W3/writes.csv", one_ack_less);
     let ended = lab.run(&["report"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
-    let expected = "writes.csv:2: k0: write 0 is `ok` with 2 acknowledgements where W = 3";
+    let expected = "writes.csv:2: k0: write 0 is `ok` with 2 acknowledgements, fewer than W = 3";
     assert!(ended.stderr.contains(&format!("data/W3/{expected}")), "{}", ended.stderr);
     let report = lab.read("report/report.md");
     assert!(report.contains(&format!("W = 3 is excluded: its files contradict each other: {expected}.")), "{report}");
@@ -237,7 +243,7 @@ fn impossible_quorum_is_excluded_from_later_reports() {
     let summary = lab.read("report/summary.csv");
     let quorums: Vec<&str> = summary.lines().skip(1).map(|line| line.split(',').next().unwrap()).collect();
     assert_eq!(quorums, ["1", "3"]);
-    assert!(lab.read("report/report.md").contains("W = 4 is excluded from the report: 3 followers can never"));
+    assert!(lab.read("report/report.md").contains("W = 4 is excluded from the report: 3 followers cannot provide"));
     assert!(lab.ok(&["check-consistency"]).contains("W=4  "), "its databases are there to be compared");
 }
 

@@ -10,7 +10,7 @@ fn two_data_directories_are_compared() {
     lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     lab.ok(&["run", "all", "--backend", "sim", "--data", "b", "--seed", "9", "--no-report"]);
     let same = lab.ok(&["compare", "data", "data"]);
-    assert!(same.contains("The same on both sides."), "{same}");
+    assert!(same.contains("The conditions of A and B are the same."), "{same}");
     assert!(same.contains("+0.0 to +0.0"), "{same}");
     let other = lab.ok(&["compare", "data", "b"]);
     assert!(other.contains("config.seed"), "{other}");
@@ -47,7 +47,7 @@ fn folders_without_a_common_quorum_and_without_runs_are_refused() {
     lab.ok(&["run", "3", "--backend", "sim", "--data", "b", "--no-report"]);
     let ended = lab.run(&["compare", "data", "b"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
-    assert!(ended.stderr.contains("Only A has W = 1.; Only B has W = 3."), "{}", ended.stderr);
+    assert!(ended.stderr.contains("Only A has a run at W = 1.; Only B has a run at W = 3."), "{}", ended.stderr);
     assert_eq!(lab.run(&["compare", "data", "nothing"]).code, Some(4));
     assert_eq!(lab.run(&["compare", "data"]).code, Some(2));
 }

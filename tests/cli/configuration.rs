@@ -73,7 +73,7 @@ fn delay_file_is_relative_to_the_config_and_saved_with_the_run() {
     lab.edit("lab/measured/delays.csv", |text| text.replace('x', "4"));
     lab.ok(&run);
     let validate = || lab.ok(&["validate", "--config", "lab/experiments.toml"]);
-    let expected = "\n    measured/delays.csv: 3 delays, read as milliseconds, as the header says\n";
+    let expected = "\n    measured/delays.csv: 3 delays, read as milliseconds, the unit in the header\n";
     assert!(validate().contains(expected), "{}", validate());
     lab.edit("lab/measured/delays.csv", |text| text.replace("ms", "rtt"));
     assert!(validate().contains("3 delays, read as milliseconds: no header names a unit"), "{}", validate());

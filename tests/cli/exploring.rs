@@ -163,7 +163,11 @@ fn database_is_modeled_with_its_follower_delays() {
     let lab = Lab::new(&format!("{SMALL}{redis}"));
     let ended = lab.run(&["explore", "-e", "redis", "--seeds", "3", "--out", "explored"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert!(ended.stderr.contains("redis is simulated as labnode over ordered links"), "{}", ended.stderr);
+    assert!(
+        ended.stderr.contains("redis is simulated as labnode (the reference implementation) over ordered links"),
+        "{}",
+        ended.stderr
+    );
     assert!(ended.stdout.contains("f1: always 5 ms; f2: always 20 ms"), "{}", ended.stdout);
     let rows: Vec<&str> = ended.stdout.lines().filter(|line| line.starts_with(" 2 ")).collect();
     assert!(rows.len() == 2 && rows[0].contains(" 5.0 ") && rows[1].contains(" 20.0 "), "{}", ended.stdout);

@@ -37,7 +37,8 @@ fn misnamed_or_existing_config_is_not_ignored() {
     fs::write(lab.path("experiment.toml"), "").unwrap();
     let ended = lab.run(&["run", "all"]);
     assert_eq!(ended.code, Some(2), "{}", ended.stderr);
-    let expected = "labctl: experiments.toml: no such file, but there is experiment.toml: rename it, or pass --config experiment.toml\n";
+    let expected = "labctl: experiments.toml: no such file, but a similar file exists: rename experiment.toml to \
+         experiments.toml, or pass --config experiment.toml\n";
     assert_eq!(ended.stderr, expected);
     let named = lab.run(&["--config", "mine.toml", "run", "all"]);
     assert_eq!(named.code, Some(2), "{}", named.stderr);

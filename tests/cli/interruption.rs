@@ -127,7 +127,7 @@ fn data_lock_names_its_holder() {
 #[test]
 #[ignore = "slow: runs in real time"]
 fn descriptor_exhaustion_is_not_recorded_as_message_loss() {
-    // The leader connects to its followers a second after the load's start.
+    // The leader connects to its followers a second after the workload starts.
     let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", "min_delay_ms = 1000\nmax_delay_ms = 1500"));
     let (child, nodes) = started(&lab);
     let leader = find_node(&nodes, "leader");

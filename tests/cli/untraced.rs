@@ -15,7 +15,7 @@ fn lab() -> Lab {
     lab
 }
 
-/// Saves each run of `data`, changed, in another folder.
+/// Saves a modified copy of each run of `data` in another folder.
 fn change(lab: &Lab, to: &str, change: impl Fn(RunData) -> RunData) {
     let to = DataFolder::at(lab.path(to));
     for (quorum, path) in DataFolder::at(lab.path("data")).runs().unwrap() {
@@ -53,11 +53,11 @@ fn a_report_is_written_and_two_systems_are_compared() {
     let page = std::fs::read_to_string(lab.path("of-store/report.md")).unwrap();
     assert!(page.contains("System under test: `store` 7.2.4."), "{page}");
     let text = lab.ok(&["compare", "data", "store"]);
-    assert!(text.contains("system.name") && text.contains("No intervals at W = 1, 3"), "{text}");
+    assert!(text.contains("system.name") && text.contains("No confidence intervals at W = 1, 3"), "{text}");
     let ended = lab.run(&["compare", "store", "--sim"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
     let expected = "labctl: store: these runs measured `store`, and only `labnode` can be simulated; to compare with other \
-                    runs, name their folder\n";
+                    runs, pass their folder as the second argument\n";
     assert_eq!(ended.stderr, expected);
 }
 

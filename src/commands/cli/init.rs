@@ -8,7 +8,7 @@ use crate::model::{Followers, Millis};
 /// `labctl init`. On a terminal, it prompts for omitted values.
 #[derive(Debug, Clone, Default, PartialEq, Args)]
 pub struct Init {
-    /// Name of your system and of its experiment [default: mine]
+    /// Name for your system, also used for its experiment [default: mine]
     #[arg(long, value_name = "NAME")]
     pub name: Option<ExperimentName>,
     /// Number of followers [default: 5]
@@ -39,7 +39,7 @@ pub struct Init {
     /// Environment variables for a node's role, follower list and port [default: ROLE,FOLLOWERS,PORT]
     #[arg(long, value_name = "ROLE,FOLLOWERS,PORT", conflicts_with = "urls", help_heading = "How nodes start")]
     pub node_variables: Option<String>,
-    /// Values of the role variable, such as true,false [default: leader,follower]
+    /// Values of the role variable for the leader and for a follower, such as true,false [default: leader,follower]
     #[arg(long, value_name = "LEADER,FOLLOWER", conflicts_with = "urls", help_heading = "How nodes start")]
     pub roles: Option<String>,
     /// HTTP API of the nodes
@@ -60,7 +60,8 @@ pub struct Init {
     /// jq filter that extracts the value from a read response [default: .value]
     #[arg(long, value_name = "FILTER", help_heading = "Interface")]
     pub value: Option<String>,
-    /// Request for all of a node's data, such as 'GET /dump'; `reads` to read each key; `none` if unsupported
+    /// Request that returns all of a node's data, such as 'GET /dump'; `reads` to read each key instead; `none` if
+    /// unsupported
     #[arg(long, value_name = "REQUEST", help_heading = "Interface")]
     pub dump: Option<String>,
     /// jq filter that extracts {key, value} entries from a dump response [default: to_entries[]]
@@ -75,7 +76,7 @@ pub struct Init {
     /// Request that sets W on a running leader, such as 'POST /config {"quorum": "{quorum_number}"}'
     #[arg(long, value_name = "REQUEST", help_heading = "Quorum")]
     pub set_quorum: Option<String>,
-    /// The system's quorum includes the leader, so a quorum of 1 waits for no follower
+    /// Declare that the system counts the leader in its quorum, so that a quorum of 1 waits for no follower
     #[arg(long, help_heading = "Quorum")]
     pub counts_leader: bool,
     /// Which component delays replication messages
@@ -87,7 +88,8 @@ pub struct Init {
     /// Maximum replication delay [default: 1000]
     #[arg(long, value_name = "MS", value_parser = super::millis, help_heading = "Delays")]
     pub max_delay_ms: Option<Millis>,
-    /// Environment variables for the delay range, with --delays own [default: MIN_DELAY_MS,MAX_DELAY_MS]
+    /// Environment variables for the minimum and maximum delay; used with --delays own
+    /// [default: MIN_DELAY_MS,MAX_DELAY_MS]
     #[arg(long, value_name = "MIN,MAX", help_heading = "Delays")]
     pub delay_variables: Option<String>,
     /// Unit of the delay variables [default: ms]
@@ -96,7 +98,7 @@ pub struct Init {
     /// Write the lab's experiment instead of configuring your own system
     #[arg(long)]
     pub lab: bool,
-    /// Copy these built-in experiments, or `all`, to the end of the file, creating it if needed
+    /// Append these built-in experiments, or `all`, to the configuration file, creating the file if needed
     #[arg(short, long, value_name = "NAME[,NAME...]")]
     pub experiment: Option<super::ExperimentSelection>,
     /// Overwrite an existing file
@@ -121,7 +123,7 @@ pub enum QuorumTold {
     PerStart,
     /// By a request to the leader
     ByRequest,
-    /// With each write: {quorum} is in its path or body
+    /// With each write, through {quorum} in the request's path or body
     PerWrite,
 }
 

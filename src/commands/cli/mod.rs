@@ -149,7 +149,7 @@ pub enum Command {
     /// Run a proxy that injects delays and faults, configured by variables such as PROXY_TO (used by `run`)
     #[command(hide = true)]
     Proxy,
-    /// Generate the load for a run described on standard input (used by `run` on a swarm)
+    /// Generate the workload for a run described on standard input (used by `run` on a swarm)
     #[command(hide = true)]
     Drive,
     /// Apply jq filters to responses read from standard input (used by `run`)

@@ -10,10 +10,10 @@ const HEADING: &str = "Experiment overrides";
 
 #[derive(Debug, Clone, Copy, Default, Args)]
 pub struct OverrideArgs {
-    /// Number of followers; the quorums that `all` runs are adjusted to match
+    /// Number of followers; the experiment's list of write quorums is adjusted to match
     #[arg(long, value_name = "N", help_heading = HEADING)]
     pub followers: Option<Followers>,
-    /// Number of writes per quorum
+    /// Number of writes at each write quorum
     #[arg(long, value_name = "COUNT", help_heading = HEADING)]
     pub writes: Option<WriteCount>,
     /// Maximum number of writes in flight

@@ -48,13 +48,13 @@ pub struct Explore {
     /// Whether links delay messages independently or deliver them in order
     #[arg(long, value_name = "LINK,...", value_delimiter = ',', value_parser = link())]
     pub link: Vec<LinkOrder>,
-    /// When the next write starts
+    /// Pacing of the workload, which determines when the next write starts
     #[arg(long, value_enum, value_name = "PACING,...", value_delimiter = ',')]
     pub pacing: Vec<Pacing>,
     /// Runs per grid point, each with a different seed
     #[arg(long, value_name = "COUNT", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(1..))]
     pub seeds: u64,
-    /// The first of these seeds [default: the experiment's]
+    /// The seed of the first run at each grid point [default: the experiment's]
     #[arg(long, value_parser = clap::value_parser!(u64).range(..=MAX_SEED))]
     pub seed: Option<u64>,
     /// Number of worker threads, which does not affect the results [default: number of CPUs]
@@ -66,7 +66,7 @@ pub struct Explore {
     /// Merge the shards in the --out directory and write the report, without simulating
     #[arg(long, conflicts_with = "shard")]
     pub merge: bool,
-    /// Output directory; an interrupted run resumes from it
+    /// Output directory; an interrupted exploration resumes from the results saved there
     #[arg(long, value_name = "DIR", default_value = "explore")]
     pub out: PathBuf,
     /// Output format

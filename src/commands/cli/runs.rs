@@ -49,19 +49,19 @@ pub struct Run {
     /// Seed for the delays and the workload [default: the experiment's]
     #[arg(long, value_parser = clap::value_parser!(u64).range(..=MAX_SEED))]
     pub seed: Option<u64>,
-    /// Repeat the experiments N times, interleaved, with a new seed for each round
+    /// Repeat the experiments in N rounds; each round runs every selected experiment once, with a new seed
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=MAX_ROUNDS))]
     pub rounds: u32,
-    /// Keep completed runs, and run only the missing quorums
+    /// Keep completed runs, and run only the values of W that have no saved run
     #[arg(long)]
     pub resume: bool,
-    /// Measure N quorums in parallel; `auto` runs all in parallel if the expected CPU load is low
+    /// Measure N values of W in parallel; `auto` measures all of them in parallel if the expected CPU load is low
     #[arg(short, long, value_name = "N|auto", default_value = "auto")]
     pub jobs: Jobs,
     /// Print the plan without running it
     #[arg(long)]
     pub dry_run: bool,
-    /// Save the data only; `labctl report` can write the report and check the limits later
+    /// Save the data without writing a report; `labctl report` can write the report and check the limits later
     #[arg(long)]
     pub no_report: bool,
     #[command(flatten)]
@@ -117,7 +117,7 @@ pub struct ReportArgs {
 /// `labctl aside`.
 #[derive(Debug, Args)]
 pub struct Aside {
-    /// Remove the named archive, or `all` archives that contain only files written by labctl
+    /// Remove the named archive; `all` removes every archive that contains only files written by labctl
     #[arg(long, value_name = "NAME|all")]
     pub remove: Option<PathBuf>,
     /// Output format
@@ -131,7 +131,7 @@ pub struct Compare {
     /// Data directory that contains W1, W2, ...
     #[arg(value_name = "A")]
     pub left: PathBuf,
-    /// Data directory to compare with A; with several, print an overview of all systems
+    /// Data directory to compare with A; if several are given, print an overview of all systems
     #[arg(value_name = "B", required_unless_present = "sim")]
     pub others: Vec<PathBuf>,
     /// Compare A with a simulation of the same experiment and seed
@@ -183,7 +183,7 @@ pub struct Probe {
     /// Name of an experiment or of a `[system.NAME]` table
     #[arg(value_name = "NAME")]
     pub name: String,
-    /// The write quorum [default: the experiment's first]
+    /// The write quorum [default: the first in the experiment's list]
     #[arg(short, long, value_name = "W")]
     pub quorum: Option<Quorum>,
     /// Where the nodes run [default: the experiment's]

@@ -44,7 +44,7 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     let (name, experiment) = &experiments::find(&config, args.experiment.as_ref())?;
     if !experiment.faults.is_empty() {
         bail!(
-            "experiment {name}: explore does not simulate faults; choose an experiment without them, or run \
+            "experiment {name}: explore does not simulate faults; choose an experiment without faults, or run \
              `labctl run all -e {name} --backend sim --seed N` for each seed"
         );
     }
@@ -55,7 +55,7 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     }
     // Validation of the file did not cover `--writes`.
     if let Some(limit) = points.iter().find_map(|point| refuse_values(&point.experiment.workload)) {
-        bail!("experiment {name}: {limit}; set a smaller --writes, or value_bytes in {}", paths.config.display());
+        bail!("experiment {name}: {limit}; reduce --writes, or reduce value_bytes in {}", paths.config.display());
     }
     if let Some(shard) = args.shard {
         return explore_part(args, shard, points).await;
@@ -153,7 +153,8 @@ fn in_virtual_time(name: &ExperimentName, experiment: &Experiment) -> anyhow::Re
         );
     }
     note!(
-        "{} is simulated as labnode over ordered links, which models network delays but not overhead",
+        "{} is simulated as labnode (the reference implementation) over ordered links; the simulation models network \
+         delays but not processing overhead",
         experiment.system
     );
     let network = Network { link: Some(LinkOrder::Ordered), ..experiment.network.clone() };
@@ -164,7 +165,10 @@ fn in_virtual_time(name: &ExperimentName, experiment: &Experiment) -> anyhow::Re
 fn grid(name: &ExperimentName, experiment: &Experiment, args: &Explore) -> anyhow::Result<Grid> {
     let (network, workload) = (&experiment.network, &experiment.workload);
     if args.pacing.contains(&Pacing::Open) && workload.rate_per_s.is_none() {
-        bail!("--pacing open needs an experiment with pacing = \"open\" and rate_per_s, and {name} has none");
+        bail!(
+            "--pacing open needs an experiment with pacing = \"open\" and rate_per_s, but {name} does not set \
+             rate_per_s"
+        );
     }
     Ok(Grid {
         name: name.clone(),

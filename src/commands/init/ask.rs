@@ -97,7 +97,7 @@ fn start(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Start> {
     let given = if is_given { Some(How::Command) } else { (!args.urls.is_empty()).then_some(How::Running) };
     let how = questions.choose(
         given,
-        "How do its nodes start?",
+        "How do the system's nodes start?",
         &[
             (How::Command, "a command starts one node, as a local process"),
             (How::Compose, "they are services of a Docker Compose file"),
@@ -113,7 +113,7 @@ fn start(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Start> {
             .map(Start::Running);
     }
     let command = (args.command.is_some() || !is_given && how == How::Command).then(|| {
-        let question = "The command; {port} is the node's port";
+        let question = "Command that starts one node ({port} expands to the node's port)";
         questions.text("--command", args.command.as_deref(), question, "python3 node.py {port}", questions::command)
     });
     let command = command.transpose()?;
@@ -159,7 +159,8 @@ fn paths(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Interface
         "200",
         statuses,
     )?;
-    let question = "Response filter that is true if the write reached its quorum (- to use only the status)";
+    let question =
+        "Response filter that is true if the write reached its quorum (enter - to check only the status code)";
     let ok =
         questions.text("--ok", args.ok.as_deref(), question, "-", |text| Ok((text != "-").then(|| text.to_owned())))?;
     let unless_none = |text: &str| if text == "none" { Ok(None) } else { questions::request(text).map(Some) };

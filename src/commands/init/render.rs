@@ -133,7 +133,11 @@ kind = "http"
     start(&mut text, name, answers);
     environment(&mut text, name, answers);
     if let QuorumAnswer::ByRequest(request) = &answers.quorum {
-        let _ = write!(text, "\n# Sets W before the load.\n[system.{name}.set_quorum]\n{}", request_keys(request));
+        let _ = write!(
+            text,
+            "\n# Sets W before the workload starts.\n[system.{name}.set_quorum]\n{}",
+            request_keys(request)
+        );
     }
     if let Some(paths) = &answers.paths {
         mapping(&mut text, name, paths);

@@ -1,4 +1,5 @@
-//! One round of an experiment, with the command-line options applied.
+//! One round of an experiment, with the command-line options applied. A round is one repetition of the experiment: a
+//! run at each of its quorums.
 
 use std::num::NonZeroU32;
 use std::path::PathBuf;
@@ -51,7 +52,7 @@ pub(super) struct Job {
     shares_rounds: bool,
 }
 
-/// Nodes that runs of one experiment use one after the other.
+/// Nodes that consecutive runs of one experiment reuse.
 pub(super) type RunningNodes = Arc<Mutex<Option<SharedCluster>>>;
 
 /// Each round uses a different seed, so that the rounds show the variation between runs.
@@ -212,10 +213,13 @@ impl Job {
             let reason = format!("{followers} followers cannot provide {quorum} acknowledgements");
             let what = match run.n {
                 0 => format!("every write failed, since {reason}"),
-                n => format!("{n} writes were acknowledged, though {reason}: the system silently waits for fewer"),
+                n => format!(
+                    "{n} writes were acknowledged, though {reason}: the system silently waits for fewer followers"
+                ),
             };
             note!(
-                "W = {quorum}: {what}; reports with other quorums exclude this run; delete {} to remove it",
+                "W = {quorum}: {what}; reports that cover other values of W exclude this run; to remove the run, \
+                 delete {}",
                 self.data.run(quorum).display()
             );
         }

@@ -188,7 +188,7 @@ async fn prepare(job: &Job, cancel: &CancellationToken) -> anyhow::Result<Arc<dy
     for name in cleared.removed {
         note!("removed {name}, left behind by a killed labctl process");
     }
-    cleared.left_alone.iter().for_each(|project| note!("left alone {project}"));
+    cleared.left_alone.iter().for_each(|project| note!("did not remove {project}"));
     if !backend.is_virtual_time() && !job.experiment.backend.spans_machines() {
         let largest = job.quorums.iter().max().map_or_else(|| job.experiment.clone(), |most| job.experiment.at(*most));
         machine::check_open_files(job.system.as_ref(), &largest, backend.shares_limits())?;
@@ -283,7 +283,7 @@ fn save(
     let expected = data.manifest.config.expect.consistent_at.contains(&quorum);
     let has_diverged = expected && consistency.verdict != Verdict::Consistent;
     if has_diverged {
-        note!("W = {quorum} was expected to end consistent, but did not");
+        note!("the followers were expected to match the leader at W = {quorum}, but they did not");
     }
     let unmet = UnmetGuarantee::find(&data);
     unmet.iter().for_each(note_unmet);

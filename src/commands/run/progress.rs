@@ -21,15 +21,15 @@ const MAX_LATENCY_MS: usize = 10_000;
 
 /// A progress bar that shows the completed writes and their median latency.
 ///
-/// A separate thread draws the bar every [`REDRAW`]. The load only updates counters, and does so even when the bar is
-/// hidden, so the display does not affect the measurement.
+/// A separate thread draws the bar every [`REDRAW`]. The workload only updates counters, and does so even when the bar
+/// is hidden, so the display does not affect the measurement.
 pub(super) struct Bar {
     state: Arc<State>,
     /// The drawing thread, and the sender whose drop stops it.
     running: Mutex<Option<(Sender<()>, JoinHandle<()>)>>,
 }
 
-/// State shared between the load and the drawing thread.
+/// State shared between the workload and the drawing thread.
 struct State {
     done: AtomicU64,
     /// A histogram of successful writes, with one bucket per millisecond.

@@ -24,7 +24,8 @@ use crate::model::{NodeId, Quorum, TimeSpan, ignore_poison};
 use crate::sim::simulate_watched;
 use crate::systems::{System, limits};
 
-/// Waits for its turn, runs one quorum, and returns the data to save. The cluster is stopped if the run fails.
+/// Waits until the run may start, runs the workload at one quorum, and returns the data to save. The cluster is stopped
+/// if the run fails.
 pub(super) async fn run_quorum(
     job: &Job,
     quorum: Quorum,
@@ -239,8 +240,8 @@ fn check_limits(
 }
 
 /// A warning if any node contained data before the first write.
-fn not_empty(held: &BTreeMap<NodeId, u64>) -> Option<String> {
-    let nodes: Vec<String> = held.iter().map(|(node, count)| format!("{node} {count}")).collect();
+fn not_empty(initial_entries: &BTreeMap<NodeId, u64>) -> Option<String> {
+    let nodes: Vec<String> = initial_entries.iter().map(|(node, count)| format!("{node} {count}")).collect();
     let nodes = Some(nodes.join(", ")).filter(|nodes| !nodes.is_empty())?;
     Some(format!("the nodes were not empty before the first write (entries: {nodes}); those entries are ignored"))
 }
