@@ -6,8 +6,7 @@
 //! [`load`] generates the workload, injects faults and records the results through any session. Start reading at
 //! [`load::record()`].
 //!
-//! [`sim`] runs the same workload in virtual time against labnode, the reference implementation of a replicated store,
-//! and [`conformance`] checks whether a node implements the lab's replication protocol correctly.
+//! [`sim`] runs the same workload in virtual time against labnode, the reference implementation of a replicated store.
 
 pub mod catalog;
 pub mod load;
