@@ -12,7 +12,7 @@ use tracing::error;
 
 /// The log prefix of the first resource exhaustion error. labctl searches logs for it, because a process without free
 /// file descriptors cannot respond to a health check.
-pub const MARK: &str = "this machine is short of something: ";
+pub const MARK: &str = "a resource of this machine is exhausted: ";
 
 static FIRST_EXHAUSTION: OnceLock<String> = OnceLock::new();
 

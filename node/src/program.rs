@@ -116,7 +116,7 @@ async fn serve_proxy((link, mesh, listen, control): ProxySettings, shutdown: Shu
     startup::announce(&format!("listening on {address}"))?;
     let name = link.name.clone();
     // The explicit target keeps existing `RUST_LOG` filters working.
-    info!(target: "labnode::program::proxy", "{name} listens on {address} and leads to {}", link.to);
+    info!(target: "labnode::program::proxy", "{name} listens on {address} and forwards to {}", link.to);
     match mesh {
         Some(mesh) => mesh::run(listener, control, mesh, shutdown.requested(&name)).await,
         None => proxy::run(listener, control, link, shutdown.requested(&name)).await,

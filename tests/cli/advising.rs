@@ -40,7 +40,10 @@ fn the_first_line_is_the_recommendation_and_the_second_the_setting() {
     let lines: Vec<&str> = output.lines().collect();
     assert_eq!(lines[0], "Recommended: W=1. W=1 and W=2 meet your limits.");
     assert_eq!(lines[1], "PostgreSQL: synchronous_standby_names = 'ANY 1 (a, b, c)'");
-    assert!(output.contains("p99_ms = 20 fails at W=3: 30.9 ms, at least 10.9 ms over the limit."), "{output}");
+    assert!(
+        output.contains("p99_ms = 20 fails at W=3: the latency is 30.9 ms, at least 10.9 ms over the limit."),
+        "{output}"
+    );
     let json = lab.ok(&["advise", "--ping", "pings.txt", "--p99", "20ms", "--format", "json"]);
     let json: Value = serde_json::from_str(&json).unwrap();
     assert_eq!((&json["quorum"], &json["quorums"][2]["limits"][0]["verdict"]), (&1.into(), &"fails".into()));

@@ -198,7 +198,7 @@ fn early_acknowledgements_are_reported() {
     let report = lab.read("report/report.md");
     let expected = "1 of the 20 acknowledged writes that could be checked had reached fewer than W = 3 followers when acknowledged";
     assert!(report.matches(expected).count() >= 2, "{report}");
-    assert!(report.contains("or writes.csv and the trace come from different runs"), "{report}");
+    assert!(report.contains("or writes.csv and the replication trace come from different runs"), "{report}");
     assert!(!report.contains("No leader defect was detected"), "{report}");
 }
 

@@ -63,7 +63,7 @@ fn three_directories_are_compared_as_systems() {
     assert!(text.contains("The seed differs from that of A labnode for B labnode."), "{text}");
     assert!(text.contains("The network differs from that of A labnode for C labnode."), "{text}");
     assert!(text.contains("[*] not comparable with A labnode"), "{text}");
-    assert!(text.contains("this system has no run at this W without delays and with at least 1000 writes."), "{text}");
+    assert!(text.contains("measuring throughput requires a run of this system at this W with no injected delay and at least 1000 writes."), "{text}");
     assert!(lab.path("figures/three.png").is_file());
     let markdown = lab.ok(&["compare", "data", "b", "data/versioned", "--format", "markdown"]);
     assert!(markdown.contains("## Latency") && markdown.contains("|---"), "{markdown}");

@@ -80,7 +80,11 @@ fn merged_shards_equal_a_single_exploration() {
     assert_eq!(merged, results(&lab, "one"));
     let foreign = part("2/3", &["--keys", "3"]);
     assert_eq!(foreign.code, Some(2), "{}", foreign.stderr);
-    assert!(foreign.stderr.contains("parts/points-2-of-3.json: this shard has a different grid"), "{}", foreign.stderr);
+    assert!(
+        foreign.stderr.contains("parts/points-2-of-3.json: this shard was made with different settings"),
+        "{}",
+        foreign.stderr
+    );
 }
 
 #[test]

@@ -307,7 +307,7 @@ fn reads_false_disables_polling() {
     assert!(!lab.path("data/W1/reads.csv").exists());
     assert!(
         lab.read("report/report.md")
-            .contains("It cannot be read while writes are in flight, so the followers were not polled")
+            .contains("The system cannot be read while writes are in flight, so the followers were not polled")
     );
     let probed = lab.run_cleanly(&["probe", "mine"]);
     assert_eq!(probed.code, Some(0), "{}{}", probed.stdout, probed.stderr);

@@ -96,7 +96,7 @@ fn invalid_text_is_rejected_with_the_expected_format() {
         ("gamma(1,2)", "constant, uniform, exponential, lognormal, pareto, weibull, empirical or mixture, not `gamma`"),
         ("uniform(0)", "uniform must have two parameters, the bounds in ms, not `0`"),
         ("uniform(0,1,2)", "two parameters"),
-        ("uniform(2,1)", "lower bound (2 ms) must not exceed its upper one (1 ms)"),
+        ("uniform(2,1)", "lower bound (2 ms) must not exceed its upper bound (1 ms)"),
         ("uniform(0,4000000)", "a delay in ms must be 0 to 3600000, not 4000000"),
         ("constant(-1)", "not -1"),
         ("constant(NaN)", "not NaN"),

@@ -28,8 +28,9 @@ impl Uniform {
     /// # Errors
     /// Fails if `min` exceeds `max`.
     pub fn new(min: Millis, max: Millis) -> Result<Self, String> {
-        Self::from_us(min.micros(), max.micros())
-            .ok_or_else(|| format!("a uniform delay's lower bound ({min} ms) must not exceed its upper one ({max} ms)"))
+        Self::from_us(min.micros(), max.micros()).ok_or_else(|| {
+            format!("a uniform delay's lower bound ({min} ms) must not exceed its upper bound ({max} ms)")
+        })
     }
 
     /// A uniform delay between two bounds in microseconds, or `None` if `min_us` exceeds `max_us`.

@@ -234,7 +234,7 @@ fn follower_dials_the_leader_through_its_proxy() {
     let reached = log.lines().next().unwrap().strip_prefix("leader at ").unwrap().to_owned();
     assert_ne!(reached, endpoints.leader);
     let proxy = wait_for_log(&mut cluster, "link-f1", &endpoints.leader);
-    assert!(proxy.contains(&format!("link-f1 listens on {reached} and leads to {}", endpoints.leader)), "{proxy}");
+    assert!(proxy.contains(&format!("link-f1 listens on {reached} and forwards to {}", endpoints.leader)), "{proxy}");
 }
 
 #[test]

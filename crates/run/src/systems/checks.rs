@@ -52,7 +52,7 @@ pub(super) fn check(system: &dyn System, experiment: &Experiment, unsupported: &
     for (index, fault) in experiment.faults.iter().enumerate() {
         let restarts_empty = fault.kind.ends_the_node() && capabilities.restart == RestartState::Empty;
         if fault.node.is_leader() && fault.until.is_some() && restarts_empty {
-            let why = "a leader that was killed or stopped cannot be restarted, because it would be empty and reuse version numbers; remove until";
+            let why = "a leader that was killed or stopped cannot be restarted, because it would be empty and reuse version numbers; remove the fault's `until` setting";
             unsupported.add(format!("fault[{index}].until"), why);
         }
     }
