@@ -36,7 +36,7 @@ fn failover(question: &Question, row: &QuorumRow) -> Option<String> {
         && !question.rules().leader_moves();
     (applies && compared > 1).then(|| {
         format!(
-            "Failover must compare {compared} of the {} followers and promote the most up-to-date one.",
+            "Failover must compare the log positions of {compared} of the {} followers and promote the most up-to-date one.",
             row.followers
         )
     })

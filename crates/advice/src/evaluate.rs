@@ -145,7 +145,7 @@ impl<'a> Evaluator<'a> {
     fn latency(&self, group: &Group<'_>, quorum: u32) -> WriteLatency {
         let (store, available, total) = (self.question.store, group.replicas.len(), self.all.replicas.len());
         let awaited = if store.is_some_and(|store| store.waits_for_all) { available } else { quorum as usize };
-        let round_trips = store.map_or(1, |store| (store.max_round_trips)(quorum, total as u32));
+        let round_trips = store.map_or(1, |store| store.max_round_trips);
         match &self.question.basis {
             _ if quorum == 0 => WriteLatency::from_quantiles(|_| Estimate::exact(0.0)),
             _ if quorum as usize > available => WriteLatency::from_quantiles(|_| Estimate::exact(f64::INFINITY)),

@@ -50,9 +50,10 @@ fn each_store_survives_a_failure_by_its_own_rules() {
 }
 
 #[test]
-fn mongodb_prefers_a_majority_and_allows_two_round_trips_for_a_number() {
+fn mongodb_prefers_a_majority_and_allows_two_round_trips() {
     let advice = |limit_ms| with_p99(cluster("mongodb", [10.0, 50.0, 60.0, 70.0].map(steady)), limit_ms);
-    assert!(advice(55.0).setting().unwrap().contains("\"majority\""));
+    assert!(advice(105.0).setting().unwrap().contains("\"majority\""));
+    assert!(!advice(55.0).rows[1].meets_limits(), "concurrent majority writes exceed one round trip");
     assert!(advice(25.0).recommendation().contains("roll back"));
     assert_eq!(advice(15.0).choice(), Some(QuorumChoice::NotJudged));
 }

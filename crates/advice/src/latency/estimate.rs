@@ -59,9 +59,7 @@ impl WriteLatency {
         if max > 1 {
             for estimate in [&mut self.median, &mut self.p99] {
                 estimate.upper_ms *= f64::from(max);
-                estimate
-                    .uncertainty
-                    .get_or_insert_with(|| format!("a write can take up to {max} round trips at this W"));
+                estimate.uncertainty.get_or_insert_with(|| format!("a write can take up to {max} round trips"));
             }
         }
         self

@@ -174,11 +174,8 @@ fn failures(runs: &[RunReport]) -> Option<String> {
 
 /// States the prediction as a range if the store can need several round trips per write.
 fn predicted_range(runs: &[RunReport]) -> Option<String> {
-    let config = &runs.first()?.manifest.config;
-    let (store, followers) = (StoreModel::named(config.system.kind.as_str())?, config.followers.get());
-    // The store's model assumes the cheapest setting for each W, which the run may not have used.
-    let trips =
-        (0..=followers).map(|quorum| (store.max_round_trips)(quorum, followers)).max().filter(|trips| *trips > 1)?;
+    let store = StoreModel::named(runs.first()?.manifest.config.system.kind.as_str())?;
+    let trips = Some(store.max_round_trips).filter(|trips| *trips > 1)?;
     let range = |run: &RunReport| {
         let low = MEAN.measure(run).predicted.filter(|low| *low > 0.0)?;
         Some(format!("{} to {} ms at W = {}", ms(low), ms(low * f64::from(trips)), run.quorum))

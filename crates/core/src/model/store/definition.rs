@@ -38,7 +38,7 @@ pub struct StoreModel {
     /// Whether the store can be configured for this W and number of followers.
     pub supports: fn(quorum: u32, followers: u32) -> bool,
     /// The maximum number of network round trips per write.
-    pub max_round_trips: fn(quorum: u32, followers: u32) -> u32,
+    pub max_round_trips: u32,
     pub(super) instructions: fn(&SettingRequest<'_>) -> Instructions,
 }
 
@@ -67,7 +67,7 @@ impl StoreModel {
             majority_option: None,
             max_voting_followers: None,
             supports: |_, _| true,
-            max_round_trips: |_, _| 1,
+            max_round_trips: 1,
             instructions,
         }
     }

@@ -11,8 +11,8 @@ pub(super) const MONGODB: StoreModel = StoreModel {
     tested: true,
     // At most seven members vote, so "majority" never waits for more than four.
     max_voting_followers: Some(6),
-    // Measured on MongoDB 8.0: a numeric `w` takes up to two round trips, and "majority" about one for a single writer.
-    max_round_trips: |quorum, followers| if quorum == Rules::majority_quorum(followers) { 1 } else { 2 },
+    // Measured on MongoDB 8.0; see docs/mongodb.md. "majority" takes one round trip only if there is a single writer.
+    max_round_trips: 2,
     majority_option: Some("w = \"majority\""),
     ..StoreModel::new("mongodb", "MongoDB", Rules::Election, instructions)
 };
@@ -30,7 +30,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
             request.nodes()
         ),
         "A write that reaches wtimeout is not undone; its outcome is unknown.".to_owned(),
-        "Concurrent writes can take up to two round trips, even with a majority write concern.".to_owned(),
+        "A write can take up to twice the estimated latency, even with a majority write concern.".to_owned(),
     ];
     if request.quorum < majority {
         conditions.insert(

@@ -23,7 +23,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
             format!("A timeout is not an error. Treat a write as unconfirmed if WAIT returns less than {quorum}."),
             "If the primary restarts without its latest writes, the replicas discard them too.".to_owned(),
             "To prevent that, disable automatic restarts, or use appendonly yes with appendfsync always, which slows writes.".to_owned(),
-            "Enable appendonly with CONFIG SET first. Only editing the configuration file and restarting can lose all data.".to_owned(),
+            "Enable appendonly with CONFIG SET first. If you enable it only in the configuration file and then restart, Redis can lose all data.".to_owned(),
         ],
         prepare: vec![
             Leader.step(format!("On the primary, check that connected_slaves is {followers}:"), &["INFO replication"]),

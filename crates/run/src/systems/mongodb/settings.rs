@@ -66,7 +66,8 @@ impl MongoSettings {
             }
             WriteMode::Majority => {
                 "Writes use `w: \"majority\"`. Since MongoDB 8.0, secondaries acknowledge such a write before applying \
-                 it, so a read from a secondary may not see it yet."
+                 it, so a read from a secondary may not see it yet. The predicted latency counts one round trip, but \
+                 concurrent writes can take up to two."
             }
         };
         let j = match (self.w, self.j) {
