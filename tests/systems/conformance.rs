@@ -106,6 +106,9 @@ fn the_action_fails_without_a_valid_configuration_or_a_node() {
     lab.edit("experiments.toml", |_| CONFIG.replace("python3", "./missing"));
     assert_eq!(judge().code, Some(1));
     assert!(lab.read("summary.md").starts_with("## kv: fails, 0 of 100 points"));
+    fs::copy(format!("{ROOT}/experiments.toml"), lab.path("experiments.toml")).unwrap();
+    let built_in = judge();
+    assert!(built_in.code == Some(2) && built_in.stderr.contains("not the submitted code"), "{built_in:?}");
     fs::remove_file(lab.path("experiments.toml")).unwrap();
     for ended in [judge(), conformance(&lab, "--in .")] {
         assert!(ended.code == Some(2) && ended.stderr.contains("labctl init"), "{ended:?}");

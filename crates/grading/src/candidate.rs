@@ -43,7 +43,7 @@ impl Assignment<'_> {
     /// uses the assignment's mapping.
     ///
     /// # Errors
-    /// If `folder` is not a directory.
+    /// If `folder` is not a directory, or the assignment would run other software instead of the code in `folder`.
     pub fn candidate(&self, folder: Option<&Path>, mapping: Option<&str>) -> anyhow::Result<Candidate> {
         let mut experiment =
             Experiment { faults: Vec::new(), backend: self.chosen_backend(), ..self.experiment.clone() };
@@ -53,6 +53,7 @@ impl Assignment<'_> {
         }
         if let Some(folder) = folder {
             ensure!(folder.is_dir(), "--in {}: no such directory", folder.display());
+            self.ensure_runs_submission()?;
         }
         let root = |system: &SystemConfig| match folder {
             Some(folder) => project_root(folder, system),
@@ -68,6 +69,16 @@ impl Assignment<'_> {
         experiment.system.settings.set_folder(root);
         let (label, command) = (self.label.to_owned(), self.command(folder, mapping));
         Ok(Candidate { label, command, name: self.name.clone(), experiment, mapping_error })
+    }
+
+    /// Rejects a built-in system, which would earn full marks for an empty submission.
+    pub(crate) fn ensure_runs_submission(&self) -> anyhow::Result<()> {
+        let (label, system) = (self.label, &self.experiment.system);
+        ensure!(
+            matches!(system.kind.as_str(), "http" | "adapter"),
+            "{label} runs {system}, not the submitted code; name a system of kind \"http\" or \"adapter\""
+        );
+        Ok(())
     }
 
     fn chosen_backend(&self) -> BackendChoice {

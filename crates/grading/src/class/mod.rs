@@ -80,11 +80,7 @@ impl Class<'_> {
 
     fn validate_assignment(&self) -> anyhow::Result<()> {
         let Assignment { experiment, label, .. } = self.assignment;
-        ensure!(
-            matches!(experiment.system.kind.as_str(), "http" | "adapter"),
-            "{label} runs {}, not the submitted code; name a system of kind \"http\" or \"adapter\"",
-            experiment.system
-        );
+        self.assignment.ensure_runs_submission()?;
         ensure!(
             matches!(system_of(experiment)?.hosting(experiment), Hosting::Started { .. }),
             "{label} connects to nodes that are already running, but --class must start each submission"
