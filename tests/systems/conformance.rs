@@ -134,7 +134,7 @@ fn the_action_downloads_its_own_version() {
 #[ignore = "needs python"]
 fn faults_of_the_submission_fail_instead_of_going_unjudged() {
     let lab = Lab::new(CONFIG);
-    for mode in ["cancels", "hangs", "rejects-all", "unreadable"] {
+    for mode in ["cancels", "deadlocks", "hangs", "rejects-all", "unreadable"] {
         submit(&lab, &format!("class/{mode}"), mode);
     }
     fs::create_dir(lab.path("class/empty")).unwrap();
@@ -144,6 +144,7 @@ fn faults_of_the_submission_fail_instead_of_going_unjudged() {
         &lab,
         &[
             "cancels,fails,3,23,",
+            "deadlocks,fails,0,23,0,every check: no response",
             "empty,fails,0,23,0,does not start",
             "hangs,fails,0,",
             "rejects-all,fails,0,",

@@ -3,6 +3,7 @@ and lab.py of examples/shapes."""
 
 import os
 import sys
+import threading
 import time
 
 import honest
@@ -34,4 +35,6 @@ if "rejects-all" in MODES:
     replaced["accepts"] = lambda: False
 if "hangs" in MODES:
     replaced["accepts"] = lambda: time.sleep(3600)
+if "deadlocks" in MODES:
+    replaced["accepts"] = lambda lock=threading.Lock(): lab.LEADER and lock.acquire()
 honest.run(**replaced)

@@ -100,7 +100,7 @@ pub(crate) const PRECONDITION: Check = Check {
     title: "The nodes start and store a write",
     is_required: true,
     at: CheckedQuorum::One,
-    rule: |cluster| Box::pin(client::stores_a_write(cluster)),
+    rule: |cluster| Box::pin(client::serves_writes(cluster)),
 };
 
 /// All checks, in the order in which they are reported.

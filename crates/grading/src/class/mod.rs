@@ -26,8 +26,8 @@ use crate::candidate::{Assignment, compose_file};
 use crate::grader::{Grader, OUT_OF_TIME};
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
-/// A last resort: every request has a timeout, so a node that hangs fails much sooner.
-const SUBMISSION_TIMEOUT: Duration = Duration::from_mins(5);
+/// A last resort. It must leave time for every check to time out twice, so that a node that hangs still gets a grade.
+const SUBMISSION_TIMEOUT: Duration = Duration::from_mins(15);
 
 /// Grades all submissions for one assignment.
 pub struct Class<'a> {

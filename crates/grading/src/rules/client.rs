@@ -11,10 +11,17 @@ use crate::test_cluster::{TestCluster, abbreviate};
 /// How long to search the followers for a failed write. The result only selects a hint.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The precondition of all checks: a write succeeds, and some node stores it.
+/// The precondition of all checks: some node stores a write, and the leader then accepts a second write.
 ///
-/// Without this, a node that rejects every write would pass the checks that expect a rejection.
-pub(crate) async fn stores_a_write(cluster: &TestCluster<'_>) -> Checked {
+/// Without this, a node that rejects every write would pass the checks that expect a rejection, and a node that deadlocks
+/// would time out in each check separately.
+pub(crate) async fn serves_writes(cluster: &TestCluster<'_>) -> Checked {
+    stores_a_write(cluster).await?;
+    let second = cluster.write_new_key().await.map(drop);
+    second.map_err(|finding| finding.when("after one successful write").hint("the first write never releases a lock"))
+}
+
+async fn stores_a_write(cluster: &TestCluster<'_>) -> Checked {
     let (write, followers) = (cluster.new_write(), cluster.followers());
     let is_on_a_follower = async {
         let missing = cluster.clock.timeout(DIAGNOSIS_TIMEOUT, cluster.missing_from(&followers, &write)).await;
