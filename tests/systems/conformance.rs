@@ -116,6 +116,12 @@ fn the_action_fails_without_a_valid_configuration_or_a_node() {
 }
 
 #[test]
+fn a_node_that_does_not_start_fails_even_if_only_advisory_checks_are_selected() {
+    let ended = conformance(&Lab::new(&CONFIG.replace("python3", "./missing")), "--only values");
+    assert!(ended.code == Some(1) && ended.stdout.contains("kv: fails, 0 of 1 checks passed"), "{ended:?}");
+}
+
+#[test]
 fn the_action_downloads_its_own_version() {
     let lab = Lab::new("");
     fake_program(&lab, "gh", "echo \"$3\"; exit 1");

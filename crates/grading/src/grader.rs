@@ -86,7 +86,9 @@ impl GradingRun<'_> {
                     failed_seeds: failed_seeds.clone(),
                     ..check.report(verdict.clone())
                 };
-                return Ok(checks.iter().map(report).collect());
+                // Advisory checks alone cannot fail a node, so the report would say that it passes.
+                let required = checks.iter().all(|check| !check.is_required).then_some(&PRECONDITION);
+                return Ok(required.iter().chain(&checks).map(report).collect());
             }
         }
         let no_quorum = CheckVerdict::does_not_apply("this system cannot run at the W that the check needs");
