@@ -62,7 +62,9 @@ impl Roster {
         );
         let mut owners = BTreeMap::new();
         for Submission { student, source, .. } in &roster.submissions {
-            if let Some(other) = owners.insert(source, student) {
+            if let Source::Unavailable(reason) = source {
+                roster.warnings.push(format!("{student} cannot be graded: {reason}"));
+            } else if let Some(other) = owners.insert(source, student) {
                 roster.warnings.push(format!("{other} and {student} have the same submission"));
             }
         }
@@ -129,6 +131,13 @@ impl Roster {
     fn read_without_header(&mut self, rows: &[Row]) -> anyhow::Result<()> {
         let sources: Vec<Vec<usize>> = rows.iter().map(|row| self.source_columns(&self.cells(row))).collect();
         let usual_column = sources.iter().find(|columns| columns.len() == 1).map(|columns| columns[0]);
+        if let Some(row) = rows.iter().find(|row| row.filled_cells().len() > 2) {
+            self.warnings.push(format!(
+                "the list has no header, so the other cells of line {} are joined into one name; \
+                 add a header row with the columns `student` and `repository`",
+                row.line
+            ));
+        }
         for (row, sources) in rows.iter().zip(sources) {
             let mut cells = self.cells(row);
             ensure!(
@@ -184,7 +193,7 @@ impl Roster {
 /// Whether a row is a comment or a Markdown code fence. A spreadsheet error such as `#N/A` or `#REF!` is data.
 fn is_comment(first_cell: &str) -> bool {
     const ERRORS: [&str; 7] = ["#N/A", "#REF!", "#NAME?", "#VALUE!", "#NUM!", "#DIV/0!", "#ERROR!"];
-    (first_cell.starts_with('#') && !ERRORS.contains(&first_cell)) || first_cell == "```"
+    (first_cell.starts_with('#') && !ERRORS.contains(&first_cell)) || first_cell.starts_with("```")
 }
 
 /// Joins the parts of a name with single spaces.

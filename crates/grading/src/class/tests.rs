@@ -36,6 +36,7 @@ fn columns_are_found_by_their_headings() {
         "```csv\nstudent,folder\nAnna Berg,subs/anna\nOmar,subs/omar\n```",
         "Nume,repository\nAnna Berg,subs/anna\nOmar,subs/omar",
         "Anna Berg,subs/anna\nOmar,subs/omar",
+        "```csv\nAnna Berg,subs/anna\nOmar,subs/omar\n```",
         "# lab 4\nAnna Berg subs/anna\nsubs/omar Omar",
     ] {
         assert_eq!(read(list).unwrap(), ["Anna Berg=anna", "Omar=omar"], "{list}");
@@ -64,6 +65,19 @@ fn no_student_disappears_or_merges() {
         "nobody=?",
     ];
     assert_eq!(read(list).unwrap(), expected);
+}
+
+#[test]
+fn doubtful_rows_cause_a_warning() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    for (list, expected) in [
+        ("student,url\nAnna,https://git.example/a\nTotal,", "Total cannot be graded: line 3 has no repository"),
+        ("Anna,https://git.example/a\nOmar,https://git.example/o,late", "cells of line 2 are joined into one name"),
+    ] {
+        fs::write(&file, list).unwrap();
+        let warnings = Roster::read(file.path()).unwrap().warnings;
+        assert!(matches!(&warnings[..], [warning] if warning.contains(expected)), "{warnings:?}");
+    }
 }
 
 #[test]
