@@ -7,7 +7,7 @@ cat >vpl_execution <<END
 #!/usr/bin/env bash
 set -e
 export VPL_GRADEMAX='$VPL_GRADEMAX'
-labctl conformance --in . --deadline 3m --exit-zero --write vpl=vpl_result.txt >/dev/null
+labctl conformance --in . --deadline $((${VPL_MAXTIME:-240} * 7 / 8))s --exit-zero --write vpl=vpl_result.txt >/dev/null
 cat vpl_result.txt
 END
 chmod +x vpl_execution

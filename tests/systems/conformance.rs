@@ -90,9 +90,10 @@ fn gradescope_gives_full_marks_to_a_node_that_rejects_an_impossible_quorum_at_st
 fn vpl_scales_the_grade_of_a_node_with_two_faults() {
     let lab = Lab::new(CONFIG);
     submit(&lab, "", "one-or-all,any-role");
-    fs::write(lab.path("vpl_environment.sh"), "export VPL_GRADEMAX='10.00000'\n").unwrap();
+    fs::write(lab.path("vpl_environment.sh"), "export VPL_GRADEMAX='10.00000' VPL_MAXTIME=480\n").unwrap();
     let ended = shell(&lab, "\"$ROOT\"/examples/grading/vpl_evaluate.sh; rm vpl_environment.sh; ./vpl_execution");
     assert!(ended.stdout.ends_with("\nGrade :=>> 7.7\n"), "{ended:?}");
+    assert!(lab.read("vpl_execution").contains("--deadline 420s"));
     for feedback in ["at W = 2, with f2, f3 paused", "--only one-leader"] {
         assert!(ended.stdout.contains(feedback), "{}", ended.stdout);
     }
