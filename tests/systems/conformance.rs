@@ -162,6 +162,16 @@ fn faults_of_the_submission_fail_instead_of_going_unjudged() {
 
 #[test]
 #[ignore = "needs python"]
+fn writes_that_fail_at_several_quorums_are_reported_once_at_the_lowest() {
+    let lab = Lab::new(CONFIG);
+    submit(&lab, "", "only-w1");
+    let stdout = conformance(&lab, "--only not-late,at-once").stdout;
+    assert!(stdout.contains("not-late: failed") && stdout.contains("at W = 2\n"), "{stdout}");
+    assert_eq!(stdout.matches("repeat:").count(), 1, "{stdout}");
+}
+
+#[test]
+#[ignore = "needs python"]
 fn the_example_cheats_are_caught() {
     require::python();
     let lab = Lab::new("");

@@ -31,7 +31,7 @@ if "validates-w" in MODES and lab.LEADER and QUORUM > len(FOLLOWERS):
     sys.exit("W exceeds the number of followers")
 if "one-or-all" in MODES and QUORUM < len(FOLLOWERS):
     replaced["QUORUM"] = 1
-if "rejects-all" in MODES:
+if "rejects-all" in MODES or ("only-w1" in MODES and QUORUM > 1):
     replaced["accepts"] = lambda: False
 if "hangs" in MODES:
     replaced["accepts"] = lambda: time.sleep(3600)

@@ -72,8 +72,8 @@ impl TestCluster<'_> {
             return Ok(self.now() - start);
         }
         let got = response.error.unwrap_or_else(|| "an error".to_owned());
-        let rule = format!("a write at W = {} must succeed while all nodes are running", self.quorum);
-        Err(Finding::suspected(self.describe(write), got, rule))
+        // Feedback groups failures by their rule, so the rule must not mention W.
+        Err(Finding::suspected(self.describe(write), got, "a write must succeed while all nodes are running"))
     }
 
     /// Generates and sends a write that must succeed.
