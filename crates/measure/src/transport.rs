@@ -79,17 +79,21 @@ impl Driver {
     }
 
     pub(crate) fn run<T>(&self, request: impl Future<Output = T>) -> Result<T, Error> {
-        self.run_within(REQUEST_TIMEOUT, request)
+        self.run_within(REQUEST_TIMEOUT, "check its load and log, and the network", request)
     }
 
-    pub(crate) fn run_within<T>(&self, timeout: Duration, request: impl Future<Output = T>) -> Result<T, Error> {
+    pub(crate) fn log_in<T>(&self, timeout: Duration, login: impl Future<Output = T>) -> Result<T, Error> {
+        self.run_within(timeout, "check the server, the firewall, and the URL's scheme and port", login)
+    }
+
+    fn run_within<T>(&self, timeout: Duration, next_step: &str, request: impl Future<Output = T>) -> Result<T, Error> {
         self.runtime.as_ref().ok_or(Error::Interrupted)?.block_on(async {
             tokio::select! {
                 biased;
                 () = self.cancel.cancelled() => Err(Error::Interrupted),
                 response = request => Ok(response),
                 () = tokio::time::sleep(timeout) => Err(Error::Unavailable(format!(
-                    "the server did not respond within {} s; check the server, the firewall, and the URL's scheme and port",
+                    "the server did not respond within {} s; {next_step}",
                     timeout.as_secs()
                 ))),
             }

@@ -9,7 +9,7 @@ mod statements;
 
 use std::time::Instant;
 
-use tokio_postgres::error::SqlState;
+use tokio_postgres::error::{DbError, Severity, SqlState};
 use tokio_postgres::{SimpleQueryMessage, SimpleQueryRow};
 use tokio_util::sync::CancellationToken;
 
@@ -32,7 +32,7 @@ impl Database for Settings {
 
     fn connect(&self, cancel: CancellationToken) -> Result<(Box<dyn Client>, Cluster), Error> {
         let driver = Driver::new(cancel)?;
-        let client = driver.run_within(self.timeout, connect::log_in(self))??;
+        let client = driver.log_in(self.timeout, connect::log_in(self))??;
         let mut session = Session { client, driver, grant: None };
         let settings = session.query(&[SETTINGS])?.pop().ok_or_else(unexpected_response)?;
         let cluster = discovery::cluster(self.address(), &settings, &session.query(&[SENDERS])?)?;
@@ -73,6 +73,10 @@ impl Session {
                 Some(&(SqlState::UNDEFINED_FUNCTION | SqlState::UNDEFINED_COLUMN | SqlState::FEATURE_NOT_SUPPORTED)),
                 _,
             ) => Error::Invalid(format!("{message}; labctl needs PostgreSQL 10 or later with streaming replication")),
+            // Unlike FATAL, this severity leaves the connection open.
+            _ if error.as_db_error().and_then(DbError::parsed_severity) == Some(Severity::Error) => Error::Unavailable(
+                format!("a statement failed: {message}; check the server's log and this role's settings"),
+            ),
             _ => Error::disconnected(message),
         }
     }

@@ -32,7 +32,7 @@ impl Database for Settings {
 
     fn connect(&self, cancel: CancellationToken) -> Result<(Box<dyn Client>, Cluster), Error> {
         let driver = Driver::new(cancel)?;
-        let (connection, server) = driver.run_within(self.timeout, log_in(self))??;
+        let (connection, server) = driver.log_in(self.timeout, log_in(self))??;
         server.check_standalone()?;
         let session = Session { connection, driver, key: Key::unique(), grant: grant(self) };
         let commands: Vec<_> = self.select().into_iter().chain([Command::ReplicationInfo]).collect();
@@ -62,14 +62,20 @@ async fn log_in(settings: &Settings) -> Result<(MultiplexedConnection, Info), Er
         };
         Error::Unavailable(format!("the server sent no Redis response; {next_step}"))
     };
-    if let Some(auth) = settings.auth() {
-        send(&connection, &[auth]).await.map_err(|error| match error.code() {
-            Some(_) => Error::invalid("authentication failed; check the user and password in the URL or REDISCLI_AUTH"),
-            None => no_reply(),
-        })?;
-    }
+    let is_rejected = match settings.auth() {
+        Some(auth) => match send(&connection, &[auth]).await {
+            Err(error) if error.code().is_none() => return Err(no_reply()),
+            response => response.is_err(),
+        },
+        None => false,
+    };
+    let rejected = || Error::invalid("authentication failed; check the user and password in the URL or REDISCLI_AUTH");
+    // A server that has no password, as is common for a Sentinel, rejects AUTH too. Like redis-cli, labctl then continues
+    // as the default user, but not in place of a user that the URL names.
     match send(&connection, &[Command::ServerInfo]).await {
+        Ok(server) if is_rejected && settings.user.is_some() => server.check_standalone().and(Err(rejected())),
         Ok(server) => Ok((connection, server)),
+        Err(_) if is_rejected => Err(rejected()),
         Err(error) if error.code().is_some() => Err(explain(&error, &grant(settings))),
         Err(_) => Err(no_reply()),
     }

@@ -172,7 +172,20 @@ fn explain(error: &io::Error) -> Error {
         | CertificateError::NotValidYetContext { .. } => {
             "has expired or is not yet valid; renew it, or correct this machine's clock".to_owned()
         }
+        _ if has_unknown_issuer(problem) => {
+            "is not trusted, because no known CA signed it; pass the certificate of its issuer with --cacert FILE"
+                .to_owned()
+        }
         _ => format!("is not trusted ({problem}); pass the certificate of its issuer with --cacert FILE"),
     };
     Error::Invalid(format!("the server's certificate {explanation}"))
+}
+
+fn has_unknown_issuer(problem: &CertificateError) -> bool {
+    match problem {
+        CertificateError::UnknownIssuer | CertificateError::BadSignature => true,
+        // This is how webpki reports a self-signed certificate that is not in the CA file.
+        CertificateError::Other(other) => matches!(other.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity)),
+        _ => false,
+    }
 }

@@ -103,9 +103,16 @@ fn connections_follow_libpq() {
         primary.sql(&assert_refused(&url, "to run: "));
         measure(&url);
     }
+    a_failed_statement_is_not_a_lost_connection(&primary);
     credentials_come_from_the_environment(&site, &primary);
     no_setting_leaks_through_pgbouncer(&site, &primary);
     each_sslmode_keeps_its_meaning(&site, &primary);
+}
+
+fn a_failed_statement_is_not_a_lost_connection(primary: &Postgres<'_>) {
+    primary.sql("CREATE FUNCTION public.pg_is_in_recovery() RETURNS bool LANGUAGE sql AS 'SELECT 1 / 0 = 0'");
+    let url = format!("{}&options=-csearch_path=public,pg_catalog", primary.url());
+    assert_refused(&url, "a statement failed: division by zero");
 }
 
 fn credentials_come_from_the_environment(site: &Site, primary: &Postgres<'_>) {

@@ -73,6 +73,18 @@ fn cluster_and_sentinel_are_refused() {
         site.write("redis.conf", &format!("bind 127.0.0.1\nport {port}\n"));
         fs::set_permissions(site.path("redis.conf"), Permissions::from_mode(0o666)).unwrap();
         let _server = site.serve("redis", port, &mut site.command("redis-server", &format!("redis.conf {options}")));
-        assert_refused(&format!("redis://127.0.0.1:{port}"), cause);
+        for credentials in ["", ":unneeded-horse@", "probe:unneeded-horse@"] {
+            assert_refused(&format!("redis://{credentials}127.0.0.1:{port}"), cause);
+        }
     }
+}
+
+#[test]
+#[ignore = "needs redis"]
+fn an_unneeded_password_is_ignored_unless_a_user_is_named() {
+    let (site, port) = (Site::default(), free_port());
+    let _server =
+        site.serve("redis", port, &mut site.command("redis-server", &format!("--bind 127.0.0.1 --port {port}")));
+    assert_refused(&format!("redis://:unneeded-horse@127.0.0.1:{port}"), "no replicas");
+    assert_refused(&format!("redis://probe:unneeded-horse@127.0.0.1:{port}"), "authentication failed");
 }

@@ -27,7 +27,7 @@ fn every_kind_of_certificate_is_checked_for_issuer_name_and_date() {
         for (certificate, issuer) in [("server", "ca"), ("legacy", "ca"), ("own", "own")] {
             present(certificate);
             assert_refused(&url(issuer), ACCEPTED);
-            assert_refused(&url(&format!("other-{issuer}")), "not trusted");
+            assert_refused(&url(&format!("other-{issuer}")), "not trusted, because no known CA signed it");
             let by_address = url(issuer).replace("localhost", "127.0.0.1");
             assert_refused(&by_address, "does not match");
             assert_refused(&format!("{by_address}&sslmode=verify-ca"), ACCEPTED);
