@@ -121,7 +121,7 @@ impl<'a> Assessment<'a> {
     pub(crate) fn findings(&self) -> Vec<String> {
         let mut lines = Vec::new();
         if self.current.is_blocked {
-            lines.push(format!("Restore the replicas, or require fewer than {}.", self.current.row.quorum));
+            lines.push("Restore those replicas, or change the setting so that it does not wait for them.".to_owned());
         } else {
             lines.extend(self.guarantees());
             lines.extend(self.current.row.limits.iter().filter_map(|JudgedLimit { limit, verdict }| match verdict {
@@ -154,8 +154,9 @@ impl<'a> Assessment<'a> {
             Some(nodes @ 1..) => format!("and then survives the loss of {}", count(nodes.into(), "node")),
             _ => "but a failover may promote a replica that lacks it".to_owned(),
         };
+        let nearest = if let [only] = &awaited[..] { only } else { "the nearest of these replicas" };
         let degraded = match &row.nearest_down {
-            Some(latency) => format!("With the nearest of these replicas down: {}.", describe(latency)),
+            Some(latency) => format!("With {nearest} down: {}.", describe(latency)),
             None => "Writes stop if a replica that they wait for is down.".to_owned(),
         };
         vec![format!("A write waits for {replicas}, {durability}."), latency, degraded]

@@ -5,6 +5,7 @@ use std::path::Path;
 use labctl_advice::{Advice, FollowerRow, QuorumRow};
 use labctl_metrics::{LimitVerdict, decisive};
 use labctl_report::document::{Block, Document, Figure, Section, Table};
+use labctl_report::number::listed;
 use labctl_report::{ReportError, files, page};
 
 use crate::assessment::{Assessment, format_estimate};
@@ -45,7 +46,7 @@ impl Assessment<'_> {
         Document {
             title: "Replication measurement".to_owned(),
             subtitle: format!("{}, started at {}", measurement.headline(), measurement.started),
-            answer: vec![self.sentence(), advice.sentence()],
+            answer: [self.sentence(), advice.sentence()].into_iter().chain(limits(advice)).collect(),
             sections: vec![
                 section("current", "Current setting", vec![code(&measurement.cluster.policy.setting)], self.findings()),
                 section(
@@ -60,6 +61,12 @@ impl Assessment<'_> {
             ..Document::default()
         }
     }
+}
+
+/// The reader of a report has not seen the command line.
+fn limits(advice: &Advice) -> Option<String> {
+    let limits = &advice.rows.first()?.limits;
+    (!limits.is_empty()).then(|| format!("Your limits: {}.", listed(limits.iter().map(|judged| &judged.limit))))
 }
 
 fn code(text: &str) -> Block {
@@ -89,11 +96,15 @@ fn quorum_table(advice: &Advice) -> Block {
             format_estimate(&row.latency.median),
             format_estimate(&row.latency.p99),
             degraded.unwrap_or_else(|| "writes stop".to_owned()),
+            row.failures_without_loss.map_or_else(|| "no guarantee".to_owned(), |nodes| nodes.to_string()),
             row.follower_failures_tolerated.to_string(),
             verdict.to_owned(),
         ]
     };
-    let columns = ["W", "Median", "p99", "Nearest down: median / p99", "Follower failures tolerated", "Limits"];
+    let is_best_effort = advice.store.is_some_and(|store| store.best_effort);
+    let durability = if is_best_effort { "Failures survived (best effort)" } else { "Node failures without loss" };
+    let columns =
+        ["W", "Median", "p99", "Nearest down: median / p99", durability, "Follower failures tolerated", "Limits"];
     Block::Table(Table::new("Estimated write latency").numbers(&columns).rows(advice.rows.iter().map(cells)))
 }
 

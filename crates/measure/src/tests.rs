@@ -106,7 +106,7 @@ fn a_server_that_never_responds_times_out() {
     for scheme in ["postgres", "redis"] {
         let url = format!("{scheme}://ann:x@{}?connect_timeout=1", listener.local_addr().unwrap());
         let error = Sampler::connect(&*database(&url, &options(&[])).unwrap(), CancellationToken::new()).err().unwrap();
-        assert!(error.to_string().contains("did not respond within 1 s"), "{error}");
+        assert!(error.to_string().contains("did not respond within 1 s; check the server, the firewall"), "{error}");
     }
 }
 
@@ -202,5 +202,23 @@ fn advice_that_weakens_a_passing_setting_says_so() {
     for (quorum, warns) in [(1, false), (2, true)] {
         let text = assess(&measurement(quorum, "abc", false)).advice.recommendation();
         assert_eq!(text.contains("No change is needed"), warns, "{text}");
+    }
+}
+
+#[test]
+fn findings_fit_a_setting_that_waits_for_one_replica() {
+    for (candidates, expected) in [("ca", "With c down: median 2.00 ms"), ("", "so that it does not wait for them")] {
+        let findings = assess(&measurement(1, candidates, true)).findings().join("\n");
+        assert!(findings.contains(expected), "{findings}");
+    }
+}
+
+#[test]
+fn the_report_states_the_limits_and_the_durability_of_each_quorum() {
+    let directory = tempfile::tempdir().unwrap();
+    assess(&measurement(1, "abc", false)).write_report(directory.path()).unwrap();
+    let report = fs::read_to_string(directory.path().join("report.md")).unwrap();
+    for expected in ["Your limits: p99_ms = 20 and survive = 1.", "Node failures without loss", "| 2 | 1 | passes |"] {
+        assert!(report.contains(expected), "{report}");
     }
 }
