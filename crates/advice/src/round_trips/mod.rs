@@ -101,7 +101,19 @@ fn check_content(content: &[u8]) -> Result<(), RoundTripsProblem> {
             "this is an RRD file, as used by SmokePing; export it as a CSV file with the header `host,rtt_s`",
         );
     }
+    // Decoding copies the content several times, so oversized lines are refused first. A line may also end with `\r`.
+    for (number, line) in (1..).zip(content.split_inclusive(|byte| *byte == b'\n')) {
+        let longest = line.split(|byte| matches!(byte, b'\r' | b'\n')).map(<[u8]>::len).max();
+        check_line(number, longest.unwrap_or(0))?;
+    }
     refuse_pointer(content).map_or(Ok(()), |message| refuse(1, message))
+}
+
+fn check_line(number: usize, bytes: usize) -> Result<(), RoundTripsProblem> {
+    if bytes as u64 > MAX_LINE_BYTES {
+        return refuse(number, "the line is longer than the limit of 8 MiB");
+    }
+    if number > MAX_SAMPLES { too_many(number, MAX_SAMPLES, "lines") } else { Ok(()) }
 }
 
 /// Windows saves ping's output in the console's code page, which is unknown. The ping reader needs only the ASCII
@@ -118,12 +130,7 @@ fn check_text(text: &str) -> Result<(), RoundTripsProblem> {
         return refuse(1, format!("the file is empty; it must contain {ACCEPTED}"));
     }
     for (number, line) in text::numbered(text) {
-        if line.len() as u64 > MAX_LINE_BYTES {
-            return refuse(number, "the line is longer than the limit of 8 MiB");
-        }
-        if number > MAX_SAMPLES {
-            return too_many(number, MAX_SAMPLES, "lines");
-        }
+        check_line(number, line.len())?;
         // Character 7 is the bell, which `ping -a` prints.
         if line.bytes().any(|byte| byte < 7) {
             return refuse(1, format!("the file is not text; it must contain {ACCEPTED}"));

@@ -2,7 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use super::tests::sample;
-use super::{MAX_FILE_BYTES, read_round_trips};
+use super::{MAX_FILE_BYTES, MAX_LINE_BYTES, check_content, read_round_trips};
 
 fn refused(content: impl AsRef<[u8]>) -> String {
     format!("line {}", read_round_trips(content.as_ref(), "db9.txt").unwrap_err())
@@ -29,6 +29,14 @@ fn unrecognized_files() {
     assert_eq!(refused(vec![b'1'; MAX_FILE_BYTES as usize + 1]), big);
     let pointer = "version https://git-lfs.github.com/spec/v1\noid sha256:4d7a\nsize 12\n";
     assert!(refused(pointer).contains("`git lfs pull`"));
+}
+
+#[test]
+fn a_long_line_is_refused_before_decoding() {
+    let mut content = [b"db2 : 1\n".to_vec(), vec![b'1'; MAX_LINE_BYTES as usize + 1]].concat();
+    assert_eq!(check_content(&content).unwrap_err().to_string(), "2: the line is longer than the limit of 8 MiB");
+    content[100] = b'\r';
+    assert_eq!(check_content(&content), Ok(()));
 }
 
 #[test]
