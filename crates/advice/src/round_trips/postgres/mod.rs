@@ -6,6 +6,8 @@
 mod clients;
 mod view;
 
+use std::collections::HashMap;
+
 use labctl_core::input::excerpt;
 use labctl_core::model::store::check_standby_name;
 
@@ -37,13 +39,11 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let clients = clients.finish();
     check_distinct(&clients, layout.results)?;
     let mut hosts = MeasuredHosts::default();
+    let is_unique_name = uniqueness(clients.iter().map(|client| &client.name));
+    let is_unique_host = uniqueness(clients.iter().map(|client| &client.host));
     for client in &clients {
-        let is_unique = |field: fn(&Client) -> &String| {
-            !field(client).is_empty()
-                && clients.iter().filter(|other| field(other).eq_ignore_ascii_case(field(client))).nth(1).is_none()
-        };
-        let has_own_name = is_unique(|client| &client.name) && client.name != "walreceiver";
-        let label = label(client, has_own_name, is_unique(|client| &client.host));
+        let has_own_name = is_unique_name(&client.name) && client.name != "walreceiver";
+        let label = label(client, has_own_name, is_unique_host(&client.host));
         if let Some(reason) = client.exclusion() {
             hosts.note(format!("{} is not counted as a follower: {reason}", excerpt(&label)));
             continue;
@@ -59,6 +59,15 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     reading.map(Some).ok_or_else(|| {
         RoundTripsProblem::new(layout.first_line, format!("{cause}: no standby is connected to this server"))
     })
+}
+
+/// Returns a function that checks whether a value is not empty and occurs exactly once, ignoring case.
+fn uniqueness<'a>(values: impl Iterator<Item = &'a String>) -> impl Fn(&str) -> bool {
+    let mut counts: HashMap<String, usize> = HashMap::new();
+    for value in values {
+        *counts.entry(value.to_ascii_lowercase()).or_default() += 1;
+    }
+    move |value| !value.is_empty() && counts.get(&value.to_ascii_lowercase()) == Some(&1)
 }
 
 fn label(client: &Client, has_own_name: bool, has_own_host: bool) -> String {
