@@ -87,6 +87,14 @@ fn a_frozen_lag_counts_as_lost_and_a_reconnect_is_not_a_new_standby() {
 }
 
 #[test]
+fn a_disconnected_standby_loses_the_snapshots_that_omit_it() {
+    let rows = "1,a,0:0:0.001\n2,b,0:0:0.001\n1,a,0:0:0.002\n1,a,0:0:0.003\n";
+    let advice = read(format!("pid,application_name,flush_lag\n{rows}")).unwrap();
+    assert_eq!(followers(&advice), "a 3/0 2, b 3/2 inf");
+    assert!(advice.recommendation().contains("b is missing from 2 of 3 snapshots"));
+}
+
+#[test]
 fn ambiguous_input_is_refused_with_the_cause() {
     for (text, cause) in [
         ("host\trtt_us\na\t81,250\na\t950", "in:2: `81,250` is ambiguous"),

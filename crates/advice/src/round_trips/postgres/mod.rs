@@ -6,12 +6,12 @@
 mod clients;
 mod view;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use labctl_core::input::excerpt;
 use labctl_core::model::store::check_standby_name;
 
-use self::clients::{Client, Clients};
+use self::clients::{Client, Clients, Sample};
 use super::host::{RoundTripsProblem, refuse};
 use super::hosts::{MeasuredHosts, Reading};
 
@@ -41,6 +41,8 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let mut hosts = MeasuredHosts::default();
     let is_unique_name = uniqueness(clients.iter().map(|client| &client.name));
     let is_unique_host = uniqueness(clients.iter().map(|client| &client.host));
+    let standbys = clients.iter().filter(|client| client.exclusion().is_none());
+    let snapshots = standbys.map(|standby| &standby.samples[..]).max_by_key(|samples| samples.len());
     for client in &clients {
         let has_own_name = is_unique_name(&client.name) && client.name != "walreceiver";
         let label = label(client, has_own_name, is_unique_host(&client.host));
@@ -52,6 +54,7 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
         (host.is_standby, host.measured.has_disk) = (true, has_disk);
         host.standby_name = (has_own_name && check_standby_name(&client.name).is_ok()).then(|| client.name.clone());
         add_samples(&mut hosts, &label, client)?;
+        add_absences(&mut hosts, &label, client, snapshots.unwrap_or_default())?;
     }
     let cause =
         if clients.is_empty() { "the view is empty" } else { "the view lists only backups, archivers or subscribers" };
@@ -125,4 +128,23 @@ fn add_samples(hosts: &mut MeasuredHosts, label: &str, client: &Client) -> Resul
         }
     }
     Ok(())
+}
+
+/// The view omits a disconnected standby. It loses a probe for each row that it lacks, compared with the most complete standby.
+fn add_absences(
+    hosts: &mut MeasuredHosts,
+    label: &str,
+    client: &Client,
+    complete: &[Sample],
+) -> Result<(), RoundTripsProblem> {
+    let (total, absences) = (complete.len(), complete.len().saturating_sub(client.samples.len()));
+    if absences == 0 {
+        return Ok(());
+    }
+    hosts.warn(format!(
+        "{label} is missing from {absences} of {total} snapshots, which count as lost. Check that it is connected."
+    ));
+    let present: HashSet<u64> = client.samples.iter().map(|sample| sample.snapshot).collect();
+    let missing = complete.iter().map(|sample| sample.snapshot).filter(|snapshot| !present.contains(snapshot));
+    missing.take(absences).try_for_each(|snapshot| hosts.add_probe(label, None, Some(snapshot), client.line))
 }
