@@ -98,6 +98,8 @@ fn a_disconnected_standby_loses_the_snapshots_that_omit_it() {
 fn ambiguous_input_is_refused_with_the_cause() {
     for (text, cause) in [
         ("host\trtt_us\na\t81,250\na\t950", "in:2: `81,250` is ambiguous"),
+        ("host;rtt_us\na;81.250\na;1.840", "in:2: `81.250` is ambiguous"),
+        ("host\trtt_ms\na\t950\na\t1.250", "in:3: `1.250` is ambiguous"),
         ("host,rtt_ms\na,1,84", "this row has 3"),
         ("from,to,rtt_ms\na,c,1\nb,c,9", "differ in `from`"),
         ("host,rtt_ms,status\na,1,0", "success or failure"),
@@ -112,6 +114,17 @@ fn ambiguous_input_is_refused_with_the_cause() {
     ] {
         let message = read(text).unwrap_err().to_string();
         assert!(message.contains(cause), "{text}: {message}");
+    }
+}
+
+#[test]
+fn a_point_marks_decimals_if_thousands_are_implausible() {
+    for (text, expected) in [
+        ("host,rtt_us\na,1.250", "a 1/0 0.00125"),
+        ("host;rtt_ms\na;1.250", "a 1/0 1.25"),
+        ("host;rtt_ms\na;1.250\na;2\na;0.5", "a 3/0 1.25"),
+    ] {
+        assert_eq!(followers(&read(text).unwrap()), expected, "{text}");
     }
 }
 

@@ -5,6 +5,7 @@ mod columns;
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
+use labctl_core::config::delays_file::Unit;
 use labctl_core::input::{NumberError, NumberFormat, Row, excerpt};
 
 use self::columns::Columns;
@@ -28,14 +29,23 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let mut reader = Reader {
         columns,
         numbers: NumberFormat::default(),
+        may_group_with_points: false,
         hosts: MeasuredHosts::default(),
         identities: HashMap::new(),
     };
 
     // The first pass finds the decimal separator.
+    let mut has_integers = false;
     for row in table.rows() {
-        reader.numbers.observe(row?.cell(reader.columns.delay));
+        let row = row?;
+        let cell = row.cell(reader.columns.delay);
+        reader.numbers.observe(cell);
+        has_integers |= cell.parse::<u32>().is_ok_and(|value| value > 0);
     }
+    // Spreadsheets that write 1840 as `1.840` do not separate columns with commas. Without any smaller value, the reading
+    // as thousands is plausible only for units below a millisecond.
+    reader.may_group_with_points = text.lines().nth(line - 1).is_some_and(|header| header.contains(['\t', ';', '|']))
+        && (has_integers || matches!(reader.columns.unit, Unit::Microseconds | Unit::Nanoseconds));
     for row in find().into_iter().flat_map(TextTable::rows) {
         reader.add(&row?)?;
     }
@@ -48,6 +58,8 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
 struct Reader {
     columns: Columns,
     numbers: NumberFormat,
+    /// Whether the point in a number such as `1.840` could be a thousands separator.
+    may_group_with_points: bool,
     hosts: MeasuredHosts,
     /// The first value of each identifying column, per host.
     identities: HashMap<(String, usize), String>,
@@ -104,6 +116,20 @@ impl Reader {
         let cell = row.cell(delay);
         if ["", "-", "*", "timeout", "timed out", "lost"].iter().any(|lost| cell.eq_ignore_ascii_case(lost)) {
             return Ok(None);
+        }
+        // The same cell with a comma is ambiguous exactly if no other cell shows the decimal separator.
+        if self.may_group_with_points
+            && cell.contains('.')
+            && self.numbers.parse(&cell.replace('.', ",")) == Err(NumberError::Ambiguous)
+        {
+            return refuse(
+                row.line,
+                format!(
+                    "`{}` is ambiguous, because its point could mark decimals or thousands; save the table with commas \
+                     between the columns and no thousands separator",
+                    excerpt(cell)
+                ),
+            );
         }
         match self.numbers.parse(cell) {
             Ok(value) => plausible(unit.to_ms(if is_one_way { 2.0 * value } else { value }), row.line).map(Some),
