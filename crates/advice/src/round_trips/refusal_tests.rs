@@ -121,6 +121,7 @@ fn malformed_tables() {
         ("host,rtt\ndb2,1.84\n", "line 1: `rtt` must name its unit, as in `host,rtt_ms`"),
         ("delay_ms\n1.84\n", "line 1: one column must name the host, as in `host,rtt_ms`"),
         ("host,rtt_ms\n", "line 1: rows with a host and a round trip must follow the header"),
+        ("host,rtt_ms\na,1\n#REF!,80\n", "line 3: `#REF!` is a spreadsheet error; correct the cell or remove the row"),
         ("host,rtt_ms\n,1.84\n", "line 2: the row must name a host"),
         ("host,rtt_ms\ndb2,1.84\ndb3\n", "line 3: the header has 2 columns, but this row has 1"),
         (

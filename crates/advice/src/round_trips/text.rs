@@ -1,7 +1,7 @@
 //! Helpers for text that was pasted from a terminal or saved by a spreadsheet.
 
 use super::host::{RoundTripsProblem, refuse};
-use labctl_core::input::{Header, Row, Table, TableError};
+use labctl_core::input::{Header, Row, Table, TableError, excerpt};
 
 /// The lines of a text, counted from 1.
 pub(super) fn numbered(text: &str) -> impl Iterator<Item = (usize, &str)> {
@@ -56,6 +56,10 @@ impl<'a, C> TextTable<'a, C> {
     pub(super) fn rows(self) -> impl Iterator<Item = Result<Row, RoundTripsProblem>> {
         let Self { names, table, header_line, .. } = self;
         table.rows().filter_map(move |row| match row {
+            Ok(row) if is_spreadsheet_error(row.cell(0)) => Some(refuse(
+                row.line,
+                format!("`{}` is a spreadsheet error; correct the cell or remove the row", excerpt(row.cell(0))),
+            )),
             Ok(row) if is_decoration(&row, &names) => None,
             Ok(row) if row.width() < names.len() || row.filled_cells().len() > names.len() => Some(refuse(
                 row.line,
@@ -66,6 +70,12 @@ impl<'a, C> TextTable<'a, C> {
             Err(error) => Some(refuse(header_line, error.to_string())),
         })
     }
+}
+
+/// Matches `#N/A`, `#REF!`, `#NAME?` and their translations, which would otherwise pass for comments.
+fn is_spreadsheet_error(cell: &str) -> bool {
+    let is_code = cell.starts_with('#') && !cell.contains(|c: char| c.is_lowercase() || c == ' ');
+    is_code && (cell.ends_with(['!', '?']) || matches!(cell, "#N/A" | "#NV" | "#N/D"))
 }
 
 /// Whether a row is a shell command, a remark, a horizontal rule or a repeated header.
