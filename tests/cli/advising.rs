@@ -118,6 +118,14 @@ fn impossible_limits_and_inapplicable_options_are_refused() {
 }
 
 #[test]
+fn path_options_without_an_effect_are_reported() {
+    let lab = Lab::new("");
+    assert!(!lab.ok(&words("advise --delay constant(5)")).contains("has no effect"));
+    let output = lab.ok(&words("advise --delay constant(5) --config mine.toml"));
+    assert!(output.contains("--config has no effect on this advice."), "{output}");
+}
+
+#[test]
 fn saved_runs_are_checked_against_the_current_limits() {
     let ordered = SMALL.replace("[experiment.small.network]\n", "[experiment.small.network]\nlink = \"ordered\"\n");
     let lab = Lab::new(&ordered);

@@ -23,6 +23,7 @@ pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
     question.check_feasible().inspect_err(|_| question.notes.iter().for_each(|line| note!("{line}")))?;
     let mut advice = advise(&question)?;
     add_hints(&mut advice, &question, args);
+    advice.notes.extend(unused_paths(paths, args));
 
     let command = args
         .write_experiment
@@ -80,6 +81,19 @@ fn add_hints(advice: &mut Advice, question: &Question, args: &Advise) {
             .notes
             .push(format!("labctl cannot run {} with these delays, so the experiment uses labnode.", store.title));
     }
+}
+
+/// Every command accepts the path options, so the argument parser cannot refuse them.
+fn unused_paths(paths: &Paths, args: &Advise) -> impl Iterator<Item = String> {
+    let options = [
+        ("--config", args.experiment.is_none() && paths.config != Path::new("experiments.toml")),
+        ("--data", paths.data != Path::new("data")),
+        ("--report", paths.report != Path::new("report")),
+    ];
+    options
+        .into_iter()
+        .filter(|(_, is_unused)| *is_unused)
+        .map(|(name, _)| format!("{name} has no effect on this advice."))
 }
 
 /// Writes the experiment, and returns the command that runs it. Its results get their own directories.
