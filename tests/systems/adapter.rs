@@ -292,6 +292,25 @@ fn run_settles_when_the_adapter_reports_nothing_in_flight() {
 
 #[test]
 #[ignore = "needs python"]
+fn quorum_reads_do_not_wait_for_a_process_to_start() {
+    require::python();
+    let start = "print('started', 'late' if os.path.exists('store') else 'early', file=sys.stderr)";
+    let write = "put(request); say(id=request['id'], outcome='ok', version=int(request['key'][1:]) + 1)\n    \
+                 elif op in ('read', 'dump'): say(id=request['id'], value=None, entries=[])";
+    let lab = lab_with_adapter(start, write, "");
+    let clients = "versions = true\n[experiment.mine.clients]\nread_back = true\nread_quorums = [2]\n";
+    lab.edit("experiments.toml", |text| text + clients);
+    lab.ok(&["run", "all", "--no-report"]);
+    assert_eq!(column(&lab.read("data/W1/history.csv"), "outcome"), vec!["ok"; 80]);
+    let log = lab.read("data/W1/logs/adapter.log");
+    assert!(log.contains("started early") && !log.contains("started late"), "{log}");
+
+    lab.edit("experiments.toml", |text| text.replace("concurrency = 4", "concurrency = 33"));
+    assert!(lab.run(&["validate"]).stderr.contains("concurrency must be at most 32"));
+}
+
+#[test]
+#[ignore = "needs python"]
 fn reads_false_disables_polling() {
     require::python();
     let lab = lab_with_adapter("", CORRECT_WRITE, "");

@@ -20,10 +20,12 @@ const MAX_CONTROL_PROCESSES: usize = 8;
 const END_LIMIT: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(2);
 
-/// The type of request that a process serves. Writes have dedicated processes, so they never wait for other requests.
+/// The type of request that a process serves. The workload has dedicated processes, so it never waits for other requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
-    Writes,
+    /// Writes, and the reads of client sessions.
+    Workload,
+    /// Reads that poll the followers.
     Reads,
     /// Dumps, readiness checks and other requests outside the workload.
     Control,
@@ -80,7 +82,7 @@ impl Adapters {
     ) -> Result<AdapterResponse, Failure> {
         let _permit = match purpose {
             Purpose::Control => self.control_permits.acquire().await.ok(),
-            Purpose::Writes | Purpose::Reads => None,
+            Purpose::Workload | Purpose::Reads => None,
         };
         let lease = self.take(purpose).await?;
         let answered = lease.process.request(operation, limit).await;
@@ -88,8 +90,8 @@ impl Adapters {
             Ok(_) => lease.release(),
             Err(_) => drop(lease),
         }
-        if matches!(answered, Err(Failure::TimedOut(_))) && purpose == Purpose::Writes && !self.overlaps {
-            // Replace the killed process now, so that the next write's latency excludes its startup.
+        if matches!(answered, Err(Failure::TimedOut(_))) && purpose == Purpose::Workload && !self.overlaps {
+            // Replace the killed process now, so that the next request's latency excludes its startup.
             let fresh = self.start().await?;
             self.keep(purpose, fresh);
         }

@@ -24,7 +24,7 @@ use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, Unsuppor
 use labctl_core::model::{Capabilities, Dialer, Endpoints, Hosting, NodeId, NodeSpec, Quorum, SystemName};
 use labctl_core::programs::{find_program, is_path};
 
-/// The maximum write concurrency when each write needs its own process.
+/// The maximum number of concurrent workload requests when each needs its own process.
 const MAX_PROCESSES: u32 = 64;
 /// The size allowed for a dump in addition to its entries.
 const DUMP_MARGIN_BYTES: usize = 1 << 20;
@@ -102,10 +102,12 @@ fn check(settings: &AdapterSettings, experiment: &Experiment, unsupported: &mut 
             unsupported.add(format!("fault[{index}]"), why);
         }
     }
-    let concurrency = experiment.workload.concurrency.get();
-    if !settings.overlap && concurrency > MAX_PROCESSES {
+    let requests_per_client = session::requests_per_client(experiment);
+    let max_concurrency = (MAX_PROCESSES / requests_per_client).max(1);
+    if !settings.overlap && experiment.workload.concurrency.get() > max_concurrency {
+        let request = if requests_per_client > 1 { "request of a quorum read" } else { "concurrent write" };
         let why = format!(
-            "each concurrent write needs its own process; concurrency must be at most {MAX_PROCESSES}; if the adapter \
+            "each {request} needs its own process; concurrency must be at most {max_concurrency}; if the adapter \
              handles concurrent requests, set overlap = true in [system.{name}] instead"
         );
         unsupported.add("workload.concurrency", why);

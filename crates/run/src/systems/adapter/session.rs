@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, try_join_all};
+use futures_util::{FutureExt, TryFutureExt};
 
 use super::adapters::{Adapters, Purpose};
 use super::process::Failure;
@@ -15,8 +15,8 @@ use crate::systems::Clock;
 use crate::systems::delays::Quiet;
 use crate::systems::explained::Explained;
 use crate::systems::session::{
-    Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
-    store_dump,
+    ClientSession, Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SessionFuture, SettleLimits,
+    WriteAnswer, store_dump,
 };
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Micros, NodeId, QuorumControl, Settling, StoreDump, TimeSpan};
@@ -35,6 +35,7 @@ pub(super) struct AdapterSession {
     quorum: u32,
     /// The store's write timeout.
     timeout: Duration,
+    requests_per_client: usize,
     quiet: Quiet,
     clock: Clock,
     /// The fatal error that ended the session, if any.
@@ -45,6 +46,11 @@ pub(super) struct AdapterSession {
 pub(super) fn addresses(endpoints: &Endpoints) -> BTreeMap<NodeId, String> {
     let known = endpoints.addresses().filter(|(_, address)| !address.is_empty());
     known.map(|(node, address)| (node, address.to_owned())).collect()
+}
+
+/// The number of requests that one client can have in flight. A quorum read sends R of them at once.
+pub(super) fn requests_per_client(experiment: &Experiment) -> u32 {
+    experiment.clients.read_quorums.iter().map(|quorum| quorum.get()).max().unwrap_or(1)
 }
 
 impl AdapterSession {
@@ -60,6 +66,7 @@ impl AdapterSession {
             settings: settings.clone(),
             quorum,
             timeout: experiment.network.global_request_timeout_s.duration(),
+            requests_per_client: requests_per_client(experiment) as usize,
             quiet: Quiet::new(settings.settle_quiet_s, experiment),
             clock,
             failure: OnceLock::new(),
@@ -75,7 +82,8 @@ impl AdapterSession {
         if let Some(failure) = self.failure.get() {
             return Err(failure.clone());
         }
-        let limit = if purpose == Purpose::Writes { self.timeout + RESPONSE_MARGIN } else { REQUEST_TIMEOUT };
+        let has_write_timeout = purpose == Purpose::Workload && !matches!(operation, Operation::Read { .. });
+        let limit = if has_write_timeout { self.timeout + RESPONSE_MARGIN } else { REQUEST_TIMEOUT };
         let response = self.adapters.request(purpose, operation, limit).await;
         response.map_err(|failure| self.session_error(operation, &failure))
     }
@@ -113,7 +121,7 @@ impl AdapterSession {
         let operation = self.write_operation(write);
         let AdapterSettings { versions, counts_leader, .. } = self.settings;
         let began = self.now();
-        let answered = self.exchange(Purpose::Writes, &operation).await.and_then(|response| {
+        let answered = self.exchange(Purpose::Workload, &operation).await.and_then(|response| {
             let written = response.written(versions, counts_leader);
             written.map_err(|why| self.session_error(&operation, &Failure::Broken(why)))
         });
@@ -122,6 +130,13 @@ impl AdapterSession {
             answered_us: Some(self.now().min(began + TimeSpan::from(self.timeout + RESPONSE_MARGIN))),
             ..WriteAnswer::none(error.reason)
         })
+    }
+
+    async fn read_node(&self, purpose: Purpose, node: NodeId, key: &str) -> Result<Option<Found>, SessionError> {
+        if !self.settings.reads {
+            return Err(SessionError::new(node, "read", "the system is configured with reads = false"));
+        }
+        self.request(purpose, Operation::Read { node, key }, |response| response.found(self.settings.versions)).await
     }
 
     async fn dump_node(&self, node: NodeId) -> Result<StoreDump, SessionError> {
@@ -137,7 +152,7 @@ impl AdapterSession {
     async fn explained(&self, step: ProbeStep<'_>) -> Explained {
         let (purpose, operation) = match step {
             ProbeStep::Ready(node) => (Purpose::Control, Operation::Ready { node }),
-            ProbeStep::Write(write) => (Purpose::Writes, self.write_operation(write)),
+            ProbeStep::Write(write) => (Purpose::Workload, self.write_operation(write)),
             ProbeStep::Read(node, key) => (Purpose::Reads, Operation::Read { node, key }),
             ProbeStep::Dump(node) => (Purpose::Control, Operation::Dump { node }),
         };
@@ -193,19 +208,35 @@ impl Drop for AdapterSession {
     }
 }
 
+/// Sends reads to the processes that warm-up has started, so that read latency excludes process startup.
+struct WorkloadClient<'a>(&'a AdapterSession);
+
+impl ClientSession for WorkloadClient<'_> {
+    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
+        self.0.write(write)
+    }
+
+    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
+        self.0.read_node(Purpose::Workload, node, key).boxed()
+    }
+}
+
 impl Session for AdapterSession {
     fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
         self.send(write).boxed()
     }
 
     fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
-        if !self.settings.reads {
-            let error = SessionError::new(node, "read", "the system is configured with reads = false");
-            return std::future::ready(Err(error)).boxed();
-        }
-        let versions = self.settings.versions;
-        let operation = Operation::Read { node, key };
-        self.request(Purpose::Reads, operation, move |response| response.found(versions)).boxed()
+        self.read_node(Purpose::Reads, node, key).boxed()
+    }
+
+    fn open_client(&self) -> Option<Box<dyn ClientSession + '_>> {
+        Some(Box::new(WorkloadClient(self)))
+    }
+
+    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
+        let processes = connections * self.requests_per_client;
+        try_join_all((0..processes).map(|_| self.ready(NodeId::Leader))).map_ok(drop).boxed()
     }
 
     fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
@@ -213,8 +244,8 @@ impl Session for AdapterSession {
     }
 
     fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
-        // Warm-up sends one readiness check per concurrent write, which starts the write processes in advance.
-        let purpose = if node.is_leader() { Purpose::Writes } else { Purpose::Control };
+        // Warm-up sends one readiness check per concurrent request, which starts the workload's processes in advance.
+        let purpose = if node.is_leader() { Purpose::Workload } else { Purpose::Control };
         self.request(purpose, Operation::Ready { node }, |_| Ok(())).boxed()
     }
 
