@@ -1,4 +1,4 @@
-//! Read levels that must hide a slow follower's lag. `scripts/acceptance/read-levels` covers every level.
+//! Reads that must hide a slow or failed follower. `scripts/acceptance/read-levels` covers every level.
 
 use labctl_test_support::lab::Lab;
 use labctl_test_support::require;
@@ -26,4 +26,20 @@ fn etcd_followers_serve_linearizable_reads() {
 fn mongodb_causal_sessions_read_their_own_writes() {
     require::command("mongod", "--version");
     assert_provides("mongodb-causal-reads", "read-your-writes,monotonic-reads");
+}
+
+#[test]
+#[ignore = "needs docker"]
+fn read_repair_on_compose_is_linearizable_after_a_follower_is_killed() {
+    require::docker();
+    let lab = Lab::new(
+        "default = 'e'\n[experiment.e]\nfollowers = 3\nquorums = [2]\nworkload.keys = 1\n\
+        network = { order = 'version', max_delay_ms = 60 }\nfault = [{ kind = 'kill', node = 'f2', at = 0 }]\n\
+        clients = { read_back = true, read_again = true, read_quorums = [2], read_repair = true }",
+    );
+    lab.ok(&["run", "all", "--backend", "compose", "--no-report"]);
+    let history = lab.read("data/W2/history.csv");
+    assert_eq!(column(&history, "outcome"), vec!["ok"; 300]);
+    assert!(!history.contains("f2"), "{history}");
+    lab.ok(&["check-history", "data/W2/history.csv"]);
 }
