@@ -62,6 +62,14 @@ fn quorum_reads_match_the_truth_table() {
 }
 
 #[test]
+fn ordered_links_give_quorum_reads_the_same_guarantees_as_versions() {
+    for (r, w) in [(2, 3), (3, 3), (4, 1), (5, 1)] {
+        let settings = format!("network.link = 'ordered'; clients.read_quorums = [{r}]");
+        assert_guarantees(&settings, w, [r == 5, r + w > 5, r == 5]);
+    }
+}
+
+#[test]
 fn single_node_reads_match_the_truth_table() {
     assert_guarantees("clients.read_from = 'leader'", 1, [true; 3]);
     for network in [VERSIONED, "network.link = 'ordered'"] {
@@ -127,7 +135,7 @@ fn invalid_settings_name_the_line_and_the_cause() {
     for (settings, cause) in [
         ("clients.read_quorums = [6]", "at most 5"),
         ("clients.read_quorums = [2]; clients.read_from = 'sticky'", "queries one node"),
-        ("clients.read_quorums = [1, 2]; workload.keys = 1", "its own key"),
+        ("clients.read_quorums = [1, 2]; workload.keys = 1", "a separate key"),
         ("clients.read_quorums = [2]; system = 'redis'", "no versions"),
         ("clients.read_repair = true; clients.read_quorums = [3]", "network.order"),
         ("clients.read_level = 'strong'", "no read levels"),
