@@ -137,7 +137,7 @@ impl<'a> Evaluator<'a> {
         let survives = |replica: &&Replica| limits.survive != Some(Survive::Zone) || replica.zone != *leader_zone;
         let surviving_voters = self.all.replicas.iter().copied().filter(survives).count();
         let has_other =
-            self.question.has_stalled_follower || replicas.iter().filter(survives).count() > surviving_voters;
+            !self.question.stalled.is_empty() || replicas.iter().filter(survives).count() > surviving_voters;
         let may_promote_other = limits.successor == Successor::Any && has_other;
         (!reorders).then_some(if may_promote_other { u32::MAX } else { 1 })
     }

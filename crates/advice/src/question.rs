@@ -30,8 +30,8 @@ pub struct Question {
     pub basis: Basis,
     /// Whether writes can reach a follower out of order, in which case no W guarantees durability.
     pub reorders: bool,
-    /// Whether the cluster also has a stalled follower, which is not among the `replicas` but could be promoted.
-    pub has_stalled_follower: bool,
+    /// The labels of stalled followers. They are not among the `replicas`, but a failover could still promote one.
+    pub stalled: Vec<String>,
     /// Whether the round trips include the followers' disk flush.
     pub includes_disk: bool,
     /// Sentences to print directly below the recommendation.
@@ -74,6 +74,9 @@ impl Question {
     /// If an argument is malformed, or names an unknown node or the same node twice.
     pub fn assign_zones(&mut self, arguments: &[String]) -> Result<(), AdviceError> {
         for (node, zone) in pairs("--zone", arguments, "leader=east")? {
+            if self.stalled.iter().any(|label| label == node) {
+                continue;
+            }
             let slot = if node == "leader" { &mut self.leader_zone } else { &mut self.replica("--zone", node)?.zone };
             *slot = Some(zone.to_owned());
         }

@@ -85,6 +85,14 @@ fn only_remote_standbys_are_named_to_survive_a_zone() {
 }
 
 #[test]
+fn the_zone_of_a_stalled_follower_is_accepted() {
+    let mut question = Question { stalled: vec!["db9".to_owned()], ..cluster("postgres", [steady(1.0)]) };
+    question.assign_zones(&["db9=a", "db2=b"].map(str::to_owned)).unwrap();
+    assert_eq!(question.replicas[0].zone.as_deref(), Some("b"));
+    assert!(question.assign_zones(&["db8=a".to_owned()]).is_err());
+}
+
+#[test]
 fn a_store_whose_leader_moves_must_survive_every_zone() {
     for store in ["etcd", "mongodb", "kafka", "cassandra"] {
         let mut question = cluster(store, [1.0, 1.0].map(steady));

@@ -24,9 +24,7 @@ impl<'a> Assessment<'a> {
     /// If the zones are invalid or incomplete, or the number of working replicas is not supported.
     pub fn new(measurement: &'a Measurement, limits: &Expect, zones: &[String]) -> Result<Self, AdviceError> {
         let mut question = Question { limits: limits.clone(), ..measurement.question() };
-        let mut zones = zones.to_vec();
-        zones.retain(|zone| !measurement.down.iter().any(|label| zone.starts_with(&format!("{label}="))));
-        question.assign_zones(&zones)?;
+        question.assign_zones(zones)?;
 
         let mut advice = advise(&question)?;
         // In a real cluster, too few replicas are a finding and not a usage error.

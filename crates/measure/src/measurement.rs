@@ -100,7 +100,7 @@ impl Measurement {
             warnings: self.warnings(&replicas),
             replicas,
             store: StoreModel::named(&self.cluster.store),
-            has_stalled_follower: !self.down.is_empty(),
+            stalled: self.down.clone(),
             includes_disk: true,
             notes: [&self.cluster.excluded[..], &self.method(), &self.cluster.notes].concat(),
             ..Question::default()
