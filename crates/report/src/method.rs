@@ -324,7 +324,7 @@ mod tests {
             "The system does not report per-write delays. Results that depend on this information are omitted.";
         assert_eq!(unreported(&Capabilities { own_delays: false, ..lab }, false).as_deref(), Some(expected));
         let text = unreported(&Capabilities { trace: false, versions: false, ..lab }, false).unwrap_or_default();
-        let expected = "It does not report replication times, write versions or per-write delays.";
+        let expected = "The system does not report replication times, write versions or per-write delays.";
         assert!(text.starts_with(expected), "{text}");
     }
 }

@@ -130,11 +130,11 @@ fn an_error_names_variable_value_and_what_is_accepted_on_one_line() {
         ("NODE_NAME", "a\u{7}b", "1 to 64 characters"),
         ("LISTEN_ADDR", "localhost", "an IP address and a port"),
         ("FOLLOWERS", "ftp://f1", "different base URLs separated"),
-        ("WRITE_QUORUM", "-1", "a whole number"),
+        ("WRITE_QUORUM", "-1", "an integer"),
         ("MIN_DELAY_MS", "-0.1", "a number of milliseconds"),
         ("MAX_DELAY_MS", "3600001", "a number of milliseconds"),
         ("MAX_DELAY_MS", "NaN", "a number of milliseconds"),
-        ("DELAY_SEED", "18446744073709551616", "a whole number"),
+        ("DELAY_SEED", "18446744073709551616", "an integer"),
         ("REPLICATION_TIMEOUT_S", "0", "a number of seconds"),
         ("REPLICATION_TIMEOUT_S", "inf", "a number of seconds"),
         ("GLOBAL_REQUEST_TIMEOUT_S", "soon", "a number of seconds"),
@@ -143,7 +143,7 @@ fn an_error_names_variable_value_and_what_is_accepted_on_one_line() {
         ("REPLICATION_LINK", "tcp", "independent or ordered"),
         ("REPLICATION_COHERENCE_MS", "0", "a number of milliseconds from 0.001"),
         ("REPLICATION_COHERENCE_MS", "20", "it applies only to ordered links"),
-        ("TRACE_CAPACITY", "1e6", "a whole number"),
+        ("TRACE_CAPACITY", "1e6", "an integer"),
     ] {
         let message = parse(&[(name, value), ("ROLE", "leader")]).unwrap_err().to_string();
         assert!(message.starts_with(&format!("{name}={value:?} ")), "{message}");

@@ -114,7 +114,7 @@ fn stop_signals_the_node_and_kills_its_descendants() {
     scripts.await_marked(DESCENDANTS);
     inject(&mut cluster, NodeAction::Stop);
     assert!(scripts.marked().is_empty());
-    wait_for_log(&mut cluster, "leader", "stops: SIGTERM");
+    wait_for_log(&mut cluster, "leader", "is stopping: SIGTERM");
 }
 
 #[test]

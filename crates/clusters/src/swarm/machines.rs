@@ -146,7 +146,8 @@ mod tests {
 
     #[test]
     fn an_unavailable_machine_or_zone_is_reported() {
-        assert!(placed(&["d"], Value::Null).unwrap_err().ends_with("(b, a, c), and \"d\" is not"));
+        let error = placed(&["d"], Value::Null).unwrap_err();
+        assert!(error.contains("lists \"d\", which is not among") && error.ends_with("(b, a, c)"), "{error}");
         let error = placed(&[], json!({ "west": ["leader", "f1", "f3"], "north": ["f2"] })).unwrap_err();
         assert!(
             error.starts_with("f2 is in zone north, but none of the machines (b, a, c) is in that zone;"),

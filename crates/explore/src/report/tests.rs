@@ -56,7 +56,7 @@ fn the_report_is_deterministic_and_states_the_trends() {
          keys; concurrency 10",
         "Mean latency rises from",
         "The probability of a stale read from one follower falls from 80% at W = 1 to 0% at W = 5",
-        "0% throughout in 2 of 4 conditions",
+        "0% at every W in 2 of 4 conditions",
         "The time until 99% of reads see a write falls from",
         "labctl explore -e quorum --quorums 1,2,3,4,5 --followers 3,5 --min-delay-ms 0 --max-delay-ms 100 \
          --order arrival,version --link independent --writes 30 --keys 10 --concurrency 10 --pacing window --seed 42 --seeds 4",
