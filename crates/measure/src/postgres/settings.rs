@@ -123,7 +123,9 @@ fn check_supported(url: &Url, options: &ConnectOptions) -> Result<(), Error> {
         return Err(Error::invalid("labctl does not support GSSAPI encryption; use sslmode instead of gssencmode"));
     }
     if options.wait.is_some() {
-        return Err(Error::invalid("--wait applies only to Redis and Valkey; PostgreSQL reports its own setting"));
+        return Err(Error::invalid(
+            "--wait applies only to Redis and Valkey; for PostgreSQL, labctl reads the quorum from the server",
+        ));
     }
     url.check_parameters(&PARAMETERS.map(|(name, _)| name))
 }
