@@ -88,7 +88,10 @@ fn sample(sampler: Sampler, schedule: Schedule, args: &Measure) -> (Measurement,
     let seconds = args.duration.as_secs_f64();
     note!("measuring {} for {seconds} s; Ctrl-C stops early", sampler.measurement().cluster.address);
     if args.p99.is_some() && seconds * f64::from(args.rate) < LEAST_SAMPLES_FOR_P99 as f64 {
-        note!("warning: --p99 needs {LEAST_SAMPLES_FOR_P99} writes to pass; raise --duration or --rate");
+        note!(
+            "warning: confirming the --p99 limit takes at least {LEAST_SAMPLES_FOR_P99} writes; \
+             raise --duration or --rate"
+        );
     }
     let style = bar_style("{bar:30} {percent:>3}% {msg}");
     let bar = bars().add(ProgressBar::new(args.duration.as_millis() as u64).with_style(style));
@@ -116,7 +119,10 @@ fn present(assessment: &Assessment<'_>, data: Option<&Path>, paths: &Paths, form
         Format::Text => {
             say!("{}", assessment.to_text());
             if let Some((page, data)) = page.zip(data) {
-                say!("\nReport: {page}\nTo try other limits, add them to: labctl advise {}", shell_word(&data));
+                say!(
+                    "\nReport: {page}\nTo try other limits, add them to this command: labctl advise {}",
+                    shell_word(&data)
+                );
             }
         }
         Format::Json => {

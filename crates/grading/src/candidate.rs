@@ -1,4 +1,5 @@
-//! Combines the teacher's experiment with one submission's directory and mapping.
+//! Combines the teacher's experiment with one submission's directory and mapping. A mapping is the `[system.NAME]`
+//! table that describes how to start the submission and which requests it serves.
 
 use std::fs;
 use std::path::{Path, PathBuf};

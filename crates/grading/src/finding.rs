@@ -1,4 +1,4 @@
-//! The result of one attempt at a check, and how many attempts make a verdict.
+//! The result of one attempt at a check, and the rule that combines repeated attempts into a verdict.
 
 use crate::verdict::{BrokenRule, CheckVerdict};
 
@@ -35,13 +35,14 @@ impl Finding {
         self.edit(|broken| broken.usually = Some(cause.to_owned()))
     }
 
-    /// Attributes the failure of a general step to the more specific rule that the check is testing.
-    pub(crate) fn breaking(self, rule: &str) -> Self {
+    /// Replaces the rule that the failure cites. A check uses this to report its own requirement when a shared step,
+    /// such as a plain write, fails.
+    pub(crate) fn with_rule(self, rule: &str) -> Self {
         self.edit(|broken| rule.clone_into(&mut broken.rule))
     }
 
     /// Adds the state of the cluster to the request's description, for example `with f1 paused`.
-    pub(crate) fn when(self, state: &str) -> Self {
+    pub(crate) fn in_state(self, state: &str) -> Self {
         self.edit(|broken| broken.sent = format!("{}, {state}", broken.sent))
     }
 
@@ -63,7 +64,8 @@ impl From<Finding> for CheckVerdict {
     }
 }
 
-/// The attempts at one check and one W. A suspected failure is decided by the best of three attempts.
+/// The attempts at one check and one W. After a suspected failure, the check is repeated, and it fails if two of
+/// three attempts fail.
 #[derive(Debug, Default)]
 pub(crate) struct Attempts {
     pub(crate) seeds: Vec<u64>,

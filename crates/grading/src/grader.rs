@@ -174,7 +174,7 @@ impl GradingRun<'_> {
             Err(_) if self.stop.is_cancelled() => out_of_time(),
             Err(error) => match diagnose(&error, &self.candidate.experiment) {
                 Finding::NotJudged(_) if self.backend.is_none() => return Err(error),
-                finding => Err(finding.when(&format!("at W = {quorum}"))),
+                finding => Err(finding.in_state(&format!("at W = {quorum}"))),
             },
         };
         self.starts.insert((quorum, seed), started.clone());

@@ -144,7 +144,7 @@ impl TestCluster<'_> {
     /// Runs `step` with `nodes` paused, and resumes them whatever its result.
     pub(crate) async fn while_paused<T>(&self, nodes: &[NodeId], step: impl Future<Output = Checked<T>>) -> Checked<T> {
         self.apply(nodes, NodeAction::Freeze).await?;
-        let result = step.await.map_err(|finding| finding.when(&format!("with {} paused", list(nodes))));
+        let result = step.await.map_err(|finding| finding.in_state(&format!("with {} paused", list(nodes))));
         let resumed = self.apply(nodes, NodeAction::Thaw).await;
         result.and_then(|value| resumed.map(|()| value))
     }

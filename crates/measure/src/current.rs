@@ -1,4 +1,4 @@
-//! Checks the setting that is in force against the user's limits.
+//! Checks whether the cluster's current replication setting meets the user's limits.
 
 use labctl_advice::{Delay, Question, QuorumRow, Replica, WriteLatency, evaluate};
 use labctl_core::config::Expect;

@@ -161,7 +161,7 @@ impl Sampler {
         if let Some(label) = missing.iter().find(|label| !self.measurement.down.contains(label)) {
             self.measurement.down.push(label.clone());
             return Err(Error::Unavailable(format!(
-                "replica {label} disconnected from the primary; check the logs of both, and measure again"
+                "replica {label} disconnected from the primary; check the logs of both servers, and measure again"
             )));
         }
         Ok(standbys.iter().map(|standby| response.get(&standby.id).copied().unwrap_or(0)).collect())

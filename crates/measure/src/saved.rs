@@ -56,14 +56,17 @@ impl Measurement {
             invalid(format!("the file is damaged at line {}, column {}; measure again", error.line(), error.column()))
         })?;
         if schema != SCHEMA || StoreModel::named(&measurement.cluster.store).is_none() {
-            return Err(invalid("the schema or store is unknown; upgrade labctl".to_owned()));
+            return Err(invalid("the file has an unknown schema version or database type; upgrade labctl".to_owned()));
         }
         let is_valid = |round: &Round| {
             round.acknowledged_ms.len() == measurement.cluster.standbys.len()
                 && round.acknowledged_ms.iter().flatten().all(|ms| *ms >= 0.0)
         };
         if measurement.rounds.is_empty() || !measurement.rounds.iter().all(is_valid) {
-            return Err(invalid("expected rounds with one non-negative time per replica; measure again".to_owned()));
+            return Err(invalid(
+                "the file must contain at least one write, each with one non-negative time per replica; measure again"
+                    .to_owned(),
+            ));
         }
         Ok(measurement)
     }

@@ -79,7 +79,7 @@ impl Driver {
     }
 
     pub(crate) fn run<T>(&self, request: impl Future<Output = T>) -> Result<T, Error> {
-        self.run_within(REQUEST_TIMEOUT, "check its load and log, and the network", request)
+        self.run_within(REQUEST_TIMEOUT, "check the server's load, its log and the network", request)
     }
 
     pub(crate) fn log_in<T>(&self, timeout: Duration, login: impl Future<Output = T>) -> Result<T, Error> {

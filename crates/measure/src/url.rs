@@ -99,7 +99,7 @@ impl Url {
 
     pub(crate) fn port(&self, default: u16) -> Result<u16, Error> {
         if ["host", "hostaddr", "port"].iter().filter_map(|name| self.get(name)).any(|value| value.contains(',')) {
-            return Err(Error::invalid("several hosts are given; give only the primary"));
+            return Err(Error::invalid("several hosts are given; give only the primary's host"));
         }
         let port = self.get("port").map_or(Some(default), |port| port.parse().ok().filter(|port| *port > 0));
         port.ok_or_else(|| Error::Invalid(format!("the port must be a number from 1 to 65535; {ESCAPING}")))

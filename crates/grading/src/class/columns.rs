@@ -5,7 +5,7 @@ use anyhow::{bail, ensure};
 /// Words that do not change the meaning of a heading: `student_repository_url` is read as `repositoryurl`.
 const QUALIFIERS: [&str; 9] = ["student", "s", "your", "the", "to", "of", "git", "github", "gitlab"];
 
-/// Headings of the submission column. The second group is used only if there is none from the first.
+/// Headings of the submission column. The second group is used only if no heading is in the first group.
 const SOURCE: [&[&str]; 2] = [
     &[
         "repository",
@@ -68,11 +68,17 @@ impl Columns {
         if sources.is_empty() {
             sources = unknown;
         } else if student.is_empty() {
-            ensure!(unknown.len() <= 1, "cannot determine which column names the student; call it `student`");
+            ensure!(
+                unknown.len() <= 1,
+                "cannot determine which column names the student; give that column the heading `student`"
+            );
             student.push(unknown);
         }
         let [source] = sources[..] else {
-            bail!("cannot determine which column contains the submission; call exactly one `repository` or `folder`");
+            bail!(
+                "cannot determine which column contains the submission; give exactly one column the heading \
+                 `repository` or `folder`"
+            );
         };
         Ok(Self { student, source, mapping })
     }

@@ -26,14 +26,15 @@ use crate::candidate::{Assignment, compose_file};
 use crate::grader::{Grader, OUT_OF_TIME};
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
-/// A last resort. It must leave time for every check to time out twice, so that a node that hangs still gets a grade.
+/// The time limit for one submission. It must leave time for every check to time out twice, so that a node that hangs
+/// still gets a grade.
 const SUBMISSION_TIMEOUT: Duration = Duration::from_mins(15);
 
 /// Grades all submissions for one assignment.
 pub struct Class<'a> {
     pub assignment: &'a Assignment<'a>,
     pub grader: &'a Grader<'a>,
-    /// The mapping of students for whom the roster names none. See [`Assignment::candidate`].
+    /// The mapping for students whose roster row has no mapping. See [`Assignment::candidate`].
     pub mapping: Option<&'a str>,
 }
 

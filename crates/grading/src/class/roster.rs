@@ -90,14 +90,16 @@ impl Roster {
     }
 
     fn read_table(&mut self, mut table: Table<'_>) -> anyhow::Result<()> {
-        // Lines above the header are discarded, so none of them may be a student.
+        // Lines above the header are discarded, so they must not contain a student's submission.
         let mut has_data = false;
         let header = table.find_header(|cells| {
             let columns = Columns::recognize(cells);
             let has_both_headings = matches!(&columns, Some(Ok(columns)) if !self.is_source(cells[columns.source]));
             has_data |= !has_both_headings && cells.iter().any(|cell| self.is_source(cell));
             if has_data && has_both_headings {
-                return Some(Err(anyhow!("a line above this header contains a URL or folder; move or delete it")));
+                return Some(Err(anyhow!(
+                    "a line above this header contains a URL or folder; delete that line or move it below the header"
+                )));
             }
             columns.filter(|_| !has_data)
         });

@@ -1,6 +1,7 @@
 //! Runs `labctl conformance` in a child process with resource limits.
 //!
-//! The limits contain accidents. They are not a security boundary: the submission can access the user's files.
+//! The limits reduce the damage that a bug can do. They are not a security boundary: the submission can access
+//! the user's files.
 
 use std::ffi::OsString;
 use std::pin::pin;

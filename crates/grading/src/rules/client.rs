@@ -18,7 +18,8 @@ const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) async fn serves_writes(cluster: &TestCluster<'_>) -> Checked {
     stores_a_write(cluster).await?;
     let second = cluster.write_new_key().await.map(drop);
-    second.map_err(|finding| finding.when("after one successful write").hint("the first write never releases a lock"))
+    second
+        .map_err(|finding| finding.in_state("after one successful write").hint("the first write never releases a lock"))
 }
 
 async fn stores_a_write(cluster: &TestCluster<'_>) -> Checked {
@@ -83,8 +84,8 @@ pub(crate) async fn hang_up(cluster: &TestCluster<'_>) -> Checked {
     }
     round_trip(cluster, cluster.new_write()).await.map_err(|finding| {
         finding
-            .when("after three clients disconnected mid-write")
-            .breaking("a disconnect must not affect other clients")
+            .in_state("after three clients disconnected mid-write")
+            .with_rule("a disconnect must not affect other clients")
     })
 }
 
@@ -106,7 +107,7 @@ pub(crate) async fn keys(cluster: &TestCluster<'_>) -> Checked {
     for suffix in ["\u{e9}\u{65e5}\u{1f600}", "/a/b", "%2F 100%", "?a=b&c#d", "'\"\\", "."] {
         let plain = cluster.new_write();
         let write = PlannedWrite { key: format!("{}{suffix}", plain.key).into(), ..plain };
-        round_trip(cluster, write).await.map_err(|finding| finding.breaking("any string should work as a key"))?;
+        round_trip(cluster, write).await.map_err(|finding| finding.with_rule("any string should work as a key"))?;
     }
     Ok(())
 }
@@ -115,7 +116,7 @@ pub(crate) async fn values(cluster: &TestCluster<'_>) -> Checked {
     let long = "x".repeat(64 * 1024);
     for value in ["\u{e9}\u{65e5}\u{672c}\u{1f600}", "a/b%2Fc?d=e&f", "'\"\\", "two\nlines", " ", "", &long] {
         let write = PlannedWrite { value: value.to_owned(), ..cluster.new_write() };
-        round_trip(cluster, write).await.map_err(|finding| finding.breaking("any string should work as a value"))?;
+        round_trip(cluster, write).await.map_err(|finding| finding.with_rule("any string should work as a value"))?;
     }
     Ok(())
 }

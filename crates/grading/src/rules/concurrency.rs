@@ -12,7 +12,7 @@ use super::waiting::without_waiting;
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{TestCluster, list};
 
-/// The number of consecutive writes that one follower must receive first for chance to be ruled out.
+/// If the same follower is the first to receive this many consecutive writes, the order is not random.
 const RACES: usize = 16;
 /// If delays vary by less than this, reads cannot show which follower received a write first.
 const MIN_SPREAD_MS: f64 = 40.0;
@@ -68,7 +68,9 @@ async fn first_follower_varies(cluster: &TestCluster<'_>) -> Checked {
     let (network, followers) = (&cluster.experiment.network, cluster.followers());
     let spread_ms = network.delay.quantile_ms(0.9) - network.delay.quantile_ms(0.1);
     if !network.follower.is_empty() || followers.len() < 3 || spread_ms < MIN_SPREAD_MS {
-        return Err(Finding::DoesNotApply("this experiment does not vary the order of the followers enough".into()));
+        return Err(Finding::DoesNotApply(
+            "the check needs at least 3 followers that share one widely varying random delay".into(),
+        ));
     }
     let mut always_first = followers.clone();
     for _ in 0..RACES {
@@ -101,8 +103,8 @@ async fn writes_overlap(cluster: &TestCluster<'_>, observed: &[NodeId], allowed:
         arrives(cluster, observed, &first, allowed).await?;
         reaches(cluster, observed, allowed).await.map_err(|finding| {
             finding
-                .when("while a write to another key was in flight")
-                .breaking("writes to different keys should not block each other")
+                .in_state("while a write to another key was in flight")
+                .with_rule("writes to different keys should not block each other")
                 .hint("the leader serves one request at a time, or holds a lock while it replicates")
         })
     };

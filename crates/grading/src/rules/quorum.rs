@@ -30,9 +30,12 @@ async fn succeeds_within(cluster: &TestCluster<'_>, allowed: Duration) -> Checke
     let write = cluster.new_write();
     let finding = match cluster.clock.timeout(allowed, cluster.write(&write)).await {
         Ok(Ok(_)) => return Ok(()),
-        Ok(Err(finding)) => finding.breaking(rule),
+        Ok(Err(finding)) => finding.with_rule(rule),
         Err(_elapsed) => {
-            let got = format!("no response in {} ms, which is ample when no follower is paused", allowed.as_millis());
+            let got = format!(
+                "no response in {} ms, although that is enough time for a write when no follower is paused",
+                allowed.as_millis()
+            );
             Finding::suspected(cluster.describe(&write), got, rule)
         }
     };
@@ -51,7 +54,7 @@ pub(crate) async fn not_early(cluster: &TestCluster<'_>) -> Checked {
         return rejected;
     }
     await_recovery(cluster, "after the paused followers resumed").await?;
-    // `replication` reports followers that cannot be read.
+    // The `replication` check reports followers that cannot be read.
     let is_readable = cluster.missing_from(&followers, &control).await.is_ok_and(|missing| missing != followers);
     if is_readable && !cluster.acks_unseen {
         stored_before_response(cluster).await?;
@@ -78,7 +81,7 @@ async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId]) -> Check
 
 async fn stored_before_response(cluster: &TestCluster<'_>) -> Checked {
     let followers = cluster.followers();
-    // The test is most sensitive at W = N, where no other follower can make up the number.
+    // The test is most sensitive at W = N, where no other follower can complete the quorum.
     let writes = if cluster.required_acks() == followers.len() { 6 } else { 1 };
     for _ in 0..writes {
         let write = cluster.write_new_key().await?;
@@ -97,8 +100,8 @@ async fn await_recovery(cluster: &TestCluster<'_>, event: &str) -> Checked {
     let deadline = cluster.now() + RECOVERY_TIMEOUT;
     while let Err(finding) = cluster.write_new_key().await {
         if cluster.now() > deadline {
-            let finding = finding.when(&format!("{} s {event}", RECOVERY_TIMEOUT.as_secs()));
-            return Err(finding.breaking("writes must succeed again once the followers are back"));
+            let finding = finding.in_state(&format!("{} s {event}", RECOVERY_TIMEOUT.as_secs()));
+            return Err(finding.with_rule("writes must succeed again once the followers are back"));
         }
         cluster.clock.sleep(RECOVERY_POLL).await;
     }
@@ -108,7 +111,8 @@ async fn await_recovery(cluster: &TestCluster<'_>, event: &str) -> Checked {
 async fn stays_available(cluster: &TestCluster<'_>, cause: &str) -> Checked {
     for _ in 0..3 {
         let written = cluster.write_new_key().await;
-        written.map_err(|finding| finding.breaking("writes must succeed while W followers can respond").hint(cause))?;
+        written
+            .map_err(|finding| finding.with_rule("writes must succeed while W followers can respond").hint(cause))?;
     }
     Ok(())
 }
@@ -120,7 +124,7 @@ pub(crate) async fn slow_follower(cluster: &TestCluster<'_>) -> Checked {
 }
 
 async fn kill_last_follower(cluster: &TestCluster<'_>) -> Checked<NodeId> {
-    // A later failure says something about the kill only if writes worked before it.
+    // A later failure can be attributed to the kill only if writes succeeded before the kill.
     cluster.write_new_key().await?;
     let last = NodeId::Follower(cluster.experiment.followers.get() - 1);
     cluster.apply(&[last], NodeAction::Kill).await?;
@@ -135,7 +139,7 @@ async fn kill_last_follower(cluster: &TestCluster<'_>) -> Checked<NodeId> {
 pub(crate) async fn spare_follower(cluster: &TestCluster<'_>) -> Checked {
     let killed = kill_last_follower(cluster).await?;
     let available = stays_available(cluster, "an error from one follower fails the whole write").await;
-    available.map_err(|finding| finding.when(&format!("after {killed} was killed")))
+    available.map_err(|finding| finding.in_state(&format!("after {killed} was killed")))
 }
 
 pub(crate) async fn no_quorum(cluster: &TestCluster<'_>) -> Checked {

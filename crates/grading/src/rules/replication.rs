@@ -55,7 +55,7 @@ pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
     let key = cluster.new_write().key;
     let writes: Vec<PlannedWrite> = (0..WRITES).map(|_| PlannedWrite { key, ..cluster.new_write() }).collect();
     let written = try_join_all(writes.iter().map(|write| cluster.write(write))).await;
-    written.map_err(|finding| finding.breaking("concurrent writes to one key should all succeed"))?;
+    written.map_err(|finding| finding.with_rule("concurrent writes to one key should all succeed"))?;
     let sent = format!("{WRITES} concurrent writes to {key}");
     for write in &writes {
         if !cluster.holds(NodeId::Leader, write).await? {

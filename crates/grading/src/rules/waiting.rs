@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::TestCluster;
 
-/// A leader that waits does so in every trial, so one prompt trial is enough to pass.
+/// A leader that waits does so in every trial, so one timely response is enough to pass.
 const TRIALS: usize = 3;
 const SCHEDULING_MARGIN: Duration = Duration::from_millis(400);
 

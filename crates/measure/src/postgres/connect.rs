@@ -49,7 +49,9 @@ async fn open(settings: &Settings, wants_tls: bool) -> Result<Negotiated, Error>
         Ok(b'S') => tls.handshake(stream).await?,
         Ok(b'N') if settings.mode < SslMode::Require => (stream, None),
         Ok(b'N') => {
-            return Err(Error::invalid("sslmode requires TLS, but the server does not offer it; enable ssl there"));
+            return Err(Error::invalid(
+                "sslmode requires TLS, but the server does not offer it; set ssl = on in postgresql.conf",
+            ));
         }
         _ => return Err(Error::Unavailable("the server did not respond like PostgreSQL; check the port".to_owned())),
     };

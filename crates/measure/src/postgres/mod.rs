@@ -67,7 +67,7 @@ impl Session {
                 Error::Invalid(format!("{message}; ask an administrator to run: {grant}"))
             }
             (Some(&SqlState::INSUFFICIENT_PRIVILEGE), None) => {
-                Error::Invalid(format!("{message}; ask an administrator to grant this role access to it"))
+                Error::Invalid(format!("{message}; ask an administrator to grant this role the missing privilege"))
             }
             (
                 Some(&(SqlState::UNDEFINED_FUNCTION | SqlState::UNDEFINED_COLUMN | SqlState::FEATURE_NOT_SUPPORTED)),

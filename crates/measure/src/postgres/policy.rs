@@ -52,12 +52,15 @@ pub(super) fn policy(standby_names: &str, commit_level: &str, senders: &[Sender]
 fn apply_commit_level(policy: &mut Policy, level: &str) {
     match level {
         "off" | "local" => {
-            policy.warnings.push(format!("With synchronous_commit = {level}, commits ignore synchronous_standby_names."));
-            policy.prerequisite = Some(["on", level].map(|level| format!("ALTER SYSTEM SET synchronous_commit = {level};")));
+            policy
+                .warnings
+                .push(format!("With synchronous_commit = {level}, commits ignore synchronous_standby_names."));
+            policy.prerequisite =
+                Some(["on", level].map(|level| format!("ALTER SYSTEM SET synchronous_commit = {level};")));
         }
         "remote_write" => policy.warnings.push(
-            "With remote_write, a standby confirms before it flushes, so a power failure on all nodes can lose its copy. \
-             The estimates include the flush."
+            "With remote_write, a standby confirms a commit before flushing it to disk, so a power failure on all \
+             nodes can lose the standby's copy. The estimates include the flush."
                 .to_owned(),
         ),
         "remote_apply" => {

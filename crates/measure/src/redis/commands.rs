@@ -51,7 +51,8 @@ impl Key {
         Self(format!("labctl:measure:{nanos:x}-{:x}", std::process::id()))
     }
 
-    /// The two halves of a write. The first `INFO` returns the write's offset, and the second is the first poll.
+    /// The two pipelines of a write. The `INFO` after `SET` returns the write's offset, and the `INFO` after `WAIT`
+    /// is the first poll of the replicas' offsets.
     pub(super) fn write(&self) -> [[Command<'_>; 2]; 2] {
         [[Command::Set(self), Command::ReplicationInfo], [Command::Wait, Command::ReplicationInfo]]
     }

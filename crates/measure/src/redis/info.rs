@@ -24,7 +24,8 @@ impl Info {
     pub(super) fn check_standalone(&self) -> Result<(), Error> {
         match self.field("redis_mode").or(self.field("server_mode")) {
             Some("cluster") => Err(Error::invalid(
-                "Redis Cluster is not supported; ping one shard's replicas from its primary, and use `labctl advise --ping`",
+                "Redis Cluster is not supported; run ping from one shard's primary to each of its replicas, and pass \
+                 the results to `labctl advise --ping`",
             )),
             Some("sentinel") => Err(Error::invalid(
                 "this server is a Sentinel; give the URL of the primary, which SENTINEL MASTERS lists",

@@ -47,7 +47,8 @@ async fn log_in(settings: &Settings) -> Result<(MultiplexedConnection, Info), Er
     if let Some(tls) = &settings.tls {
         (stream, _) = tls.handshake(stream).await?;
     }
-    // With these settings, the library sends no commands of its own and leaves timeouts to the driver.
+    // With these settings, the `redis` crate sends no commands of its own and applies no response timeout.
+    // `transport::Driver` enforces the timeouts instead.
     let info = RedisConnectionInfo::default().set_skip_set_lib_name();
     let config = AsyncConnectionConfig::new().set_response_timeout(None);
     let (connection, task) =
@@ -57,8 +58,8 @@ async fn log_in(settings: &Settings) -> Result<(MultiplexedConnection, Info), Er
     // A server can repeat the arguments of AUTH in its response, so no part of that response is shown.
     let no_reply = || {
         let next_step = match settings.tls {
-            Some(_) => "if it requires a client certificate, add ?sslcert=FILE&sslkey=FILE to the URL",
-            None => "check the port, and use rediss:// if it requires TLS",
+            Some(_) => "if the server requires a client certificate, add ?sslcert=FILE&sslkey=FILE to the URL",
+            None => "check the port, and use rediss:// if the server requires TLS",
         };
         Error::Unavailable(format!("the server sent no Redis response; {next_step}"))
     };
@@ -134,7 +135,7 @@ impl Session {
 impl Client for Session {
     fn write(&mut self) -> Result<Write, Error> {
         let [set, wait] = self.key.write();
-        // Both halves are sent together. The response to the first arrives while WAIT blocks.
+        // The SET and WAIT pipelines are sent together. The response to the SET pipeline arrives while WAIT blocks.
         let local = async { Ok((send(&self.connection, &set).await?, Instant::now())) };
         let responses = self.driver.run(async { tokio::try_join!(biased; local, send(&self.connection, &wait)) })?;
         let ((written, committed_at), polled) = responses.map_err(|error| explain(&error, &self.grant))?;

@@ -1,7 +1,9 @@
 //! Runs a workload with reads as sequential client sessions, and records their history.
 //!
-//! Each session repeatedly takes the next planned write, sends it, and then issues the reads that belong to that write.
-//! Writes therefore start in plan order, as they do without reads, and every quorum receives the same operations.
+//! The sessions share one list of writes, which is generated in advance (the `Plan`). Each session repeatedly takes the
+//! next write from that list, sends it, and then sends the reads that follow it. The keys to read depend only on the
+//! seed and the write. Writes therefore start in list order, as they do in a workload without reads, and the run at
+//! each W performs the same operations.
 
 mod quorum_read;
 #[cfg(test)]

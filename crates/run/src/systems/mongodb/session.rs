@@ -123,8 +123,8 @@ impl MongoSession {
     /// measurements under another primary would be misleading.
     fn record_step_down(&self) {
         if !self.expects_election {
-            let reason = "the primary stepped down although no fault required it, so the run is invalid; reduce the \
-                          load on this machine or raise election_timeout_s";
+            let reason = "the primary stepped down although no injected fault called for an election, so the run is \
+                          invalid; reduce the load on this machine or raise election_timeout_s";
             self.failure.get_or_init(|| SessionError::new(NodeId::Leader, "unplanned election", reason).lasting());
         }
     }
