@@ -3,7 +3,7 @@
 use std::env;
 use std::fs;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::{NAME, ProcessCluster};
 use crate::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
@@ -20,6 +20,8 @@ struct LocalProcesses {
     labctl: PathBuf,
     /// The nodes' executable, which may also be labctl.
     program: PathBuf,
+    /// Computed once, because hashing a large executable would compete for CPU with the runs in progress.
+    program_sha256: OnceLock<Option<String>>,
     /// Why `auto` chose this backend. `None` if the user selected it.
     reason: Option<String>,
 }
@@ -62,7 +64,7 @@ impl BackendKind for ProcessKind {
         if reason.is_some() {
             check()?;
         }
-        Ok(Arc::new(LocalProcesses { labctl, program, reason }))
+        Ok(Arc::new(LocalProcesses { labctl, program, program_sha256: OnceLock::new(), reason }))
     }
 }
 
@@ -91,7 +93,7 @@ impl Backend for LocalProcesses {
     }
 
     fn node_sha256(&self) -> Option<String> {
-        fs::read(&self.program).ok().map(|bytes| sha256(&bytes))
+        self.program_sha256.get_or_init(|| fs::read(&self.program).ok().map(|bytes| sha256(&bytes))).clone()
     }
 
     fn shares_limits(&self) -> bool {
