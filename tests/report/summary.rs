@@ -96,6 +96,18 @@ fn a_loss_without_a_leader_failure_is_the_headline() {
 }
 
 #[test]
+fn a_best_effort_store_is_not_described_as_guaranteeing_durability() {
+    for (kind, is_best_effort) in [("redis", true), ("postgres", false)] {
+        let mut runs = untraced();
+        runs.iter_mut().for_each(|run| run.manifest.config.system.kind = kind.to_owned().try_into().unwrap());
+        let extras = Extras { none_lost_from: Some(1), ..Extras::default() };
+        let text = report::render_analysed(ReportedRuns::new(&runs, &[]), extras).unwrap().markdown;
+        assert_eq!(text.contains("a failover or restart can still lose writes"), is_best_effort, "{kind}");
+        assert_eq!(text.contains("a leader failure loses no acknowledged write"), !is_best_effort, "{kind}");
+    }
+}
+
+#[test]
 fn an_unavailable_value_has_a_reason() {
     let rendered = edge::render(&untraced());
     let reason = rendered.summary[0].lost_writes.reason().unwrap();

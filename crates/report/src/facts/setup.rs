@@ -17,6 +17,8 @@ pub(super) struct Setup {
     kind: String,
     capabilities: Capabilities,
     has_leader: bool,
+    /// Whether the system documents that it can lose acknowledged writes at any W.
+    is_best_effort: bool,
     backend: String,
     seed: String,
     /// For example, `5 followers`.
@@ -59,6 +61,7 @@ impl Setup {
             kind: kind.to_owned(),
             capabilities: manifest.capabilities(),
             has_leader: StoreModel::named(kind).is_none_or(|store| store.has_leader),
+            is_best_effort: StoreModel::named(kind).is_some_and(|store| store.best_effort),
             backend: manifest.backend.name.clone(),
             seed: manifest.seed.to_string(),
             followers: method::followers(&report.runs),
