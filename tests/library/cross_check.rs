@@ -29,8 +29,18 @@ fn messages(run: &RunData) -> Vec<String> {
 
 #[test]
 fn lab_experiments_pass_the_cross_check() {
+    assert_lab_experiments_pass(&[1]);
+}
+
+#[test]
+#[ignore = "slow: simulates every experiment three times"]
+fn lab_experiments_pass_the_cross_check_with_more_seeds() {
+    assert_lab_experiments_pass(&[2, 3, 4]);
+}
+
+fn assert_lab_experiments_pass(seeds: &[u64]) {
     for (name, experiment) in lab().experiments.into_iter().filter(|(_, experiment)| can_simulate(experiment)) {
-        for seed in 1..=4 {
+        for &seed in seeds {
             let mut experiment = experiment.clone();
             experiment.seed = seed;
             if experiment.workload.writes.get() > 300 {

@@ -332,6 +332,7 @@ fn renders_constant_and_zero_delays() {
 }
 
 #[test]
+#[ignore = "slow: simulates 40,000 writes"]
 fn renders_twenty_thousand_writes() {
     let workload = Workload {
         writes: 20_000.try_into().unwrap(),

@@ -262,13 +262,16 @@ proptest! {
         let x = prediction.quantile_ms(p);
         prop_assert!((cdf(&prediction, x) - p).abs() < 1e-6);
     }
+}
 
-    #[test]
-    fn a_mean_is_the_area_above_the_distribution_function(quorum in 1..=4_i64, kind in 0..3_usize) {
-        let kinds = ["lognormal(20,0.5)", "2+exponential(7)", "mixture(1*pareto(3,4),2*uniform(3,40))"];
-        let prediction = predict(&lab(kinds[kind], None, 4), quorum).unwrap();
-        let area: f64 = (0..200_000).map(|i| (1.0 - cdf(&prediction, (f64::from(i) + 0.5) * 0.01)) * 0.01).sum();
-        prop_assert!((prediction.mean_ms() - area).abs() < 0.001, "{} {area}", prediction.mean_ms());
+#[test]
+fn a_mean_is_the_area_above_the_distribution_function() {
+    for kind in ["lognormal(20,0.5)", "2+exponential(7)", "mixture(1*pareto(3,4),2*uniform(3,40))"] {
+        for quorum in 1..=4 {
+            let prediction = predict(&lab(kind, None, 4), quorum).unwrap();
+            let area: f64 = (0..200_000).map(|i| (1.0 - cdf(&prediction, (f64::from(i) + 0.5) * 0.01)) * 0.01).sum();
+            assert!((prediction.mean_ms() - area).abs() < 0.001, "{kind}, W = {quorum}: {prediction:?} {area}");
+        }
     }
 }
 
