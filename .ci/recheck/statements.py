@@ -329,7 +329,7 @@ ELSEWHERE: list[tuple[str, Callable[[re.Match, Runs], Wrong]]] = [
     (r"Mean latency rises at every step from W = (\d+) to W = (\d+)", rises),
     (r"(?m)^There is no usable trace at ([W=\d, and]+) so [^\n]*\n\n(?:(?!##)[^\n]*\n)*", left_out),
     (r"an older write may have overwritten it", replaced),
-    (r"Acknowledged writes that never reached every follower: [^.*]*", never_everywhere),
+    (r"Acknowledged writes that at least one follower never received: [^.*]*", never_everywhere),
     (r"Every acknowledged write overlapped a fault, so the overhead is unknown", all_met_a_fault),
     (r"No acknowledged write has all its delays in the trace", no_delays),
     (r"Estimated mean number of lost writes( if a random follower is promoted)?: [^*\]]+", lost_on_average),

@@ -86,8 +86,7 @@ fn misleading_followers_are_detected_or_widen_the_bounds() {
     let lag = &summary["runs"][0]["lag"];
     assert_eq!(lag["never_everywhere"], serde_json::json!({ "lower": 0, "upper": 30 }), "{lag}");
     let report = lab.read("report/report.md");
-    let warning =
-        "At W = 1, f2 returned writes sooner than its link delay allows, so it may be forwarding reads to the leader.";
+    let warning = "At W = 1, f2 returned new values sooner than its link delay allows, so it may be forwarding reads to the leader.";
     assert!(report.contains(warning), "{report}");
 }
 

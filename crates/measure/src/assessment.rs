@@ -43,9 +43,9 @@ impl<'a> Assessment<'a> {
         if current.verdict() == Some(LimitVerdict::Passes)
             && advice.quorum.is_some_and(|quorum| quorum < current.row.quorum)
         {
-            advice
-                .conditions
-                .insert(0, "No change is needed. This W keeps fewer copies than the current one.".to_owned());
+            let note = "No change is needed, because the current setting already meets your limits. The recommended W \
+                        is lower, so a write would wait for fewer replicas.";
+            advice.conditions.insert(0, note.to_owned());
         }
         Ok(Self { measurement, current, advice })
     }

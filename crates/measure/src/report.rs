@@ -63,7 +63,7 @@ impl Assessment<'_> {
     }
 }
 
-/// The reader of a report has not seen the command line.
+/// Lists the limits, because the reader of a report has not seen the command line.
 fn limits(advice: &Advice) -> Option<String> {
     let limits = &advice.rows.first()?.limits;
     (!limits.is_empty()).then(|| format!("Your limits: {}.", listed(limits.iter().map(|judged| &judged.limit))))

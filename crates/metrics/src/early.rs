@@ -28,7 +28,7 @@ const TOLERANCE: TimeSpan = TimeSpan::new(1_000);
 /// they enter the link.
 const SLOTS_APART: u32 = 2;
 
-/// A follower that returned writes sooner than its link delay allows. Its reads are excluded from all metrics.
+/// A follower that returned new values sooner than its link delay allows. Its reads are excluded from all metrics.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct EarlyFollower {

@@ -59,7 +59,7 @@ fn run_warnings(run: &RunReport) -> Vec<String> {
     warnings.extend(leader_changes(manifest));
     for early in run.outside.iter().flat_map(|polling| &polling.early) {
         warnings.push(format!(
-            "{} returned writes sooner than its link delay allows, so it may be forwarding reads to the leader. Reads \
+            "{} returned new values sooner than its link delay allows, so it may be forwarding reads to the leader. Reads \
              from this follower are excluded from the results.",
             early.follower
         ));

@@ -157,7 +157,8 @@ fn waits_for_none(experiment: &ExperimentEvidence<'_>) -> Option<Diagnosis> {
     experiment.compared.iter().all(is_immediate).then(|| Diagnosis {
         fault: LeaderDefect::WaitsForNone,
         sentence: format!(
-            "At every W, latency is far below that of a single acknowledgement ({}): the leader waits for no follower.",
+            "At every W, latency is far below the time that one acknowledgement should take, so the leader waits for \
+             no follower ({}).",
             describe(first)
         ),
         readings: readings(&experiment.compared),

@@ -74,7 +74,7 @@ fn lag_finding(runs: &[RunReport]) -> String {
     };
     let never = listed(runs.iter().filter_map(never));
     if !never.is_empty() {
-        return format!("Acknowledged writes that never reached every follower: {never}");
+        return format!("Acknowledged writes that at least one follower never received: {never}");
     }
     let mean = |run: &RunReport| {
         let (lower, upper) = run.lag()?.ends(|figures| figures.mean.map(|mean| mean.value_ms));
@@ -176,8 +176,8 @@ fn polling_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
         curves: evenly(&runs, MAX_CURVES).into_iter().map(|(run, polling)| curve(run.quorum, polling)).collect(),
     };
     let reading = format!(
-        "The percentage of acknowledged writes present on every follower, by time since the acknowledgement. labctl \
-         polled each follower by repeatedly reading the keys whose writes that follower had not yet returned. Polling \
+        "The percentage of acknowledged writes present on every follower, by time since the acknowledgement. After \
+         each write, labctl polled the key on each follower until the follower returned the new value. Polling \
          gives only an earliest and a latest time for each arrival, so the true value is between the two solid lines \
          of each W.{dashed}"
     );
@@ -191,7 +191,7 @@ fn polling_finding(runs: &[RunReport]) -> Option<String> {
     let early: BTreeSet<NodeId> = early.map(|polls| polls.follower).collect();
     if !early.is_empty() {
         let which = if early.len() == 1 { "its link allows" } else { "their links allow" };
-        return Some(format!("Based on polling: {} returned writes sooner than {which}", listed(early)));
+        return Some(format!("Based on polling: {} returned new values sooner than {which}", listed(early)));
     }
     let seen = |run: &RunReport| {
         let polls = run.outside.as_ref().filter(|polls| polls.copies > 0)?;
@@ -250,8 +250,8 @@ fn polling_table(runs: &[(&RunReport, &PollingResults)]) -> Table {
          which polling gave both an earliest and a latest time; the resolution is the median difference between those \
          times. Hidden: writes that were never seen on a follower, although a newer write to the key was. A hidden \
          write may have arrived before the newer write, after it, or never. Share of requests: polls as a percentage \
-         of all requests that labctl sent. Interval: the median time between polls of a key with a write that the \
-         follower had not yet returned.{slower}",
+         of all requests that labctl sent. Interval: the median time between two polls of the same key while \
+         labctl was waiting for a write to appear.{slower}",
     ))
     .numbers(&[
         "W",
@@ -281,7 +281,7 @@ fn early(runs: &[(&RunReport, &PollingResults)]) -> Option<Table> {
         ]
     };
     let table = Table::new(
-        "Followers that returned writes sooner than their link delay allows. Such a follower may forward reads to the \
+        "Followers that returned new values sooner than their link delay allows. Such a follower may forward reads to the \
          leader, or its replication may bypass the injected delay, so reads from it are excluded from the results. \
          Visible after: the median time from sending a write until the follower returned it. Link: the median link \
          delay. The p-value, computed by Fisher's method, is the probability that the link would produce delays this \

@@ -21,7 +21,7 @@ const TOTALS: &str =
 pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
     let find = || TextTable::find(text, |header| Columns::recognize(header)?.ok());
     let Some(table) = find() else {
-        // A title or command can resemble a header, so a faulty header is reported only if no line is better.
+        // A title or command can resemble a header, so a faulty header is reported only if no line is a valid header.
         let faulty = TextTable::find(text, |header| Columns::recognize(header)?.err());
         return faulty.map_or(Ok(None), |table| refuse(table.header_line, table.columns));
     };
@@ -42,8 +42,8 @@ pub(super) fn read(text: &str) -> Result<Option<Reading>, RoundTripsProblem> {
         reader.numbers.observe(cell);
         has_integers |= cell.parse::<u32>().is_ok_and(|value| value > 0);
     }
-    // Spreadsheets that write 1840 as `1.840` do not separate columns with commas. Without any smaller value, the reading
-    // as thousands is plausible only for units below a millisecond.
+    // Spreadsheets that write 1840 as `1.840` do not separate columns with commas. A point can then be a thousands
+    // separator if the column also contains a plain integer such as `950`, or if its unit is µs or ns.
     reader.may_group_with_points = text.lines().nth(line - 1).is_some_and(|header| header.contains(['\t', ';', '|']))
         && (has_integers || matches!(reader.columns.unit, Unit::Microseconds | Unit::Nanoseconds));
     for row in find().into_iter().flat_map(TextTable::rows) {
@@ -117,7 +117,8 @@ impl Reader {
         if ["", "-", "*", "timeout", "timed out", "lost"].iter().any(|lost| cell.eq_ignore_ascii_case(lost)) {
             return Ok(None);
         }
-        // The same cell with a comma is ambiguous exactly if no other cell shows the decimal separator.
+        // Test the cell with a comma in place of its point. The parser then reports an ambiguity unless another cell
+        // shows the decimal separator.
         if self.may_group_with_points
             && cell.contains('.')
             && self.numbers.parse(&cell.replace('.', ",")) == Err(NumberError::Ambiguous)

@@ -105,7 +105,9 @@ fn check_distinct(clients: &[Client], results: Option<usize>) -> Result<(), Roun
 /// The view keeps showing the last lag of a standby that has stopped responding. Such repeats count as lost probes.
 fn add_samples(hosts: &mut MeasuredHosts, label: &str, client: &Client) -> Result<(), RoundTripsProblem> {
     if client.reconnected {
-        hosts.warn(format!("{label} has several consecutive process IDs and is read as one standby that reconnected."));
+        hosts.warn(format!(
+            "The process ID of {label} changed between snapshots. labctl assumes that this standby reconnected."
+        ));
     }
     for repeats in client.samples.chunk_by(|_, next| !next.changed).filter(|repeats| repeats[0].lag_ms.is_some()) {
         let changes_elsewhere = repeats[repeats.len() - 1].total_changes - repeats[0].total_changes;
@@ -130,7 +132,8 @@ fn add_samples(hosts: &mut MeasuredHosts, label: &str, client: &Client) -> Resul
     Ok(())
 }
 
-/// The view omits a disconnected standby. It loses a probe for each row that it lacks, compared with the most complete standby.
+/// The view omits a disconnected standby. If a standby has fewer rows than the standby with the most rows, each
+/// missing row therefore counts as a lost probe.
 fn add_absences(
     hosts: &mut MeasuredHosts,
     label: &str,

@@ -57,7 +57,7 @@ pub struct PollingResults {
     /// The fraction of acknowledged writes present on every follower, as a function of the time since the
     /// acknowledgement.
     pub lag_curve: Vec<LagPoint>,
-    /// Followers that returned writes sooner than their link delay allows. Their reads are excluded from all metrics.
+    /// Followers that returned new values sooner than their link delay allows. Their reads are excluded from all metrics.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schemars(default))]
     pub early: Vec<EarlyFollower>,
