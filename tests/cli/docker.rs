@@ -68,7 +68,7 @@ fn unavailable_docker_gives_advice() {
 fn hung_engine_times_out() {
     let ended = run(&["sleep 600"], &["run", "all", "--backend", "compose"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    assert!(ended.stderr.contains("no response within 5 s; start it"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("no response within 5 s; start the Docker engine"), "{}", ended.stderr);
 }
 
 #[test]
