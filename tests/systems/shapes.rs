@@ -108,7 +108,7 @@ fn capped_quorum() {
     assert_eq!(column(&shape.read("data/W4/writes.csv"), "outcome"), ["ok"; WRITES]);
     let reported = "20 writes were acknowledged, though 3 followers cannot provide 4 acknowledgements";
     assert!(capped.stderr.contains(reported), "{}", capped.stderr);
-    assert!(shape.read("report/report.md").contains("though 20 writes were acknowledged"));
+    assert!(shape.read("report/report.md").contains("20 writes were acknowledged anyway"));
 }
 
 #[test]
