@@ -127,8 +127,10 @@ fn data_lock_names_its_holder() {
 #[test]
 #[ignore = "slow: runs in real time"]
 fn descriptor_exhaustion_is_not_recorded_as_message_loss() {
-    // The leader connects to its followers a second after the workload starts.
-    let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", "min_delay_ms = 1000\nmax_delay_ms = 1500"));
+    // The limit must be lowered before the leader connects to its followers, which it does when the first delay ends.
+    // With one write per client, the delay can be long enough for a busy machine.
+    let delayed = SMALL.replace("max_delay_ms = 20", "min_delay_ms = 10000\nmax_delay_ms = 10000");
+    let lab = Lab::new(&delayed.replace("writes = 20", "writes = 5"));
     let (child, nodes) = started(&lab);
     let leader = find_node(&nodes, "leader");
     // All five clients are connected once each has a write in flight to three followers.

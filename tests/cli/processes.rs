@@ -52,7 +52,13 @@ pub(crate) fn wait_for_cpu_time(labctl: &Child, ticks: u64) {
 /// Waits until the leader has at least `messages` replication messages in flight, which shows that the workload runs.
 pub(crate) fn wait_for_replication(nodes: &[Pid], messages: u64) {
     let leader = find_node(nodes, "leader");
-    wait_until("the workload to start", || listening_port(leader).and_then(in_flight) >= Some(messages));
+    // The socket table lists every connection on the machine and can take long to read, so it is not polled for longer
+    // than necessary.
+    let mut port = None;
+    wait_until("the workload to start", || {
+        port = port.or_else(|| listening_port(leader));
+        port.and_then(in_flight) >= Some(messages)
+    });
 }
 
 fn listening_port(pid: Pid) -> Option<u16> {
