@@ -71,7 +71,7 @@ fn interrupt_stops_the_nodes_of_all_parallel_runs() {
 #[test]
 #[ignore = "slow: runs in real time"]
 fn interrupt_during_the_report_finishes_it() {
-    let lab = Lab::new(&SMALL.replace("writes = 20", "writes = 2000"));
+    let lab = Lab::new(&SMALL.replace("writes = 20", "writes = 20000"));
     let mut command = lab.command(&["run", "1", "--backend", "sim"]);
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     // The line of the last quorum is printed once its run is saved.
@@ -129,8 +129,9 @@ fn data_lock_names_its_holder() {
 fn descriptor_exhaustion_is_not_recorded_as_message_loss() {
     // The limit must be lowered before the leader connects to its followers, which it does when the first delay ends.
     // With one write per client, the delay can be long enough for a busy machine.
-    let delayed = SMALL.replace("max_delay_ms = 20", "min_delay_ms = 10000\nmax_delay_ms = 10000");
-    let lab = Lab::new(&delayed.replace("writes = 20", "writes = 5"));
+    let network =
+        "min_delay_ms = 10000\nmax_delay_ms = 10000\nreplication_timeout_s = 30\nglobal_request_timeout_s = 60";
+    let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", network).replace("writes = 20", "writes = 5"));
     let (child, nodes) = started(&lab);
     let leader = find_node(&nodes, "leader");
     // All five clients are connected once each has a write in flight to three followers.
@@ -149,7 +150,9 @@ fn descriptor_exhaustion_is_not_recorded_as_message_loss() {
 #[test]
 #[ignore = "slow: runs in real time"]
 fn stall_of_labctl_is_detected_and_reported() {
-    let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", "max_delay_ms = 400"));
+    // The workload takes about six seconds, so that the stall falls within it on a busy machine too.
+    let lab =
+        Lab::new(&SMALL.replace("max_delay_ms = 20", "max_delay_ms = 400").replace("writes = 20", "writes = 100"));
     let (child, nodes) = started(&lab);
     wait_for_replication(&nodes, 1);
     let labctl = Pid::from_child(&child);
