@@ -9,6 +9,7 @@
 //! clean up after one that was killed.
 
 mod backend;
+mod checksum;
 mod compose;
 mod docker;
 mod error;
