@@ -135,7 +135,7 @@ impl TestNode {
     /// Waits until nothing is in flight.
     pub(super) async fn settle(&self) {
         while self.in_flight() > 0 {
-            tokio::time::sleep(Duration::from_millis(1)).await;
+            self.node.clock().sleep(Duration::from_millis(1)).await;
         }
     }
 }
