@@ -129,7 +129,7 @@ fn path_options_without_an_effect_are_reported() {
 fn saved_runs_are_checked_against_the_current_limits() {
     let ordered = SMALL.replace("[experiment.small.network]\n", "[experiment.small.network]\nlink = \"ordered\"\n");
     let lab = Lab::new(&ordered);
-    lab.ok(&["run", "all", "--backend", "sim"]);
+    lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
     let sha256 = |lab: &Lab| {
         let manifest: Value = serde_json::from_str(&lab.read("data/W1/manifest.json")).unwrap();
         manifest["config_sha256"].clone()

@@ -37,7 +37,7 @@ fn missing_quorum_is_reported_after_the_others_are_checked() {
 #[test]
 fn expectations_decide_the_exit_code() {
     let lab = Lab::new(SMALL);
-    lab.ok(&["run", "all", "-e", "versioned"]);
+    lab.ok(&["run", "all", "-e", "versioned", "--no-report"]);
     assert!(lab.ok(&["check-consistency", "-e", "versioned"]).contains("consistent: all 6 follower values match"));
     lab.edit("experiments.toml", |text| text.replacen("order = \"version\"", "order = \"arrival\"", 1));
     let run = lab.run(&["run", "all", "-e", "versioned", "--backend", "sim"]);

@@ -1,5 +1,7 @@
 //! Reports of networks whose delays are not uniform.
 
+use std::sync::LazyLock;
+
 use labctl::config::{Experiment, ExperimentName};
 use labctl::data::RunData;
 use labctl::report::{self, Rendered};
@@ -12,6 +14,9 @@ use crate::schema::Schema;
 pub(crate) fn rendered(name: &str) -> Rendered {
     report::render(&simulated(name).1, &[]).unwrap()
 }
+
+/// The report of `three-regions`, which two tests read.
+static THREE_REGIONS: LazyLock<Rendered> = LazyLock::new(|| rendered("three-regions"));
 
 /// Simulates a built-in experiment with 60 writes per run.
 fn simulated(name: &str) -> (ExperimentName, Vec<RunData>) {
@@ -26,16 +31,16 @@ fn simulated(name: &str) -> (ExperimentName, Vec<RunData>) {
 
 #[test]
 fn simulated_predictions_are_labelled() {
-    for (name, delays) in [
-        ("pbs-disk", "injected delay 38 % Pareto (from 1.05 ms, shape 1.51) or 62 % exponential (mean 5.4645 ms), ack"),
-        ("three-regions", "sigma 0.2) each way; f5: log-normal (median 90 ms, sigma 0.1) each way; followers apply"),
+    let disk = rendered("pbs-disk");
+    for (Rendered { markdown, json, .. }, delays) in [
+        (&disk, "injected delay 38 % Pareto (from 1.05 ms, shape 1.51) or 62 % exponential (mean 5.4645 ms), ack"),
+        (&THREE_REGIONS, "sigma 0.2) each way; f5: log-normal (median 90 ms, sigma 0.1) each way; followers apply"),
     ] {
-        let Rendered { markdown, json, .. } = rendered(name);
         assert!(markdown.contains(delays), "{markdown:.2000}");
         assert!(markdown.contains("predicted from the injected delays alone, by simulation of 100,000 writes"));
         assert!(markdown.contains("A dashed line is an acknowledgement in transit."));
-        let summary: serde_json::Value = serde_json::from_str(&json).unwrap();
-        assert_eq!(Schema::committed().problems(&summary), Vec::<String>::new(), "{name}");
+        let summary: serde_json::Value = serde_json::from_str(json).unwrap();
+        assert_eq!(Schema::committed().problems(&summary), Vec::<String>::new(), "{delays}");
         let figures = &summary["runs"][0]["latency"]["predicted"];
         assert_eq!(figures["simulated"]["draws"], 100_000);
     }
@@ -53,7 +58,7 @@ fn predictions_over_ordered_links_include_the_spread_between_runs() {
 
 #[test]
 fn injected_delays_do_not_count_as_overhead() {
-    let summary: serde_json::Value = serde_json::from_str(&rendered("three-regions").json).unwrap();
+    let summary: serde_json::Value = serde_json::from_str(&THREE_REGIONS.json).unwrap();
     for run in summary["runs"].as_array().unwrap() {
         // The injected delay includes the acknowledgement's delay, which no file records.
         let greatest_ms = run["overhead"]["max_ms"].as_f64().unwrap();
