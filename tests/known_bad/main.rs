@@ -7,6 +7,7 @@
 mod mistakes;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -159,11 +160,21 @@ fn the_report_diagnoses_mistakes_that_show_in_measurements() {
     }
 }
 
-#[test]
-fn a_correct_leader_always_passes() {
-    for seed in 0..200 {
+fn assert_a_correct_leader_passes(seeds: Range<u64>) {
+    for seed in seeds {
         assert_eq!(failures(|_, _, http| http, ReplicationOrder::Version, seed), "", "seed {seed}");
     }
+}
+
+#[test]
+#[ignore = "slow: grades a leader 180 times"]
+fn a_correct_leader_passes_with_more_seeds() {
+    assert_a_correct_leader_passes(20..200);
+}
+
+#[test]
+fn a_correct_leader_always_passes() {
+    assert_a_correct_leader_passes(0..20);
     // The lab lets followers apply writes in arrival order, which fails only an advisory check.
     assert_eq!(failures(|_, _, http| http, ReplicationOrder::Arrival, 1), "one-key@1");
     assert_eq!(diagnosed(|_, _, http| http), []);

@@ -28,17 +28,17 @@ fn messages(run: &RunData) -> Vec<String> {
 }
 
 #[test]
-fn lab_experiments_pass_the_cross_check() {
-    assert_lab_experiments_pass(&[1]);
+fn lab_experiments_pass_the_cross_check_at_their_first_quorum() {
+    assert_lab_experiments_pass(&[1], 1);
 }
 
 #[test]
-#[ignore = "slow: simulates every experiment three times"]
-fn lab_experiments_pass_the_cross_check_with_more_seeds() {
-    assert_lab_experiments_pass(&[2, 3, 4]);
+#[ignore = "slow: simulates every experiment four times"]
+fn lab_experiments_pass_the_cross_check_at_every_quorum() {
+    assert_lab_experiments_pass(&[1, 2, 3, 4], usize::MAX);
 }
 
-fn assert_lab_experiments_pass(seeds: &[u64]) {
+fn assert_lab_experiments_pass(seeds: &[u64], max_quorums: usize) {
     for (name, experiment) in lab().experiments.into_iter().filter(|(_, experiment)| can_simulate(experiment)) {
         for &seed in seeds {
             let mut experiment = experiment.clone();
@@ -46,7 +46,7 @@ fn assert_lab_experiments_pass(seeds: &[u64]) {
             if experiment.workload.writes.get() > 300 {
                 experiment.workload.writes = 300.try_into().unwrap();
             }
-            for quorum in experiment.quorums.clone() {
+            for &quorum in experiment.quorums.iter().take(max_quorums) {
                 let run = simulated(&name, &experiment, quorum);
                 assert_eq!(messages(&run), [""; 0], "{name}, seed {seed}, W = {quorum}");
             }

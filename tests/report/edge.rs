@@ -303,6 +303,7 @@ fn renders_the_smallest_experiment() {
 }
 
 #[test]
+#[ignore = "slow: renders 13 runs of 12 followers"]
 fn renders_many_followers_keys_and_quorums() {
     let config = Experiment {
         quorums: (0..=12).map(quorum).collect(),

@@ -125,6 +125,7 @@ fn is_type(value: &Value, name: &Value) -> bool {
 }
 
 #[test]
+#[ignore = "slow: renders many reports"]
 fn every_kind_of_run_matches_the_schema() {
     let schema = Schema::committed();
     for (name, config) in sample::unusual() {

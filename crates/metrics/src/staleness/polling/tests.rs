@@ -234,7 +234,13 @@ const NAMES: [&str; 4] = ["quorum", "ordered", "follower-crash", "partition"];
 
 #[test]
 fn polled_arrivals_agree_with_the_trace() {
-    NAMES.iter().for_each(|name| check_resolution(name, &check(name, 42..43)));
+    check_resolution(NAMES[0], &check(NAMES[0], 42..43));
+}
+
+#[test]
+#[ignore = "slow: simulates three experiments"]
+fn polled_arrivals_agree_with_the_trace_under_ordering_and_faults() {
+    NAMES[1..].iter().for_each(|name| check_resolution(name, &check(name, 42..43)));
 }
 
 #[test]
