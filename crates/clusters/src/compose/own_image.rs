@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use crate::checksum::file_sha256;
+use crate::checksum::executable_sha256;
 use crate::docker::{Call, Docker};
 use crate::folder::OwnedFolder;
 use crate::{ClusterError, Notify};
@@ -83,7 +83,6 @@ impl OwnImage {
 fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) -> Result<BuiltImage, ClusterError> {
     let file_error = |path: &Path, error: io::Error| ClusterError::Setup(format!("{}: {error}", path.display()));
     let content = fs::read(program).map_err(|error| file_error(program, error))?;
-    let program_sha256 = file_sha256(program).map_err(|error| file_error(program, error))?;
     let mut files = BTreeMap::from([(PathBuf::from("/labctl"), program.to_owned())]);
     let mut search_path = String::new();
     if let Some(loader) = loader(&content) {
@@ -113,7 +112,7 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
         Err(ClusterError::Failed { stderr, .. }) if needs_buildkit(&stderr) => drop(call.read(cancel)?),
         built => drop(built?),
     }
-    Ok(BuiltImage { id: built_id(docker)?, program_sha256: Some(program_sha256) })
+    Ok(BuiltImage { id: built_id(docker)?, program_sha256: Some(executable_sha256(&content)) })
 }
 
 /// Compiles the node from the checkout inside a container. This is needed where labctl is not a Linux executable.

@@ -1,12 +1,13 @@
 //! The local process backend.
 
 use std::env;
+use std::fs;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use super::{NAME, ProcessCluster};
 use crate::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
-use crate::checksum::file_sha256;
+use crate::checksum::executable_sha256;
 use crate::{Cluster, ClusterError, ClusterSpec, up_port};
 use labctl_core::model::NodeProgram;
 use labctl_core::programs::find_program;
@@ -93,7 +94,7 @@ impl Backend for LocalProcesses {
     }
 
     fn node_sha256(&self) -> Option<String> {
-        self.program_sha256.get_or_init(|| file_sha256(&self.program).ok()).clone()
+        self.program_sha256.get_or_init(|| fs::read(&self.program).ok().map(|bytes| executable_sha256(&bytes))).clone()
     }
 
     fn shares_limits(&self) -> bool {
