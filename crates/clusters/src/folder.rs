@@ -71,10 +71,13 @@ pub(super) struct OrphanedFolder {
 }
 
 impl OrphanedFolder {
-    /// Removes the directory and its marker.
+    /// Removes the directory and its marker. Another labctl process may be removing them at the same time.
     pub(super) fn remove(&self) -> io::Result<()> {
         remove(&self.path)?;
-        fs::remove_file(&self.mark)
+        match fs::remove_file(&self.mark) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            done => done,
+        }
     }
 }
 
@@ -152,8 +155,11 @@ mod tests {
         fs::create_dir(&gone).unwrap();
         fs::write(gone.join("file"), "").unwrap();
         assert!(is_orphaned(&gone) && !is_orphaned(&elsewhere));
-        orphaned().iter().find(|orphan| orphan.path == gone).unwrap().remove().unwrap();
+        let orphan = orphaned().into_iter().find(|orphan| orphan.path == gone).unwrap();
+        orphan.remove().unwrap();
         assert!(!gone.exists() && !is_orphaned(&gone));
+        // A second process that found the same directory has nothing left to remove.
+        orphan.remove().unwrap();
         fs::remove_file(elsewhere.with_extension(MARK)).unwrap();
     }
 
