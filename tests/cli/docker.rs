@@ -257,7 +257,7 @@ fn used_and_ignored_variables_are_listed() {
     let mut command = command(&lab, &fake, &["run", "1", "--backend", "compose"]);
     command.env("DOCKER_HOST", "tcp://127.0.0.1:1").env("WRITE_QUORUM", "3").env("DELAY_SEED", "4").env("ROLE", " ");
     let ended: Ended = command.output().unwrap().into();
-    assert!(ended.stderr.contains("used: DOCKER_HOST=tcp://127.0.0.1:1\n"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("using DOCKER_HOST=tcp://127.0.0.1:1\n"), "{}", ended.stderr);
     assert!(ended.stderr.contains("configures the nodes: DELAY_SEED, WRITE_QUORUM\n"), "{}", ended.stderr);
 }
 

@@ -35,7 +35,7 @@ impl BackendKind for ComposeKind {
 
     fn examine(&self) -> Result<Vec<DoctorLine>, ClusterError> {
         let found = |what, detail| DoctorLine { what, detail, advice: None };
-        let used = engine_variables().into_iter().map(|variable| found("docker", format!("used: {variable}")));
+        let used = engine_variables().into_iter().map(|variable| found("docker", format!("using {variable}")));
         let docker = match probe(&Programs::default(), &CancellationToken::new()) {
             Ok(facts) => {
                 let program = if facts.plugin { "docker compose" } else { "docker-compose" };
@@ -106,7 +106,7 @@ fn is_remote(engine: &str) -> bool {
 
 /// Reports the environment variables that select the engine.
 fn report_engine_variables(notify: Notify) {
-    engine_variables().iter().for_each(|variable| notify(&format!("used: {variable}")));
+    engine_variables().iter().for_each(|variable| notify(&format!("using {variable}")));
 }
 
 impl Backend for Deployment {
