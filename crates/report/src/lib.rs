@@ -29,7 +29,7 @@ mod outline;
 pub mod page;
 mod recipe;
 mod rendered;
-#[cfg(test)]
+#[cfg(all(test, feature = "schema"))]
 mod schema;
 mod several_runs;
 pub mod side_by_side;

@@ -1,6 +1,7 @@
 //! `schema/summary.schema.json`, generated from the types that `summary.json` is written from.
 //!
-//! After changing those types, run `UPDATE_SCHEMA=1 cargo test -p labctl-report schema` and review the diff.
+//! After changing those types, run `UPDATE_SCHEMA=1 cargo test -p labctl-report --features schema schema` and
+//! review the diff.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::fs;

@@ -9,7 +9,7 @@ use serde_json::ser::{Formatter, PrettyFormatter, Serializer};
 
 use super::digest::Digest;
 use super::model::Report;
-#[cfg(test)]
+#[cfg(all(test, feature = "schema"))]
 use super::schema;
 
 /// Version of `summary.json`.
@@ -20,11 +20,11 @@ pub const SCHEMA: u32 = 3;
 const DIGITS: usize = 9;
 
 /// `summary.json`.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Serialize)]
 pub(super) struct SummaryFile<'a> {
     /// Version of this format.
-    #[cfg_attr(test, schemars(schema_with = "schema::version"))]
+    #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "schema::version"))]
     schema: u32,
     /// The main results of the first round, in one paragraph.
     answer: String,
@@ -33,7 +33,7 @@ pub(super) struct SummaryFile<'a> {
     /// Caveats that affect how the results should be read.
     warnings: &'a [String],
     /// Each topic's result, in one sentence.
-    #[cfg_attr(test, schemars(schema_with = "schema::findings"))]
+    #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "schema::findings"))]
     findings: &'a BTreeMap<&'static str, Option<String>>,
     #[serde(flatten)]
     report: &'a Report,

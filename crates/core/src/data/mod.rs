@@ -12,7 +12,6 @@ mod rows;
 mod staging;
 #[cfg(test)]
 mod tests;
-#[cfg(any(test, feature = "test-support"))]
 mod without_trace;
 mod write;
 
@@ -22,7 +21,7 @@ use std::io::{self, ErrorKind};
 use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
 use std::thread;
-#[cfg(any(test, feature = "test-support"))]
+#[doc(hidden)]
 pub use without_trace::without_trace;
 
 pub use aside::{Archive, ArchiveRequest};

@@ -40,7 +40,7 @@ pub struct WriteSeries {
 }
 
 /// One write in a scatter plot.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct PlottedWrite {
     /// The start time, in milliseconds from the start of the run.
@@ -73,7 +73,7 @@ impl WriteSeries {
 }
 
 /// The measured and predicted cumulative distributions of latency.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct DistributionCurves {
     /// W.
@@ -85,13 +85,13 @@ pub struct DistributionCurves {
 }
 
 /// A point of a cumulative distribution.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct DistributionPoint {
     /// The value, in milliseconds.
     pub ms: f64,
     /// The fraction of samples at or below the value.
-    #[cfg_attr(test, schemars(range(min = 0.0, max = 1.0)))]
+    #[cfg_attr(all(test, feature = "schema"), schemars(range(min = 0.0, max = 1.0)))]
     pub share: f64,
 }
 
@@ -121,7 +121,7 @@ pub(super) fn downsample(sample: &Sample) -> Vec<DistributionPoint> {
 }
 
 /// A run's consistency at the last acknowledgement and after replication finished.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ConsistencyReport {
     /// The verdict on the final dumps.
@@ -133,7 +133,7 @@ pub struct ConsistencyReport {
 }
 
 /// A comparison of the followers with the leader at one moment.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct MomentReport {
     pub moment: Moment,

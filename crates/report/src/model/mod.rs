@@ -43,7 +43,7 @@ impl ReportedRuns {
 }
 
 /// The numerical results of an experiment.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Serialize)]
 pub struct Report {
     /// The experiment reported on.
@@ -80,7 +80,7 @@ pub struct Report {
 }
 
 /// An experiment in the comparison table.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ComparedExperiment {
     pub name: ExperimentName,
@@ -88,7 +88,7 @@ pub struct ComparedExperiment {
     pub pacing: Pacing,
     /// How followers handle out-of-order writes. Absent for a system that replicates an ordered log.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, schemars(schema_with = "labctl_core::model::schema::order"))]
+    #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "labctl_core::model::schema::order"))]
     pub order: Option<ReplicationOrder>,
     /// Whether the links preserve message order.
     #[serde(skip)]
@@ -105,7 +105,7 @@ pub struct ComparedExperiment {
 }
 
 /// A run in the comparison table.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct ComparedRun {
     /// W.
@@ -123,7 +123,7 @@ pub struct ComparedRun {
     /// The simulated mean number of divergent values. `None` if the workload is too large to simulate.
     pub expected_diverged: Option<f64>,
     /// The simulated probability of at least one divergent value.
-    #[cfg_attr(test, schemars(range(min = 0.0, max = 1.0)))]
+    #[cfg_attr(all(test, feature = "schema"), schemars(range(min = 0.0, max = 1.0)))]
     pub chance_of_any: Option<f64>,
     /// The mechanism that guarantees convergence, unless the run contradicts it.
     #[serde(skip)]

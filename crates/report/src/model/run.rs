@@ -15,7 +15,7 @@ use labctl_metrics::{
 const TRIALS_OF_OTHERS: u32 = 400;
 
 /// The results of one run.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Serialize)]
 pub struct RunReport {
     /// W.
@@ -96,7 +96,7 @@ pub struct RunReport {
 }
 
 /// Overhead statistics and samples.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct OverheadReport {
     #[serde(flatten)]
@@ -106,7 +106,7 @@ pub struct OverheadReport {
 }
 
 /// The effects of the faults in one run.
-#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct FaultReport {
     #[serde(flatten)]

@@ -29,7 +29,6 @@ mod redis;
 
 pub use self::http::run_worker as run_filters;
 
-#[cfg(any(test, feature = "test-support"))]
 #[path = "fake.rs"]
 pub mod fake;
 

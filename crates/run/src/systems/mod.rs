@@ -25,7 +25,7 @@ mod traits;
 pub use self::delays::Quiet;
 pub use self::explained::{Explained, Rule};
 pub use self::labnode::{Clock, limits, program};
-#[cfg(any(test, feature = "test-support"))]
+#[doc(hidden)]
 pub use self::list::fake;
 pub use self::list::{KINDS, SystemError, presence_of, run_filters, system_of};
 pub use self::reads::{ReadLevels, ReadPath};
