@@ -5,6 +5,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 
+use labctl_templates::BUILT_IN;
 use tera::{Kwargs, State, Tera, TeraResult, Value};
 
 use crate::{ReportError, escape};
@@ -15,29 +16,6 @@ pub(crate) const MARKDOWN: &str = "report.md";
 const STYLE: &str = "report.css";
 
 const MAX_BYTES: u64 = 1 << 20;
-
-macro_rules! embed {
-    ($($name:literal),* $(,)?) => { &[$(($name, include_str!(concat!("../templates/", $name)))),*] };
-}
-
-const BUILT_IN: &[(&str, &str)] = embed![
-    "report.html",
-    "report.md",
-    "report.css",
-    "outline.md",
-    "sections/headline.md",
-    "sections/findings.md",
-    "sections/summary.md",
-    "sections/setup.md",
-    "sections/faults.md",
-    "sections/reads.md",
-    "sections/latency.md",
-    "sections/consistency.md",
-    "sections/durability.md",
-    "sections/checks.md",
-    "sections/conclusions.md",
-    "sections/appendices.md",
-];
 
 /// A complete set of report templates. The default is the built-in set.
 #[derive(Debug, Clone)]

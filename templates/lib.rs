@@ -1,0 +1,28 @@
+//! Embeds the report templates of this directory.
+//!
+//! The directory is a crate because a package can contain only its own files, and Git for Windows does not create
+//! symbolic links.
+
+macro_rules! embed {
+    ($($name:literal),* $(,)?) => { &[$(($name, include_str!($name))),*] };
+}
+
+/// The name and text of each template.
+pub const BUILT_IN: &[(&str, &str)] = embed![
+    "report.html",
+    "report.md",
+    "report.css",
+    "outline.md",
+    "sections/headline.md",
+    "sections/findings.md",
+    "sections/summary.md",
+    "sections/setup.md",
+    "sections/faults.md",
+    "sections/reads.md",
+    "sections/latency.md",
+    "sections/consistency.md",
+    "sections/durability.md",
+    "sections/checks.md",
+    "sections/conclusions.md",
+    "sections/appendices.md",
+];
