@@ -1,19 +1,19 @@
 //! Parses the node's environment variables into typed settings.
 
-mod choices;
+mod base_url;
 #[cfg(test)]
 mod tests;
-mod variables;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::delay::{Distribution, LinkDelays, MAX_FOLLOWERS, Uniform};
+use labctl_network::delay::{Distribution, LinkDelays, MAX_FOLLOWERS, Uniform};
 
-pub use choices::{CatchUp, LinkOrder, ReplicationOrder, Role};
-pub(crate) use variables::Variables;
-pub use variables::{BaseUrl, VariableError};
+pub use base_url::BaseUrl;
+pub use labctl_network::replication::{CatchUp, LinkOrder, ReplicationOrder, Role};
+pub use labctl_network::variables::VariableError;
+use labctl_network::variables::{self, Variables};
 
 /// The settings of a node.
 #[derive(Debug, Clone, PartialEq)]
@@ -34,13 +34,13 @@ pub struct NodeConfig {
     /// `REPLICATION_LINK`.
     pub link_order: LinkOrder,
     /// `REPLICATION_COHERENCE_MS`, which applies only to ordered links. `None` selects
-    /// [`OrderedDirection::default_coherence`](crate::delay::OrderedDirection::default_coherence).
+    /// [`OrderedDirection::default_coherence`](labctl_network::delay::OrderedDirection::default_coherence).
     pub coherence: Option<Duration>,
     /// `DELAY_SEED`.
     pub delay_seed: Option<u64>,
-    /// `REPLICATION_TIMEOUT_S`: more than zero and at most [`MAX_DURATION`](crate::clock::MAX_DURATION).
+    /// `REPLICATION_TIMEOUT_S`: more than zero and at most [`MAX_DURATION`](labctl_network::clock::MAX_DURATION).
     pub replication_timeout: Duration,
-    /// `GLOBAL_REQUEST_TIMEOUT_S`: more than zero and at most [`MAX_DURATION`](crate::clock::MAX_DURATION).
+    /// `GLOBAL_REQUEST_TIMEOUT_S`: more than zero and at most [`MAX_DURATION`](labctl_network::clock::MAX_DURATION).
     pub request_timeout: Duration,
     /// `REPLICATION_ORDER`.
     pub order: ReplicationOrder,

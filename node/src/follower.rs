@@ -1,10 +1,10 @@
 //! The follower, which applies writes replicated by the leader.
 
-use crate::clock::Clock;
 use crate::config::{NodeConfig, ReplicationOrder};
 use crate::store::Store;
 use crate::trace::{Arrived, Trace};
 use crate::wire::{FollowerRecord, Replicate, Replicated};
+use labctl_network::clock::Clock;
 
 /// The state of a follower.
 #[derive(Debug)]

@@ -19,8 +19,8 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
-use crate::limits;
-use crate::poison::ignore_poison;
+use labctl_network::limits;
+use labctl_network::poison::ignore_poison;
 
 /// A fixed buffer size, enough for the response to a batch of about 200 messages. By default, hyper grows the buffer.
 const READ_BUFFER_BYTES: usize = 8 * 1_024;

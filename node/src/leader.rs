@@ -17,14 +17,14 @@ use tokio::sync::mpsc;
 
 use self::ordered::OrderedLinks;
 use self::replication::Replicator;
-use crate::clock::Clock;
 use crate::config::{LinkOrder, NodeConfig};
-use crate::delay::{Delays, LinkDelays};
 use crate::store::Store;
 use crate::trace::{Sending, Trace};
 use crate::transport::Transport;
 use crate::wire::{LeaderRecord, PutDone, Replicate};
 pub use catch_up::{MAX_ATTEMPTS as CATCH_UP_ATTEMPTS, POLL_INTERVAL as CATCH_UP_POLL_INTERVAL};
+use labctl_network::clock::Clock;
+use labctl_network::delay::{Delays, LinkDelays};
 
 /// A client's write.
 #[derive(Debug, Clone, PartialEq, Eq)]

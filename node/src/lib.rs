@@ -15,39 +15,34 @@
 //!
 //! # Simulation and fault injection
 //!
-//! The leader reaches followers through a [`transport::Transport`] and reads time from a [`clock::Clock`]. The same
+//! The leader reaches followers through a [`transport::Transport`] and reads time from a [`Clock`](labctl_network::clock::Clock). The same
 //! code can therefore run as separate processes over HTTP, or on one thread in virtual time.
 //!
-//! [`delay`] provides reproducible delay distributions. The TCP [`proxy`] applies these delays, and network faults, to
-//! the links of any system.
+//! The injected delays and the fault proxy are lab equipment, which [`labctl_network`] provides.
 #![warn(missing_docs)]
 
-#[cfg(target_os = "linux")]
-mod alarm;
 pub mod api;
-pub mod clock;
 pub mod config;
-pub mod delay;
 pub mod follower;
 pub mod http_connection;
 pub mod leader;
-pub mod limits;
 pub mod node;
 pub mod program;
-pub mod proxy;
 pub mod server;
 pub mod store;
 pub mod trace;
 pub mod transport;
 pub mod wire;
 
-/// Recovery from lock poisoning.
-pub mod poison {
-    use std::sync::{LockResult, PoisonError};
-
-    /// Returns the guard even if the lock is poisoned. This is safe because neither labnode nor labctl panics while
-    /// locked data is partially updated.
-    pub fn ignore_poison<T>(result: LockResult<T>) -> T {
-        result.unwrap_or_else(PoisonError::into_inner)
-    }
+/// Keeps the former path of a module that has moved to [`labctl_network`].
+macro_rules! moved {
+    ($($name:ident),+) => {$(
+        #[doc(hidden)]
+        #[deprecated(note = "use the module of the same name in `labctl_network`")]
+        pub mod $name {
+            pub use labctl_network::$name::*;
+        }
+    )+};
 }
+
+moved!(clock, delay, limits, poison, proxy);

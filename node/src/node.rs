@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use crate::clock::Clock;
 use crate::config::{BaseUrl, NodeConfig};
 use crate::follower::Follower;
 use crate::leader::Leader;
-use crate::limits;
 use crate::store::Store;
 use crate::transport::Transport;
 use crate::wire::{Health, Role};
+use labctl_network::clock::Clock;
+use labctl_network::limits;
 
 /// A leader or a follower, depending on the configured role.
 #[derive(Debug)]

@@ -11,13 +11,13 @@ use std::sync::Arc;
 use tracing::{info, warn};
 
 use crate::api;
-use crate::clock::Clock;
 use crate::config::{self, NodeConfig, Role, VariableError};
 use crate::node::Node;
-use crate::proxy::mesh::{self, MeshConfig};
-use crate::proxy::{self, ProxyConfig};
 use crate::server;
 use crate::transport::{HttpTransport, Transport};
+use labctl_network::clock::Clock;
+use labctl_network::proxy::mesh::{self, MeshConfig};
+use labctl_network::proxy::{self, ProxyConfig};
 use startup::{Shutdown, env_var};
 
 const HELP: &str = "usage: labnode          Run a node configured by environment variables (ROLE, FOLLOWERS, ...)

@@ -17,7 +17,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_io_timeout::TimeoutWriter;
 use tracing::{debug, warn};
 
-use crate::limits;
+use labctl_network::limits;
 
 /// The timeout for idle connections and for reading request headers. Clients should use a shorter keep-alive timeout.
 pub const HEADER_DEADLINE: Duration = Duration::from_secs(30);

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use crate::config::ReplicationOrder;
-use crate::poison::ignore_poison;
+use labctl_network::poison::ignore_poison;
 
 /// The index of a key in the store. Keys are never removed, so it stays valid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,11 +5,11 @@
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard};
 
-use crate::clock::elapsed_us;
-use crate::delay::Delays;
-use crate::poison::ignore_poison;
 use crate::store::KeyId;
 use crate::wire::Outcome;
+use labctl_network::clock::elapsed_us;
+use labctl_network::delay::Delays;
+use labctl_network::poison::ignore_poison;
 
 /// The sequence number of a record. Updates to a record that has been evicted are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,8 +3,8 @@
 //! These types are a public interface. Renaming a field requires a new schema version.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
+pub use labctl_network::replication::{Outcome, StoreDump};
 use serde::{Deserialize, Serialize};
 
 pub use crate::config::Role;
@@ -30,12 +30,12 @@ pub struct Health {
     /// The followers that need catch-up but do not respond. The list is empty on a follower or if catch-up is disabled.
     #[serde(default)]
     pub unreachable: Vec<String>,
-    /// The node's first resource exhaustion error, if any; see [`crate::limits`].
+    /// The node's first resource exhaustion error, if any; see [`labctl_network::limits`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exhausted: Option<String>,
     /// The node's start time on its own clock. A change indicates a restart.
     pub started_us: u64,
-    /// The time of the response on the node's [clock](crate::clock::Clock).
+    /// The time of the response on the node's [clock](labctl_network::clock::Clock).
     pub now_us: u64,
 }
 
@@ -175,34 +175,6 @@ pub struct CopyAnswer {
     /// A human-readable description of the error.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
-}
-
-/// The response to `GET /debug/store`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoreDump {
-    /// `NODE_NAME`.
-    pub node: String,
-    /// The node's role.
-    pub role: Role,
-    /// Every key and its value.
-    pub store: BTreeMap<String, String>,
-    /// The version of each key. Implementations without versions omit this field.
-    #[serde(default)]
-    pub versions: BTreeMap<String, u64>,
-}
-
-/// The status of replicating one write to one follower.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Outcome {
-    /// The follower acknowledged the write.
-    Acked,
-    /// `REPLICATION_TIMEOUT_S` expired. The write may or may not have reached the follower.
-    Timeout,
-    /// The follower rejected the write or could not be reached.
-    Failed,
-    /// The replication is still in flight.
-    Pending,
 }
 
 fn is_zero(number: &u64) -> bool {

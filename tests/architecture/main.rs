@@ -25,8 +25,7 @@ const ALLOWED_BELOW: &[(&str, &str, &[&str])] = &[
 ];
 
 /// The only modules that may use `labnode`, in the crates that depend on it.
-const MAY_USE_LABNODE: &[(&str, &[&str])] =
-    &[("crates/core/src", &["model"]), ("crates/run/src", &["systems/labnode", "sim"])];
+const MAY_USE_LABNODE: &[(&str, &[&str])] = &[("crates/run/src", &["systems/labnode", "sim"])];
 
 fn is_in_module(file: &str, root: &str, module: &str) -> bool {
     file.strip_prefix(&format!("{root}/{module}")).is_some_and(|rest| rest.starts_with(['/', '.']))

@@ -25,7 +25,7 @@ use labctl::report::{Report, ReportedRuns, warnings};
 use labctl::sim::{SimulatedNodes, simulate, simulate_altered};
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
-use labnode::clock::Clock;
+use labctl_network::clock::Clock;
 use labnode::program::AlterLeader;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use labnode::clock::Clock;
+use labctl_network::clock::Clock;
+use labctl_network::delay::{LinkDelays, Uniform};
 use labnode::config::NodeConfig;
-use labnode::delay::{LinkDelays, Uniform};
 use labnode::program::AlterLeader;
 use labnode::transport::{Transport, TransportError};
 use labnode::wire::{Replicate, Replicated};

@@ -1,7 +1,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use super::*;
-use crate::clock::MAX_DURATION;
+use labctl_network::clock::MAX_DURATION;
 use proptest::prelude::*;
 
 fn parse(vars: &[(&str, &str)]) -> Result<NodeConfig, VariableError> {

@@ -14,12 +14,12 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tracing::{debug, info};
 
-use crate::clock::Clock;
 use crate::config::NodeConfig;
-use crate::poison::ignore_poison;
 use crate::store::{Entry, Store};
 use crate::transport::Transport;
 use crate::wire::Replicate;
+use labctl_network::clock::Clock;
+use labctl_network::poison::ignore_poison;
 
 /// The interval at which the leader checks an up-to-date follower for a restart, or retries a failed pass.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(200);

@@ -17,12 +17,12 @@ use rand::Rng;
 use tokio::sync::{mpsc, oneshot};
 
 use super::replication::{InFlight, Replicator, TrackedMessage};
-use crate::clock::elapsed_us;
-use crate::delay::{OrderedDirection, OrderedLink};
-use crate::poison::ignore_poison;
 use crate::trace::Sending;
 use crate::transport::{Answer, Closed, Connection, TransportError};
 use crate::wire::Replicate;
+use labctl_network::clock::elapsed_us;
+use labctl_network::delay::{OrderedDirection, OrderedLink};
+use labctl_network::poison::ignore_poison;
 
 /// The ordered links of a leader.
 pub(super) struct OrderedLinks {

@@ -12,12 +12,12 @@ use tokio::sync::mpsc;
 use tracing::{debug, info, warn};
 
 use super::catch_up::{Backlog, CatchUpWorker};
-use crate::clock::Clock;
 use crate::config::{BaseUrl, CatchUp, NodeConfig};
 use crate::store::Store;
 use crate::trace::{Sending, Seq, Trace};
 use crate::transport::{Transport, TransportError};
 use crate::wire::{Outcome, Replicate};
+use labctl_network::clock::Clock;
 
 /// The replication state shared by all of a leader's writes.
 pub(super) struct Replicator {

@@ -9,11 +9,11 @@ use proptest::prelude::*;
 use self::network::{LossyNetwork, Reached};
 use super::catch_up::{MAX_ATTEMPTS, POLL_INTERVAL};
 use super::{Leader, Write};
-use crate::clock::Clock;
 use crate::config::NodeConfig;
 use crate::store::Entry;
 use crate::transport::Transport;
 use crate::wire::Outcome;
+use labctl_network::clock::Clock;
 
 mod network;
 

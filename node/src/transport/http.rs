@@ -20,8 +20,8 @@ use super::pipeline::PipelinedConnection;
 use super::{Closed, Connection, IDLE_TIMEOUT, ReplySender, SerialConnection, Transport, TransportError, message};
 use crate::config::BaseUrl;
 use crate::http_connection::{HttpConnection, IdleConnections, NoHttpAnswer};
-use crate::poison::ignore_poison;
 use crate::wire::{Replicate, Replicated};
+use labctl_network::poison::ignore_poison;
 
 /// The maximum number of concurrent requests per follower. Further messages are queued, and the wait counts towards
 /// their replication timeout. Without this limit, a hung follower would tie up one connection (about 20 kB) per write.

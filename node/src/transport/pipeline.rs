@@ -18,9 +18,9 @@ use tokio::sync::mpsc;
 use super::{Answer, Closed, Connection, IDLE_TIMEOUT, ReplySender, SendQueue, TransportError, message};
 use crate::config::BaseUrl;
 use crate::http_connection::MAX_ANSWER_BYTES;
-use crate::limits;
-use crate::poison::ignore_poison;
 use crate::wire::Replicate;
+use labctl_network::limits;
+use labctl_network::poison::ignore_poison;
 
 /// The maximum size of the status line and headers. A follower sends about 120 bytes.
 const MAX_HEAD_BYTES: usize = 8 * 1_024;

@@ -6,7 +6,7 @@ use std::ops::Deref;
 use std::sync::{LazyLock, Mutex};
 
 use hashbrown::{HashMap, HashSet};
-use labnode::poison::ignore_poison;
+use labctl_network::poison::ignore_poison;
 use serde::{Deserialize, Deserializer, Serialize};
 
 /// A key name, interned because a run has far fewer keys than rows. Interned names are never freed.

@@ -34,7 +34,7 @@ pub use clock::{ClockExchange, ClockFacts, NodeClock};
 pub(crate) use columns::{Columns, Plain, csv_row};
 pub use hosting::{BackendFacts, ContainerSpec, Hosting, ImageSource, ImageSpec, ProjectSpec, RunsAs, VIRTUAL_TIME};
 pub use key::{Key, Keys};
-pub use labnode::poison::ignore_poison;
+pub use labctl_network::poison::ignore_poison;
 pub use names::{ExperimentName, SystemName};
 pub use node_id::NodeId;
 pub use node_spec::{

@@ -1,13 +1,13 @@
 //! Replication delays, message ordering and operation outcomes. Types that the nodes also use are re-exported from
-//! `labnode`.
+//! `labctl_network`.
 
-pub use labnode::config::{CatchUp, LinkOrder, ReplicationOrder};
-pub use labnode::delay::{
+pub use labctl_network::delay::{
     Delays, Distribution, FAMILIES, Family, LinkDelays, Millis, Number, OrderedDirection, OrderedLink, Parameters,
     Part, Uniform, named_stream, quantiles_of,
 };
-pub use labnode::proxy::Order as ProxyOrder;
-pub use labnode::wire::{Outcome as ReplicationOutcome, Role, StoreDump};
+pub use labctl_network::proxy::Order as ProxyOrder;
+pub use labctl_network::replication::{CatchUp, LinkOrder, ReplicationOrder};
+pub use labctl_network::replication::{Outcome as ReplicationOutcome, Role, StoreDump};
 use serde::{Deserialize, Serialize};
 
 use super::accepted::{accepts, one_of};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use labnode::clock::Clock;
+use labctl_network::clock::Clock;
 use labnode::config::NodeConfig;
 use labnode::follower::Follower;
 use labnode::leader::Leader;

@@ -11,7 +11,7 @@ mod virtual_time;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use labnode::clock::Clock;
+use labctl_network::clock::Clock;
 pub use labnode::follower::Follower;
 use labnode::program::AlterLeader;
 use tokio_util::sync::CancellationToken;

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::sync::{Arc, Mutex};
 
-use labnode::clock::Clock;
+use labctl_network::clock::Clock;
 use tokio::runtime::Builder;
 use tokio_util::sync::CancellationToken;
 use tracing::subscriber::with_default;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use super::in_process::InProcessTransport;
 use super::support::{TestNode, config, put, test_node};
-use crate::clock::Clock;
 use crate::wire::{FollowerRecord, LeaderRecord, StoreDump, TraceDump};
 use axum::http::StatusCode;
+use labctl_network::clock::Clock;
 
 struct Cluster {
     leader: TestNode,

@@ -14,11 +14,11 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 
 use crate::api;
-use crate::clock::Clock;
 use crate::config::NodeConfig;
 use crate::node::Node;
 use crate::transport::{Transport, TransportError};
 use crate::wire::{Replicate, Replicated};
+use labctl_network::clock::Clock;
 
 /// How a scripted follower responds to every write.
 #[derive(Debug, Clone, Copy)]

@@ -1,12 +1,12 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use super::*;
-use crate::clock::Clock;
 use crate::config::NodeConfig;
 use crate::follower::Follower;
 use crate::leader::{Leader, Write};
 use crate::transport::DirectTransport;
 use crate::wire::{LeaderRecord, Outcome};
+use labctl_network::clock::Clock;
 
 const FOLLOWERS: u32 = 3;
 

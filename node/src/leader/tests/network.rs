@@ -9,11 +9,11 @@ use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 
 use super::{FOLLOWERS, config};
-use crate::clock::Clock;
 use crate::config::NodeConfig;
 use crate::follower::Follower;
 use crate::transport::{Transport, TransportError};
 use crate::wire::{Replicate, Replicated};
+use labctl_network::clock::Clock;
 
 /// Delays and loses requests and responses. Its followers can crash and restart with an empty store.
 pub(super) struct LossyNetwork {

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, RwLock};
 
-use labnode::clock::Clock;
+use labctl_network::clock::Clock;
 
 use super::link_state::{LinkMode, NodeLink, NodeState};
 use super::transport::BreakableTransport;

@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use labnode::clock::Clock;
+use labctl_network::clock::Clock;
 use tokio::sync::Notify;
 
 use labctl_core::model::ignore_poison;

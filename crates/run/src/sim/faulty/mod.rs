@@ -9,7 +9,7 @@ mod transport;
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
-use labnode::clock::Clock;
+use labctl_network::clock::Clock;
 use labnode::program::AlterLeader;
 use labnode::wire::{FollowerRecord, Health, LeaderRecord, Replicate, StoreDump, TraceDump, TraceQuery, Value};
 use tokio_util::sync::CancellationToken;

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, RwLock};
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use labnode::clock::Clock;
+use labctl_network::clock::Clock;
 use labnode::transport::{Answer, Closed, Connection, SerialConnection, Transport, TransportError};
 use labnode::wire::{Replicate, Replicated};
 use tokio::sync::oneshot;

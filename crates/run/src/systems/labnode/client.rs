@@ -6,8 +6,8 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use labctl_network::clock::Clock;
 use labnode::api;
-use labnode::clock::Clock;
 use labnode::leader::Write;
 use labnode::node::Node;
 use labnode::store::Store;

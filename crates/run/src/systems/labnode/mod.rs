@@ -6,8 +6,9 @@ mod node;
 mod session;
 mod traces;
 
-pub use labnode::clock::Clock;
-pub use labnode::{limits, program};
+pub use labctl_network::clock::Clock;
+pub use labctl_network::limits;
+pub use labnode::program;
 
 pub(crate) use self::client::unanswered;
 pub use self::client::{ANSWER_MARGIN, Client, DirectClient, READ_LIMIT};

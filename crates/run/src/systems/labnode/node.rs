@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use labnode::limits::MARK;
+use labctl_network::limits::MARK;
 use labnode::transport::MAX_IN_FLIGHT;
 use labnode::wire::Role;
 

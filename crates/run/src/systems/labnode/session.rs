@@ -2,7 +2,7 @@
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use labnode::clock::Clock;
+use labctl_network::clock::Clock;
 use labnode::leader::{CATCH_UP_ATTEMPTS, CATCH_UP_POLL_INTERVAL};
 use labnode::wire::{Health, Replicate};
 

@@ -6,7 +6,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
-use labnode::clock::Clock;
+use labctl_network::clock::Clock;
 use labnode::wire::{FollowerRecord, Health, LeaderRecord, TraceDump, TraceQuery};
 
 use super::client::{Client, unanswered};

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::*;
 
-fn config(variables: &[(&str, &str)]) -> Result<ProxyConfig, crate::config::VariableError> {
+fn config(variables: &[(&str, &str)]) -> Result<ProxyConfig, crate::variables::VariableError> {
     ProxyConfig::from_vars(|name| {
         let found = variables.iter().find(|(known, _)| *known == name);
         found.map(|(_, value)| (*value).to_owned())

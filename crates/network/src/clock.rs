@@ -12,7 +12,7 @@ pub const MAX_DURATION: Duration = Duration::from_secs(3_600);
 
 /// Returns `to_us - from_us`, or zero if that is negative. The node measures only intervals bounded by a delay or a
 /// timeout, so the result is at most [`MAX_DURATION`].
-pub(crate) fn elapsed_us(from_us: u64, to_us: u64) -> u32 {
+pub fn elapsed_us(from_us: u64, to_us: u64) -> u32 {
     u32::try_from(to_us.saturating_sub(from_us)).unwrap_or(u32::MAX)
 }
 

@@ -22,7 +22,7 @@ use super::control::{self, Order};
 use super::handshake;
 use super::link::{LinkState, ProxyConfig, WriteSource};
 use crate::clock::Clock;
-use crate::config::{VariableError, Variables};
+use crate::variables::{VariableError, Variables};
 
 const LEADER: usize = 0;
 
@@ -63,7 +63,7 @@ impl FromStr for MeshCommand {
 
 /// The settings of the proxy in front of one member.
 #[derive(Debug)]
-pub(crate) struct MeshConfig {
+pub struct MeshConfig {
     /// `MESH_MEMBERS`: the real address of each member, leader first.
     members: Vec<String>,
     /// The position of `PROXY_TO` in `members`.
@@ -74,7 +74,7 @@ pub(crate) struct MeshConfig {
 
 impl MeshConfig {
     /// Returns `None` if `MESH_MEMBERS` is not set, which selects the single-link proxy.
-    pub(crate) fn from_vars(var: impl Fn(&str) -> Option<String>) -> Result<Option<Self>, VariableError> {
+    pub fn from_vars(var: impl Fn(&str) -> Option<String>) -> Result<Option<Self>, VariableError> {
         let vars = Variables(&var);
         let Some(list) = vars.text("MESH_MEMBERS") else { return Ok(None) };
         let direct = ProxyConfig { write_delay: None, ack_delay: None, ..ProxyConfig::from_vars(&var)? };
@@ -116,12 +116,7 @@ fn path_state(links: &[LinkState], a: usize, b: usize) -> LinkState {
 }
 
 /// Forwards connections to the target member until `shutdown` completes.
-pub(crate) async fn run(
-    listener: TcpListener,
-    control: TcpListener,
-    config: MeshConfig,
-    shutdown: impl Future<Output = ()>,
-) {
+pub async fn run(listener: TcpListener, control: TcpListener, config: MeshConfig, shutdown: impl Future<Output = ()>) {
     // Each sender waits for its confirmation, so commands need no queue.
     let (commands, received) = mpsc::channel(1);
     tokio::select! {

@@ -1,5 +1,6 @@
-//! Enumerated settings.
+//! The settings and observations that a node and labctl exchange.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
@@ -45,6 +46,34 @@ pub enum CatchUp {
     Off,
     /// The leader resends the current values as soon as the follower responds again.
     Snapshot,
+}
+
+/// The response to `GET /debug/store`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoreDump {
+    /// `NODE_NAME`.
+    pub node: String,
+    /// The node's role.
+    pub role: Role,
+    /// Every key and its value.
+    pub store: BTreeMap<String, String>,
+    /// The version of each key. Implementations without versions omit this field.
+    #[serde(default)]
+    pub versions: BTreeMap<String, u64>,
+}
+
+/// The status of replicating one write to one follower.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Outcome {
+    /// The follower acknowledged the write.
+    Acked,
+    /// `REPLICATION_TIMEOUT_S` expired. The write may or may not have reached the follower.
+    Timeout,
+    /// The follower rejected the write or could not be reached.
+    Failed,
+    /// The replication is still in flight.
+    Pending,
 }
 
 /// Implements `Display` and `FromStr` for an enum, given the name of each variant.

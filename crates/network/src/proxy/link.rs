@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::control::Order;
-use crate::config::{VariableError, Variables};
 use crate::delay::{Distribution, OrderedDirection};
+use crate::variables::{VariableError, Variables};
 
 /// The target and delays of a proxy.
 #[derive(Debug, Clone, PartialEq)]

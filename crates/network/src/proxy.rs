@@ -14,7 +14,7 @@ mod control;
 mod flow;
 mod handshake;
 mod link;
-pub(crate) mod mesh;
+pub mod mesh;
 #[cfg(test)]
 mod tests;
 
