@@ -1,4 +1,6 @@
 //! Timestamps and durations with microsecond resolution.
+//!
+//! The operations are marked `#[inline]` so that optimized crates can inline them when this crate is not optimized.
 
 use std::fmt;
 use std::iter::Sum;
@@ -38,6 +40,7 @@ impl Micros {
     /// Earlier than any moment of a run.
     pub const MIN: Self = Self(NonZeroU64::MIN);
 
+    #[inline]
     pub const fn new(micros: i64) -> Self {
         match NonZeroU64::new(micros.cast_unsigned() ^ SIGN) {
             Some(encoded) => Self(encoded),
@@ -45,34 +48,41 @@ impl Micros {
         }
     }
 
+    #[inline]
     pub const fn get(self) -> i64 {
         (self.0.get() ^ SIGN).cast_signed()
     }
 
     /// The time elapsed since `earlier`, saturating at zero.
+    #[inline]
     pub const fn since(self, earlier: Self) -> TimeSpan {
         let micros = self.get().saturating_sub(earlier.get());
         TimeSpan::new(if micros > 0 { micros.unsigned_abs() } else { 0 })
     }
 
+    #[inline]
     pub const fn abs(self) -> TimeSpan {
         TimeSpan::new(self.get().unsigned_abs())
     }
 }
 
 impl TimeSpan {
+    #[inline]
     pub const fn new(micros: u64) -> Self {
         Self(NonZeroU64::MIN.saturating_add(micros))
     }
 
+    #[inline]
     pub const fn get(self) -> u64 {
         self.0.get() - 1
     }
 
+    #[inline]
     pub const fn to_duration(self) -> Duration {
         Duration::from_micros(self.get())
     }
 
+    #[inline]
     pub const fn saturating_sub(self, other: Self) -> Self {
         Self::new(self.get().saturating_sub(other.get()))
     }
@@ -88,16 +98,19 @@ macro_rules! time {
             /// Later than any moment of a run, and longer than any run.
             pub const MAX: Self = Self::new(<$number>::MAX);
 
+            #[inline]
             pub const fn as_ms(self) -> f64 {
                 self.get() as f64 / 1_000.0
             }
 
+            #[inline]
             pub const fn as_secs(self) -> f64 {
                 self.get() as f64 / 1_000_000.0
             }
         }
 
         impl Default for $name {
+            #[inline]
             fn default() -> Self {
                 Self::ZERO
             }
@@ -110,12 +123,14 @@ macro_rules! time {
         }
 
         impl From<$name> for $number {
+            #[inline]
             fn from(time: $name) -> Self {
                 time.get()
             }
         }
 
         impl From<u32> for $name {
+            #[inline]
             fn from(micros: u32) -> Self {
                 Self::new(micros.into())
             }
@@ -124,12 +139,14 @@ macro_rules! time {
         impl Add for $name {
             type Output = Self;
 
+            #[inline]
             fn add(self, other: Self) -> Self {
                 Self::new(self.get().saturating_add(other.get()))
             }
         }
 
         impl AddAssign for $name {
+            #[inline]
             fn add_assign(&mut self, other: Self) {
                 *self = *self + other;
             }
@@ -147,12 +164,14 @@ time!(Micros, i64);
 time!(TimeSpan, u64);
 
 impl From<i64> for Micros {
+    #[inline]
     fn from(micros: i64) -> Self {
         Self::new(micros)
     }
 }
 
 impl From<u64> for TimeSpan {
+    #[inline]
     fn from(micros: u64) -> Self {
         Self::new(micros)
     }
@@ -160,6 +179,7 @@ impl From<u64> for TimeSpan {
 
 impl From<u64> for Micros {
     /// Saturates at [`Self::MAX`].
+    #[inline]
     fn from(micros: u64) -> Self {
         i64::try_from(micros).map_or(Self::MAX, Self::new)
     }
@@ -167,6 +187,7 @@ impl From<u64> for Micros {
 
 impl From<TimeSpan> for Micros {
     /// Saturates at [`Self::MAX`].
+    #[inline]
     fn from(span: TimeSpan) -> Self {
         span.get().into()
     }
@@ -174,6 +195,7 @@ impl From<TimeSpan> for Micros {
 
 impl From<Duration> for TimeSpan {
     /// Truncates to microseconds and saturates at [`Self::MAX`].
+    #[inline]
     fn from(duration: Duration) -> Self {
         u64::try_from(duration.as_micros()).map_or(Self::MAX, Self::new)
     }
@@ -182,6 +204,7 @@ impl From<Duration> for TimeSpan {
 impl Sub for Micros {
     type Output = Self;
 
+    #[inline]
     fn sub(self, other: Self) -> Self {
         Self::new(self.get().saturating_sub(other.get()))
     }
@@ -190,6 +213,7 @@ impl Sub for Micros {
 impl Add<TimeSpan> for Micros {
     type Output = Self;
 
+    #[inline]
     fn add(self, span: TimeSpan) -> Self {
         self + Self::from(span)
     }
@@ -198,6 +222,7 @@ impl Add<TimeSpan> for Micros {
 impl Sub<TimeSpan> for Micros {
     type Output = Self;
 
+    #[inline]
     fn sub(self, span: TimeSpan) -> Self {
         self - Self::from(span)
     }

@@ -2,13 +2,12 @@
 
 use serde::Serialize;
 
-use self::model::Trial;
-pub(crate) use self::model::{Model, SimulatedWrite};
 use crate::loss::failover::keeps_order;
 use labctl_core::config::{Arrivals, Concurrency, Experiment, Pacing, Rate, Workload};
 use labctl_core::model::{CatchUp, Quorum, named_stream};
+use labctl_trials::Trial;
+pub(crate) use labctl_trials::{Model, SimulatedWrite};
 
-mod model;
 #[cfg(test)]
 mod tests;
 

@@ -1,4 +1,7 @@
 //! Simulates the arrival times and final follower states of one run.
+//!
+//! Every prediction in a report repeats this model thousands of times. It is a separate crate so that the quick build
+//! can optimize it without optimizing the rest of the analysis.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -16,13 +19,13 @@ use labctl_core::model::{
 const LOST: Micros = Micros::MAX;
 
 /// The model of an experiment at one quorum. Each trial starts at time zero.
-pub(crate) struct Model {
+pub struct Model {
     writes: usize,
     concurrency: usize,
     /// The scheduled start of each write. Empty for a closed loop.
     intended_us: Vec<Micros>,
     /// The key index of each write. Keys are numbered in the order in which they are first written.
-    pub(crate) write_keys: Vec<usize>,
+    pub write_keys: Vec<usize>,
     /// The last write to each key.
     last_write: Vec<usize>,
     followers: usize,
@@ -43,7 +46,7 @@ enum Links {
 }
 
 /// Buffers that all trials share.
-pub(crate) struct Scratch {
+pub struct Scratch {
     followers: usize,
     /// Arrival times, indexed by write, then follower.
     arrivals: Vec<Micros>,
@@ -62,24 +65,24 @@ pub(crate) struct Scratch {
 }
 
 /// A write from the most recent trial.
-pub(crate) struct SimulatedWrite<'a> {
-    pub(crate) started_us: Micros,
+pub struct SimulatedWrite<'a> {
+    pub started_us: Micros,
     /// The acknowledgement time, or `None` if the write was not acknowledged.
-    pub(crate) acknowledged_us: Option<Micros>,
+    pub acknowledged_us: Option<Micros>,
     /// The arrival time at each follower, or [`Micros::MAX`] if the write is lost.
-    pub(crate) arrivals_us: &'a [Micros],
+    pub arrivals_us: &'a [Micros],
 }
 
 impl SimulatedWrite<'_> {
     /// The follower index and time of each arrival.
-    pub(crate) fn arrivals(&self) -> impl Iterator<Item = (usize, Micros)> {
+    pub fn arrivals(&self) -> impl Iterator<Item = (usize, Micros)> {
         self.arrivals_us.iter().copied().enumerate().filter(|(_, at_us)| *at_us != LOST)
     }
 }
 
 impl Scratch {
     /// The writes of the most recent trial.
-    pub(crate) fn writes(&self) -> impl Iterator<Item = SimulatedWrite<'_>> {
+    pub fn writes(&self) -> impl Iterator<Item = SimulatedWrite<'_>> {
         let times = self.started_us.iter().zip(&self.acknowledged_us);
         times.zip(self.arrivals.chunks_exact(self.followers)).map(|((started_us, acknowledged_us), arrivals_us)| {
             SimulatedWrite { started_us: *started_us, acknowledged_us: *acknowledged_us, arrivals_us }
@@ -89,22 +92,22 @@ impl Scratch {
 
 /// The results of one simulated run.
 #[derive(Default)]
-pub(crate) struct Trial {
-    pub(super) diverged: u64,
-    pub(super) behind_at_last_ack: u64,
-    pub(crate) load_us: Micros,
+pub struct Trial {
+    pub diverged: u64,
+    pub behind_at_last_ack: u64,
+    pub load_us: Micros,
     acked: u64,
     latency_sum_us: TimeSpan,
 }
 
 impl Trial {
-    pub(super) fn mean_latency_ms(&self) -> Option<f64> {
+    pub fn mean_latency_ms(&self) -> Option<f64> {
         (self.acked > 0).then(|| self.latency_sum_us.get() as f64 / self.acked as f64 / 1000.0)
     }
 }
 
 impl Model {
-    pub(crate) fn new(experiment: &Experiment, quorum: Quorum) -> Self {
+    pub fn new(experiment: &Experiment, quorum: Quorum) -> Self {
         let Experiment { network, workload, followers, seed, .. } = experiment;
         let (write_keys, last_write) = number_keys(&workload.key_numbers(*seed));
         let links = network.links(followers.get());
@@ -128,16 +131,16 @@ impl Model {
     }
 
     /// How many keys are written.
-    pub(crate) const fn keys(&self) -> usize {
+    pub const fn keys(&self) -> usize {
         self.last_write.len()
     }
 
     /// The number of follower-key pairs, counting only keys that are written.
-    pub(super) const fn pairs(&self) -> usize {
+    pub const fn pairs(&self) -> usize {
         self.keys() * self.followers
     }
 
-    pub(crate) fn scratch(&self) -> Scratch {
+    pub fn scratch(&self) -> Scratch {
         Scratch {
             followers: self.followers,
             arrivals: vec![LOST; self.writes * self.followers],
@@ -153,7 +156,7 @@ impl Model {
 
     /// Changes the number of writes. The resulting model supports only [`Self::load`], because the keys are not
     /// updated.
-    pub(crate) fn with_writes(self, writes: usize) -> Self {
+    pub fn with_writes(self, writes: usize) -> Self {
         Self { writes, pacing: Pacing::Window, intended_us: Vec::new(), ..self }
     }
 
@@ -168,14 +171,14 @@ impl Model {
     }
 
     /// Simulates the workload and then compares the stores.
-    pub(crate) fn run(&self, scratch: &mut Scratch, rng: &mut ChaCha8Rng) -> Trial {
+    pub fn run(&self, scratch: &mut Scratch, rng: &mut ChaCha8Rng) -> Trial {
         let mut trial = self.load(scratch, rng);
         self.inspect(&mut trial, scratch);
         trial
     }
 
     /// Simulates only the timing of the workload.
-    pub(crate) fn load(&self, scratch: &mut Scratch, rng: &mut ChaCha8Rng) -> Trial {
+    pub fn load(&self, scratch: &mut Scratch, rng: &mut ChaCha8Rng) -> Trial {
         let mut trial = Trial::default();
         self.reset(scratch, rng);
         let mut batch_start_us = Micros::ZERO;
