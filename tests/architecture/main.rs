@@ -19,7 +19,7 @@ const MODULE_ORDER: &[(&str, &[&str])] = &[
 
 /// Modules that may use only themselves and the listed modules of the workspace.
 const ALLOWED_BELOW: &[(&str, &str, &[&str])] = &[
-    ("crates/report/src", "charts", &["labctl_core::model"]),
+    ("crates/report/src", "charts", &["labctl_canvas", "labctl_core::model"]),
     ("crates/clusters/src", "network", &["labctl_core::config", "labctl_core::model"]),
     ("src", "commands/cli", &["crate::config", "crate::model", "labctl_core::config", "labctl_core::model"]),
 ];

@@ -1,9 +1,8 @@
 //! A backend-independent description of a figure. Coordinates are logical pixels from the top left corner.
 
-use super::colour::Colour;
+pub(super) use labctl_canvas::{Anchor, Point};
 
-/// A position in logical pixels.
-pub(super) type Point = (f64, f64);
+use super::colour::Colour;
 
 /// A line style.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -23,14 +22,6 @@ impl Stroke {
     pub(super) const fn dashed(colour: Colour, width: f64) -> Self {
         Self { colour, width, dashed: true }
     }
-}
-
-/// Horizontal text alignment. Text is always centred vertically.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Anchor {
-    Start,
-    Middle,
-    End,
 }
 
 /// The symbol for a data point.
