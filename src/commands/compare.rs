@@ -6,7 +6,7 @@ use anyhow::{Context, bail};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
-use super::output::{Layout, paths_as_text, write_figure};
+use super::output::{Layout, check_output, paths_as_text, write_figure};
 use super::saved::{self, SavedRuns};
 use crate::commands::cli::{Compare, Exit};
 use crate::data::{DataError, DataFolder, Manifest, RunData};
@@ -34,6 +34,9 @@ pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {
         }
         _ => {
             let paths: Vec<&Path> = std::iter::once(&args.left).chain(&args.others).map(PathBuf::as_path).collect();
+            if let Some(figure) = &args.figure {
+                check_output(figure, run_directories(&paths)?).context("--figure")?;
+            }
             let all = paths
                 .iter()
                 .map(|path| load(path, |run| RunFigures::with_arrivals(&run, None)))
@@ -41,6 +44,17 @@ pub(super) fn run(args: &Compare) -> anyhow::Result<Exit> {
             systems(args, &paths, &all)
         }
     }
+}
+
+/// The runs of every round in these data directories.
+fn run_directories(paths: &[&Path]) -> Result<Vec<PathBuf>, DataError> {
+    let mut directories = Vec::new();
+    for folder in paths.iter().map(DataFolder::at) {
+        for round in folder.rounds()?.into_iter().chain([folder]) {
+            directories.extend(round.runs()?.into_iter().map(|(_, path)| path));
+        }
+    }
+    Ok(directories)
 }
 
 /// Repeats the saved runs in virtual time, with the same delays.

@@ -6,16 +6,17 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use comfy_table::{CellAlignment, ContentArrangement, LineStyle, Table, TableStyle, presets};
 use indicatif::{MultiProgress, ProgressStyle};
+use labctl_core::output;
 use serde::{Serialize, Serializer};
 
 use super::wrap::{WIDTH, wrap};
 use crate::commands::cli::{CompareFormat, Exit, Paths};
 use crate::config::Warning;
 use crate::report::charts::Scene;
-use crate::report::{document, files};
+use crate::report::document;
 
 /// The progress bars on stderr. Other output appears above them.
 pub(super) fn bars() -> &'static MultiProgress {
@@ -37,13 +38,19 @@ pub(super) fn write_figure(file: &Path, scene: &Scene) -> anyhow::Result<()> {
     write_file(file, &scene.png()?).context("--figure")
 }
 
-/// Writes a file atomically.
+/// Whether an output file is written to stdout. The results then go to stderr, so that they cannot corrupt the file.
+static IS_STDOUT_TAKEN: AtomicBool = AtomicBool::new(false);
+
+/// Checks the destination of an output option. Call this before the work starts. See [`output::check`].
+pub(super) fn check_output(file: &Path, inputs: impl IntoIterator<Item: AsRef<Path>>) -> anyhow::Result<()> {
+    IS_STDOUT_TAKEN.fetch_or(output::is_standard_output(file), Ordering::Relaxed);
+    Ok(output::check(file, inputs)?)
+}
+
+/// Writes an output file. See [`output`].
 pub(super) fn write_file(file: &Path, bytes: &[u8]) -> anyhow::Result<()> {
-    let Some(name) = file.file_name().and_then(|name| name.to_str()) else {
-        bail!("{}: must be the name of a file", file.display());
-    };
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    Ok(files::write_all(folder, &[(name, bytes)])?)
+    IS_STDOUT_TAKEN.fetch_or(output::is_standard_output(file), Ordering::Relaxed);
+    Ok(output::write(file, bytes)?)
 }
 
 /// `eprintln!` that never panics, see [`aside`].
@@ -67,7 +74,11 @@ static FAILED: AtomicBool = AtomicBool::new(false);
 /// Prints a line of results. After a write error the command continues, so that its data are still saved. The error is
 /// reported once and determines the exit code.
 pub(super) fn line(text: fmt::Arguments<'_>) {
-    check(bars().suspend(|| writeln!(io::stdout().lock(), "{text}")));
+    if IS_STDOUT_TAKEN.load(Ordering::Relaxed) {
+        let _ = bars().suspend(|| writeln!(io::stderr(), "{text}"));
+    } else {
+        check(bars().suspend(|| writeln!(io::stdout().lock(), "{text}")));
+    }
 }
 
 /// Records a write error. A closed pipe, as in `labctl ... | head`, is not an error.

@@ -2,7 +2,8 @@
 //!
 //! [`model`] defines plain values such as [`model::NodeId`], [`model::Quorum`] and [`model::Micros`]. [`config`] parses
 //! and validates `experiments.toml` into one [`config::Experiment`] per experiment. [`data`] saves and loads runs, and
-//! [`programs`] locates executables.
+//! [`programs`] locates executables. [`output`] writes the files that a user asks for, and [`suggestion`] builds the
+//! commands that messages suggest.
 //!
 //! Start with [`data::RunData`]. It holds everything recorded during one *run*, which is one execution of an
 //! experiment's workload at one write quorum W. Other crates either produce a `RunData` or analyze one.
@@ -11,5 +12,6 @@ pub mod config;
 pub mod data;
 pub mod input;
 pub mod model;
+pub mod output;
 pub mod platform;
 pub mod programs;

@@ -1,6 +1,6 @@
 //! Staging directories for atomic saves, and their cleanup after a crash.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -8,6 +8,11 @@ use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
 use super::{DataError, entries};
+pub use crate::output::sync_folder;
+
+/// Follows the run's name in the name of a staging directory. It distinguishes labctl's directories from a user's
+/// hidden copies, such as `.W3-backup`.
+const MARKER: &str = "-labctl-staging-";
 
 /// The suffix of a replaced run's backup on file systems without atomic exchange.
 const BACKUP_SUFFIX: &str = ".old";
@@ -15,7 +20,7 @@ const BACKUP_SUFFIX: &str = ".old";
 /// Creates a staging directory next to `path`. It is removed when dropped.
 pub(super) fn create_next_to(path: &Path) -> io::Result<TempDir> {
     tempfile::Builder::new()
-        .prefix(&format!(".{}-", path.file_name().unwrap_or_default().display()))
+        .prefix(&format!(".{}{MARKER}", path.file_name().unwrap_or_default().display()))
         .permissions(fs::Permissions::from_mode(0o755))
         .tempdir_in(path.parent().unwrap_or(Path::new(".")))
 }
@@ -45,20 +50,11 @@ pub(super) fn clear(folder: &Path) -> Result<Vec<PathBuf>, DataError> {
     Ok(removed)
 }
 
-/// The run that a staging directory belongs to: `W3` for `.W3-x7Yz12`.
+/// The run that a staging directory belongs to: `W3` for `.W3-labctl-staging-x7Yz12`.
 fn run_of(path: &Path) -> Option<&str> {
-    let (run, _) = path.file_name()?.to_str()?.strip_prefix('.')?.split_once('-')?;
+    let (run, _) = path.file_name()?.to_str()?.strip_prefix('.')?.split_once(MARKER)?;
     let digits = run.strip_prefix('W')?;
     (!digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) && path.is_dir()).then_some(run)
-}
-
-/// Flushes a directory's entries to disk, which syncing the files alone does not do (see fsync(2)). Succeeds on file
-/// systems that cannot sync directories.
-pub fn sync_folder(path: &Path) -> io::Result<()> {
-    match File::open(path).and_then(|folder| folder.sync_all()) {
-        Err(error) if matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported) => Ok(()),
-        synced => synced,
-    }
 }
 
 #[cfg(test)]
@@ -70,15 +66,16 @@ mod tests {
     fn removes_only_unfinished_runs() {
         let folder = tempfile::tempdir().unwrap();
         let path = |name: &str| folder.path().join(name);
-        for name in [".W3-abc", ".W12-x", ".W3-old.old", "W3", ".W-1", ".Wx-1", "barrier", ".git"] {
+        let unfinished = [create_next_to(&path("W12")).unwrap().keep(), create_next_to(&path("W3")).unwrap().keep()];
+        let backup = backup_path(&unfinished[1]);
+        for name in [".W3-backup", ".W3-abc.old", "W3", ".Wx-labctl-staging-1", "barrier", ".git"] {
             fs::create_dir(path(name)).unwrap();
         }
-        fs::write(path(".W4-file"), "").unwrap();
-        fs::write(path(".W3-abc/writes.csv"), "half").unwrap();
-        let removed = clear(folder.path()).unwrap();
-        assert_eq!(removed, [".W12-x", ".W3-abc", ".W3-old.old"].map(path));
-        let left = fs::read_dir(folder.path()).unwrap().count();
-        assert_eq!(left, 6);
+        fs::create_dir(&backup).unwrap();
+        fs::write(path(".W4-labctl-staging-file"), "").unwrap();
+        fs::write(unfinished[1].join("writes.csv"), "half").unwrap();
+        assert_eq!(clear(folder.path()).unwrap(), [&unfinished[..], &[backup]].concat());
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 7);
         assert!(clear(&path("nowhere")).unwrap().is_empty());
     }
 
@@ -92,7 +89,7 @@ mod tests {
     #[test]
     fn restores_the_backup_after_an_interrupted_replacement() {
         let folder = tempfile::tempdir().unwrap();
-        let staged = folder.path().join(".W3-abc");
+        let staged = folder.path().join(".W3-labctl-staging-abc");
         fs::create_dir(backup_path(&staged)).unwrap();
         fs::write(backup_path(&staged).join("manifest.json"), "whole").unwrap();
         assert!(clear(folder.path()).unwrap().is_empty());

@@ -1,0 +1,147 @@
+//! The two steps of writing an output file: prepare the content, then put it in place.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write as _};
+use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _, fchown};
+use std::path::{Path, PathBuf};
+
+use rustix::io::Errno;
+use tempfile::TempPath;
+
+use super::{OutputError, check_writable, is_standard_output, is_stream, sync_folder};
+
+/// Linux's limit on the length of a chain of symbolic links.
+const MAX_LINKS: usize = 40;
+
+/// Content that is ready to replace a file. Dropping it leaves the file unchanged.
+#[derive(Debug)]
+pub struct StagedFile<'a> {
+    path: PathBuf,
+    content: &'a [u8],
+    method: Method,
+}
+
+#[derive(Debug)]
+enum Method {
+    StandardOutput,
+    Stream,
+    /// The content is in `temporary`, which is next to `target`.
+    Rename {
+        temporary: TempPath,
+        target: PathBuf,
+    },
+    /// The file is writable, but its directory is not.
+    InPlace,
+}
+
+impl<'a> StagedFile<'a> {
+    /// Prepares to write `content` to `path`, or to the file that `path` links to.
+    ///
+    /// # Errors
+    /// If `path` is not writable, or there is no room for the content.
+    pub fn new(path: &Path, content: &'a [u8]) -> Result<Self, OutputError> {
+        let method = choose_method(path, content).map_err(|source| OutputError::io(path, source))?;
+        Ok(Self { path: path.to_owned(), content, method })
+    }
+
+    /// Like [`Self::new`], for a path whose present file or link will be moved away before the commit.
+    ///
+    /// # Errors
+    /// If the directory is not writable, or there is no room for the content.
+    pub fn after_move(path: &Path, content: &'a [u8]) -> Result<Self, OutputError> {
+        let method = write_next_to(path.to_owned(), content).map_err(|source| OutputError::io(path, source))?;
+        Ok(Self { path: path.to_owned(), content, method })
+    }
+
+    /// Puts the content in place.
+    ///
+    /// # Errors
+    /// If the file cannot be replaced. A pipe whose reader has left, as in `labctl ... | head`, is not an error.
+    pub fn commit(self) -> Result<(), OutputError> {
+        let Self { path, content, method } = self;
+        let written = match method {
+            Method::StandardOutput => io::stdout().write_all(content).and_then(|()| io::stdout().flush()),
+            Method::Stream => File::options().append(true).open(&path).and_then(|mut file| file.write_all(content)),
+            Method::Rename { temporary, target } => rename(temporary, &target, content),
+            Method::InPlace => overwrite(&path, content),
+        };
+        match written {
+            Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(OutputError::io(&path, error)),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn choose_method(path: &Path, content: &[u8]) -> io::Result<Method> {
+    if is_standard_output(path) {
+        return Ok(Method::StandardOutput);
+    }
+    if is_stream(path) {
+        return Ok(Method::Stream);
+    }
+    check_writable(path)?;
+    match write_next_to(follow_links(path)?, content) {
+        Err(error) if error.kind() == ErrorKind::PermissionDenied && path.is_file() => Ok(Method::InPlace),
+        method => method,
+    }
+}
+
+/// The end of a chain of symbolic links. Unlike `canonicalize`, this accepts a link to a file that does not exist yet.
+fn follow_links(path: &Path) -> io::Result<PathBuf> {
+    let mut path = path.to_owned();
+    for _ in 0..MAX_LINKS {
+        let Ok(target) = fs::read_link(&path) else { return Ok(path) };
+        path = folder_of(&path).join(target);
+    }
+    Err(Errno::LOOP.into())
+}
+
+fn folder_of(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+fn write_next_to(target: PathBuf, content: &[u8]) -> io::Result<Method> {
+    let folder = folder_of(&target);
+    fs::create_dir_all(folder)?;
+    let previous = fs::metadata(&target).ok().filter(fs::Metadata::is_file);
+    // The umask decides the mode of a new file. A replacement stays private until it has the previous file's mode.
+    let mut options = File::options();
+    options.write(true).create_new(true).mode(if previous.is_some() { 0o600 } else { 0o666 });
+    // `tempfile_in` would hide the error number, which determines labctl's exit code.
+    let (mut file, temporary) =
+        tempfile::Builder::new().prefix(".labctl-").make_in(folder, |path| options.open(path))?.into_parts();
+    if let Some(previous) = previous {
+        // Only root may keep another user's ownership, and some file systems have neither owners nor modes.
+        let _ = fchown(&file, Some(previous.uid()), Some(previous.gid()))
+            .or_else(|_| fchown(&file, None, Some(previous.gid())));
+        let _ = file.set_permissions(previous.permissions());
+    }
+    file.write_all(content)?;
+    file.sync_all()?;
+    Ok(Method::Rename { temporary, target })
+}
+
+fn rename(temporary: TempPath, target: &Path, content: &[u8]) -> io::Result<()> {
+    match temporary.persist(target).map_err(|failure| failure.error) {
+        Ok(()) => sync_folder(folder_of(target)),
+        // A file that is mounted into a container, or another user's file in a sticky directory, cannot be renamed.
+        Err(error) if matches!(error.kind(), ErrorKind::ResourceBusy | ErrorKind::PermissionDenied) => {
+            overwrite(target, content)
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Grows the file before it changes any old byte, so that a full disk is noticed while the old content is still whole.
+pub(super) fn overwrite(path: &Path, content: &[u8]) -> io::Result<()> {
+    let file = File::options().write(true).open(path)?;
+    let old_length = file.metadata()?.len();
+    let (head, tail) = content.split_at(content.len().min(usize::try_from(old_length).unwrap_or(usize::MAX)));
+    if let Err(error) = file.write_all_at(tail, old_length) {
+        file.set_len(old_length)?;
+        return Err(error);
+    }
+    file.write_all_at(head, 0)?;
+    file.set_len(content.len() as u64)?;
+    file.sync_all()
+}
