@@ -4,6 +4,7 @@ use std::path::{Component, Path, PathBuf};
 
 use anyhow::bail;
 use indicatif::DecimalBytes;
+use labctl_core::suggestion::Suggestion;
 
 use super::output::{note, say, say_json, table_of_words};
 use super::report;
@@ -24,7 +25,7 @@ pub(super) fn aside(paths: &Paths, args: &Aside) -> anyhow::Result<Exit> {
         }
         return Ok(Exit::Success);
     };
-    let chosen = choose(found, name)?;
+    let chosen = choose(paths, found, name)?;
     // Exclude other labctl processes, but do not create a directory only to lock it.
     let _data = if paths.data.exists() { Some(DataFolder::lock(&paths.data)?) } else { None };
     let _report = if paths.report.exists() { Some(report::lock(paths)?) } else { None };
@@ -41,23 +42,32 @@ pub(super) fn aside(paths: &Paths, args: &Aside) -> anyhow::Result<Exit> {
 }
 
 /// The archives that `--remove` selects. An archive that contains the user's own files must be named explicitly.
-fn choose(found: Vec<Archive>, name: &Path) -> anyhow::Result<Vec<Archive>> {
+fn choose(paths: &Paths, found: Vec<Archive>, name: &Path) -> anyhow::Result<Vec<Archive>> {
     if name != Path::new("all") {
         let chosen: Vec<_> = found.into_iter().filter(|archive| normalize(&archive.path) == normalize(name)).collect();
         if chosen.is_empty() {
-            bail!("{}: no such archive; `labctl aside` lists the archives", name.display());
+            bail!(
+                "{}: no such archive; `{}` lists the archives",
+                name.display(),
+                paths.suggest(Suggestion::new("aside"))
+            );
         }
         return Ok(chosen);
     }
     let (chosen, kept): (Vec<_>, Vec<_>) = found.into_iter().partition(|archive| archive.foreign_files.is_empty());
     for Archive { path, foreign_files, .. } in kept {
-        let (path, files) = (path.display(), foreign_files.join(", "));
         note!(
-            "kept {path}: it contains {files}, which labctl did not write; to remove the archive anyway, run `labctl \
-             aside --remove {path}`"
+            "kept {}: it contains {}, which labctl did not write; to remove the archive anyway, run `{}`",
+            path.display(),
+            foreign_files.join(", "),
+            removal(paths, &path)
         );
     }
     Ok(chosen)
+}
+
+fn removal(paths: &Paths, archive: &Path) -> Suggestion {
+    paths.suggest(Suggestion::new("aside").path("--remove", archive))
 }
 
 /// Removes a leading `./`, so that equivalent paths compare equal.
@@ -84,5 +94,6 @@ fn list(paths: &Paths, found: &[Archive]) {
     };
     say!("{}", table_of_words(["name", "size", "archived", "contents"], found.iter().map(row)));
     let all = found.iter().map(|archive| archive.bytes).sum();
-    say!("{} in total; remove archives with `labctl aside --remove NAME` or `--remove all`", DecimalBytes(all));
+    let command = removal(paths, Path::new("all"));
+    say!("{} in total; remove the archives with `{command}`, or give one name instead of `all`", DecimalBytes(all));
 }

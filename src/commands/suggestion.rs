@@ -2,12 +2,24 @@
 
 use std::path::Path;
 
+use labctl_core::suggestion::Suggestion;
+
 use super::experiments;
 use crate::catalog;
 use crate::commands::cli::Paths;
 use crate::config::Experiment;
 use crate::data::{DataError, DataFolder, RunData};
 use crate::model::as_uniform_ms;
+
+impl Paths {
+    /// Adds the path options of this invocation to a command.
+    pub(super) fn suggest(&self, command: Suggestion) -> Suggestion {
+        command
+            .path_unless("--config", &self.config, experiments::FILE)
+            .path_unless("--data", &self.data, "data")
+            .path_unless("--report", &self.report, "report")
+    }
+}
 
 /// Adds the user's paths and the flags that the existing runs were made with. Without those flags, the suggested command
 /// would archive the existing runs instead of completing them.

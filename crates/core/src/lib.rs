@@ -15,3 +15,4 @@ pub mod model;
 pub mod output;
 pub mod platform;
 pub mod programs;
+pub mod suggestion;
