@@ -1,9 +1,12 @@
 //! Graceful shutdown on SIGINT, SIGTERM and SIGHUP.
 
+use std::future::pending;
+use std::process::Command;
 use std::sync::Arc;
 
 use anyhow::Context;
-use tokio::signal::unix::{SignalKind, signal};
+use labctl_core::platform::read_proc;
+use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -29,11 +32,12 @@ impl Activity {
 }
 
 /// Returns a token that SIGINT, SIGTERM or SIGHUP cancels. These signals no longer terminate the process, so a second
-/// Ctrl-C cannot interrupt the cleanup.
+/// Ctrl-C cannot interrupt the cleanup. SIGHUP stays ignored under `nohup`.
 pub(super) fn cancel_on_signal(activity: Activity) -> anyhow::Result<CancellationToken> {
     let mut interrupt = signal(SignalKind::interrupt()).context("cannot listen for SIGINT")?;
     let mut terminate = signal(SignalKind::terminate()).context("cannot listen for SIGTERM")?;
-    let mut hangup = signal(SignalKind::hangup()).context("cannot listen for SIGHUP")?;
+    let hangup = (!is_hangup_ignored()).then(|| signal(SignalKind::hangup()));
+    let mut hangup = hangup.transpose().context("cannot listen for SIGHUP")?;
     let cancel = CancellationToken::new();
     let token = cancel.clone();
     tokio::spawn(async move {
@@ -42,7 +46,7 @@ pub(super) fn cancel_on_signal(activity: Activity) -> anyhow::Result<Cancellatio
                 biased;
                 _ = interrupt.recv() => {}
                 _ = terminate.recv() => {}
-                _ = hangup.recv() => {}
+                _ = receive(hangup.as_mut()) => {}
             }
             if token.is_cancelled() {
                 note!("still {}", activity.get());
@@ -53,4 +57,22 @@ pub(super) fn cancel_on_signal(activity: Activity) -> anyhow::Result<Cancellatio
         }
     });
     Ok(cancel)
+}
+
+async fn receive(signal: Option<&mut Signal>) -> Option<()> {
+    match signal {
+        Some(signal) => signal.recv().await,
+        None => pending().await,
+    }
+}
+
+/// Whether labctl inherited SIGHUP as ignored. Safe Rust cannot call sigaction(2), so this reads the kernel's mask. Without
+/// procfs, it tests a shell, which inherits the same disposition.
+fn is_hangup_ignored() -> bool {
+    let Ok(status) = read_proc("self/status") else {
+        return Command::new("/bin/sh").args(["-c", "kill -HUP $$"]).status().is_ok_and(|status| status.success());
+    };
+    let mask = status.lines().find_map(|line| u128::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+    // SIGHUP is signal 1, which is the lowest bit.
+    mask.is_some_and(|mask| mask & 1 == 1)
 }
