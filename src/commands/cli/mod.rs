@@ -9,6 +9,7 @@ mod overrides;
 mod predict;
 mod report;
 mod runs;
+mod time;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -31,8 +32,10 @@ pub use self::report::ReportOptions;
 pub use self::runs::{
     Aside, CheckConsistency, Compare, CompareFormat, Jobs, Probe, ReportArgs, Run, StalenessArgs, Up,
 };
+pub(super) use self::time::millis;
+use self::time::whole_millis;
 use crate::config::ExperimentName;
-use crate::model::{Accepted as _, Millis, Quorum, RunAs, StopSignal};
+use crate::model::{Quorum, RunAs, StopSignal};
 
 /// Measures how the write quorum affects latency, consistency and durability in a replicated key-value store
 #[derive(Debug, Parser)]
@@ -226,12 +229,6 @@ impl FromStr for ExperimentSelection {
     fn from_str(text: &str) -> Result<Self, String> {
         Self::read(text, str::parse)
     }
-}
-
-/// Parses a time in milliseconds.
-pub(super) fn millis(text: &str) -> Result<Millis, String> {
-    let millis = text.parse::<f64>().ok().and_then(|number| Millis::try_from(number).ok());
-    millis.ok_or_else(|| format!("must be {}", Millis::accepted()))
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
-use super::Format;
+use super::{Format, whole_millis};
 use crate::config::{Concurrency, ExperimentName, KeyCount, MAX_SEED, Pacing, WriteCount};
 use crate::model::{Distribution, Followers, LinkOrder, Quorum, ReplicationOrder, Shard};
 
@@ -16,16 +16,16 @@ pub struct Explore {
     #[arg(short, long, value_name = "NAME")]
     pub experiment: Option<ExperimentName>,
     /// Write quorums; values above the follower count are skipped [default: 1 to the follower count]
-    #[arg(long, value_name = "W,...", value_delimiter = ',')]
+    #[arg(long, alias = "quorum", value_name = "W,...", value_delimiter = ',')]
     pub quorums: Vec<Quorum>,
     /// Numbers of followers
     #[arg(long, value_name = "N,...", value_delimiter = ',')]
     pub followers: Vec<Followers>,
     /// Minimum replication delays
-    #[arg(long, value_name = "MS,...", value_delimiter = ',')]
+    #[arg(long, value_name = "MS,...", value_delimiter = ',', value_parser = whole_millis)]
     pub min_delay_ms: Vec<u32>,
     /// Maximum replication delays
-    #[arg(long, value_name = "MS,...", value_delimiter = ',')]
+    #[arg(long, value_name = "MS,...", value_delimiter = ',', value_parser = whole_millis)]
     pub max_delay_ms: Vec<u32>,
     /// Distribution of the replication delay, such as "lognormal(5,0.5)"; may be repeated
     #[arg(long, value_name = "KIND(...)", conflicts_with_all = ["min_delay_ms", "max_delay_ms"])]
