@@ -6,7 +6,7 @@ use std::future::pending;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::join_all;
 
 use super::faults::{DynInjector, FaultRun, Injector};
 use super::plan::{Plan, run_token};
@@ -99,28 +99,23 @@ pub async fn observe<I: Injector>(
     run_phases(session, experiment, injector, clock, progress).await
 }
 
-/// Generic and `async` functions are compiled in the calling crate, which may be unoptimized. Boxing the future in a
-/// function that is never inlined compiles the measuring loop here, at this crate's optimization level.
-#[inline(never)]
-fn run_phases<'a>(
-    session: &'a dyn Session,
-    experiment: &'a Experiment,
-    injector: &'a dyn DynInjector,
-    clock: &'a Clock,
-    progress: &'a dyn Progress,
-) -> BoxFuture<'a, Result<(RunRecord, Micros), RecordError>> {
-    Box::pin(async move {
-        let token = session.may_hold_earlier_data().then(run_token);
-        let plan = Plan::with_token(&experiment.workload, experiment.seed, token);
-        let mut faults = FaultRun::new(&experiment.faults, injector, clock);
-        let steps = RunSteps::new(session, experiment, clock, progress, &plan).await;
-        let start_us = steps.warm_up(&mut faults).await?;
-        let loaded_and_settled = async {
-            let loaded = steps.load(&mut faults, start_us).await?;
-            steps.settle(&faults, start_us, loaded).await
-        };
-        Ok((steps.with_polling(start_us, loaded_and_settled).await?, start_us))
-    })
+async fn run_phases(
+    session: &dyn Session,
+    experiment: &Experiment,
+    injector: &dyn DynInjector,
+    clock: &Clock,
+    progress: &dyn Progress,
+) -> Result<(RunRecord, Micros), RecordError> {
+    let token = session.may_hold_earlier_data().then(run_token);
+    let plan = Plan::with_token(&experiment.workload, experiment.seed, token);
+    let mut faults = FaultRun::new(&experiment.faults, injector, clock);
+    let steps = RunSteps::new(session, experiment, clock, progress, &plan).await;
+    let start_us = steps.warm_up(&mut faults).await?;
+    let loaded_and_settled = async {
+        let loaded = steps.load(&mut faults, start_us).await?;
+        steps.settle(&faults, start_us, loaded).await
+    };
+    Ok((steps.with_polling(start_us, loaded_and_settled).await?, start_us))
 }
 
 #[cfg(test)]

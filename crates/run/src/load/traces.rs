@@ -4,7 +4,6 @@
 use std::convert::Infallible;
 use std::future::pending;
 
-use futures_util::future::BoxFuture;
 use tokio::sync::watch;
 
 use super::RunRecord;
@@ -49,27 +48,24 @@ pub(super) async fn take(
 }
 
 /// Adds the nodes' traces to the record of a run that began at `start_us`.
-#[inline(never)] // Compiles the per-record loop in this crate; see `record::run_phases`.
-pub(super) fn collect<'a>(
-    session: &'a dyn Session,
+pub(super) async fn collect(
+    session: &dyn Session,
     start_us: Micros,
-    recorded: &'a mut RunRecord,
-) -> BoxFuture<'a, Result<(), SessionError>> {
-    Box::pin(async move {
-        let nodes: Vec<NodeId> = recorded.settled.keys().copied().collect();
-        for node in nodes {
-            let Some(trace) = session.trace(node, start_us).await? else { continue };
-            recorded.trace_dropped += trace.dropped;
-            recorded.clocks.extend(trace.clock.map(|clock| (node, clock)));
-            if node.is_leader() {
-                recorded.replication = trace.copies;
-            }
-            recorded.arrivals.extend(trace.arrivals.iter());
-            let exhausted = trace.exhausted.map(|limit| (node.to_string(), limit));
-            recorded.exhausted = recorded.exhausted.take().or(exhausted);
+    recorded: &mut RunRecord,
+) -> Result<(), SessionError> {
+    let nodes: Vec<NodeId> = recorded.settled.keys().copied().collect();
+    for node in nodes {
+        let Some(trace) = session.trace(node, start_us).await? else { continue };
+        recorded.trace_dropped += trace.dropped;
+        recorded.clocks.extend(trace.clock.map(|clock| (node, clock)));
+        if node.is_leader() {
+            recorded.replication = trace.copies;
         }
-        Ok(())
-    })
+        recorded.arrivals.extend(trace.arrivals.iter());
+        let exhausted = trace.exhausted.map(|limit| (node.to_string(), limit));
+        recorded.exhausted = recorded.exhausted.take().or(exhausted);
+    }
+    Ok(())
 }
 
 #[cfg(test)]
