@@ -5,6 +5,7 @@ mod deployment;
 mod explain;
 mod faults;
 mod inside;
+mod libraries;
 mod orphans;
 mod own_image;
 mod project;

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
+use super::libraries;
 use crate::checksum::executable_sha256;
 use crate::docker::{Call, Docker};
 use crate::folder::OwnedFolder;
@@ -29,9 +30,6 @@ const IMAGE_ID: &str = "image-id";
 
 /// A directory that contains this file is a source checkout.
 const RECIPE: &str = "node/Dockerfile";
-
-/// Libraries that glibc loads on the first host name lookup. Newer versions have them built in.
-const RESOLVER_LIBRARIES: [&str; 3] = ["libnss_files.so.2", "libnss_dns.so.2", "libresolv.so.2"];
 
 /// The image for labnode and the proxies. It is built on first use.
 #[derive(Debug, Clone)]
@@ -85,8 +83,8 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
     let content = fs::read(program).map_err(|error| file_error(program, error))?;
     let mut files = BTreeMap::from([(PathBuf::from("/labctl"), program.to_owned())]);
     let mut search_path = String::new();
-    if let Some(loader) = loader(&content) {
-        let libraries = loaded_libraries().map_err(|error| file_error(Path::new("/proc/self/maps"), error))?;
+    if let Some(loader) = libraries::loader(&content) {
+        let libraries = libraries::needed(&loader, program).map_err(|error| file_error(&loader, error))?;
         let folders: BTreeSet<_> = libraries.iter().filter_map(|file| file.parent()?.to_str()).collect();
         let folders: Vec<_> = folders.into_iter().collect();
         search_path = format!("ENV LD_LIBRARY_PATH={}\n", folders.join(":"));
@@ -161,72 +159,4 @@ fn checkout() -> Option<PathBuf> {
 /// The nearest ancestor of `start` that is a checkout, including `start` itself.
 pub(super) fn checkout_around(start: &Path) -> Option<PathBuf> {
     start.ancestors().find(|folder| folder.join(RECIPE).is_file()).map(Path::to_owned)
-}
-
-/// The dynamic loader (`PT_INTERP`) of a 64-bit ELF file, or `None` if the file is statically linked.
-fn loader(elf: &[u8]) -> Option<PathBuf> {
-    /// Positions of `e_phoff`, `e_phentsize` and `e_phnum` in the ELF header.
-    const OFFSET: usize = 32;
-    const SIZE: usize = 54;
-    const NUMBER: usize = 56;
-    const PT_INTERP: u32 = 3;
-    let short = |at: usize| Some(usize::from(u16::from_le_bytes(elf.get(at..at + 2)?.try_into().ok()?)));
-    let long = |at: usize| usize::try_from(u64::from_le_bytes(elf.get(at..at + 8)?.try_into().ok()?)).ok();
-    let (first, size, number) = (long(OFFSET)?, short(SIZE)?, short(NUMBER)?);
-    let mut headers = (0..number).filter_map(|index| first.checked_add(index * size));
-    let header = headers.find(|at| elf.get(*at..at + 4).is_some_and(|kind| kind == PT_INTERP.to_le_bytes()))?;
-    let (from, length) = (long(header + 8)?, long(header + 32)?);
-    let name = elf.get(from..from.checked_add(length)?)?.split(|byte| *byte == 0).next()?;
-    Some(PathBuf::from(String::from_utf8_lossy(name).into_owned()))
-}
-
-/// The libraries that this process has loaded, and those that it may load later.
-fn loaded_libraries() -> io::Result<BTreeSet<PathBuf>> {
-    let loaded = libraries(&platform::read_proc("self/maps")?);
-    let folders: BTreeSet<_> = loaded.iter().filter_map(|file| file.parent()).collect();
-    let later = folders.into_iter().flat_map(|folder| RESOLVER_LIBRARIES.map(|name| folder.join(name)));
-    let later: Vec<PathBuf> = later.filter(|file| file.is_file()).collect();
-    Ok(loaded.into_iter().chain(later).collect())
-}
-
-/// Extracts the shared libraries from the contents of `/proc/self/maps`.
-fn libraries(maps: &str) -> BTreeSet<PathBuf> {
-    let files = maps.lines().filter_map(|line| Some(Path::new(&line[line.find('/')?..])));
-    let is_library = |file: &&Path| file.file_name().is_some_and(|name| name.to_string_lossy().contains(".so"));
-    files.filter(is_library).map(Path::to_owned).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// An ELF file with program headers of the given types, all pointing to the string at the end of the file.
-    fn elf(types: &[u8], named: &[u8]) -> Vec<u8> {
-        let mut file = vec![0; 64];
-        (file[32], file[54], file[56]) = (64, 56, u8::try_from(types.len()).unwrap_or(0));
-        let end = u8::try_from(64 + 56 * types.len()).unwrap_or(0);
-        for kind in types {
-            let mut header = [0; 56];
-            (header[0], header[8], header[32]) = (*kind, end, u8::try_from(named.len()).unwrap_or(0));
-            file.extend(header);
-        }
-        file.extend(named);
-        file
-    }
-
-    #[test]
-    fn a_program_names_its_loader_if_it_has_one() {
-        assert_eq!(loader(&elf(&[6, 3], b"/lib64/ld.so.2\0")), Some("/lib64/ld.so.2".into()));
-        assert_eq!(loader(&elf(&[1, 1], b"/lib64/ld.so.2\0")), None);
-        assert_eq!(loader(b"#!/bin/sh\n"), None);
-    }
-
-    #[test]
-    fn only_shared_libraries_are_extracted_from_the_memory_map() {
-        let maps = "55d0 r-xp 00000000 08:01 11 /home/a b/labctl\n\
-                    7f01 r--p 00000000 08:01 12                     /usr/lib/x86_64-linux-gnu/libc.so.6\n\
-                    7f02 r-xp 00026000 08:01 12                     /usr/lib/x86_64-linux-gnu/libc.so.6\n\
-                    7ffe rw-p 00000000 00:00 0                      [stack]\n";
-        assert_eq!(libraries(maps), ["/usr/lib/x86_64-linux-gnu/libc.so.6".into()].into());
-    }
 }
