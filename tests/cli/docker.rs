@@ -64,6 +64,24 @@ fn unavailable_docker_gives_advice() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "auto prefers processes on macOS")]
+fn docker_that_cannot_read_tmp_causes_a_fallback_or_names_the_remedy() {
+    let snap = r#"
+        case "$*" in "build "*)
+            echo 'unable to prepare context: lstat /tmp/Dockerfile: no such file or directory' >&2; exit 1 ;;
+        esac"#;
+    let (lab, fake) = (Lab::new(SMALL), Fake::new(&[snap, ENGINE]));
+    let args = ["run", "1", "--backend", "auto", "--no-report"];
+    let ended: Ended = command(&lab, &fake, &args).output().unwrap().into();
+    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
+    assert!(ended.stderr.contains("Docker cannot build the image of the nodes"), "{}", ended.stderr);
+
+    let ended = run(&[snap, ENGINE], &["run", "1", "--backend", "compose"]);
+    assert_eq!(ended.code, Some(3), "{}", ended.stderr);
+    assert!(ended.stderr.contains("export TMPDIR=~/tmp"), "{}", ended.stderr);
+}
+
+#[test]
 #[ignore = "slow: waits for a timeout"]
 fn hung_engine_times_out() {
     let ended = run(&["sleep 600"], &["run", "all", "--backend", "compose"]);

@@ -117,11 +117,12 @@ pub(super) fn status_text(status: ExitStatus) -> String {
 }
 
 /// Lowercase fragments of Docker error messages, and the advice for each.
-const ADVICE: [(&str, &str); 4] = [
+const ADVICE: [(&str, &str); 5] = [
     ("non-overlapping ipv4 address pool", ADDRESS_POOLS),
     ("address pools have been fully subnetted", ADDRESS_POOLS),
     ("pool overlaps with other one", SUBNET),
     ("minimum supported api version", OLD_CLIENT),
+    ("lstat /tmp/dockerfile", PRIVATE_TMP),
 ];
 
 /// Each cluster uses one network, and the default address pools allow about 30.
@@ -135,6 +136,10 @@ const SUBNET: &str = "an existing network overlaps a subnet in the Compose file 
 /// docker-compose 1.29 uses API 1.41, but Docker Engine 29.0 requires 1.44 or later.
 const OLD_CLIENT: &str =
     "the Docker engine is too new for this client: install the Compose plug-in (package docker-compose-plugin)";
+
+/// The snap's client has its own /tmp and cannot read hidden directories in the home directory.
+const PRIVATE_TMP: &str = "Docker cannot read labctl's files in /tmp, which happens if it was installed as a snap: run \
+                           `mkdir -p ~/tmp && export TMPDIR=~/tmp`, and then repeat the command";
 
 /// The advice for an error message, or an empty string.
 fn advice(output: &str) -> &'static str {

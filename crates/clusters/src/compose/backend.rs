@@ -68,7 +68,11 @@ impl BackendKind for ComposeKind {
                 "run labctl on that machine, or select a local engine (`docker context use`, DOCKER_HOST)".to_owned();
             return Err(ClusterError::Unusable { found, advice }.into());
         }
-        let deployment = Deployment::prepare(docker, containers, nodes, OwnImage::default(), notify, cancel)?;
+        let own_image = OwnImage::default();
+        if matches!(&containers, ContainerSpec::Image(image) if image.source == ImageSource::Labctl) {
+            own_image.get(&docker, notify, cancel).map_err(failed_build)?;
+        }
+        let deployment = Deployment::prepare(docker, containers, nodes, own_image, notify, cancel)?;
         Ok(Arc::new(Deployment { reason, ..deployment }))
     }
 
@@ -86,6 +90,17 @@ impl BackendKind for ComposeKind {
             }
             Err(unavailable) => Err(unavailable.into()),
         }
+    }
+}
+
+/// Lets `auto` try the next backend if Docker cannot build labctl's own image, as happens with the Docker snap.
+fn failed_build(error: ClusterError) -> Refusal {
+    match &error {
+        ClusterError::Failed { .. } => {
+            let found = "Docker cannot build the image of the nodes; `--backend compose` shows the reason".to_owned();
+            Refusal::NotHere { found, error }
+        }
+        _ => error.into(),
     }
 }
 
