@@ -81,6 +81,17 @@ fn check_report(lab: &Lab) {
     assert_eq!(lab.read("report/report.md"), lab.read("again/report.md").replace("again/recipe", "report/recipe"));
 }
 
+/// In the first tier, because binding a port again differs between platforms, and only that tier runs on macOS.
+#[test]
+fn restarted_process_listens_on_its_former_port() {
+    let fault = "[[experiment.broken.fault]]\nat = 2\nnode = \"f3\"\nkind = \"kill\"\nuntil = 4\n";
+    let lab = Lab::new(&broken::config("process", "[1]", 30, 1.0, fault));
+    use_long_timeouts(&lab);
+    lab.ok(&["run", "1", "--no-report"]);
+    assert_eq!(fault_events(&lab, "data/W1"), ["kill f3", "restart f3"]);
+    assert!(lab.path("data/W1/f3.json").is_file());
+}
+
 fn killed_follower_restarts_empty(backend: &str) {
     let lab = lab(backend, "[1, 3]", &["at = 20\nnode = \"f3\"\nkind = \"kill\"\nuntil = 40"]);
     use_long_timeouts(&lab);

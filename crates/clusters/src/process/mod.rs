@@ -12,6 +12,7 @@ mod orphans;
 mod protocol;
 mod running;
 mod session;
+mod shared_memory;
 mod supervised;
 mod supervisor;
 

@@ -79,11 +79,11 @@ impl Running {
     /// Starts the process without waiting.
     pub(super) fn spawn(&mut self, program: &Program) -> Result<(), ClusterError> {
         self.is_supervised = program.supervisor.is_some();
+        // A reserved port can be bound only on Linux, and only by a program that sets SO_REUSEADDR.
+        self.reserved.clear();
         let started = match &program.supervisor {
             None => Direct::spawn(&self.name, program, &self.log).map(|child| Box::new(child) as Box<dyn Child>),
             Some(supervisor) => {
-                // A program that does not set SO_REUSEADDR cannot bind a reserved port.
-                self.reserved.clear();
                 self.check_port()?;
                 Supervised::spawn(&self.name, supervisor, program, &self.log).map(|child| Box::new(child) as _)
             }
@@ -109,7 +109,6 @@ impl Running {
             let ended = process.ended();
             let lines = process.new_lines();
             if self.listens(&program.readiness, &lines)? {
-                self.reserved.clear();
                 return Ok(());
             }
             match ended {

@@ -13,7 +13,7 @@ use std::sync::mpsc::{Receiver, Sender};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rustix::event::{PollFd, PollFlags, poll};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, WaitStatus};
 
 use super::orphans::OWNER;
@@ -22,6 +22,10 @@ use crate::Owner;
 
 /// The time allowed for the program to exit after its stdin closes.
 const CLOSE_LIMIT: Duration = Duration::from_secs(2);
+/// macOS reports a hang-up only if `POLLHUP` is requested. Input for the program can then end the wait early or make it
+/// miss a later hang-up, so the call is repeated after a timeout and a pause.
+const POLL_LIMIT: Timespec = Timespec { tv_sec: 0, tv_nsec: 250_000_000 };
+const POLL_PAUSE: Duration = Duration::from_millis(10);
 /// The shell's conventional exit code for a command that cannot be started.
 const UNSTARTABLE: u8 = 127;
 /// Shells report death by a signal as this value plus the signal number.
@@ -59,19 +63,21 @@ fn watch_streams(events: Sender<SupervisorEvent>) {
         let (input, errors) = (io::stdin(), io::stderr());
         let mut is_open = true;
         loop {
-            // `poll` reports a closed peer even if no events are requested.
-            let mut streams = vec![PollFd::from_borrowed_fd(errors.as_fd(), PollFlags::empty())];
+            let mut streams = vec![PollFd::from_borrowed_fd(errors.as_fd(), PollFlags::HUP)];
             if is_open {
-                streams.push(PollFd::from_borrowed_fd(input.as_fd(), PollFlags::empty()));
+                streams.push(PollFd::from_borrowed_fd(input.as_fd(), PollFlags::HUP));
             }
-            if poll(&mut streams, None).is_err() {
+            if poll(&mut streams, Some(&POLL_LIMIT)).is_err() {
                 continue;
             }
             let is_closed = |stream: Option<&PollFd<'_>>| stream.is_some_and(|stream| !stream.revents().is_empty());
             let event = match (is_closed(streams.first()), is_closed(streams.get(1))) {
                 (true, _) => SupervisorEvent::Abandoned,
                 (false, true) => SupervisorEvent::Closed,
-                (false, false) => continue,
+                (false, false) => {
+                    thread::sleep(POLL_PAUSE);
+                    continue;
+                }
             };
             is_open = false;
             let was_last = matches!(event, SupervisorEvent::Abandoned);

@@ -18,9 +18,9 @@ use rustix::io::Errno;
 use rustix::process::{self, Pid, WaitOptions, WaitStatus, kill_process, wait};
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::family;
 use super::log::BoundedLog;
 use super::protocol::{NodeCommand, Notice, Supervision};
+use super::{family, shared_memory};
 use crate::error::status_text;
 use labctl_core::model::{RunAs, StopSignal};
 use labctl_core::platform;
@@ -32,8 +32,6 @@ const CHUNK_BYTES: usize = 64 * 1024;
 const KILL_LIMIT: Duration = Duration::from_secs(10);
 /// SIGKILL is repeated at this interval, to catch newly forked processes.
 const KILL_PAUSE: Duration = Duration::from_millis(2);
-/// The kernel's list of shared memory (proc_sysvipc_shm(5)).
-const SEGMENTS: &str = "sysvipc/shm";
 
 pub(super) enum SupervisorEvent {
     /// labctl sent a command.
@@ -217,29 +215,8 @@ fn kill_all(child: Pid, events: &Receiver<SupervisorEvent>) -> bool {
     let mut creators = family::descendants(process::getpid());
     creators.push(child);
     let ended = end_all(child, events);
-    remove_segments(&creators);
+    shared_memory::remove_unused(&creators);
     ended.map_err(|left| send_notice(&Notice::Left(left))).is_ok()
-}
-
-/// Removes unused System V shared memory segments created by these processes. Databases remove their segments only on a
-/// clean shutdown.
-fn remove_segments(creators: &[Pid]) {
-    let segments = platform::read_proc(SEGMENTS).unwrap_or_default();
-    let creators: Vec<i32> = creators.iter().map(|pid| pid.as_raw_nonzero().get()).collect();
-    for id in segments.lines().filter_map(|line| unused(line, &creators)) {
-        // Calling `shmctl` would require `unsafe`. A failure leaks only a few bytes until the next reboot.
-        let mut command = Command::new("ipcrm");
-        command.args(["--shmem-id", &id.to_string()]).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        let _ = command.status();
-    }
-}
-
-/// Returns the ID from a row `key shmid perms size cpid lpid nattch ...`, if the segment is unattached and was created
-/// by one of `creators`.
-fn unused(line: &str, creators: &[i32]) -> Option<i64> {
-    let fields: Vec<&str> = line.split_whitespace().collect();
-    let is_theirs = creators.contains(&fields.get(4)?.parse().ok()?) && *fields.get(6)? == "0";
-    is_theirs.then(|| fields.get(1)?.parse().ok()).flatten()
 }
 
 fn acknowledge(done: io::Result<()>) {
@@ -250,18 +227,4 @@ fn acknowledge(done: io::Result<()>) {
 fn send_notice(notice: &Notice) {
     let mut output = io::stdout().lock();
     let _ = writeln!(output, "{notice}").and_then(|()| output.flush());
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_unattached_segments_of_the_node_are_selected() {
-        let line = "   2359 32768   600   56  4321  4399      0   101   104   101   104 1 2 3 4096 0";
-        assert_eq!(unused(line, &[1, 4321]), Some(32_768));
-        assert_eq!(unused(line, &[432]), None);
-        assert_eq!(unused(&line.replace("4399      0", "4399      1"), &[4321]), None);
-        assert_eq!(unused("       key      shmid perms       size  cpid  lpid nattch", &[4321]), None);
-    }
 }

@@ -25,6 +25,11 @@ pub fn proc_dir() -> io::Result<&'static Path> {
     Ok(Path::new("/proc"))
 }
 
+/// A table of the System V shared memory segments, with a header that names the columns.
+pub fn shared_memory_table() -> io::Result<String> {
+    std::fs::read_to_string("/proc/sysvipc/shm")
+}
+
 /// A directory whose files are kept in memory.
 pub fn memory_dir() -> io::Result<&'static Path> {
     Ok(Path::new("/dev/shm"))

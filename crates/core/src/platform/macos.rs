@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 use std::{env, io};
@@ -18,6 +19,11 @@ pub const MAX_OPEN_FILES: u64 = 10_240;
 
 pub fn proc_dir() -> io::Result<&'static Path> {
     Err(unsupported("/proc is not available on macOS"))
+}
+
+pub fn shared_memory_table() -> io::Result<String> {
+    let output = Command::new("ipcs").args(["-m", "-o", "-p"]).output()?;
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 pub fn memory_dir() -> io::Result<&'static Path> {
