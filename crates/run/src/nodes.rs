@@ -33,6 +33,9 @@ pub async fn choose_backend(
     notify: fn(&str),
     cancel: &CancellationToken,
 ) -> anyhow::Result<Arc<dyn Backend>> {
+    if let Some(warning) = system.platform_warning() {
+        notify(&warning);
+    }
     let (hosting, nodes) = (system.hosting(experiment), nodes.to_vec());
     let (experiment, cancel) = (experiment.clone(), cancel.clone());
     let chosen = spawn_blocking(move || {

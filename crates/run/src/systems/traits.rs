@@ -98,6 +98,11 @@ pub trait System: Debug + Send + Sync {
         Vec::new()
     }
 
+    /// A known reason why the nodes may fail on this machine, with the remedy.
+    fn platform_warning(&self) -> Option<String> {
+        None
+    }
+
     /// Whether consecutive runs reuse the same nodes because they are slow to start. The session must then isolate each
     /// run's data.
     fn shares_nodes(&self) -> bool {

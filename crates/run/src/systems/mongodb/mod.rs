@@ -177,6 +177,17 @@ impl System for Mongo {
         std::iter::once(mongosh(&endpoints.leader, &insert)).chain(read).collect()
     }
 
+    fn platform_warning(&self) -> Option<String> {
+        let kernel = rustix::system::uname().release().to_string_lossy().into_owned();
+        (cfg!(target_os = "linux") && server::breaks_version_8(&kernel)).then(|| {
+            format!(
+                "MongoDB 8 crashes or refuses to start on this kernel (Linux {kernel}; SERVER-121912). If the nodes \
+                 fail, set image = \"mongo:7.0\" in [system.{}], or set program to the mongod of version 7.0",
+                self.name
+            )
+        })
+    }
+
     fn shares_nodes(&self) -> bool {
         // A fault may leave another primary or a diverged oplog behind.
         !self.has_faults

@@ -37,6 +37,13 @@ pub(super) fn check_version(version: &str) -> Result<(), String> {
     }
 }
 
+/// Whether MongoDB 8 fails on a Linux kernel with this release, such as `7.0.0-14-generic`.
+pub(super) fn breaks_version_8(kernel: &str) -> bool {
+    let mut numbers = kernel.split(['.', '-']).map(|number| number.parse().unwrap_or(0));
+    let version: [u32; 3] = std::array::from_fn(|_| numbers.next().unwrap_or(0));
+    ([6, 19, 0]..=[7, 0, 13]).contains(&version)
+}
+
 pub(super) fn spec(node: NodeId, settings: &MongoSettings) -> NodeSpec {
     let fixed = [
         "--nounixsocket",
@@ -71,5 +78,16 @@ pub(super) fn spec(node: NodeId, settings: &MongoSettings) -> NodeSpec {
             ..Lifecycle::default()
         },
         ..server_node(node, settings.program.as_str(), START_TIMEOUT)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::breaks_version_8;
+
+    #[test]
+    fn only_linux_6_19_to_7_0_13_breaks_version_8() {
+        assert!(["6.19.0", "6.19.8-200.fc43.x86_64", "7.0.0-14-generic", "7.0.13"].into_iter().all(breaks_version_8));
+        assert!(!["6.18.44", "6.2.0", "7.0.14-arch1", "7.1", ""].into_iter().any(breaks_version_8));
     }
 }
