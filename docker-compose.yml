@@ -1,17 +1,16 @@
-# The lab's cluster: one leader and five followers. labctl uses this file, and you can also run it directly:
+# The lab's cluster, for starting it by hand: one leader and five followers. `labctl run` generates an equivalent file.
 #
-#   cargo build --release --workspace
-#   WRITE_QUORUM=3 docker compose up -d --build
+#   WRITE_QUORUM=3 docker compose up -d
 #   curl -X PUT -H 'content-type: application/json' -d '{"value":"1"}' 127.0.0.1:8080/kv/k0
 #   docker compose down
 #
-# Every variable below can be set in the shell. Without Rust, or where the host is not
-# Linux, LABNODE_STAGE=source compiles the node in a container.
+# The nodes run the image that labctl built when it last ran the lab on Docker (`cargo run -- run all`). If there is no
+# such image, or with `--build`, Compose compiles node/ in a Rust container. Every variable below can be set in the shell.
 
 x-node: &node
-  image: ${LABNODE_IMAGE:-labnode}
-  # The image is built locally by the leader service.
+  image: ${LABNODE_IMAGE:-labctl-node}
   pull_policy: never
+  command: [node]
   restart: "no"
   read_only: true
   cap_drop: [ALL]
@@ -19,7 +18,7 @@ x-node: &node
   # A healthy node exits immediately on SIGTERM, so a short grace period is enough.
   stop_grace_period: 2s
   healthcheck:
-    test: ["CMD", "/labnode", "health"]
+    test: ["CMD", "/labctl", "health"]
     interval: ${LABNODE_HEALTH_INTERVAL:-2s}
     timeout: 2s
     retries: 5
@@ -59,9 +58,6 @@ services:
     build:
       context: .
       dockerfile: node/Dockerfile
-      target: ${LABNODE_STAGE:-prebuilt}
-      args:
-        LABNODE_BINARY: ${LABNODE_BINARY:-target/*-linux-*/release/labnode}
     environment:
       <<: *environment
       ROLE: leader

@@ -50,6 +50,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     match cli.command {
         Command::Node => return Ok(program::run()),
         Command::Proxy => return Ok(program::run_proxy()),
+        Command::Health => return Ok(program::main(["health".to_owned()])),
         Command::Filter => return Ok(run_filters()),
         Command::Supervise { session: true, program, arguments, .. } => {
             return Ok(supervise_session(&program, &arguments));
@@ -85,7 +86,9 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Validate => experiments::validate(&cli.paths),
         Command::Completions { shell } => completions(shell),
         Command::Man { folder } => manual(&folder),
-        Command::Node | Command::Proxy | Command::Filter | Command::Supervise { .. } => Ok(Exit::Success),
+        Command::Node | Command::Proxy | Command::Health | Command::Filter | Command::Supervise { .. } => {
+            Ok(Exit::Success)
+        }
     };
     let exit = exit.map_err(|error| suggestion::complete_command(error, &cli.paths))?;
     Ok(if output::has_failed() { Exit::Machine.into() } else { exit.into() })

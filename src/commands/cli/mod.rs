@@ -152,6 +152,9 @@ pub enum Command {
     /// Run a proxy that injects delays and faults, configured by variables such as PROXY_TO (used by `run`)
     #[command(hide = true)]
     Proxy,
+    /// Check the node at LISTEN_ADDR (used by docker-compose.yml)
+    #[command(hide = true)]
+    Health,
     /// Generate the workload for a run described on standard input (used by `run` on a swarm)
     #[command(hide = true)]
     Drive,
