@@ -1,30 +1,34 @@
-//! The leader, which versions and applies writes, replicates them and waits for a quorum.
+//! The leader's write path: apply the write locally, send it to every follower concurrently, respond after W
+//! acknowledgements, and let the remaining messages finish in the background.
 //!
-//! The write path starts at [`Leader::put`]. Replication messages are sent either independently (`replication.rs`) or
-//! over FIFO links (`ordered.rs`). `catch_up.rs` resends writes that a follower missed.
+//! Read this file from [`Leader::put`] downwards. The submodules contain what the lab adds to this algorithm: injected
+//! delays and tracing (`replication.rs`), ordered links (`ordered.rs`) and the repair of followers (`catch_up.rs`).
 
 mod catch_up;
+mod error;
 mod ordered;
 mod replication;
+mod status;
 #[cfg(test)]
 mod tests;
 
-use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use futures_util::future::join_all;
+use labctl_network::clock::Clock;
+use labctl_network::delay::Delays;
 use tokio::sync::mpsc;
 
 use self::ordered::OrderedLinks;
-use self::replication::Replicator;
+use self::replication::{Message, Replicator};
 use crate::config::{LinkOrder, NodeConfig};
-use crate::store::Store;
-use crate::trace::{Sending, Trace};
+use crate::store::{KeyId, Store};
+use crate::trace::Sending;
 use crate::transport::Transport;
-use crate::wire::{LeaderRecord, PutDone, Replicate};
+use crate::wire::{PutDone, Replicate};
 pub use catch_up::{MAX_ATTEMPTS as CATCH_UP_ATTEMPTS, POLL_INTERVAL as CATCH_UP_POLL_INTERVAL};
-use labctl_network::clock::Clock;
-use labctl_network::delay::{Delays, LinkDelays};
+pub use error::{QuorumError, QuorumFailure};
 
 /// A client's write.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -48,7 +52,7 @@ pub struct Leader {
     /// The authoritative data.
     pub store: Arc<Store>,
     replicator: Arc<Replicator>,
-    /// The ordered links, if configured. The first write initializes them; see [`Leader::start_tasks`].
+    /// The ordered links, if configured. The first write initializes them; see [`Leader::start_links`].
     ordered: OnceLock<Option<OrderedLinks>>,
 }
 
@@ -74,154 +78,104 @@ impl Leader {
     /// # Errors
     /// Fails if the quorum becomes unreachable or the request times out. The write is not rolled back.
     pub async fn put(&self, write: Write, started_us: u64) -> Result<PutDone, QuorumError> {
-        let (version, results) = self.replicate(&write);
+        // Apply the write locally, and create one message per follower.
+        let (version, messages) = self.apply(&write);
+        let followers = messages.len();
+
+        // Send the messages from a separate task, so that the slow ones can finish after the client has its response.
+        let (sender, results) = mpsc::channel(followers.max(1));
+        tokio::spawn(replicate(messages, sender, self.clock, self.config.replication_timeout));
+
+        // Respond as soon as W followers have acknowledged the write.
         let required = self.config.write_quorum;
-        let elapsed = Duration::from_micros(self.clock.now_us().saturating_sub(started_us));
-        let remaining = self.config.request_timeout.saturating_sub(elapsed);
-        let (acks, reached) = wait_for_quorum(&self.clock, remaining, results, required).await;
-        match reached {
-            Ok(()) => {
-                Ok(PutDone { status: "ok".to_owned(), key: write.key, value: write.value, version, acks, required })
+        let mut acks = 0;
+        let quorum = wait_for_quorum(results, followers, required, &mut acks);
+        let failure = match self.clock.timeout(self.time_left(started_us), quorum).await {
+            Ok(Ok(())) => {
+                let Write { key, value, .. } = write;
+                return Ok(PutDone { status: "ok".to_owned(), key, value, version, acks, required });
             }
-            Err(failure) => Err(QuorumError { failure, acks, required, version }),
-        }
+            Ok(Err(failure)) => failure,
+            Err(_elapsed) => QuorumFailure::Timeout,
+        };
+        Err(QuorumError { failure, acks, required, version })
     }
 
-    /// Applies a write and starts replicating it. Returns its version and a channel that reports, for each follower,
-    /// whether the write was acknowledged.
-    fn replicate(&self, write: &Write) -> (u64, mpsc::Receiver<bool>) {
-        let ordered = self.ordered.get_or_init(|| self.start_tasks()).as_ref();
-        let (results, receiver) = mpsc::channel(self.config.followers.len().max(1));
+    /// Stores a write under the next version. Returns that version and the write's messages.
+    fn apply(&self, write: &Write) -> (u64, Vec<Message>) {
+        let ordered = self.ordered.get_or_init(|| self.start_links()).as_ref();
+        // The store is locked during the callback, so messages enter ordered links in version order.
+        self.store.write(&write.key, &write.value, |key_id, version| {
+            (version, self.messages(write, key_id, version, ordered))
+        })
+    }
+
+    /// Creates one message per follower, each with its own injected delay.
+    fn messages(&self, write: &Write, key_id: KeyId, version: u64, ordered: Option<&OrderedLinks>) -> Vec<Message> {
+        let id = write.id.unwrap_or(version);
         let key: Arc<str> = Arc::from(write.key.as_str());
-        // Send while the store is locked, so that messages enter ordered links in version order.
-        let (version, messages) = self.store.write(&write.key, &write.value, |key_id, version| {
-            let id = write.id.unwrap_or(version);
-            let body = Arc::new(Replicate { value: write.value.clone(), version: Some(version), catch_up: false });
-            let send = |(follower, link): (u16, &LinkDelays)| {
-                let (key, body) = (Arc::clone(&key), Arc::clone(&body));
-                let sending = |delays| Sending::new(id, version, key_id, follower, delays);
-                match ordered {
-                    // The link computes the delay, which depends on the messages already queued.
-                    Some(links) => links.send(sending(Delays::default()), key, body),
-                    None => {
-                        let delays = link.draw(self.config.delay_seed, id, follower);
-                        self.replicator.send(sending(delays), key, body)
-                    }
+        let body = Arc::new(Replicate { value: write.value.clone(), version: Some(version), catch_up: false });
+        let mut messages = Vec::with_capacity(self.config.links.len());
+        for (follower, link) in (0..).zip(&self.config.links) {
+            let (key, body) = (Arc::clone(&key), Arc::clone(&body));
+            messages.push(match ordered {
+                None => {
+                    let delays = link.draw(self.config.delay_seed, id, follower);
+                    self.replicator.send(Sending::new(id, version, key_id, follower, delays), key, body)
                 }
-            };
-            (version, (0..).zip(&self.config.links).map(send).collect())
-        });
-        tokio::spawn(Arc::clone(&self.replicator).finish(messages, results));
-        (version, receiver)
+                // An ordered link computes the delay, which depends on the messages that are already queued.
+                Some(links) => links.send(Sending::new(id, version, key_id, follower, Delays::default()), key, body),
+            });
+        }
+        messages
+    }
+
+    /// The remainder of the timeout of a request that arrived at `started_us`.
+    fn time_left(&self, started_us: u64) -> Duration {
+        let elapsed = Duration::from_micros(self.clock.now_us().saturating_sub(started_us));
+        self.config.request_timeout.saturating_sub(elapsed)
     }
 
     /// Starts the catch-up workers and any ordered links, whose epoch is the current time. This runs on the first
     /// write, because no follower can be behind before then.
-    fn start_tasks(&self) -> Option<OrderedLinks> {
+    fn start_links(&self) -> Option<OrderedLinks> {
         self.replicator.start_catching_up(&self.store);
         (self.config.link_order == LinkOrder::Ordered).then(|| OrderedLinks::start(&self.replicator))
     }
-
-    /// Returns the number of unfinished replications and pending catch-up entries.
-    ///
-    /// Catch-up entries for [unreachable](Self::unreachable) followers are excluded, so the count reaches zero despite
-    /// failures. That takes up to about `CATCH_UP_ATTEMPTS` + 1 replication timeouts after the last write. On an
-    /// ordered link, a sent message counts until its response arrives, which can add one more timeout.
-    pub fn in_flight(&self) -> u64 {
-        self.replicator.in_flight()
-    }
-
-    /// Returns the followers for which catch-up has failed `CATCH_UP_ATTEMPTS` times in a row. The leader keeps
-    /// retrying them, and their entries count as in flight again once they respond. The list is empty if catch-up is
-    /// disabled.
-    pub fn unreachable(&self) -> Vec<String> {
-        self.replicator.unreachable()
-    }
-
-    /// Returns the first sequence number and up to `limit` trace records in `from..end`; see [`Trace::read`].
-    pub fn records(&self, from: u64, end: u64, limit: usize) -> (u64, Vec<LeaderRecord>) {
-        let (first, records) = self.replicator.trace.read(from, end, limit);
-        let keys = self.store.keys(records.iter().map(|record| record.key));
-        let records = records.iter().zip(keys).map(|(record, key)| LeaderRecord {
-            write: record.write,
-            version: record.version,
-            key: key.as_ref().to_owned(),
-            follower: u32::from(record.follower),
-            delay_us: u64::from(record.delay_us),
-            ack_delay_us: u64::from(record.ack_delay_us),
-            sent_us: record.sent_us(),
-            acked_us: record.acked_us(),
-            outcome: record.outcome,
-        });
-        (first, records.collect())
-    }
-
-    /// The trace of replication messages.
-    pub fn trace(&self) -> &Trace<Sending> {
-        &self.replicator.trace
-    }
 }
 
-impl fmt::Debug for Leader {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Leader").field("config", &self.config).finish_non_exhaustive()
-    }
-}
-
-/// Why a write's quorum was missed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum QuorumFailure {
-    /// Too few replications are still pending to reach the quorum.
-    Unreachable,
-    /// The request timed out.
-    Timeout,
-}
-
-/// A write that did not reach its quorum. The write stays applied on the leader.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("write {version} has {acks} of {required} acknowledgements, {}", match .failure {
-    QuorumFailure::Unreachable => "and too few followers remain to reach the quorum",
-    QuorumFailure::Timeout => "and the request timed out",
-})]
-pub struct QuorumError {
-    /// The cause of the failure.
-    pub failure: QuorumFailure,
-    /// Acknowledgements so far.
-    pub acks: u32,
-    /// Acknowledgements needed.
-    pub required: u32,
-    /// The write's version.
-    pub version: u64,
-}
-
-/// Waits until `required` acknowledgements arrive, the quorum becomes unreachable or `limit` expires. Returns the
-/// acknowledgement count along with the outcome.
-///
-/// `results` yields one item per replication, `true` if it was acknowledged. The channel's capacity must equal the
-/// number of replications.
-async fn wait_for_quorum(
-    clock: &Clock,
-    limit: Duration,
-    mut results: mpsc::Receiver<bool>,
-    required: u32,
-) -> (u32, Result<(), QuorumFailure>) {
-    let mut running = results.max_capacity();
-    let mut acks = 0_u32;
-    let count = async {
-        while acks < required {
-            if running < (required - acks) as usize {
-                return Err(QuorumFailure::Unreachable);
-            }
-            match results.recv().await {
-                Some(acked) => {
-                    running = running.saturating_sub(1);
-                    acks += u32::from(acked);
-                }
-                None => running = 0,
-            }
+/// Delivers a write's messages concurrently, and abandons those that take longer than `timeout`.
+async fn replicate(mut messages: Vec<Message>, results: mpsc::Sender<bool>, clock: Clock, timeout: Duration) {
+    let deliveries = join_all(messages.iter_mut().map(|message| deliver(message, &results)));
+    if clock.timeout(timeout, deliveries).await.is_err() {
+        for message in &mut messages {
+            message.abandon();
         }
-        Ok(())
-    };
-    let reached = clock.timeout(limit, count).await.unwrap_or(Err(QuorumFailure::Timeout));
-    (acks, reached)
+    }
+}
+
+/// Delivers one message, and reports whether the follower acknowledged it.
+async fn deliver(message: &mut Message, results: &mpsc::Sender<bool>) {
+    let is_acknowledged = message.deliver().await;
+    // The channel has room for every result. It is closed once the client has its response, which is not an error.
+    let _ = results.try_send(is_acknowledged);
+}
+
+/// Counts acknowledgements in `acks` until there are `required`. Fails as soon as too few messages are `pending`.
+async fn wait_for_quorum(
+    mut results: mpsc::Receiver<bool>,
+    mut pending: usize,
+    required: u32,
+    acks: &mut u32,
+) -> Result<(), QuorumFailure> {
+    while *acks < required {
+        if pending < (required - *acks) as usize {
+            return Err(QuorumFailure::Unreachable);
+        }
+        // The channel closes when the remaining messages are abandoned.
+        let is_acknowledged = results.recv().await.ok_or(QuorumFailure::Unreachable)?;
+        pending -= 1;
+        *acks += u32::from(is_acknowledged);
+    }
+    Ok(())
 }

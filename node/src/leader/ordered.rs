@@ -16,7 +16,7 @@ use futures_util::FutureExt;
 use rand::Rng;
 use tokio::sync::{mpsc, oneshot};
 
-use super::replication::{InFlight, Replicator, TrackedMessage};
+use super::replication::{Message, Replicator, TrackedMessage};
 use crate::trace::Sending;
 use crate::transport::{Answer, Closed, Connection, TransportError};
 use crate::wire::Replicate;
@@ -80,7 +80,7 @@ impl OrderedLinks {
     }
 
     /// Queues a message for its follower. Calls must be in version order.
-    pub(super) fn send(&self, mut sending: Sending, key: Arc<str>, body: Arc<Replicate>) -> InFlight {
+    pub(super) fn send(&self, mut sending: Sending, key: Arc<str>, body: Arc<Replicate>) -> Message {
         let Queue { write, messages } = &self.links[usize::from(sending.follower)];
         let clock = self.replicator.clock;
         let now_us = clock.now_us();
@@ -97,7 +97,7 @@ impl OrderedLinks {
             clock.sleep_until_us(acked_us).await;
             Ok(())
         };
-        (message, delivery.boxed())
+        Message::new(message, delivery.boxed())
     }
 }
 

@@ -1,14 +1,11 @@
 //! Sends replication messages and tracks their outcomes.
 
-use std::future::poll_fn;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::task::Poll;
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use tokio::sync::mpsc;
 use tracing::{debug, info, warn};
 
 use super::catch_up::{Backlog, CatchUpWorker};
@@ -31,9 +28,6 @@ pub(super) struct Replicator {
     /// One backlog per follower, or none if catch-up is disabled.
     backlogs: Vec<Arc<Backlog>>,
 }
-
-/// An unfinished message and the future that completes its delivery.
-pub(super) type InFlight = (Arc<TrackedMessage>, BoxFuture<'static, Result<(), TransportError>>);
 
 impl Replicator {
     pub(super) fn new(config: Arc<NodeConfig>, clock: Clock, transport: Arc<dyn Transport>) -> Self {
@@ -88,7 +82,7 @@ impl Replicator {
     }
 
     /// Sends a message over an independent link, with the delays in `sending`.
-    pub(super) fn send(self: &Arc<Self>, sending: Sending, key: Arc<str>, body: Arc<Replicate>) -> InFlight {
+    pub(super) fn send(self: &Arc<Self>, sending: Sending, key: Arc<str>, body: Arc<Replicate>) -> Message {
         let [delay, ack_delay] = [sending.delay_us, sending.ack_delay_us].map(|us| Duration::from_micros(us.into()));
         let message = self.track(sending);
         let sent = Arc::clone(&message);
@@ -101,39 +95,42 @@ impl Replicator {
             clock.sleep(ack_delay).await;
             Ok(())
         };
-        (message, delivery.boxed())
+        Message::new(message, delivery.boxed())
+    }
+}
+
+/// One write on its way to one follower.
+pub(super) struct Message {
+    /// The trace record and the future that completes the delivery. `None` once the message has an outcome.
+    pending: Option<(Arc<TrackedMessage>, Delivery)>,
+}
+
+type Delivery = BoxFuture<'static, Result<(), TransportError>>;
+
+impl Message {
+    pub(super) fn new(tracked: Arc<TrackedMessage>, delivery: Delivery) -> Self {
+        Self { pending: Some((tracked, delivery)) }
     }
 
-    /// Drives a write's messages concurrently and cancels those that time out. Each outcome is recorded in the trace
-    /// before it is sent to `results` to count towards the quorum.
-    ///
-    /// The messages start together, so they share one task and one timer.
-    pub(super) async fn finish(self: Arc<Self>, messages: Vec<InFlight>, results: mpsc::Sender<bool>) {
-        let end = |(message, delivery): InFlight, outcome, error| {
-            message.ended(outcome, error);
-            // Dropping the future cancels a message that is still queued on an ordered link.
-            drop(delivery);
-            // Release the in-flight count before reporting the result.
-            drop(message);
-            // The channel has capacity for every result, but is closed once the client has its response.
-            let _ = results.try_send(outcome == Outcome::Acked);
-        };
-        let mut messages: Vec<Option<InFlight>> = messages.into_iter().map(Some).collect();
-        let all = poll_fn(|cx| {
-            for slot in &mut messages {
-                let Some((message, mut delivery)) = slot.take() else { continue };
-                match delivery.as_mut().poll(cx) {
-                    Poll::Ready(Ok(())) => end((message, delivery), Outcome::Acked, None),
-                    Poll::Ready(Err(error)) => end((message, delivery), Outcome::Failed, Some(error)),
-                    Poll::Pending => *slot = Some((message, delivery)),
-                }
-            }
-            if messages.iter().all(Option::is_none) { Poll::Ready(()) } else { Poll::Pending }
-        });
-        if self.clock.timeout(self.config.replication_timeout, all).await.is_err() {
-            for late in messages.into_iter().flatten() {
-                end(late, Outcome::Timeout, None);
-            }
+    /// Waits for the injected delay and the follower's response. Returns whether the follower acknowledged the write.
+    /// By then, the trace contains the outcome and the message no longer counts as in flight.
+    pub(super) async fn deliver(&mut self) -> bool {
+        let Some((_, delivery)) = &mut self.pending else { return false };
+        let error = delivery.await.err();
+        let outcome = if error.is_none() { Outcome::Acked } else { Outcome::Failed };
+        self.end(outcome, error);
+        outcome == Outcome::Acked
+    }
+
+    /// Records a timeout, unless the message already has an outcome.
+    pub(super) fn abandon(&mut self) {
+        self.end(Outcome::Timeout, None);
+    }
+
+    /// Dropping the delivery also cancels a message that is still queued on an ordered link.
+    fn end(&mut self, outcome: Outcome, error: Option<TransportError>) {
+        if let Some((tracked, _delivery)) = self.pending.take() {
+            tracked.ended(outcome, error);
         }
     }
 }
