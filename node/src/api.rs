@@ -18,8 +18,8 @@ use crate::follower::Follower;
 use crate::leader::{QuorumError, Write};
 use crate::node::Node;
 use crate::wire::{
-    BatchReplicated, CopyAnswer, ErrorBody, Put, PutDone, Replicate, ReplicateBatch, ReplicateCopy, Replicated, Value,
-    WRITE_ID_HEADER,
+    BatchReplicated, CopyAnswer, ErrorBody, LEADER_ID_HEADER, Put, PutDone, Replicate, ReplicateBatch, ReplicateCopy,
+    Replicated, Value, WRITE_ID_HEADER,
 };
 use error::ApiError;
 use request::{App, KeyInPath, MAX_PUT_BYTES, MAX_REPLICATE_BYTES};
@@ -78,25 +78,33 @@ async fn replicate(
     request: Request,
 ) -> Result<Json<Replicated>, ApiError> {
     let follower = follower(&app)?;
+    let leader = leader_id(request.headers());
     let body: Replicate = request::parse(&app.body(request, MAX_REPLICATE_BYTES).await?)?;
-    Ok(Json(follower.replicate(&key, &body)))
+    Ok(Json(follower.replicate_from(leader, &key, &body)))
 }
 
 /// Applies a batch in order. Each message is accepted or rejected independently.
 async fn replicate_batch(State(app): State<App>, request: Request) -> Result<Json<BatchReplicated>, ApiError> {
     let follower = follower(&app)?;
+    let leader = leader_id(request.headers());
     let bytes = app.body(request, MAX_REPLICATE_BYTES).await?;
     let ReplicateBatch { copies } = request::parse(&bytes)?;
-    let apply = |copy: ReplicateCopy<'_>| {
-        let ReplicateCopy { key, value, version, catch_up } = copy;
-        if let Err(ApiError { body: ErrorBody { error, message, .. }, .. }) = request::check_key(&key) {
-            return CopyAnswer { error: Some(error), message: Some(message), ..CopyAnswer::default() };
-        }
-        let done = follower.replicate(&key, &Replicate { value: value.into_owned(), version, catch_up });
-        CopyAnswer { applied: Some(done.applied), version: Some(done.version), ..CopyAnswer::default() }
-    };
-    let answers = copies.into_iter().map(apply).collect();
+    let answers = copies.into_iter().map(|copy| apply_copy(follower, leader, copy)).collect();
     Ok(Json(BatchReplicated { answers, started_us: Some(follower.started_us) }))
+}
+
+fn apply_copy(follower: &Follower, leader: Option<u64>, copy: ReplicateCopy<'_>) -> CopyAnswer {
+    let ReplicateCopy { key, value, version, catch_up } = copy;
+    if let Err(ApiError { body: ErrorBody { error, message, .. }, .. }) = request::check_key(&key) {
+        return CopyAnswer { error: Some(error), message: Some(message), ..CopyAnswer::default() };
+    }
+    let done = follower.replicate_from(leader, &key, &Replicate { value: value.into_owned(), version, catch_up });
+    CopyAnswer { applied: Some(done.applied), version: Some(done.version), ..CopyAnswer::default() }
+}
+
+/// The sender's ID. Other implementations of the leader do not send one.
+fn leader_id(headers: &HeaderMap) -> Option<u64> {
+    headers.get(LEADER_ID_HEADER)?.to_str().ok()?.parse().ok()
 }
 
 fn follower(app: &App) -> Result<&Follower, ApiError> {

@@ -51,6 +51,11 @@ struct Inner {
     last_version: u64,
     ids: HashMap<Arc<str>, KeyId>,
     entries: Vec<Entry>,
+    /// The term of each entry. A term is the number of leader processes that a follower had seen when it first heard
+    /// from the entry's leader, so the writes of a restarted leader have a higher term.
+    terms: Vec<usize>,
+    /// The IDs of the leader processes, in order of their first write.
+    leaders: Vec<u64>,
 }
 
 impl Store {
@@ -60,7 +65,7 @@ impl Store {
         let mut inner = self.lock();
         inner.last_version += 1;
         let version = inner.last_version;
-        let id = inner.put(key, value, version);
+        let id = inner.put(key, value, 0, version);
         observe(id, version)
     }
 
@@ -76,14 +81,31 @@ impl Store {
         order: ReplicationOrder,
         observe: impl FnOnce(Received),
     ) -> Received {
+        self.replicate_from(None, key, value, version, order, observe)
+    }
+
+    /// Like [`Self::replicate`], but a write from a later leader process is newer regardless of its version. A write
+    /// without a leader ID belongs to the latest leader.
+    pub(crate) fn replicate_from(
+        &self,
+        leader: Option<u64>,
+        key: &str,
+        value: &str,
+        version: Option<u64>,
+        order: ReplicationOrder,
+        observe: impl FnOnce(Received),
+    ) -> Received {
         let mut inner = self.lock();
-        let stored = inner.ids.get(key).map(|&id| (id, inner.at(id).version));
-        let version = version.unwrap_or(stored.map_or(1, |(_, stored)| stored.saturating_add(1)));
+        let term = inner.term_of(leader);
+        let stored = inner.ids.get(key).map(|&id| (id, inner.terms[id.0 as usize], inner.at(id).version));
+        let version = version.unwrap_or(stored.map_or(1, |(_, _, held)| held.saturating_add(1)));
         let arrival = match stored {
-            Some((key, stored)) if order == ReplicationOrder::Version && version <= stored => {
-                Received { key, version, applied: false, held: stored }
+            Some((key, held_term, held))
+                if order == ReplicationOrder::Version && (term, version) <= (held_term, held) =>
+            {
+                Received { key, version, applied: false, held }
             }
-            _ => Received { key: inner.put(key, value, version), version, applied: true, held: version },
+            _ => Received { key: inner.put(key, value, term, version), version, applied: true, held: version },
         };
         observe(arrival);
         arrival
@@ -126,13 +148,25 @@ impl Inner {
         &self.entries[id.0 as usize]
     }
 
+    fn term_of(&mut self, leader: Option<u64>) -> usize {
+        let Some(leader) = leader else { return self.leaders.len() };
+        match self.leaders.iter().rposition(|known| *known == leader) {
+            Some(index) => index + 1,
+            None => {
+                self.leaders.push(leader);
+                self.leaders.len()
+            }
+        }
+    }
+
     /// Inserts or overwrites an entry.
-    fn put(&mut self, key: &str, value: &str, version: u64) -> KeyId {
+    fn put(&mut self, key: &str, value: &str, term: usize, version: u64) -> KeyId {
         let value = Arc::from(value);
         if let Some(&id) = self.ids.get(key) {
             let entry = &mut self.entries[id.0 as usize];
             entry.value = value;
             entry.version = version;
+            self.terms[id.0 as usize] = term;
             return id;
         }
         // Memory runs out long before the index overflows a `u32`.
@@ -140,6 +174,7 @@ impl Inner {
         let key: Arc<str> = Arc::from(key);
         self.ids.insert(Arc::clone(&key), id);
         self.entries.push(Entry { key, value, version });
+        self.terms.push(term);
         id
     }
 }

@@ -12,6 +12,10 @@ pub use crate::config::Role;
 /// The header that carries the client's write ID. Without it, the leader uses the version as the ID.
 pub const WRITE_ID_HEADER: &str = "x-write-id";
 
+/// The header of a replication request that identifies the leader's process. A restarted leader assigns versions from 1
+/// again, so followers compare versions only between writes of the same process.
+pub const LEADER_ID_HEADER: &str = "x-leader-id";
+
 /// The response to `GET /health`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Health {

@@ -113,3 +113,14 @@ proptest! {
         prop_assert_eq!(by_version.get("k").unwrap().version, 20);
     }
 }
+
+#[test]
+fn a_late_write_of_a_former_leader_is_ignored() {
+    let store = Store::default();
+    let mut applied = Vec::new();
+    for (leader, version) in [(70, 5), (30, 1), (70, 6), (30, 1), (30, 2)] {
+        let order = ReplicationOrder::Version;
+        applied.push(store.replicate_from(Some(leader), "k", "v", Some(version), order, |_| {}).applied);
+    }
+    assert_eq!(applied, [true, true, false, false, true]);
+}

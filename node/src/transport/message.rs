@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 use std::error::Error;
+use std::sync::LazyLock;
+use std::time::UNIX_EPOCH;
 
 use axum::http::{Request, StatusCode, header};
 use bytes::Bytes;
@@ -11,10 +13,15 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::TransportError;
-use crate::wire::{BatchReplicated, CopyAnswer, Replicate, ReplicateBatch, ReplicateCopy, Replicated};
+use crate::wire::{
+    BatchReplicated, CopyAnswer, LEADER_ID_HEADER, Replicate, ReplicateBatch, ReplicateCopy, Replicated,
+};
 
 /// Every character but the unreserved ones of RFC 3986.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+/// Identifies this process to followers: the time of its first replication request, in microseconds.
+static LEADER_ID: LazyLock<u64> = LazyLock::new(|| UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64);
 
 /// Builds the request that replicates one write. `host` may be empty for in-process calls.
 pub(crate) fn request(host: &str, key: &str, body: &Replicate) -> Result<Request<Full<Bytes>>, TransportError> {
@@ -41,6 +48,7 @@ fn post(host: &str, path: &str, body: &impl Serialize) -> Result<Request<Full<By
     Request::post(path)
         .header(header::HOST, host)
         .header(header::CONTENT_TYPE, "application/json")
+        .header(LEADER_ID_HEADER, *LEADER_ID)
         .body(Full::from(json))
         .map_err(|error| request_error(&error))
 }
@@ -54,9 +62,11 @@ pub(crate) fn request_bytes(host: &str, key: &str, body: &Replicate) -> Result<B
     let (head, body) = request(host, key, body)?.into_parts();
     let body = body.into_inner().unwrap_or_default();
     let lines = format!(
-        "{} {} HTTP/1.1\r\nhost: {host}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n",
+        "{} {} HTTP/1.1\r\nhost: {host}\r\ncontent-type: application/json\r\n{LEADER_ID_HEADER}: {}\r\n\
+         content-length: {}\r\n\r\n",
         head.method,
         head.uri.path(),
+        *LEADER_ID,
         body.len(),
     );
     Ok([lines.as_bytes(), &body].concat().into())

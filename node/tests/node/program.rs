@@ -24,6 +24,17 @@ fn invalid_variable_exits_with_2() {
 }
 
 #[test]
+fn followers_that_compare_versions_apply_the_writes_of_a_restarted_leader() {
+    let followers = [Node::start(&[("ROLE", "follower"), ("REPLICATION_ORDER", "version")])];
+    for (value, link) in [("first", "independent"), ("second", "independent"), ("third", "ordered")] {
+        let leader = Node::leader(&followers, &[("WRITE_QUORUM", "1"), ("REPLICATION_LINK", link)]);
+        let (status, body) = leader.put("k", value);
+        assert_eq!((status, body["version"].as_u64()), (200, Some(1)));
+        assert_eq!(followers[0].request("GET", "/kv/k", "").1["value"], value);
+    }
+}
+
+#[test]
 fn an_address_in_use_is_named() {
     let node = Node::follower();
     let vars = [("ROLE", "follower"), ("LISTEN_ADDR", node.address.as_str())];
