@@ -27,7 +27,7 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
       - name: Run the lab
-        run: cargo run --release -- run all
+        run: cargo run -- run all
       - name: Show the tables
         if: always()
         run: |
@@ -60,7 +60,7 @@ jobs:
         with:
           distribution: temurin
           java-version: "17" # Cassandra 5.0 does not start on later versions
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: bash .ci/run
 
   macos:
@@ -70,7 +70,7 @@ jobs:
       - uses: actions/checkout@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
-      - run: cargo run --release -- run all
+      - run: cargo run -- run all
       - run: cargo test --workspace
 
   minimum-rust:

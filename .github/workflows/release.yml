@@ -9,9 +9,23 @@ permissions:
   contents: write
   packages: write
 
+# A published release may be immutable, so it stays a draft until every archive has been uploaded.
 jobs:
-  release:
+  draft:
+    runs-on: ubuntu-24.04
+    env:
+      GH_TOKEN: ${{ github.token }}
+    steps:
+      - uses: actions/checkout@v5
+      - name: Check that the tag matches the version
+        run: test "v$(sed -n 's/^version = "\(.*\)"$/\1/p' Cargo.toml)" = "$GITHUB_REF_NAME"
+      - name: Create the draft
+        run: gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes
+
+  archive:
+    needs: draft
     strategy:
+      fail-fast: false # one platform's failure must not cancel the others; its job can be repeated alone
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
     runs-on: ${{ matrix.runner }}
@@ -23,24 +37,28 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
-      - name: Check that the tag matches the version
-        run: test "v$(cargo pkgid --package labctl | sed 's/.*[#@]//')" = "$GITHUB_REF_NAME"
+      - name: Install the linker for an old glibc
+        if: runner.os == 'Linux'
+        run: |
+          python3 -m venv "$RUNNER_TEMP/zigbuild"
+          "$RUNNER_TEMP/zigbuild/bin/pip" install cargo-zigbuild==0.24.1 ziglang==0.17.1
+          echo "$RUNNER_TEMP/zigbuild/bin" >> "$GITHUB_PATH"
       - name: Build the archive
         run: scripts/archive dist
-      - name: Publish the archive
-        run: |
-          gh release create "$GITHUB_REF_NAME" --generate-notes || gh release view "$GITHUB_REF_NAME"
-          gh release upload --clobber "$GITHUB_REF_NAME" dist/*
+      - name: Upload the archive
+        run: gh release upload --clobber "$GITHUB_REF_NAME" dist/*
       - name: Publish the image
         if: runner.os == 'Linux'
         run: |
           echo "$GH_TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
           scripts/image "${IMAGE,,}:${GITHUB_REF_NAME#v}-$(uname -m)"
           docker push "${IMAGE,,}:${GITHUB_REF_NAME#v}-$(uname -m)"
-  image:
-    needs: release
+
+  publish:
+    needs: archive
     runs-on: ubuntu-24.04
     env:
+      GH_TOKEN: ${{ github.token }}
       IMAGE: ghcr.io/${{ github.repository }}
     steps:
       - name: One image for both architectures
@@ -48,3 +66,5 @@ jobs:
           echo "${{ github.token }}" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
           version=${IMAGE,,}:${GITHUB_REF_NAME#v}
           docker buildx imagetools create --tag "$version" --tag "${IMAGE,,}:latest" "$version-x86_64" "$version-aarch64"
+      - name: Publish the release
+        run: gh release edit "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft=false
