@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::lab::files;
+use labctl::data::{RunData, WriteOutcome};
+
+use crate::lab::{Lab, files};
 use crate::program;
 
 type Files = BTreeMap<PathBuf, Vec<u8>>;
@@ -47,4 +49,15 @@ fn simulation_with_faults_is_reproducible() {
     let [data, _] = written_twice("partition");
     let faults = String::from_utf8(data[Path::new("partition/W3/faults.csv")].clone()).unwrap();
     assert!(faults.contains(",f2,partition,from leader") && faults.contains(",f2,heal,"), "{faults}");
+}
+
+#[test]
+fn an_asynchronous_leader_that_is_killed_at_a_write_loses_every_acknowledged_write() {
+    let lab = Lab::new(labctl::catalog::LAB);
+    let ended = lab.run(&["run", "0", "--backend", "sim", "-e", "lab-ordered-failover", "--no-report"]);
+    assert!(ended.code == Some(0) && !ended.stderr.contains("skipped"), "{ended:?}");
+    let run = RunData::load(&lab.path("data/lab-ordered-failover/W0")).unwrap();
+    let acknowledged = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok).count();
+    assert!((41..=50).contains(&acknowledged), "{acknowledged} writes succeeded before write 50");
+    assert!(run.failover.unwrap().held.unwrap().store.is_empty());
 }

@@ -24,6 +24,10 @@ pub const ANSWER_MARGIN: Duration = Duration::from_secs(5);
 /// The timeout for a read.
 pub const READ_LIMIT: Duration = Duration::from_secs(5);
 
+/// The latency of a successful write that waits for nothing in virtual time, as at W = 0. Without it, the whole workload
+/// would happen in one instant, and no fault could start between two writes.
+const SHORTEST_WRITE: Duration = Duration::from_micros(1);
+
 /// A client of one cluster's nodes.
 pub trait Client: Clone + Send + Sync + 'static {
     /// Sends one write to the leader and waits for the response or the client's timeout.
@@ -166,7 +170,12 @@ impl Client for DirectClient {
         let started_us = self.clock.now_us();
         let write = Write { key: write.key.to_string(), value: write.value.clone(), id: Some(write.id.get()) };
         match self.clock.timeout(self.write_limit, leader.put(write, started_us)).await {
-            Ok(Ok(accepted)) => acknowledged(200, &accepted),
+            Ok(Ok(accepted)) => {
+                if self.clock.now_us() == started_us {
+                    self.clock.sleep(SHORTEST_WRITE).await;
+                }
+                acknowledged(200, &accepted)
+            }
             Ok(Err(error)) => {
                 let (status, body) = api::quorum_refusal(error);
                 rejected(status.as_u16(), &body)
