@@ -27,6 +27,7 @@ mod released;
 mod reporting;
 mod running;
 mod simulation;
+mod spreadsheets;
 mod staleness;
 mod stored;
 mod surroundings;

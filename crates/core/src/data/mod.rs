@@ -2,12 +2,14 @@
 
 mod aside;
 mod cross_check;
+mod files;
 mod folder;
 mod history;
 mod lock;
 mod manifest;
 mod placement;
 mod read;
+mod row_order;
 mod rows;
 mod staging;
 #[cfg(test)]

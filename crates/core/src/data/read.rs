@@ -1,38 +1,21 @@
 //! Loads and validates a run directory. All of its contents are treated as untrusted.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsStr;
-use std::fs::File;
-use std::io::{self, Read as _, Seek as _};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use labctl_history::Kind;
-use serde::de::DeserializeOwned;
 
 use super::cross_check::MessageIndex;
+use super::files::{invalid, read_csv, read_json, read_rows};
 use super::manifest::OLDEST_SCHEMA;
 use super::{
     ArrivalRow, ClientHistory, DataError, FailoverRecord, FaultRow, HistoryRow, Manifest, ReadRow, ReplicationRow,
     RunData, SCHEMA, Snapshot, WriteRow, at_once,
 };
-use crate::config::refuse_pointer;
-use crate::model::{Columns, Keys, Micros, NodeId, Packed, Quorum, RowIndex, TIME_LIMIT, TimeSpan};
+use crate::model::{Micros, NodeId, Packed, RowIndex, TIME_LIMIT, TimeSpan};
 
 /// The error text for a time greater than [`TIME_LIMIT`].
 const OVER_TEN_YEARS: &str = "an out-of-range time (over ten years)";
-
-/// The number of bytes needed to recognize a pointer file, such as those of Git LFS.
-const POINTER_BYTES: u64 = 64;
-
-/// Error messages are truncated to this length because they may quote the file.
-const MAX_MESSAGE_CHARS: usize = 300;
-
-/// Creates a single-line error. Control characters are escaped because the message may quote the file.
-fn invalid(path: &Path, line: u64, message: &str) -> DataError {
-    let escape = |c: char| if c.is_control() { c.escape_debug().to_string() } else { c.to_string() };
-    let message = message.chars().take(MAX_MESSAGE_CHARS).map(escape).collect();
-    DataError::Invalid { path: path.to_owned(), line, message }
-}
 
 impl RunData {
     /// Loads the run in `folder`. If data is missing, malformed or from a newer schema, the error gives the file and
@@ -42,7 +25,7 @@ impl RunData {
         let writes = read_writes(&folder.join("writes.csv"), &manifest)?;
         let (replication, arrivals) = read_trace(folder, &manifest)?;
         let faults = read_faults(folder, &manifest)?;
-        Ok(Self {
+        let mut run = Self {
             round: 1,
             at_last_ack: read_snapshot(&folder.join("at-last-ack"), &manifest)?,
             settled: read_snapshot(folder, &manifest)?,
@@ -56,7 +39,9 @@ impl RunData {
             arrivals,
             logs: BTreeMap::new(),
             contradictions: Vec::new(),
-        })
+        };
+        run.sort_rows();
+        Ok(run)
     }
 }
 
@@ -82,120 +67,6 @@ pub(super) fn manifest(folder: &Path) -> Result<Manifest, DataError> {
         return Err(invalid(&path, 1, OVER_TEN_YEARS));
     }
     Ok(manifest)
-}
-
-fn open(path: &Path) -> Result<File, DataError> {
-    let io = DataError::io(path, "read");
-    let mut file = File::open(path).map_err(|source| match source.kind() {
-        io::ErrorKind::NotFound => {
-            if let Some(nested) = nested(path) {
-                let what = format!(
-                    "missing; the file is one level too deep, in {}: move that folder up one level",
-                    nested.display()
-                );
-                return DataError::Missing { path: path.to_owned(), what };
-            }
-            let folder = path.parent().and_then(Path::file_name).and_then(OsStr::to_str);
-            let quorum = folder.and_then(|name| name.strip_prefix('W')?.parse::<Quorum>().ok());
-            let command = quorum.map_or_else(String::new, |quorum| format!(": `labctl run {quorum}`"));
-            DataError::Missing { path: path.to_owned(), what: format!("missing; repeat the run at this W{command}") }
-        }
-        _ => io(source),
-    })?;
-    let mut beginning = Vec::new();
-    file.by_ref().take(POINTER_BYTES).read_to_end(&mut beginning).map_err(io)?;
-    file.rewind().map_err(io)?;
-    refuse_pointer(&beginning).map_or(Ok(file), |refusal| Err(invalid(path, 1, refusal)))
-}
-
-/// Returns the nested directory, such as `W1/W1`, if the file was unpacked one level too deep.
-fn nested(path: &Path) -> Option<PathBuf> {
-    let folder = path.parent()?;
-    let nested = folder.join(folder.file_name()?);
-    nested.join(path.file_name()?).exists().then_some(nested)
-}
-
-fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, DataError> {
-    let mut bytes = Vec::new();
-    open(path)?.read_to_end(&mut bytes).map_err(DataError::io(path, "read"))?;
-    let text = str::from_utf8(&bytes).map_err(|error| {
-        let line = bytes[..error.valid_up_to()].iter().filter(|byte| **byte == b'\n').count() + 1;
-        invalid(path, line as u64, "not UTF-8")
-    })?;
-    serde_json::from_str(text).map_err(|error| invalid(path, error.line().max(1) as u64, &error.to_string()))
-}
-
-/// Reads a CSV file and validates each row with `problem`. Also returns the line on which the last row starts, since
-/// quoted fields may span lines.
-fn read_csv<T: DeserializeOwned + Columns, Rows: Default + Extend<T>>(
-    path: &Path,
-    mut problem: impl FnMut(&T) -> Option<String>,
-) -> Result<(Rows, u64), DataError> {
-    let error_at = |line: u64, message: String| invalid(path, line, &message);
-    let mut csv = csv::Reader::from_reader(open(path)?);
-    let headers = csv.headers().map_err(|error| error_at(1, describe(&error, None)))?.clone();
-    for column in T::COLUMNS {
-        if !T::OPTIONAL.contains(column) && !headers.iter().any(|header| header == *column) {
-            let columns = T::COLUMNS.join(",");
-            return Err(error_at(1, format!("column `{column}` is missing; the columns are {columns}")));
-        }
-    }
-    let needed = T::COLUMNS.iter().filter(|column| !T::OPTIONAL.contains(column));
-    let is_in_order = headers.iter().eq(T::COLUMNS.iter().copied()) || headers.iter().eq(needed.copied());
-    let (mut rows, mut line) = (Rows::default(), 1);
-    let (mut record, mut keys) = (csv::StringRecord::new(), Keys::default());
-    let line_of = |position: Option<&csv::Position>| position.map_or(1, csv::Position::line);
-    while csv
-        .read_record(&mut record)
-        .map_err(|error| error_at(line_of(error.position()), describe(&error, Some(&headers))))?
-    {
-        line = line_of(record.position());
-        let plain = is_in_order.then(|| T::from_plain(&record, &mut keys)).flatten();
-        let row = plain.map_or_else(|| record.deserialize(Some(&headers)), Ok).map_err(|error| {
-            error_at(
-                line,
-                describe_negative(&error, &record, &headers).unwrap_or_else(|| describe(&error, Some(&headers))),
-            )
-        })?;
-        if let Some(message) = problem(&row) {
-            return Err(error_at(line, message));
-        }
-        rows.extend([row]);
-    }
-    Ok((rows, line))
-}
-
-fn read_rows<T: DeserializeOwned + Columns, Rows: Default + Extend<T>>(
-    path: &Path,
-    problem: impl FnMut(&T) -> Option<String>,
-) -> Result<Rows, DataError> {
-    Ok(read_csv(path, problem)?.0)
-}
-
-/// Describes a parse error caused by a negative number in an unsigned column.
-fn describe_negative(error: &csv::Error, record: &csv::StringRecord, headers: &csv::StringRecord) -> Option<String> {
-    let csv::ErrorKind::Deserialize { err, .. } = error.kind() else { return None };
-    let field = usize::try_from(err.field()?).ok()?;
-    let number: i64 = record.get(field)?.parse().ok().filter(|number| *number < 0)?;
-    Some(format!("column `{}`: {number} is negative; it must be at least 0", headers.get(field)?))
-}
-
-/// Describes a CSV error using the column's name rather than its index. The caller adds the position.
-fn describe(error: &csv::Error, headers: Option<&csv::StringRecord>) -> String {
-    match error.kind() {
-        csv::ErrorKind::Deserialize { err, .. } => {
-            let field = err.field().and_then(|field| usize::try_from(field).ok());
-            match field.and_then(|field| headers?.get(field)) {
-                Some(column) => format!("column `{column}`: {}", err.kind()),
-                None => err.kind().to_string(),
-            }
-        }
-        csv::ErrorKind::UnequalLengths { expected_len, len, .. } => {
-            format!("expected {expected_len} fields, found {len}: the line is truncated or has a stray comma")
-        }
-        csv::ErrorKind::Utf8 { .. } => "not UTF-8".to_owned(),
-        _ => error.to_string(),
-    }
 }
 
 /// The absolute distance of a timestamp from the start of the run.

@@ -2,6 +2,9 @@
 
 use std::str::FromStr;
 
+use serde::de::Error as _;
+use serde::{Deserialize as _, Deserializer};
+
 use super::{Key, Keys, Micros, NodeId, ReadOutcome, ReplicationOutcome, TimeSpan, Version, WriteId, WriteOutcome};
 
 /// The columns of a row type, which are needed even to write an empty file.
@@ -67,6 +70,18 @@ fn number<T: FromStr>(field: Option<&str>) -> Option<T> {
     field.filter(|field| !field.is_empty() && field.bytes().all(|byte| byte.is_ascii_digit()))?.parse().ok()
 }
 
+/// Ignores case, because spreadsheets write `TRUE` and `FALSE`.
+fn parse_boolean(field: &str) -> Option<bool> {
+    let is_true = field.eq_ignore_ascii_case("true");
+    (is_true || field.eq_ignore_ascii_case("false")).then_some(is_true)
+}
+
+/// Deserializes a Boolean CSV field as the fast path does.
+pub(super) fn boolean<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
+    let field = String::deserialize(deserializer)?;
+    parse_boolean(&field).ok_or_else(|| D::Error::custom(format!("expected `true` or `false`, not `{field}`")))
+}
+
 macro_rules! plain {
     ($($type:ty: |$field:ident| $value:expr,)+) => {
         $(impl Plain for $type {
@@ -85,7 +100,7 @@ plain! {
     Version: |field| number(field).map(Self::new),
     Micros: |field| number(field).map(Self::new),
     TimeSpan: |field| number(field).map(Self::new),
-    bool: |field| field?.parse().ok(),
+    bool: |field| parse_boolean(field?),
     NodeId: |field| field?.parse().ok(),
     String: |field| field.map(str::to_owned),
     WriteOutcome: |field| match field? {

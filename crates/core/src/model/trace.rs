@@ -1,6 +1,7 @@
 //! The nodes' records of replication messages. Times are microseconds since the start of the run, on the load
 //! generator's clock.
 
+use super::columns::boolean;
 use super::{Key, Micros, NodeId, ReplicationOutcome, TimeSpan, Version, WriteId, csv_row};
 
 csv_row! {
@@ -34,11 +35,12 @@ csv_row! {
         version: Version,
         key: Key,
         /// False if the follower kept a newer value (`version` order).
+        #[serde(deserialize_with = "boolean")]
         applied: bool,
         at_us: Micros,
         /// Whether this is a catch-up message, which does not count towards any write's quorum. False in older files
         /// that lack the column.
-        #[serde(default)]
+        #[serde(default, deserialize_with = "boolean")]
         catch_up: bool,
     }
 }

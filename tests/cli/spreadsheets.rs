@@ -1,0 +1,73 @@
+//! Saved data after a spreadsheet or an editor has saved it again.
+
+use std::fs;
+
+use labctl::data::RunData;
+
+use crate::lab::{Lab, files};
+
+/// A run that has every kind of table. Constant delays make many events simultaneous.
+fn saved_run(network: &str) -> (Lab, RunData) {
+    let lab = Lab::new(&format!(
+        "default = 'a'
+         [experiment.a]
+         backend = 'sim'
+         followers = 3
+         network = {{ {network} }}
+         workload = {{ writes = 30, keys = 3 }}
+         clients.read_share = 0.5
+         reads.probe = 'on'
+         fault = [{{ at = 10, until = 20, node = 'f2', kind = 'slow', delay_ms = 5 }}]"
+    ));
+    lab.ok(&["run", "1", "--no-report"]);
+    let run = RunData::load(&lab.path("data/W1")).unwrap();
+    assert!(!run.reads.is_empty() && !run.history.rows.is_empty() && run.faults.len() == 2);
+    (lab, run)
+}
+
+/// Reverses the rows, and formats the table as a European spreadsheet does.
+fn resave(table: &[u8], separator: u8) -> Vec<u8> {
+    let mut reader = csv::Reader::from_reader(table);
+    let mut builder = csv::WriterBuilder::new();
+    let mut writer = builder.delimiter(separator).terminator(csv::Terminator::CRLF).from_writer(Vec::from("\u{feff}"));
+    let header = reader.headers().unwrap().clone();
+    writer.write_record(header.iter().map(str::to_uppercase)).unwrap();
+    for row in reader.records().map(Result::unwrap).collect::<Vec<_>>().iter().rev() {
+        writer.write_record(row.iter().map(|cell| cell.replace("true", "TRUE").replace("false", "FALSE"))).unwrap();
+    }
+    writer.write_record(header.iter().map(|_| "")).unwrap();
+    writer.into_inner().unwrap()
+}
+
+#[test]
+fn row_order_case_separators_and_byte_order_marks_do_not_matter() {
+    for (network, separator) in [("order = 'version'", b';'), ("min_delay_ms = 50, max_delay_ms = 50", b'\t')] {
+        let (lab, original) = saved_run(network);
+        for (name, bytes) in files(&lab.path("data/W1")) {
+            let changed = match name.extension().unwrap().to_str() {
+                Some("csv") => resave(&bytes, separator),
+                _ => ["\u{feff}".as_bytes(), &bytes].concat(),
+            };
+            fs::write(lab.path("data/W1").join(name), changed).unwrap();
+        }
+        assert!(RunData::load(&lab.path("data/W1")).unwrap() == original, "{network}");
+    }
+}
+
+#[test]
+fn changes_that_cannot_be_undone_are_named() {
+    let (lab, _) = saved_run("");
+    let text = lab.read("data/W1/arrivals.csv");
+    let header = text.lines().next().unwrap();
+    let utf_16: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for (content, cause) in [
+        (utf_16, "arrivals.csv:1: the file is UTF-16"),
+        (format!("sep=,\n{text}").into(), "remove the `sep=` line"),
+        (text.replace("true", "WAHR").into(), "arrivals.csv:2: expected `true` or `false`, not `WAHR`"),
+        (format!("{header}\nf1,1,k0,true,1.23E+06,false\n").into(), "`at_us`: 1.23E+06 is not a plain whole number"),
+    ] {
+        fs::write(lab.path("data/W1/arrivals.csv"), content).unwrap();
+        let error = RunData::load(&lab.path("data/W1")).unwrap_err().to_string();
+        assert!(error.contains(cause), "{error}");
+    }
+}
