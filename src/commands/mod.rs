@@ -7,6 +7,7 @@ mod check_history;
 pub mod cli;
 mod compare;
 mod conformance;
+mod cover;
 mod doctor;
 pub mod exit;
 mod experiments;

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
+use super::cover::ChosenCover;
 use super::experiments;
 use super::output::{note, say, say_json};
 use super::saved::{self, SavedRuns};
@@ -55,7 +56,7 @@ pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
 pub(super) fn presentation(options: &ReportOptions) -> anyhow::Result<Presentation> {
     let mut presentation = Presentation::default();
     presentation.title.clone_from(&options.title);
-    presentation.author.clone_from(&options.author);
+    presentation.author = (!options.author.is_empty()).then(|| options.author.join("\n").trim().to_owned());
     if let Some(dir) = &options.templates {
         presentation.templates = Templates::load(dir).with_context(|| format!("--templates {}", dir.display()))?;
     }
@@ -86,6 +87,8 @@ pub(super) fn write(
     if saved.runs.is_empty() {
         saved.check_sound()?;
     }
+    let cover = ChosenCover::new(paths, &saved.name, &presentation)?;
+    (presentation.title, presentation.author) = (cover.title.clone(), cover.author.clone());
     presentation.locate(folder, saved.folder.path());
     let rounds = saved::rounds(&saved, AnalysedRun::of)?;
     let SavedRuns { name, runs, unsound: contradicted, left_out, .. } = saved;
@@ -105,6 +108,7 @@ pub(super) fn write(
     add_others(&mut all, &paths.data, &name)?;
     let rendered = report::render_with(all, extras, &presentation)?;
     let files = rendered.write(folder)?;
+    cover.remember()?;
     if let Some(aside) = &files.set_aside {
         note!("archived the previous report in {}; `labctl aside` lists and removes archives", aside.display());
     }

@@ -102,7 +102,7 @@ fn a_missing_file_and_a_missing_experiment_are_named() {
 #[test]
 fn usage_errors_exit_with_two() {
     let lab = Lab::new(SMALL);
-    for args in [&[][..], &["run"], &["run", "1,1"], &["run", "x"], &["run", "all", "--backend", "cloud"], &["fly"]] {
+    for args in [&[][..], &["run", "1,1"], &["run", "x"], &["run", "all", "--backend", "cloud"], &["fly"]] {
         let ended = lab.run(args);
         assert_eq!(ended.code, Some(2), "{args:?}");
         assert!(!ended.stderr.contains("panicked"), "{}", ended.stderr);

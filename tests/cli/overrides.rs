@@ -17,15 +17,21 @@ fn manifest(lab: &Lab, run: &str) -> Value {
 fn flags_give_the_same_run_as_editing_the_file() {
     let flagged = Lab::new(LAB);
     flagged.ok(&simulate(
-        "--followers 3 --writes 12 --concurrency 2 --keys 4 --min-delay-ms 5 --max-delay-ms 50 --order version \
-         --link ordered",
+        "--followers 3 --writes 12 --concurrency 2 --keys 4 --min-delay-ms 0.1 --max-delay-ms 0.05s --order version \
+         --link ordered --replication-timeout-s 2.3 --request-timeout-s 4100ms",
     ));
     let edited = Lab::new(
         "default = 'quorum'
          [experiment.quorum]
          followers = 3
          workload = { writes = 12, concurrency = 2, keys = 4 }
-         network = { min_delay_ms = 5, max_delay_ms = 50, order = 'version', link = 'ordered' }",
+         [experiment.quorum.network]
+         min_delay_ms = 0.1
+         max_delay_ms = 50
+         order = 'version'
+         link = 'ordered'
+         replication_timeout_s = 2.3
+         global_request_timeout_s = 4.1",
     );
     edited.ok(&simulate(""));
     assert_eq!(manifest(&flagged, "W3")["config"]["quorums"], json!([1, 2, 3]));
@@ -91,6 +97,38 @@ fn a_conflicting_flag_is_rejected_before_anything_is_written() {
 fn a_delay_above_the_timeout_causes_a_warning() {
     let ended = Lab::new(LAB).run(&simulate("--dry-run --min-delay-ms 3000 --max-delay-ms 4000"));
     assert!(ended.stderr.contains("warning: experiment quorum: every message to f1 times out"), "{ended:?}");
+}
+
+#[test]
+fn delays_that_sometimes_exceed_a_timeout_cause_a_warning() {
+    let lab = Lab::new(LAB);
+    for (flags, expected) in [
+        ("--max-delay-ms 3000", Some("about 33% of the delays exceed replication_timeout_s (2 s)")),
+        ("--request-timeout-s 0.5", Some("about 50% of the delays exceed global_request_timeout_s (0.5 s)")),
+        ("--max-delay-ms 3000 --replication-timeout-s 4", None),
+        ("--max-delay-ms 3000 -e redis-jitter", None),
+    ] {
+        let ended = lab.run(&["run", "--dry-run"].into_iter().chain(flags.split(' ')).collect::<Vec<_>>());
+        assert!(ended.code == Some(0) && ended.stderr.contains("warning") == expected.is_some(), "{flags}: {ended:?}");
+        assert!(ended.stderr.contains(expected.unwrap_or_default()), "{flags}: {ended:?}");
+    }
+    let heavy_tail =
+        Lab::new("default = 'a'\n[experiment.a.network]\ndelay = { kind = 'pareto', min_ms = 200, shape = 1 }");
+    let ended = heavy_tail.run(&["validate"]);
+    assert!(ended.stderr.contains("about 10% of the delays exceed replication_timeout_s"), "{ended:?}");
+}
+
+#[test]
+fn a_random_seed_is_recorded_and_reproduces_the_run() {
+    let lab = Lab::new(LAB);
+    let mut seeds = Vec::new();
+    for _ in 0..2 {
+        lab.ok(&simulate("--followers 1 --writes 5 --seed random"));
+        seeds.push(manifest(&lab, "W1")["seed"].to_string());
+    }
+    assert_ne!(seeds[0], seeds[1]);
+    lab.ok(&simulate(&format!("--followers 1 --writes 5 --seed {} --data again", seeds[1])));
+    assert_eq!(lab.read("again/W1/writes.csv"), lab.read("data/W1/writes.csv"));
 }
 
 #[test]

@@ -79,7 +79,7 @@ fn delays_and_limits_have_bounds() {
     assert!(
         problems(&network("max_delay_ms = 9999999"))[0]
             .2
-            .contains("max_delay_ms must be a whole number from 0 to 3600000, not 9999999")
+            .contains("max_delay_ms must be a number of milliseconds from 0 to 3600000, not 9999999")
     );
     for limit in ["0", "-1.0", "nan", "inf", "1e9"] {
         let found = problems(&network(&format!("replication_timeout_s = {limit}")));
@@ -195,6 +195,8 @@ fn ineffective_settings_cause_warnings() {
         ["3: no write at W = 1 can be acknowledged: reaching the quorum takes at least 900 ms, and \
              global_request_timeout_s is 0.5"]
     );
+    let one_slow_follower = warnings("[experiment.a.network.follower.f3]\nextra_ms = 1999\n");
+    assert!(one_slow_follower[0].contains("about 20% of the delays exceed replication_timeout_s (2 s)"));
     let fault = |lines: &str| format!("[[experiment.a.fault]]\nnode = \"f1\"\n{lines}\n");
     let quick = "[experiment.a.network]\nmax_delay_ms = 100\n";
     assert_eq!(
@@ -223,7 +225,7 @@ fn effective_settings_cause_no_warnings() {
     // A write to an unresponsive leader lasts until the client's timeout.
     assert!(warnings(&fault("node = \"leader\"\nkind = \"pause\"\nat = \"14s\"")).is_empty());
     assert!(warnings(&fault("node = \"f1\"\nkind = \"slow\"\ndelay_ms = 1999\nat = 3")).is_empty());
-    assert!(warnings("[experiment.a.network.follower.f3]\nextra_ms = 1999\n").is_empty());
+    assert!(warnings("[experiment.a.network.follower.f3]\nextra_ms = 1000\n").is_empty());
     assert!(warnings("[experiment.a.network]\ndelay = { kind = \"pareto\", min_ms = 1, shape = 2 }\n").is_empty());
 }
 

@@ -4,7 +4,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]
 
 use labctl::config::{
-    Clients, Expect, Experiment, FollowerNetwork, Marking, Network, Reads, SwarmSettings, Workload, parse,
+    Clients, Cover, Expect, Experiment, FollowerNetwork, Marking, Network, Reads, SwarmSettings, Workload, parse,
 };
 use labctl::model::{FAMILIES, Parameters};
 use labctl::systems::KINDS;
@@ -154,6 +154,7 @@ fn the_settings_reference_is_current() {
         section("experiment.NAME.reads", &Reads::help(), Reads::default()),
         section("experiment.NAME.expect", &Expect::help(), Expect::default()),
         fault_section(),
+        section("report", &Cover::help(), ()),
         section("conformance", &Marking::help(), ()),
         section("swarm", &SwarmSettings::help(), ()),
         distribution_section(),

@@ -1,10 +1,13 @@
 //! The flags of `labctl run` that replace settings of the experiment.
 
+use std::time::Duration;
+
 use clap::Args;
+use jiff::SignedDuration;
 
 use super::predict::{link, order};
-use crate::config::{Concurrency, KeyCount, Overrides, WriteCount};
-use crate::model::{Followers, LinkOrder, ReplicationOrder};
+use crate::config::{Concurrency, KeyCount, Overrides, Timeout, WriteCount};
+use crate::model::{Accepted as _, Followers, LinkOrder, Millis, ReplicationOrder};
 
 const HEADING: &str = "Experiment overrides";
 
@@ -22,12 +25,18 @@ pub struct OverrideArgs {
     /// Number of keys
     #[arg(long, value_name = "COUNT", help_heading = HEADING)]
     pub keys: Option<KeyCount>,
-    /// Minimum replication delay
-    #[arg(long, value_name = "MS", help_heading = HEADING)]
-    pub min_delay_ms: Option<u32>,
-    /// Maximum replication delay
-    #[arg(long, value_name = "MS", help_heading = HEADING)]
-    pub max_delay_ms: Option<u32>,
+    /// Minimum replication delay, in milliseconds or with a unit, such as 0.5 or 2s
+    #[arg(long, value_name = "MS", value_parser = delay, help_heading = HEADING)]
+    pub min_delay_ms: Option<Duration>,
+    /// Maximum replication delay, in milliseconds or with a unit
+    #[arg(long, value_name = "MS", value_parser = delay, help_heading = HEADING)]
+    pub max_delay_ms: Option<Duration>,
+    /// Timeout for one replication message, in seconds or with a unit, such as 4 or 500ms
+    #[arg(long, value_name = "S", value_parser = timeout, help_heading = HEADING)]
+    pub replication_timeout_s: Option<Duration>,
+    /// Timeout for one client write, in seconds or with a unit
+    #[arg(long, alias = "global-request-timeout-s", value_name = "S", value_parser = timeout, help_heading = HEADING)]
+    pub request_timeout_s: Option<Duration>,
     /// Whether a follower keeps the last write to arrive or the highest version
     #[arg(long, value_name = "ORDER", value_parser = order(), help_heading = HEADING)]
     pub order: Option<ReplicationOrder>,
@@ -38,7 +47,56 @@ pub struct OverrideArgs {
 
 impl From<OverrideArgs> for Overrides {
     fn from(args: OverrideArgs) -> Self {
-        let OverrideArgs { followers, writes, concurrency, keys, min_delay_ms, max_delay_ms, order, link } = args;
-        Self { followers, writes, concurrency, keys, min_delay_ms, max_delay_ms, order, link }
+        Self {
+            followers: args.followers,
+            writes: args.writes,
+            concurrency: args.concurrency,
+            keys: args.keys,
+            min_delay: args.min_delay_ms,
+            max_delay: args.max_delay_ms,
+            replication_timeout: args.replication_timeout_s,
+            request_timeout: args.request_timeout_s,
+            order: args.order,
+            link: args.link,
+            ..Self::default()
+        }
+    }
+}
+
+fn delay(text: &str) -> Result<Duration, String> {
+    let delay = time(text, Duration::from_millis(1));
+    let delay = delay.filter(|delay| Millis::try_from(delay.as_secs_f64() * 1_000.0).is_ok());
+    delay.ok_or_else(|| format!("must be {}, or a time with a unit such as 2s", Millis::accepted()))
+}
+
+fn timeout(text: &str) -> Result<Duration, String> {
+    let timeout = time(text, Duration::from_secs(1)).filter(|time| Timeout::try_from(time.as_secs_f64()).is_ok());
+    timeout.ok_or_else(|| format!("must be {}, or a time with a unit such as 500ms", Timeout::accepted()))
+}
+
+/// Parses a time with a unit, or a plain number of `unit`s.
+fn time(text: &str, unit: Duration) -> Option<Duration> {
+    match text.parse::<f64>() {
+        Ok(number) => Duration::try_from_secs_f64(number * unit.as_secs_f64()).ok(),
+        Err(_) => text.parse::<SignedDuration>().ok()?.try_into().ok(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_have_fractions_and_units() {
+        for (text, micros) in [("250", 250_000), ("0.1", 100), ("1.5s", 1_500_000), ("250ms", 250_000), ("80us", 80)] {
+            assert_eq!(delay(text), Ok(Duration::from_micros(micros)), "{text}");
+        }
+        for (text, millis) in [("4", 4_000), ("2.3", 2_300), ("500ms", 500), ("1m", 60_000)] {
+            assert_eq!(timeout(text), Ok(Duration::from_millis(millis)), "{text}");
+        }
+        for text in ["", "-1", "-1s", "NaN", "inf", "2h", "1e30", "5 apples"] {
+            assert!(delay(text).is_err() && timeout(text).is_err(), "{text}");
+        }
+        assert!(delay("0").is_ok() && timeout("0").is_err());
     }
 }

@@ -4,26 +4,26 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-const MAX_CHARACTERS: usize = 300;
+use crate::config::CoverLine;
 
 /// The report's title, author and templates.
 #[derive(Debug, Args)]
 pub struct ReportOptions {
-    /// Title of the report
-    #[arg(long, value_name = "TEXT", value_parser = one_line)]
+    /// Title of the report; later reports keep it until you pass another, or '' [default: `title` in `[report]`]
+    #[arg(long, value_name = "TEXT", value_parser = line_or_empty)]
     pub title: Option<String>,
-    /// Author shown below the report's title
-    #[arg(long, value_name = "NAME", value_parser = one_line)]
-    pub author: Option<String>,
+    /// Author shown below the title; repeat the flag for more lines, such as group and course. It is kept like the
+    /// title [default: `author` in `[report]`]
+    #[arg(long, value_name = "NAME", value_parser = line_or_empty)]
+    pub author: Vec<String>,
     /// Directory of report templates that replace the built-in templates of the same name
     #[arg(long, value_name = "DIR")]
     pub templates: Option<PathBuf>,
 }
 
-fn one_line(text: &str) -> Result<String, String> {
-    let text = text.trim();
-    if text.is_empty() || text.chars().count() > MAX_CHARACTERS || text.contains(char::is_control) {
-        return Err(format!("expected one line of 1 to {MAX_CHARACTERS} characters"));
+fn line_or_empty(text: &str) -> Result<String, String> {
+    if text.is_empty() {
+        return Ok(String::new());
     }
-    Ok(text.to_owned())
+    CoverLine::try_from(text.to_owned()).map(|line| line.as_str().to_owned())
 }

@@ -1,5 +1,6 @@
 //! Arguments of the commands that run experiments or read their saved data.
 
+use std::hash::{BuildHasher as _, RandomState};
 use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -12,6 +13,8 @@ use crate::config::{BackendChoice, ExperimentName, MAX_SEED};
 use crate::model::{Millis, Quorum, ReadQuorum};
 
 const MAX_ROUNDS: i64 = 100;
+/// A random seed is below this limit, so that it is easy to type again.
+const RANDOM_SEEDS: u64 = 1_000_000_000;
 
 /// How many quorums are measured at the same time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,8 +37,9 @@ impl FromStr for Jobs {
 /// `labctl run`.
 #[derive(Debug, Args)]
 pub struct Run {
-    /// Write quorums to run: `all` of the experiment's quorums, or a list such as 1,3,5
-    #[arg(value_name = "all|W[,W...]", required_unless_present = "list")]
+    /// Write quorums to run: `all` of the experiment's quorums, or a list such as 1,3,5. `all` also runs the
+    /// integration tests [default: all]
+    #[arg(value_name = "all|W[,W...]")]
     pub quorums: Option<QuorumSelection>,
     /// List the available experiments and exit
     #[arg(long)]
@@ -46,8 +50,9 @@ pub struct Run {
     /// Where the nodes run [default: the experiment's]
     #[arg(long, value_enum, value_name = "BACKEND")]
     pub backend: Option<BackendChoice>,
-    /// Seed for the delays and the workload [default: the experiment's]
-    #[arg(long, value_parser = clap::value_parser!(u64).range(..=MAX_SEED))]
+    /// Seed for the delays and the workload; `random` draws one, which is saved with the data [default: the
+    /// experiment's]
+    #[arg(long, value_name = "SEED|random", value_parser = seed)]
     pub seed: Option<u64>,
     /// Repeat the experiments in N rounds; each round runs every selected experiment once, with a new seed
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=MAX_ROUNDS))]
@@ -71,6 +76,15 @@ pub struct Run {
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
+}
+
+/// Parses a seed, or draws one from the operating system's entropy.
+fn seed(text: &str) -> Result<u64, String> {
+    if text == "random" {
+        return Ok(RandomState::new().hash_one(()) % RANDOM_SEEDS);
+    }
+    let seed = text.parse().ok().filter(|seed| *seed <= MAX_SEED);
+    seed.ok_or_else(|| format!("must be `random` or a whole number from 0 to {MAX_SEED}"))
 }
 
 /// `labctl check-consistency`.

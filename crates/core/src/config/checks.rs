@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::expect::{Successor, Survive};
 use super::experiment::{AfterLeaderDeath, Experiment};
 use super::faults::Trigger;
-use super::network::{Network, round_trip_quantile_ms};
 use super::reader::{Problems, without_indexes};
+use super::timeouts::Links;
 use super::workload::{KeyOrder, Pacing, Rate, Workload};
 use crate::model::{Accepted as _, Capabilities, Distribution, ExperimentName, LinkDelays, LinkOrder, NodeId, Quorum};
 
@@ -134,11 +134,14 @@ pub(super) fn warn(
     let mut warn = |key: String, message: String| problems.warn_at(&format!("{path}{key}"), name, message);
     // A replicated log waits for a slow follower, whereas labnode gives up on a message after the replication timeout.
     let can_time_out = capabilities.is_none_or(|capabilities| !capabilities.ordered_log);
-    let links = Links::new(&experiment.network, experiment.followers.get(), can_time_out);
+    let links = Links::new(experiment, can_time_out);
     for (node, min_ms) in NodeId::followers(experiment.followers).zip(&links.min_ms) {
         if links.always_times_out(*min_ms) {
             warn(format!("network.follower.{node}"), links.timeout_message(node, *min_ms));
         }
+    }
+    for (key, message) in links.occasional_timeouts() {
+        warn(key.to_owned(), message);
     }
     for (index, quorum) in experiment.quorums.iter().enumerate() {
         if let Some(reason) = links.out_of_reach(*quorum) {
@@ -167,61 +170,6 @@ pub(super) fn warn(
                 let limit = format!("{writes} writes, {concurrency} at a time, take at most {seconds:.1} s");
                 warn(place.clone(), format!("`{fault}` {what} before the workload finishes: {limit}"));
             }
-        }
-    }
-}
-
-/// The links to the followers.
-struct Links {
-    /// The minimum round-trip time to each follower.
-    min_ms: Vec<f64>,
-    /// Infinite if replication never times out.
-    replication_timeout_ms: f64,
-    request_timeout_ms: f64,
-}
-
-impl Links {
-    fn new(network: &Network, followers: u32, can_time_out: bool) -> Self {
-        Self {
-            min_ms: network.links(followers).iter().map(|link| round_trip_quantile_ms(link, 0.0)).collect(),
-            replication_timeout_ms: if can_time_out {
-                network.replication_timeout_s.secs() * 1000.0
-            } else {
-                f64::INFINITY
-            },
-            request_timeout_ms: network.global_request_timeout_s.secs() * 1000.0,
-        }
-    }
-
-    /// Whether every message with this minimum round-trip time exceeds the replication timeout.
-    fn always_times_out(&self, min_ms: f64) -> bool {
-        min_ms >= self.replication_timeout_ms
-    }
-
-    fn timeout_message(&self, follower: NodeId, min_ms: f64) -> String {
-        format!(
-            "every message to {follower} times out: the round trip takes at least {min_ms} ms, and \
-             replication_timeout_s is {}",
-            self.replication_timeout_ms / 1000.0
-        )
-    }
-
-    /// The reason why no write can reach `quorum` in time, if any.
-    fn out_of_reach(&self, quorum: Quorum) -> Option<String> {
-        let needed = (quorum.get() as usize).checked_sub(1)?;
-        let mut in_time: Vec<f64> =
-            self.min_ms.iter().copied().filter(|min_ms| *min_ms < self.replication_timeout_ms).collect();
-        in_time.sort_by(f64::total_cmp);
-        match in_time.get(needed) {
-            // `check` reports a quorum that exceeds the follower count.
-            None if needed < self.min_ms.len() => {
-                Some(format!("only {} followers can respond within replication_timeout_s", in_time.len()))
-            }
-            Some(min_ms) if *min_ms >= self.request_timeout_ms => Some(format!(
-                "reaching the quorum takes at least {min_ms} ms, and global_request_timeout_s is {}",
-                self.request_timeout_ms / 1000.0
-            )),
-            _ => None,
         }
     }
 }

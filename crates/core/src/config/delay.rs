@@ -14,7 +14,7 @@ use super::reader::{Fields, Problems};
 use super::setting::Setting;
 use crate::model::{
     Accepted, Distribution, FAMILIES, Family, Millis, Number, Parameters, Part, accepts, as_uniform_ms, one_of,
-    quantiles_of, ranged_integer, uniform_ms,
+    quantiles_of, uniform_between, uniform_ms,
 };
 
 impl Setting for Option<Distribution> {
@@ -141,12 +141,6 @@ fn read_part<'i>(
     Part::new(weight?, distribution?).ok()
 }
 
-ranged_integer!(
-    /// A bound of a uniform delay, in milliseconds.
-    #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-    WholeMillis(u32), "a delay in milliseconds", 0..=3_600_000
-);
-
 #[expect(clippy::expect_used, reason = "these bounds are valid")]
 pub(super) fn lab_delay() -> Distribution {
     uniform_ms(0, 1000).expect("0 does not exceed 1000")
@@ -157,9 +151,9 @@ impl Setting for Distribution {
     fn read(fields: &mut Fields<'_>, key: &'static str, lab: Self, problems: &mut Problems<'_>) -> Self {
         let bound = ["min_delay_ms", "max_delay_ms"].into_iter().find_map(|key| fields.table.get(key));
         let bound = bound.map(toml::Spanned::span);
-        let (lab_min, lab_max) = as_uniform_ms(&lab).unwrap_or_default();
-        let min = fields.optional::<WholeMillis>("min_delay_ms", problems);
-        let max = fields.optional::<WholeMillis>("max_delay_ms", problems);
+        let (lab_min, lab_max) = lab.as_uniform_ms().unwrap_or_default();
+        let min = fields.optional::<Millis>("min_delay_ms", problems);
+        let max = fields.optional::<Millis>("max_delay_ms", problems);
         let is_distribution = fields.table.contains_key(key);
         let distribution = Option::<Distribution>::read(fields, key, None, problems);
         if is_distribution {
@@ -170,8 +164,8 @@ impl Setting for Distribution {
             return distribution.unwrap_or(lab);
         }
         let [min_ms, max_ms] =
-            [(&min, lab_min), (&max, lab_max)].map(|(bound, lab)| bound.value.map_or(lab, WholeMillis::get));
-        uniform_ms(min_ms, max_ms).unwrap_or_else(|message| {
+            [(&min, lab_min), (&max, lab_max)].map(|(bound, lab)| bound.value.map_or(lab, Millis::get));
+        uniform_between(min_ms, max_ms).unwrap_or_else(|message| {
             if min.good && max.good {
                 problems.add(max.span, format!("{}{message}", fields.path));
             }

@@ -7,8 +7,10 @@
 mod backend;
 mod checks;
 mod clients;
+mod cover;
 mod delay;
 pub mod delays_file;
+mod environment;
 mod expect;
 mod experiment;
 mod faults;
@@ -25,6 +27,7 @@ mod sections;
 mod setting;
 mod system;
 mod system_tables;
+mod timeouts;
 mod workload;
 
 pub use crate::model::ExperimentName;
@@ -32,6 +35,8 @@ pub use backend::backends;
 pub use backend::{BackendChoice, SwarmSettings};
 pub use checks::refuse_values;
 pub use clients::{Clients, ReadShare, ReadTarget};
+pub use cover::{Author, Cover, CoverLine};
+pub use environment::labnode_environment;
 pub use expect::{Expect, LeaderChecks, Successor, Survive};
 pub use experiment::{AfterLeaderDeath, Experiment, FollowersByQuorum, MAX_SEED};
 pub use faults::{

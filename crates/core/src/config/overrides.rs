@@ -2,15 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::time::Duration;
 
 use super::checks;
 use super::experiment::{Experiment, FollowersByQuorum};
 use super::faults::Trigger;
-use super::network::Network;
+use super::network::{Network, Timeout};
 use super::reader::Problems;
 use super::system_tables::{SystemKinds, SystemTables};
 use super::workload::{Concurrency, KeyCount, WriteCount};
-use crate::model::{ExperimentName, Followers, LinkOrder, NodeId, Quorum, ReplicationOrder, as_uniform_ms, uniform_ms};
+use crate::model::{ExperimentName, Followers, LinkOrder, NodeId, Quorum, ReplicationOrder, uniform_between};
+
+const NANOS_PER_MS: f64 = 1e6;
+const NANOS_PER_S: f64 = 1e9;
 
 /// Replacements for an experiment's settings. `None` keeps the experiment's value.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -19,8 +23,14 @@ pub struct Overrides {
     pub writes: Option<WriteCount>,
     pub concurrency: Option<Concurrency>,
     pub keys: Option<KeyCount>,
+    #[deprecated(note = "use `min_delay`")]
     pub min_delay_ms: Option<u32>,
+    #[deprecated(note = "use `max_delay`")]
     pub max_delay_ms: Option<u32>,
+    pub min_delay: Option<Duration>,
+    pub max_delay: Option<Duration>,
+    pub replication_timeout: Option<Duration>,
+    pub request_timeout: Option<Duration>,
     pub order: Option<ReplicationOrder>,
     pub link: Option<LinkOrder>,
 }
@@ -41,6 +51,12 @@ impl Overrides {
         workload.concurrency = self.concurrency.unwrap_or(workload.concurrency);
         workload.keys = self.keys.unwrap_or(workload.keys);
         experiment.network.order = self.order.unwrap_or(experiment.network.order);
+        if let Some(timeout) = self.replication_timeout {
+            experiment.network.replication_timeout_s = Timeout::try_from(in_units(timeout, NANOS_PER_S))?;
+        }
+        if let Some(timeout) = self.request_timeout {
+            experiment.network.global_request_timeout_s = Timeout::try_from(in_units(timeout, NANOS_PER_S))?;
+        }
         if let Some(link) = self.link.filter(|link| *link != experiment.link_order()) {
             experiment.network.link = Some(link);
             experiment.network.coherence_ms = None;
@@ -59,7 +75,14 @@ impl Overrides {
     }
 
     fn sets_delay(&self) -> bool {
-        self.min_delay_ms.is_some() || self.max_delay_ms.is_some()
+        self.delay_bounds_ms() != (None, None)
+    }
+
+    #[expect(deprecated, reason = "the older fields still work")]
+    fn delay_bounds_ms(&self) -> (Option<f64>, Option<f64>) {
+        let min = self.min_delay.map(|min| in_units(min, NANOS_PER_MS)).or(self.min_delay_ms.map(f64::from));
+        let max = self.max_delay.map(|max| in_units(max, NANOS_PER_MS)).or(self.max_delay_ms.map(f64::from));
+        (min, max)
     }
 
     fn set_delay(&self, experiment: &mut Experiment) -> Result<(), String> {
@@ -71,13 +94,15 @@ impl Overrides {
             );
         }
         let network = &mut experiment.network;
-        let bounds = as_uniform_ms(&network.delay).or_else(|| as_uniform_ms(&Network::default().delay));
-        let (min, max) = bounds.unwrap_or_default();
-        let (min, max) = (self.min_delay_ms.unwrap_or(min), self.max_delay_ms.unwrap_or(max));
+        let current = network.delay.as_uniform_ms().filter(|_| network.delay.extra().is_zero());
+        let (current_min, current_max) =
+            current.or_else(|| Network::default().delay.as_uniform_ms()).unwrap_or_default();
+        let (min, max) = self.delay_bounds_ms();
+        let (min, max) = (min.unwrap_or(current_min), max.unwrap_or(current_max));
         if min > max {
             return Err(format!("--min-delay-ms ({min}) must not exceed --max-delay-ms ({max})"));
         }
-        network.delay = uniform_ms(min, max)?;
+        network.delay = uniform_between(min, max)?;
         Ok(())
     }
 
@@ -98,6 +123,11 @@ impl Overrides {
         experiment.network.follower.retain(|node, _| node.is_in(followers));
         Ok(())
     }
+}
+
+/// A single division gives the same number as parsing the decimal, so a flag and a key yield the same SHA-256.
+fn in_units(time: Duration, nanos_per_unit: f64) -> f64 {
+    time.as_nanos() as f64 / nanos_per_unit
 }
 
 fn has_only_individual_delays(experiment: &Experiment) -> bool {

@@ -44,6 +44,7 @@ pub use node_spec::{
 pub use numbers::{Followers, Quorum, ReadQuorum, Version, WriteId};
 pub use packed::pack_fields;
 pub use packed::{Pack, Packed};
+pub(crate) use replication::uniform_between;
 pub use replication::{
     CatchUp, Delays, Distribution, FAMILIES, Family, LinkDelays, LinkOrder, Millis, Number, OrderedDirection,
     OrderedLink, Parameters, Part, ProxyOrder, ReadOutcome, ReplicationOrder, ReplicationOutcome, Role, StoreDump,

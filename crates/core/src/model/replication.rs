@@ -30,6 +30,13 @@ pub fn uniform_ms(min_ms: u32, max_ms: u32) -> Result<Distribution, String> {
         .ok_or_else(|| format!("min_delay_ms ({min_ms}) must not exceed max_delay_ms ({max_ms})"))
 }
 
+/// Like [`uniform_ms`], for bounds that may have a fraction. They are rounded to microseconds.
+pub(crate) fn uniform_between(min_ms: f64, max_ms: f64) -> Result<Distribution, String> {
+    Uniform::from_us(Millis::try_from(min_ms)?.micros(), Millis::try_from(max_ms)?.micros())
+        .map(Distribution::from)
+        .ok_or_else(|| format!("min_delay_ms ({min_ms}) must not exceed max_delay_ms ({max_ms})"))
+}
+
 /// Returns the bounds in milliseconds if the distribution is uniform and both bounds are integers.
 pub fn as_uniform_ms(distribution: &Distribution) -> Option<(u32, u32)> {
     let (min, max) = distribution.as_uniform_ms().filter(|_| distribution.extra().is_zero())?;

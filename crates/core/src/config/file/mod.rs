@@ -9,6 +9,7 @@ use toml::Spanned;
 use toml::de::DeTable;
 
 use super::backend::SwarmSettings;
+use super::cover::Cover;
 use super::experiment::Experiment;
 use super::marking::Marking;
 use super::misplaced::report_misplaced_keys;
@@ -40,6 +41,8 @@ pub struct Config {
     /// The grading scheme for `labctl conformance`.
     pub marking: Marking,
     pub swarm: SwarmSettings,
+    /// The title and author of the reports.
+    pub cover: Cover,
     /// Settings that are valid but probably unintended, in file order.
     pub warnings: Vec<Warning>,
     /// A description of each file of measured delays, keyed by the path of the setting that names the file.
@@ -158,6 +161,7 @@ fn read_config(root: Spanned<DeTable<'_>>, kinds: &dyn SystemKinds, problems: &m
     let experiments = read_experiments(&mut fields, &systems, problems);
     let marking = Marking::read(&mut fields, "conformance", Marking::default(), problems);
     let swarm = SwarmSettings::read(&mut fields, "swarm", SwarmSettings::default(), problems);
+    let cover = Cover::read(&mut fields, "report", Cover::default(), problems);
     fields.finish(problems);
     let names: Vec<&str> = experiments.keys().map(ExperimentName::as_str).collect();
     if names.is_empty() {
@@ -176,6 +180,7 @@ fn read_config(root: Spanned<DeTable<'_>>, kinds: &dyn SystemKinds, problems: &m
                 systems: systems.tables,
                 marking,
                 swarm,
+                cover,
                 warnings,
                 measured,
             });

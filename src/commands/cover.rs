@@ -1,0 +1,89 @@
+//! Chooses a report's title and author, and remembers those that were given as flags.
+//!
+//! The most recent change wins: a flag replaces the `[report]` table until that table is edited.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use labctl_core::input::{MIB, read_file};
+use serde::{Deserialize, Serialize};
+
+use super::output::write_file;
+use crate::commands::cli::Paths;
+use crate::config::{Author, Config, Cover, ExperimentName};
+use crate::report::Presentation;
+use crate::systems::KINDS;
+
+/// The file in the report directory that contains the [`Flags`].
+const FILE: &str = ".cover.json";
+
+/// The last `--author`, and the last `--title` of each experiment.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Flags {
+    author: Option<Flag>,
+    titles: BTreeMap<ExperimentName, Flag>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Flag {
+    text: String,
+    /// The value in the `[report]` table when the flag was given.
+    replaces: Option<String>,
+}
+
+/// The title and author of one experiment's report.
+pub(super) struct ChosenCover {
+    pub(super) title: Option<String>,
+    pub(super) author: Option<String>,
+    path: PathBuf,
+    /// The new contents of the file, if they differ.
+    changed: Option<Flags>,
+}
+
+impl ChosenCover {
+    /// Combines the flags in `given`, the remembered flags and the configuration. An empty flag forgets its predecessor.
+    pub(super) fn new(paths: &Paths, name: &ExperimentName, given: &Presentation) -> anyhow::Result<Self> {
+        // A report can be built without a valid configuration.
+        let Cover { title, author } =
+            Config::read(&paths.config, &KINDS).map(|config| config.cover).unwrap_or_default();
+        let (title, author) = (title.map(|title| title.as_str().to_owned()), author.as_ref().map(Author::text));
+        let path = paths.report.join(FILE);
+        let earlier = read(&path)
+            .with_context(|| format!("{}: cannot read the saved title and author; delete this file", path.display()))?;
+
+        let mut flags = earlier.clone();
+        flags.author = newest(given.author.as_deref(), flags.author, author.as_deref());
+        let title_flag = newest(given.title.as_deref(), flags.titles.remove(name), title.as_deref());
+        flags.titles.extend(title_flag.clone().map(|flag| (name.clone(), flag)));
+        Ok(Self {
+            title: title_flag.map(|flag| flag.text).or(title),
+            author: flags.author.clone().map(|flag| flag.text).or(author),
+            path,
+            changed: (flags != earlier).then_some(flags),
+        })
+    }
+
+    /// Saves the flags for later reports.
+    pub(super) fn remember(&self) -> anyhow::Result<()> {
+        let Some(flags) = &self.changed else { return Ok(()) };
+        write_file(&self.path, (serde_json::to_string_pretty(flags)? + "\n").as_bytes())
+    }
+}
+
+fn read(path: &Path) -> anyhow::Result<Flags> {
+    match read_file(path, MIB) {
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(Flags::default()),
+        bytes => Ok(serde_json::from_slice(&bytes?)?),
+    }
+}
+
+/// The flag that applies now, if any.
+fn newest(given: Option<&str>, earlier: Option<Flag>, configured: Option<&str>) -> Option<Flag> {
+    match given {
+        Some("") => None,
+        Some(text) => Some(Flag { text: text.to_owned(), replaces: configured.map(str::to_owned) }),
+        None => earlier.filter(|flag| configured.is_none() || flag.replaces.as_deref() == configured),
+    }
+}
