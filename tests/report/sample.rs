@@ -243,6 +243,8 @@ fn manifest(name: &str, config: &Experiment, quorum: Quorum, (load_us, settle_us
         gaps: Vec::new(),
         leader_changes: Vec::new(),
         clocks: BTreeMap::new(),
+        sources: Vec::new(),
+        integration_tests: None,
         load_cost: None,
     }
 }

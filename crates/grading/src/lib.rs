@@ -12,6 +12,7 @@ mod feedback;
 mod finding;
 mod formats;
 mod grader;
+mod integration;
 mod live_cluster;
 mod rules;
 mod startup;
@@ -24,6 +25,7 @@ pub use class::{Class, Roster, read_reports};
 pub use feedback::Issue;
 pub use formats::{MarkedNodes, OUTPUTS, OutputFile, OutputFormat};
 pub use grader::Grader;
+pub use integration::IntegrationRun;
 pub use test_cluster::{NodeControl, TestCluster};
 #[doc(hidden)]
 pub use test_cluster::{NodeControl as NodePower, TestCluster as Bench};

@@ -255,6 +255,8 @@ impl RunBuilder {
             gaps: Vec::new(),
             leader_changes: Vec::new(),
             clocks: BTreeMap::new(),
+            sources: Vec::new(),
+            integration_tests: None,
             load_cost: None,
         }
     }

@@ -9,6 +9,7 @@ use std::thread;
 use anyhow::{Context, bail};
 use labctl_run::measure::Overlap;
 
+use super::sources;
 use crate::clusters::Backend;
 use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run};
 use crate::commands::experiments::network_in_words;
@@ -46,6 +47,8 @@ pub(super) struct Job {
     pub(super) data: DataFolder,
     pub(super) report: PathBuf,
     pub(super) swarm: SwarmSettings,
+    /// The source files of a user's own node.
+    pub(super) sources: Vec<String>,
     /// Nodes that the previous run left running for reuse.
     pub(super) running: RunningNodes,
     /// Whether the next round reuses the nodes too.
@@ -88,6 +91,7 @@ impl Job {
         let report = if *name == config.default { paths.report.clone() } else { paths.report.join(name.as_str()) };
         Ok(Self {
             name: name.clone(),
+            sources: sources::find(system.as_ref(), &experiment),
             experiment,
             system,
             quorums,

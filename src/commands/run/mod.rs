@@ -1,9 +1,11 @@
 //! `labctl run`: turns each selected experiment into a job per round, runs its quorums, and writes the report.
 
+mod integration;
 mod job;
 mod list;
 mod progress;
 mod quorum;
+mod sources;
 
 use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
@@ -22,13 +24,14 @@ use tokio_util::sync::CancellationToken;
 use self::job::{Job, RunningNodes};
 use self::progress::result_line;
 use super::check_history::note_unmet;
+use super::cover::ChosenCover;
 use super::output::{self, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
 use super::{experiments, nodes, report};
 use crate::clusters::{Backend, ClusterError};
-use crate::commands::cli::{Exit, Format, Paths, Run};
+use crate::commands::cli::{Exit, Format, Paths, QuorumSelection, Run};
 use crate::config::{Config, Experiment, ExperimentName, Overrides};
-use crate::data::{Conditions, DataError, DataFolder, Placement, RunData};
+use crate::data::{Conditions, DataError, DataFolder, IntegrationTests, Placement, RunData};
 use crate::metrics::{NothingWritten, RunConsistency, Summary, UnmetGuarantee, Verdict};
 use crate::model::{Quorum, ignore_poison};
 use crate::report::{Presentation, Rendered};
@@ -50,6 +53,9 @@ struct Finished {
     /// Quorums at which every write failed unexpectedly.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     nothing_written: Vec<u32>,
+    /// The results of the integration tests, if they were run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    integration_tests: Option<IntegrationTests>,
     /// The exit code to use if no W is known to meet the limits.
     #[serde(skip)]
     limits: Option<Exit>,
@@ -92,6 +98,9 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
         jobs.iter().try_for_each(|job| check_folder(&job.report, "the report"))?;
         Some(report::lock(paths)?)
     };
+    if let Some(seed) = args.seed {
+        note!("seed {seed}");
+    }
     let activity = Activity::new(STARTING);
     let cancel = signals::cancel_on_signal(activity.clone())?;
     let mut finished = Vec::new();
@@ -146,9 +155,21 @@ async fn run_job(
         written: Vec::new(),
         expectations_missed: Vec::new(),
         nothing_written: Vec::new(),
+        integration_tests: None,
         limits: None,
     };
     run_quorums(job, &backend, args, cancel, activity, &mut finished).await?;
+    if job.round == 1 && !matches!(args.quorums, Some(QuorumSelection::Some(_))) {
+        if finished.integration_tests.is_none() {
+            finished.integration_tests = integration::run_and_save(job, backend.as_ref(), cancel).await?;
+        }
+        if let Some(tests) = finished.integration_tests.as_ref().filter(|_| args.format == Format::Text) {
+            say!("{}", integration::result_lines(tests));
+        }
+    }
+    if args.no_report && (presentation.title.is_some() || presentation.author.is_some()) {
+        ChosenCover::new(paths, &job.name, presentation)?.remember()?;
+    }
     let mut integrity = Ok(());
     if job.round == job.rounds && !args.no_report {
         activity.set("finishing the report");
@@ -290,6 +311,8 @@ fn save(
     if has_diverged || !unmet.is_empty() {
         finished.expectations_missed.push(quorum.get());
     }
+    // Only a run that `--resume` kept can have test results already.
+    finished.integration_tests = data.manifest.integration_tests.or(finished.integration_tests.take());
     finished.runs.push(summary);
     finished.written.push(path);
     Ok(())

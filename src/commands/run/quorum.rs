@@ -225,6 +225,8 @@ fn manifest(
         gaps: measurement.gaps.clone(),
         leader_changes: measurement.leader_changes.clone(),
         clocks: recorded.clocks.clone(),
+        sources: job.sources.clone(),
+        integration_tests: None,
     })
 }
 

@@ -5,6 +5,7 @@ use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
 
+use super::integration::IntegrationTests;
 use crate::config::{Experiment, ExperimentName};
 use crate::model::{
     BackendFacts, Capabilities, ClockFacts, Micros, NodeId, Quorum, Settling, SystemFacts, SystemName, TimeSpan, sha256,
@@ -101,6 +102,12 @@ pub struct Manifest {
     /// The clock offset of each traced node. Omitted if all nodes ran on one machine.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub clocks: BTreeMap<NodeId, ClockFacts>,
+    /// The source and Compose files of a user's own node, relative to its project. Omitted for built-in systems.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sources: Vec<String>,
+    /// The results of the integration tests. `labctl run all` saves them with the last run of its first round.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub integration_tests: Option<IntegrationTests>,
 }
 
 impl Manifest {
@@ -140,6 +147,12 @@ impl Manifest {
     /// When replication finished or the wait for it timed out.
     pub fn settled_us(&self) -> Micros {
         self.last_ack_us() + self.settle_us
+    }
+
+    /// The most recent results of the integration tests among an experiment's runs.
+    pub fn newest_tests<'a>(manifests: impl IntoIterator<Item = &'a Self>) -> Option<&'a IntegrationTests> {
+        let tested = manifests.into_iter().filter(|manifest| manifest.integration_tests.is_some());
+        tested.max_by_key(|manifest| &manifest.started)?.integration_tests.as_ref()
     }
 
     /// The name of the measured system.

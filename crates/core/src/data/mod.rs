@@ -5,6 +5,7 @@ mod cross_check;
 mod files;
 mod folder;
 mod history;
+mod integration;
 mod lock;
 mod manifest;
 mod placement;
@@ -30,6 +31,7 @@ pub use aside::{Archive, ArchiveRequest};
 pub use cross_check::{Contradiction, RunFile};
 pub use folder::DataFolder;
 pub use history::{ClientHistory, DocumentedGuarantees, HistoryRow};
+pub use integration::{IntegrationTest, IntegrationTests, TestOutcome, TestResult};
 pub use lock::{Lock, command_line};
 pub use manifest::{
     GapFacts, GapKind, GitFacts, HostFacts, LeaderChangeFacts, LoadCost, Manifest, ReadingCost, SCHEMA, Unreadable,
@@ -38,7 +40,7 @@ pub use manifest::{
 pub use placement::{Conditions, Placement};
 pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};
 pub use staging::sync_folder;
-pub use write::StagedRun;
+pub use write::{StagedRun, save_integration_tests};
 
 pub use crate::config::FaultEvent;
 pub use crate::model::{

@@ -11,7 +11,8 @@ use tempfile::TempDir;
 use super::aside::{ArchiveRequest, archive_reason};
 use super::staging::{self, sync_folder};
 use super::{
-    ArrivalRow, DataError, FaultRow, HistoryRow, ReadRow, ReplicationRow, RunData, Snapshot, WriteRow, at_once,
+    ArrivalRow, DataError, FaultRow, HistoryRow, IntegrationTests, Manifest, ReadRow, ReplicationRow, RunData,
+    Snapshot, WriteRow, at_once, read,
 };
 use crate::model::Columns;
 use crate::platform::exchange;
@@ -89,6 +90,16 @@ impl StagedRun {
         sync(parent(path))?;
         Ok(kept.map(|kept| kept.join(&name[0])))
     }
+}
+
+/// Adds the results of the integration tests to the manifest of the run at `path`, atomically.
+pub fn save_integration_tests(path: &Path, tests: &IntegrationTests) -> Result<(), DataError> {
+    let manifest = Manifest { integration_tests: Some(tests.clone()), ..read::manifest(path)? };
+    let folder = staging::create_next_to(path).map_err(DataError::io(path, "create a staging folder"))?;
+    let (staged, saved) = (folder.path().join("manifest.json"), path.join("manifest.json"));
+    write_json(&staged, &manifest)?;
+    fs::rename(&staged, &saved).map_err(DataError::io(&saved, "write"))?;
+    sync(path)
 }
 
 fn parent(path: &Path) -> &Path {

@@ -158,6 +158,8 @@ fn run_data(spec: &SimSpec, recorded: RunRecord, wall_us: TimeSpan) -> Result<Ru
         gaps: Vec::new(),
         leader_changes: Vec::new(),
         clocks: BTreeMap::new(),
+        sources: Vec::new(),
+        integration_tests: None,
     };
     let logs = NodeId::all(experiment.followers).map(|node| (node.to_string(), Vec::new())).collect();
     Ok(recorded.into_run(manifest, logs))

@@ -83,6 +83,8 @@ fn run() -> RunData {
             gaps: Vec::new(),
             leader_changes: Vec::new(),
             clocks: BTreeMap::new(),
+            sources: Vec::new(),
+            integration_tests: None,
             load_cost: None,
         },
         writes: (0..100).map(write).collect(),

@@ -1,0 +1,262 @@
+//! The assignment's five integration tests, which `labctl run all` runs after its measurements. They use the rules of the
+//! conformance checks, but each runs at only one W, so that they need few clusters.
+
+use std::sync::atomic::{AtomicBool, AtomicU64};
+
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, ready};
+use labctl_clusters::{Backend, ClusterError};
+use labctl_core::config::{Experiment, ExperimentName, MAX_SEED, Network};
+use labctl_core::data::{IntegrationTest, IntegrationTests, TestOutcome, TestResult};
+use labctl_core::model::{Hosting, NodeAction, NodeId, Quorum, QuorumControl, SystemName, uniform_ms};
+use labctl_run::load::await_ready;
+use labctl_run::sim::SimulatedNodes;
+use labctl_run::systems::system_of;
+use tokio::task::spawn_blocking;
+use tokio_util::sync::CancellationToken;
+
+use crate::checks::{CheckedQuorum, Rule};
+use crate::finding::{Attempts, Checked, Finding};
+use crate::live_cluster::LiveCluster;
+use crate::rules::{client, quorum, replication};
+use crate::startup::diagnose;
+use crate::test_cluster::{NodeControl, TestCluster, list};
+use crate::verdict::CheckVerdict;
+
+/// The longest delay in the tests of labnode, which responds in well under a millisecond.
+const LABNODE_DELAY_MS: u32 = 50;
+/// A leader that waits for a paused follower can be recognized only if delays are far below its own timeout.
+const SHORT_DELAY_MS: u32 = 200;
+/// Cancelled replication shows only if delays exceed the time that a follower takes to respond, so the tests of
+/// replication use the experiment's longest delay, up to this limit.
+const LONG_DELAY_MS: u32 = 2_000;
+
+struct Test {
+    name: IntegrationTest,
+    at: CheckedQuorum,
+    rule: Rule,
+}
+
+/// The tests in the order in which they are reported.
+const TESTS: [Test; 6] = [
+    Test { name: IntegrationTest::Healthy, at: CheckedQuorum::One, rule: |cluster| Box::pin(healthy(cluster)) },
+    Test {
+        name: IntegrationTest::AcceptsWrite,
+        at: CheckedQuorum::One,
+        rule: |cluster| Box::pin(client::serves_writes(cluster)),
+    },
+    Test {
+        name: IntegrationTest::FollowersApply,
+        at: CheckedQuorum::One,
+        rule: |cluster| Box::pin(followers_apply(cluster)),
+    },
+    Test {
+        name: IntegrationTest::ImpossibleQuorum,
+        at: CheckedQuorum::TooMany,
+        rule: |cluster| Box::pin(quorum::impossible_quorum(cluster)),
+    },
+    Test {
+        name: IntegrationTest::FollowersMatch,
+        at: CheckedQuorum::One,
+        rule: |cluster| Box::pin(replication::replication(cluster)),
+    },
+    Test {
+        name: IntegrationTest::NotLate,
+        at: CheckedQuorum::One,
+        rule: |cluster| Box::pin(quorum::not_late(cluster)),
+    },
+];
+
+/// Runs the integration tests of one experiment.
+pub struct IntegrationRun<'a> {
+    name: &'a ExperimentName,
+    experiment: &'a Experiment,
+    backend: &'a dyn Backend,
+    cancel: &'a CancellationToken,
+    /// The running nodes and their settings. They are reused while tests pass.
+    cluster: Option<(Experiment, LiveCluster)>,
+}
+
+impl<'a> IntegrationRun<'a> {
+    /// Returns `None` if the tests do not apply. They are for the lab's store, which is labnode or a user's HTTP node,
+    /// and labctl must be able to start it on this machine at any W.
+    #[must_use]
+    pub fn new(
+        name: &'a ExperimentName,
+        experiment: &'a Experiment,
+        backend: &'a dyn Backend,
+        cancel: &'a CancellationToken,
+    ) -> Option<Self> {
+        let system = system_of(experiment).ok()?;
+        let applies = matches!(experiment.system.kind.as_str(), SystemName::LABNODE | "http")
+            && matches!(system.hosting(experiment), Hosting::Started { .. })
+            && system.capabilities().quorum != QuorumControl::Majority
+            && !experiment.backend.spans_machines();
+        applies.then_some(Self { name, experiment, backend, cancel, cluster: None })
+    }
+
+    /// Runs the tests, and stops their nodes.
+    ///
+    /// # Errors
+    /// If labctl is interrupted or the nodes cannot be stopped. A failed test is a result, not an error.
+    pub async fn run(mut self) -> anyhow::Result<IntegrationTests> {
+        let results = self.all_tests().await;
+        self.stop_cluster().await?;
+        results.map(IntegrationTests)
+    }
+
+    async fn all_tests(&mut self) -> anyhow::Result<Vec<TestResult>> {
+        let mut tests: Vec<(usize, &Test)> = TESTS.iter().enumerate().collect();
+        tests.retain(|(_, test)| !(test.name == IntegrationTest::NotLate && self.is_labnode()));
+        tests.sort_by_key(|(_, test)| test.at);
+        let (mut results, mut can_write) = (Vec::new(), true);
+        for (position, test) in tests {
+            let Some(quorum) = test.at.of(self.experiment.followers.get()) else { continue };
+            // Nodes that reject every write would pass the test of an impossible quorum.
+            let verdict = match can_write {
+                true => self.verdict(test, quorum).await?,
+                false => CheckVerdict::not_judged("the test needs a cluster that accepts writes"),
+            };
+            if matches!(test.name, IntegrationTest::Healthy | IntegrationTest::AcceptsWrite) {
+                can_write = verdict == CheckVerdict::Passes;
+            }
+            results.push((position, result(test.name, quorum, verdict)));
+        }
+        results.sort_by_key(|(position, _)| *position);
+        Ok(results.into_iter().map(|(_, result)| result).collect())
+    }
+
+    /// Attempts a test until there is a verdict. Each further attempt has new nodes and the next seed.
+    async fn verdict(&mut self, test: &Test, quorum: Quorum) -> anyhow::Result<CheckVerdict> {
+        let (mut attempts, mut settings) = (Attempts::default(), self.settings(test.name, quorum));
+        if system_of(&settings).is_err() {
+            return Ok(CheckVerdict::does_not_apply(format!("this system cannot run at W = {quorum}")));
+        }
+        loop {
+            let result = match self.backend.is_virtual_time() {
+                true => self.simulate(test.rule, &settings, quorum).await?,
+                false => self.attempt(test, &settings, quorum).await?,
+            };
+            if self.cancel.is_cancelled() {
+                return Err(ClusterError::Interrupted.into());
+            }
+            if let Some(verdict) = attempts.record(settings.seed, result) {
+                return Ok(verdict);
+            }
+            settings.seed = (settings.seed + 1) % MAX_SEED;
+        }
+    }
+
+    fn is_labnode(&self) -> bool {
+        self.experiment.system.kind.as_str() == SystemName::LABNODE
+    }
+
+    /// The experiment without the faults, slow links and short timeouts that would make a correct node fail.
+    fn settings(&self, test: IntegrationTest, quorum: Quorum) -> Experiment {
+        let network = &self.experiment.network;
+        let longest_ms = u32::try_from(network.delay.upper_bound_ms().unwrap_or_default() as u64).unwrap_or(u32::MAX);
+        let max_ms = match test {
+            _ if self.is_labnode() => LABNODE_DELAY_MS,
+            IntegrationTest::NotLate | IntegrationTest::ImpossibleQuorum => SHORT_DELAY_MS,
+            _ => longest_ms.clamp(SHORT_DELAY_MS, LONG_DELAY_MS),
+        };
+        let defaults = Network::default();
+        let delay = uniform_ms(0, max_ms).unwrap_or(defaults.delay.clone());
+        Experiment {
+            system: self.experiment.system.clone(),
+            quorums: vec![quorum],
+            followers: self.experiment.followers,
+            seed: self.experiment.seed,
+            backend: self.experiment.backend,
+            network: Network { delay, order: network.order, link: network.link, ..defaults },
+            ..Experiment::default()
+        }
+    }
+
+    async fn attempt(&mut self, test: &Test, settings: &Experiment, quorum: Quorum) -> anyhow::Result<Checked> {
+        if self.cluster.as_ref().is_some_and(|(running, _)| running != settings) {
+            self.stop_cluster().await?;
+        }
+        let cluster = match &mut self.cluster {
+            Some((_, cluster)) => cluster,
+            None => match LiveCluster::start(self.backend, self.name, settings.clone(), quorum, self.cancel).await {
+                Ok(cluster) => &mut self.cluster.insert((settings.clone(), cluster)).1,
+                Err(error) => return Ok(failed_start(test, diagnose(&error, settings))),
+            },
+        };
+        let result = self.cancel.run_until_cancelled(cluster.run(test.rule)).await.ok_or(ClusterError::Interrupted)?;
+        if result.is_err() {
+            self.stop_cluster().await?;
+        }
+        Ok(result)
+    }
+
+    async fn stop_cluster(&mut self) -> Result<(), ClusterError> {
+        let Some((_, cluster)) = self.cluster.take() else { return Ok(()) };
+        cluster.stop().await
+    }
+
+    /// Runs a rule on new nodes in virtual time, which needs a thread without a runtime.
+    async fn simulate(&self, rule: Rule, settings: &Experiment, quorum: Quorum) -> anyhow::Result<Checked> {
+        let (name, settings) = (self.name.clone(), settings.clone());
+        let simulation = spawn_blocking(move || {
+            let test = async |nodes: &SimulatedNodes| rule(&simulated_cluster(nodes, &settings, quorum)).await;
+            SimulatedNodes::ask(&name, &settings, quorum, |_, _, transport| transport, test)
+        });
+        Ok(simulation.await??)
+    }
+}
+
+/// Refusing to start is a correct way to reject an impossible W, since the same nodes started at W = 1.
+fn failed_start(test: &Test, finding: Finding) -> Checked {
+    if test.at == CheckedQuorum::TooMany && finding.is_failure() { Ok(()) } else { Err(finding) }
+}
+
+fn simulated_cluster<'a>(nodes: &'a SimulatedNodes, experiment: &'a Experiment, quorum: Quorum) -> TestCluster<'a> {
+    TestCluster {
+        session: nodes.session(),
+        experiment,
+        quorum,
+        power: nodes,
+        clock: nodes.clock(),
+        acks_unseen: false,
+        seed: experiment.seed,
+        written: AtomicU64::new(0),
+        has_shown: AtomicBool::new(false),
+    }
+}
+
+impl NodeControl for SimulatedNodes {
+    fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>> {
+        ready(Self::apply(self, node, act).map_err(|error| error.to_string())).boxed()
+    }
+}
+
+fn result(test: IntegrationTest, quorum: Quorum, verdict: CheckVerdict) -> TestResult {
+    let (outcome, detail, likely_cause) = match verdict {
+        CheckVerdict::Passes => (TestOutcome::Passed, None, None),
+        CheckVerdict::Fails(broken) => {
+            (TestOutcome::Failed, Some(format!("sent {}; got {}", broken.sent, broken.got)), broken.usually)
+        }
+        CheckVerdict::NotJudged { why } => (TestOutcome::Inconclusive, Some(why), None),
+        CheckVerdict::DoesNotApply { why } => (TestOutcome::NotApplicable, Some(why), None),
+    };
+    // Further lines quote a node's log, which does not belong in a report.
+    let detail = detail.and_then(|detail| detail.lines().next().map(str::to_owned));
+    TestResult { test, quorum, outcome, detail, likely_cause }
+}
+
+async fn healthy(cluster: &TestCluster<'_>) -> Checked {
+    let ready = await_ready(cluster.session, cluster.experiment.followers, &cluster.clock).await;
+    ready.map_err(|error| Finding::suspected("a request to each node", error.to_string(), "every node must respond"))
+}
+
+async fn followers_apply(cluster: &TestCluster<'_>) -> Checked {
+    let write = cluster.write_new_key().await?;
+    let missing = cluster.await_arrival(&cluster.followers(), &write, cluster.arrival_deadline()).await?;
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let got = format!("success, but the value never appeared on {}", list(&missing));
+    Err(Finding::suspected(cluster.describe(&write), got, "every follower must apply an acknowledged write"))
+}
