@@ -53,7 +53,7 @@ pub use consistency::{
     RunConsistency, Verdict, can_be_replaced,
 };
 pub use copies::{ReplicationHistory, is_gone};
-pub use diagnosis::{Diagnosis, LeaderDefect, LeaderEvidence, Symptom, diagnose};
+pub use diagnosis::{Diagnosis, LeaderDefect, LeaderEvidence, Symptom, diagnose, latency_mismatch};
 pub use early::EarlyFollower;
 pub use evidence::{Need, NothingWritten, Withheld};
 pub use faults::{AffectedWrites, FaultFigures, FaultPeriod, LostCopies, RecoveredFollower, Spread, faults_left_out};

@@ -14,7 +14,7 @@ use crate::loss::durability::CLOCK_TOLERANCE;
 use crate::prediction::theory::{PredictedFigures, Prediction};
 use crate::statistics::bounds::Bounds;
 use crate::statistics::descriptive::{Mean, Sample, Series};
-use labctl_core::data::RunData;
+use labctl_core::data::{IntegrationTest, RunData};
 use labctl_core::model::Micros;
 
 /// The minimum sample size for inferring which follower the leader waits for.
@@ -44,6 +44,10 @@ pub struct LeaderEvidence {
     pub missing: Option<f64>,
     /// The predicted latency.
     pub predicted: Option<PredictedFigures>,
+    /// Whether an integration test saved with this run found that the leader waits for paused followers beyond W.
+    pub failed_not_late: bool,
+    /// Whether an integration test saved with this run found writes that never reached a follower.
+    pub failed_replication: bool,
 }
 
 impl LeaderEvidence {
@@ -60,6 +64,7 @@ impl LeaderEvidence {
             Prediction::new(&run.manifest.config, run.manifest.quorum).ok().map(|prediction| prediction.figures())
         };
         let has_arrivals = Need::Arrivals.is_met(run);
+        let tests = run.manifest.integration_tests.as_ref();
         let busy = run.manifest.load_cost.and_then(|cost| cost.machine_busy);
         Self {
             quorum: latency.quorum,
@@ -70,6 +75,8 @@ impl LeaderEvidence {
             undelivered: if has_arrivals { undelivered(run, history.copies()) } else { None },
             missing: missing(run, consistency),
             predicted,
+            failed_not_late: tests.is_some_and(|tests| tests.has_failed(IntegrationTest::NotLate)),
+            failed_replication: tests.is_some_and(|tests| tests.has_failed(IntegrationTest::FollowersMatch)),
         }
     }
 }

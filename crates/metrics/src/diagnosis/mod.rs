@@ -1,4 +1,7 @@
 //! Diagnoses common leader bugs from measurements across quorums.
+//!
+//! The measurements alone prove a bug only if arrival times are precise. Otherwise a failed integration test supplies the
+//! proof, and the measurements identify the bug.
 
 use serde::Serialize;
 
@@ -57,12 +60,30 @@ const SHARE_TOLERANCE: f64 = 0.05;
 /// The relative difference below which two latencies count as equal.
 const LATENCY_TOLERANCE: f64 = 0.1;
 
+/// Latency is far from the prediction if it differs by this factor and by this many milliseconds.
+const MISMATCH_RATIO: f64 = 2.0;
+const MISMATCH_MS: f64 = 50.0;
+
 /// Checks an experiment for every known defect. `evidence` must be sorted by quorum.
 pub fn diagnose(experiment: &Experiment, evidence: &[LeaderEvidence]) -> Vec<Diagnosis> {
     let experiment = ExperimentEvidence::new(experiment, evidence);
     // Waiting for no follower also implies fewer than W, so report only the more specific defect.
     let responds_early = waits_for_none(&experiment).or_else(|| below_prediction(&experiment));
     [waits_for_all(&experiment), responds_early, cancels_at_quorum(&experiment)].into_iter().flatten().collect()
+}
+
+/// The run whose mean latency is farthest from the prediction, if the difference is too large for sampling error and
+/// ordinary overhead.
+pub fn latency_mismatch(evidence: &[LeaderEvidence]) -> Option<Symptom> {
+    let mut runs = compared(evidence);
+    runs.retain(|run| shortfall(run).abs() > run.margin_ms.max(MISMATCH_MS) && latency_ratio(run) >= MISMATCH_RATIO);
+    let worst = runs.into_iter().max_by(|a, b| latency_ratio(a).total_cmp(&latency_ratio(b)))?;
+    readings(&[worst]).pop()
+}
+
+/// The larger of the measured and the predicted latency, divided by the smaller.
+fn latency_ratio(run: &Compared) -> f64 {
+    run.mean_ms.max(run.predicted.mean_ms) / run.mean_ms.min(run.predicted.mean_ms)
 }
 
 /// A run with both a measured and a predicted latency.
@@ -87,20 +108,7 @@ struct ExperimentEvidence<'a> {
 
 impl<'a> ExperimentEvidence<'a> {
     fn new(experiment: &'a Experiment, evidence: &'a [LeaderEvidence]) -> Self {
-        let is_saturated = evidence.iter().any(|run| run.is_machine_saturated);
-        let compare = |run: &LeaderEvidence| {
-            let mean = run.mean.filter(|_| run.quorum > 0)?;
-            Some(Compared {
-                quorum: run.quorum,
-                mean_ms: mean.value_ms,
-                margin_ms: 4.0 * mean.standard_error_ms?,
-                predicted: run.predicted?,
-                is_shown_later: run.is_shown_later,
-                // A busy machine makes latencies longer, never shorter.
-                follows_last: run.follows_last && !is_saturated,
-            })
-        };
-        Self { experiment, evidence, compared: evidence.iter().filter_map(compare).collect() }
+        Self { experiment, evidence, compared: compared(evidence) }
     }
 
     fn followers(&self) -> u32 {
@@ -118,6 +126,25 @@ impl<'a> ExperimentEvidence<'a> {
     }
 }
 
+/// The runs with W above 0 that have a measured and a predicted latency.
+fn compared(evidence: &[LeaderEvidence]) -> Vec<Compared> {
+    let is_saturated = evidence.iter().any(|run| run.is_machine_saturated);
+    evidence.iter().filter_map(|run| compare(run, is_saturated)).collect()
+}
+
+fn compare(run: &LeaderEvidence, is_saturated: bool) -> Option<Compared> {
+    let mean = run.mean.filter(|_| run.quorum > 0)?;
+    Some(Compared {
+        quorum: run.quorum,
+        mean_ms: mean.value_ms,
+        margin_ms: 4.0 * mean.standard_error_ms?,
+        predicted: run.predicted?,
+        is_shown_later: run.is_shown_later,
+        // A busy machine makes latencies longer, never shorter.
+        follows_last: run.follows_last && !is_saturated,
+    })
+}
+
 fn readings(runs: &[Compared]) -> Vec<Symptom> {
     let reading =
         |run: &Compared| Symptom { quorum: run.quorum, measured: run.mean_ms, expected: run.predicted.mean_ms };
@@ -129,20 +156,27 @@ fn describe(run: &Compared) -> String {
     format!("W = {}: {:.1} ms, predicted {:.1} ms", run.quorum, run.mean_ms, run.predicted.mean_ms)
 }
 
-/// Detects latency that equals that of W = N at every W, with responses that track the last follower. Latency alone is
-/// not enough, because an overloaded leader's latency is also independent of W.
+/// Detects latency that equals that of W = N at every W, with responses that track the last follower or wait for a
+/// paused one. Latency alone is not enough, because an overloaded leader's latency is also independent of W.
 fn waits_for_all(experiment: &ExperimentEvidence<'_>) -> Option<Diagnosis> {
     let (all, below) = experiment.compared.split_last()?;
     let like_all = |run: &Compared| {
         let margin_ms = (run.margin_ms + all.margin_ms).max(all.mean_ms * LATENCY_TOLERANCE);
-        run.follows_last && (run.mean_ms - all.mean_ms).abs() <= margin_ms
+        (run.mean_ms - all.mean_ms).abs() <= margin_ms
     };
     let first = below.first().filter(|_| all.quorum == experiment.followers() && below.iter().all(like_all))?;
+    let proof = if below.iter().all(|run| run.follows_last) {
+        "every follower already has the write when it is acknowledged"
+    } else if experiment.evidence.iter().any(|run| run.failed_not_late) {
+        "paused followers beyond the quorum delay a write"
+    } else {
+        return None;
+    };
     Some(Diagnosis {
         fault: LeaderDefect::WaitsForAll,
         sentence: format!(
-            "At every W below N, a write takes as long as at W = N (W = {}: {:.1} ms, W = {}: {:.1} ms), and every \
-             follower already has the write when it is acknowledged: the leader waits for every follower.",
+            "At every W below N, a write takes as long as at W = N (W = {}: {:.1} ms, W = {}: {:.1} ms), and \
+             {proof}: the leader waits for every follower.",
             first.quorum, first.mean_ms, all.quorum, all.mean_ms
         ),
         readings: readings(&experiment.compared),
@@ -208,12 +242,20 @@ fn cancels_at_quorum(experiment: &ExperimentEvidence<'_>) -> Option<Diagnosis> {
     };
     // A run is inconclusive if cancellation would drop too few messages to detect.
     let conclusive: Vec<&Undelivered> = below.into_iter().filter(|run| run.sign.expected > SHARE_TOLERANCE).collect();
-    let shown = conclusive.iter().all(|run| as_cancelled(run) && run.share.lower > SHARE_TOLERANCE)
-        && at_n.iter().all(as_cancelled);
-    let first = conclusive.first().filter(|_| shown)?;
+    if !conclusive.iter().chain(&at_n).all(as_cancelled) {
+        return None;
+    }
+    // Polling proves few losses at a high W, so one run with proven losses is enough.
+    let (first, fate) = match conclusive.iter().find(|run| run.share.lower > SHARE_TOLERANCE) {
+        Some(proven) => (proven, "never reached"),
+        None if experiment.evidence.iter().any(|run| run.failed_replication) => {
+            (conclusive.first()?, "were never seen on")
+        }
+        None => return None,
+    };
     let sentence = format!(
-        "At W = {}, {:.0}% of the {} never reached their follower. This matches the {:.0}% expected if only W \
-         followers receive each write: the leader cancels replication once the quorum is reached.",
+        "At W = {}, {:.0}% of the {} {fate} their follower. This matches the {:.0}% expected if only W followers \
+         receive each write: the leader cancels replication once the quorum is reached.",
         first.sign.quorum,
         first.sign.measured * 100.0,
         first.unit,

@@ -204,3 +204,39 @@ fn ignores_writes_affected_by_a_fault() {
     assert!(runs[0].writes.iter().any(|row| row.latency_us > TimeSpan::new(2_000_000)));
     assert!(evidence(&runs)[0].mean.unwrap().n < without[0].mean.unwrap().n);
 }
+
+#[test]
+fn a_failed_test_identifies_a_waiting_leader_without_precise_arrival_times() {
+    let diagnose_with = |runs: &[RunData], failed_not_late| {
+        let coarse = |run| LeaderEvidence { follows_last: false, failed_not_late, ..run };
+        let found = diagnose(&runs[0].manifest.config, &evidence(runs).into_iter().map(coarse).collect::<Vec<_>>());
+        found.iter().map(|diagnosis| diagnosis.fault).collect::<Vec<_>>()
+    };
+    let waiting = runs(|_| {}, |drawn| LeaderAnswer::after(drawn.sorted_us[4] + 1_500));
+    assert_eq!(diagnose_with(&waiting, true), [LeaderDefect::WaitsForAll]);
+    assert_eq!(diagnose_with(&waiting, false), []);
+    assert_eq!(diagnose_with(&runs(|_| {}, right_leader), true), []);
+}
+
+#[test]
+fn cancellation_needs_proof_from_only_one_run_or_a_failed_test() {
+    let runs = runs(|_| {}, cancelling);
+    for (proven_up_to, failed_replication, expected) in [(3, false, 1), (0, true, 1), (0, false, 0)] {
+        let mut evidence = evidence(&runs);
+        for run in evidence.iter_mut().filter(|run| run.quorum > proven_up_to) {
+            run.undelivered = run.undelivered.map(|share| Bounds { lower: 0.0, ..share });
+            run.failed_replication = failed_replication;
+        }
+        assert_eq!(diagnose(&runs[0].manifest.config, &evidence).len(), expected, "{proven_up_to}");
+    }
+}
+
+#[test]
+fn latency_far_from_the_prediction_is_found_in_both_directions() {
+    let worst = |runs: &[RunData]| latency_mismatch(&evidence(runs)).map(|run| (run.quorum, run.measured.round()));
+    assert_eq!(worst(&runs(|_| {}, |_| LeaderAnswer::after(1_973_000))), Some((1, 1_973.0)));
+    assert_eq!(worst(&runs(|_| {}, |_| LeaderAnswer::after(69_000))), Some((5, 69.0)));
+    assert_eq!(worst(&runs(|_| {}, right_leader)), None);
+    let fast = |config: &mut Experiment| config.network.delay = uniform_ms(0, 2).unwrap();
+    assert_eq!(worst(&runs(fast, |_| LeaderAnswer::after(20_000))), None, "ordinary overhead");
+}
