@@ -131,13 +131,14 @@ def check_report(report):
     width, height = struct.unpack(">II", png[16:24])
     expect(width >= 1000 and height >= 500, f"quorum_vs_latency_full.png has only {width} x {height} pixels")
 
-    page = (report / "report.html").read_text("utf-8")
-    # A link may lead elsewhere; what a browser fetches by itself may not.
-    fetching = r"(?:\bsrc|<(?:link|image|use)\b[^>]*\bhref|\bposter|\bdata)"
-    fetched = re.findall(fetching + r"""\s*=\s*["']?(?!data:|#)[^"'>\s]+""", page)
-    fetched += re.findall(r"""url\(\s*["']?(?!data:|#)[^)]*\)|@import[^;]*;""", page)
-    expect(not fetched, f"report.html fetches {fetched[:3]}")
-    expect(len(page) < 2_000_000, f"report.html has {len(page)} characters")
+    for name in ("report.html", "details.html"):
+        page = (report / name).read_text("utf-8")
+        # A link may lead elsewhere; what a browser fetches by itself may not.
+        fetching = r"(?:\bsrc|<(?:link|image|use)\b[^>]*\bhref|\bposter|\bdata)"
+        fetched = re.findall(fetching + r"""\s*=\s*["']?(?!data:|#)[^"'>\s]+""", page)
+        fetched += re.findall(r"""url\(\s*["']?(?!data:|#)[^)]*\)|@import[^;]*;""", page)
+        expect(not fetched, f"{name} fetches {fetched[:3]}")
+        expect(len(page) < 2_000_000, f"{name} has {len(page)} characters")
 
     expect("quorum_vs_latency_full.png" in (report / "report.md").read_text("utf-8"), "report.md shows no plot")
 

@@ -58,8 +58,9 @@ def recheck(labctl: str, experiment: str, seed: int) -> tuple[int, int, list[str
         data, report = simulate(labctl, experiment, seed, Path(folder))
         runs, summary = figures.read_runs(data), json.loads((report / "summary.json").read_text("utf-8"))
         ours = figures.of(runs) if experiment in EXPERIMENTS else {}
-        checked, wrong = statements.check([Account(run) for run in runs], summary, (report / "report.md").read_text("utf-8"))
-        wrong += check_summary(runs, (report / "report.md").read_text("utf-8"))
+        page, details = ((report / name).read_text("utf-8") for name in ("report.md", "details.md"))
+        checked, wrong = statements.check([Account(run) for run in runs], summary, page + details)
+        wrong += check_summary(runs, page)
     return len(runs), len(ours) + checked, [*map(str, differences(ours, summary)), *wrong]
 
 

@@ -195,11 +195,10 @@ fn early_acknowledgements_are_reported() {
         text.lines().map(line).collect::<Vec<_>>().join("\n") + "\n"
     });
     lab.ok(&["report"]);
-    let report = lab.read("report/report.md");
+    let report = lab.both_pages();
     let expected = "1 of the 20 acknowledged writes that could be checked had reached fewer than W = 3 followers when acknowledged";
     assert!(report.matches(expected).count() >= 2, "{report}");
     assert!(report.contains("or writes.csv and the replication trace come from different runs"), "{report}");
-    assert!(!report.contains("No leader defect was detected"), "{report}");
 }
 
 #[test]
@@ -295,7 +294,7 @@ fn report_lock_names_its_holder() {
 fn recipe_reproduces_a_custom_experiment() {
     let lab = Lab::new(&SMALL.replace("small", "mine"));
     lab.ok(&["run", "all", "--backend", "sim"]);
-    let report = lab.read("report/report.md");
+    let report = lab.both_pages();
     let block = |language: &str| {
         let after = report.split(&format!("```{language}\n")).last().unwrap();
         after.split("\n```").next().unwrap().to_owned()

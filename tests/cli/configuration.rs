@@ -45,7 +45,7 @@ fn named_system_is_validated_run_and_recorded() {
     let manifest: serde_json::Value = serde_json::from_str(&lab.read("data/W1/manifest.json")).unwrap();
     assert_eq!(manifest["config"]["system"], serde_json::json!({ "name": "mine", "kind": "labnode" }));
     assert_eq!(manifest["system"]["version"], env!("CARGO_PKG_VERSION"));
-    let report = lab.read("report/report.md");
+    let report = lab.both_pages();
     assert!(report.contains("system = \"mine\"") && report.contains("[system.mine]\nkind = \"labnode\"\n"));
 
     lab.edit("experiments.toml", |text| text.replace("\"labnode\"", "\"redos\""));
@@ -80,7 +80,7 @@ fn delay_file_is_relative_to_the_config_and_saved_with_the_run() {
     std::fs::remove_file(lab.path("lab/measured/delays.csv")).unwrap();
     assert!(lab.read("data/W1/manifest.json").contains("quantiles_ms"));
     // The configuration printed in the report reproduces the run.
-    let report = lab.read("report/report.md");
+    let report = lab.both_pages();
     let (_, rest) = report.split_once("```toml\n").unwrap();
     let (config, _) = rest.split_once("```").unwrap();
     std::fs::write(lab.path("experiments.toml"), config).unwrap();

@@ -278,7 +278,7 @@ fn fault_scheduled_after_the_workload_is_reported(backend: &str) {
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert!(ended.stderr.contains("skipped `kill f1 at 60s`"), "{}", ended.stderr);
     assert!(!lab.path("data/W1/faults.csv").exists());
-    let report = lab.read("report/report.md");
+    let report = lab.both_pages();
     assert!(
         report.contains("Planned faults: kill f1 at 60s; the workload finished before any of them took effect."),
         "{report}"

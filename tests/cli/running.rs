@@ -33,6 +33,8 @@ fn run_all_saves_every_dump_and_a_report() {
     for file in [
         "report.md",
         "report.html",
+        "details.md",
+        "details.html",
         "answer.csv",
         "recipe.toml",
         "metrics.csv",
@@ -84,7 +86,7 @@ fn an_impossible_quorum_is_run_with_a_warning_and_reported() {
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert!(ended.stderr.contains("W = 4 can never be reached by 3 followers"), "{}", ended.stderr);
     assert!(ended.stdout.contains("W=4  0 ok, 20 failed"), "{}", ended.stdout);
-    assert!(!lab.read("report/report.md").contains("NaN"));
+    assert!(!lab.both_pages().contains("NaN"));
 }
 
 #[test]
@@ -126,7 +128,7 @@ fn parallel_quorums_overlap_and_draw_the_same_delays() {
     assert!(second_began < first_ended);
     assert_eq!(delays(&lab, "data/W1"), delays(&lab, "data/W3"));
     assert!(lab.read("data/W3/manifest.json").contains("\"jobs\": 2"));
-    assert!(lab.read("report/report.md").contains("| parallel runs | 2 |"));
+    assert!(lab.both_pages().contains("| parallel runs | 2 |"));
 }
 
 #[test]

@@ -27,7 +27,7 @@ fn run_of_an_unknown_system_is_checked_and_reported() {
     }
     lab.ok(&["check-consistency"]);
     lab.ok(&["report"]);
-    let report = lab.read("report/report.md");
+    let report = lab.both_pages();
     assert!(report.contains("[system.mine]\nkind = \"hydra\"\nheads = 9\n"), "{report}");
     let ended = lab.run(&["compare", "data", "--sim"]);
     assert_eq!(ended.code, Some(2), "{ended:?}");

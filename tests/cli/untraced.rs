@@ -50,7 +50,7 @@ fn staleness_explains_why_it_is_unavailable() {
 fn a_report_is_written_and_two_systems_are_compared() {
     let lab = lab();
     lab.ok(&["report", "--data", "store", "--report", "of-store"]);
-    let page = std::fs::read_to_string(lab.path("of-store/report.md")).unwrap();
+    let page = std::fs::read_to_string(lab.path("of-store/details.md")).unwrap();
     assert!(page.contains("System under test: `store` 7.2.4."), "{page}");
     let text = lab.ok(&["compare", "data", "store"]);
     assert!(text.contains("system.name") && text.contains("No confidence intervals at W = 1, 3"), "{text}");

@@ -97,14 +97,24 @@ fn the_page_fits_each_viewport_and_theme_without_network_requests() {
     let browser = require_browser();
     let runs = sample::runs("quorum", &Experiment::default());
     let others = [("versioned".parse().unwrap(), sample::runs("versioned", &Experiment::default()))];
-    let page = report::render(&runs, &others).unwrap().html;
-    for (width, is_dark) in [(1280, false), (390, false), (1280, true)] {
-        let seen = look(&browser, &page, width, is_dark);
+    let rendered = report::render(&runs, &others).unwrap();
+    let (report, details) = (&rendered.html, &rendered.details_html);
+    // Each case has the least number of figures and plot labels that the harness must find.
+    for (page, width, is_dark, figures, labels) in [
+        (report, 1280, false, 3, 30),
+        (report, 390, true, 3, 30),
+        (details, 1280, true, 7, 150),
+        (details, 390, false, 7, 150),
+    ] {
+        let seen = look(&browser, page, width, is_dark);
         let about = format!("{width} px, dark: {is_dark}");
         assert_eq!(faults(&seen), Vec::<String>::new(), "{about}");
         assert_eq!(seen["width"], width, "{about}");
         assert_eq!(seen["background"], if is_dark { "rgb(21, 23, 26)" } else { "rgb(255, 255, 255)" }, "{about}");
-        assert!(seen["figures"].as_u64().unwrap() >= 7 && seen["texts"].as_u64().unwrap() > 150, "{about}: {seen}");
+        assert!(
+            seen["figures"].as_u64().unwrap() >= figures && seen["texts"].as_u64().unwrap() > labels,
+            "{about}: {seen}"
+        );
     }
 }
 
@@ -113,7 +123,11 @@ fn the_page_fits_each_viewport_and_theme_without_network_requests() {
 fn reports_of_unusual_runs_fit_the_viewport() {
     let browser = require_browser();
     for (name, config) in sample::unusual() {
-        let page = report::render(&sample::runs("quorum", &config), &[]).unwrap().html;
+        let rendered = report::render(&sample::runs("quorum", &config), &[]).unwrap();
+        // The pages share their styles, so one browser can check the sections of both.
+        let (_, appendices) = rendered.details_html.split_once("<main>").unwrap();
+        let (appendices, _) = appendices.split_once("</main>").unwrap();
+        let page = rendered.html.replace("</main>", &format!("{appendices}</main>"));
         assert_eq!(faults(&look(&browser, &page, 1280, false)), Vec::<String>::new(), "{name}");
     }
 }

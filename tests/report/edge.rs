@@ -22,7 +22,7 @@ pub(crate) fn render(runs: &[RunData]) -> Rendered {
 }
 
 fn check(runs: &[RunData], rendered: Rendered) -> Rendered {
-    for text in [&rendered.html, &rendered.markdown, &rendered.csv, &rendered.json] {
+    for text in [&html(&rendered), &markdown(&rendered), &rendered.csv, &rendered.json] {
         for bad in [
             "NaN", "inf,", "-inf", " inf ", " inf.", " inf)", " inf<", " inf%", " inf\n", "None", "Some(", "n/a ms",
             "{{", "{%", "1 writes", "1 pairs",
@@ -34,8 +34,18 @@ fn check(runs: &[RunData], rendered: Rendered) -> Rendered {
     assert_eq!(json["runs"].as_array().unwrap().len(), runs.len());
     assert_eq!(rendered.csv.lines().count(), runs.len() + 1);
     assert!(rendered.csv.lines().all(|line| line.split(',').count() == 18));
-    assert!(rendered.html.len() < 2_000_000, "{} bytes", rendered.html.len());
+    assert!(html(&rendered).len() < 2_000_000, "{} bytes", html(&rendered).len());
     rendered
+}
+
+/// The HTML of the report, followed by that of its details.
+pub(crate) fn html(rendered: &Rendered) -> String {
+    rendered.html.clone() + &rendered.details_html
+}
+
+/// The Markdown of the report, followed by that of its details.
+pub(crate) fn markdown(rendered: &Rendered) -> String {
+    rendered.markdown.clone() + &rendered.details_markdown
 }
 
 fn around(text: &str, bad: &str) -> String {
@@ -63,8 +73,8 @@ fn renders_the_default_lab() {
     assert!(main_results.contains("based on 100 acknowledged writes per quorum"), "{main_results}");
     assert_eq!(warnings(&rendered), Vec::<String>::new());
     assert!(
-        main_results.split(". ").all(|sentence| rendered.markdown.contains(sentence))
-            && rendered.markdown.contains("quorum_vs_latency_full.png")
+        main_results.split(". ").all(|sentence| markdown(&rendered).contains(sentence))
+            && markdown(&rendered).contains("quorum_vs_latency_full.png")
     );
 }
 
@@ -80,7 +90,7 @@ fn renders_a_single_quorum() {
     assert!(main_results.starts_with("Waiting for 3 of 5 followers (W = 3), a write took "), "{main_results}");
     assert!(main_results.contains("where the injected delays alone predict 500.0 ms."), "{main_results}");
     assert!(!main_results.contains("additional acknowledgement"), "{main_results}");
-    assert!(rendered.markdown.contains("labctl run all -e quorum"));
+    assert!(markdown(&rendered).contains("labctl run all -e quorum"));
 }
 
 #[test]
@@ -104,7 +114,7 @@ fn renders_asynchronous_and_impossible_quorums() {
 fn renders_a_run_without_acknowledged_writes() {
     let rendered = render(&sample::runs("quorum", &with_quorums(&[6])));
     assert!(main_results(&rendered).starts_with("No write was acknowledged."));
-    assert!(rendered.html.contains("there is no latency to show"));
+    assert!(html(&rendered).contains("there is no latency to show"));
 }
 
 #[test]
@@ -139,8 +149,8 @@ fn a_lost_replication_message_is_explained() {
         dump.versions.insert(key.to_string(), 90);
     }
     let rendered = render(&runs);
-    assert!(rendered.html.contains("the replication of version 100 timed out"));
-    assert!(rendered.html.contains("lost: replication of the leader"));
+    assert!(html(&rendered).contains("the replication of version 100 timed out"));
+    assert!(html(&rendered).contains("lost: replication of the leader"));
 }
 
 #[test]
@@ -157,7 +167,7 @@ fn unresponsive_nodes_are_listed() {
             "At W = 2, the leader did not respond at the end and was not compared."
         ]
     );
-    assert!(rendered.html.contains("did not respond</td>"));
+    assert!(html(&rendered).contains("did not respond</td>"));
 }
 
 #[test]
@@ -177,9 +187,9 @@ fn causes_are_unknown_without_a_trace() {
     runs[0].replication.clear();
     runs[0].arrivals.clear();
     let rendered = render(&runs);
-    assert!(rendered.html.contains("the recorded data do not show the cause"));
-    assert!(rendered.html.contains("has all its delays in the trace"));
-    assert!(!rendered.markdown.contains("timelines.png"));
+    assert!(html(&rendered).contains("the recorded data do not show the cause"));
+    assert!(html(&rendered).contains("has all its delays in the trace"));
+    assert!(!markdown(&rendered).contains("timelines.png"));
 }
 
 #[test]
@@ -239,8 +249,8 @@ fn faults_and_their_effects_are_reported() {
         (copy.outcome, copy.acked_us) = (ReplicationOutcome::Timeout, None);
     }
     let rendered = render(&runs);
-    assert!(rendered.markdown.contains("Planned faults: kill f5 at write 30 until write 70."));
-    assert!(rendered.html.contains("Injected faults</h2>"));
+    assert!(markdown(&rendered).contains("Planned faults: kill f5 at write 30 until write 70."));
+    assert!(html(&rendered).contains("Injected faults</h2>"));
     let main_results = main_results(&rendered);
     assert!(main_results.contains("Failed writes among those that overlapped a fault: 0 of "), "{main_results}");
     assert!(
@@ -316,7 +326,7 @@ fn renders_many_followers_keys_and_quorums() {
         ..Experiment::default()
     };
     let rendered = render(&sample::runs("quorum", &config));
-    assert!(rendered.html.contains("The maps show only some of the keys on which a follower differs."));
+    assert!(html(&rendered).contains("The maps show only some of the keys on which a follower differs."));
 }
 
 #[test]
@@ -343,7 +353,7 @@ fn renders_twenty_thousand_writes() {
     let config = Experiment { workload, ..with_quorums(&[1, 5]) };
     let rendered = render(&sample::runs("throughput", &config));
     assert!(main_results(&rendered).contains("based on 20,000 acknowledged writes per quorum"));
-    assert!(rendered.html.len() < 1_000_000, "{} bytes", rendered.html.len());
+    assert!(html(&rendered).len() < 1_000_000, "{} bytes", html(&rendered).len());
 }
 
 #[test]
@@ -361,8 +371,8 @@ fn other_experiments_are_compared() {
     let network = Network { order: ReplicationOrder::Version, ..Experiment::default().network };
     let versioned = sample::runs("versioned", &Experiment { network, ..Experiment::default() });
     let rendered = report::render(&quorum, &[("versioned".parse().unwrap(), versioned)]).unwrap();
-    assert!(rendered.html.contains("Comparison with other experiments</h2>"));
-    assert!(rendered.markdown.contains("| versioned |"));
+    assert!(html(&rendered).contains("Comparison with other experiments</h2>"));
+    assert!(markdown(&rendered).contains("| versioned |"));
     let alone = report::render(&quorum, &[]).unwrap();
-    assert!(!alone.html.contains("Comparison with other experiments"));
+    assert!(!html(&alone).contains("Comparison with other experiments"));
 }

@@ -59,7 +59,12 @@ fn untraced_runs_match_the_golden_report() {
 
 /// Compares a report with the committed one in this folder.
 fn compare(folder: &str, rendered: &report::Rendered) {
-    let files = [("report.md", &rendered.markdown), ("summary.json", &rendered.json), ("summary.csv", &rendered.csv)];
+    let files = [
+        ("report.md", &rendered.markdown),
+        ("details.md", &rendered.details_markdown),
+        ("summary.json", &rendered.json),
+        ("summary.csv", &rendered.csv),
+    ];
     for (name, text) in files {
         let path = golden().join(folder).join(name);
         if is_update() {

@@ -26,9 +26,9 @@ fn with_template(name: &str, contents: &[u8]) -> Result<Rendered, ReportError> {
 }
 
 #[test]
-fn the_required_content_precedes_the_first_collapsed_element() {
+fn the_report_has_the_required_content_and_the_details_have_the_appendices() {
     let rendered = edge::render(&runs());
-    let mut visible = rendered.html.split("<details").next().unwrap();
+    let mut visible = rendered.html.as_str();
     let divergent = rendered.summary[0].divergence.measured().unwrap().divergent;
     assert_eq!(visible.matches("<mark>").count() as u64, divergent);
     for expected in [
@@ -39,6 +39,7 @@ fn the_required_content_precedes_the_first_collapsed_element() {
         "topology-figure",
         "PUT /kv/",
         "semi-synchronous",
+        "labctl run ",
         "Interpretation",
         "Final values",
         "overtaking-figure",
@@ -48,7 +49,8 @@ fn the_required_content_precedes_the_first_collapsed_element() {
     ] {
         visible = visible.split_once(expected).unwrap_or_else(|| panic!("`{expected}` is missing or out of order")).1;
     }
-    assert_eq!(rendered.html.matches("<details").count(), rendered.html.matches("<details class=\"appendix\"").count());
+    assert!(!rendered.html.contains("<details") && !rendered.html.to_lowercase().contains("appendix"));
+    assert!(rendered.details_html.contains("<h2>Appendix B. Method") && rendered.html.contains("\"details.html\""));
 }
 
 #[test]
@@ -69,7 +71,7 @@ fn the_value_table_is_a_bounded_and_escaped_excerpt() {
 fn a_template_saved_on_windows_replaces_one_section() {
     let template = "\u{feff}## Discussion\r\n\r\nWe used\r\n{{ setup.followers }}.\r\n";
     let rendered = with_template("sections/conclusions.md", template.as_bytes()).unwrap();
-    assert!(rendered.markdown.contains("## 7. Discussion\n\nWe used 3 followers.\n"));
+    assert!(rendered.markdown.contains(". Discussion\n\nWe used 3 followers.\n"));
     assert!(rendered.html.contains("<p>We used 3 followers.</p>") && rendered.html.contains("1. Summary"));
 }
 

@@ -32,10 +32,11 @@ fn simulated(name: &str) -> (ExperimentName, Vec<RunData>) {
 #[test]
 fn simulated_predictions_are_labelled() {
     let disk = rendered("pbs-disk");
-    for (Rendered { markdown, json, .. }, delays) in [
+    for (rendered, delays) in [
         (&disk, "injected delay 38 % Pareto (from 1.05 ms, shape 1.51) or 62 % exponential (mean 5.4645 ms), ack"),
-        (&THREE_REGIONS, "sigma 0.2) each way; f5: log-normal (median 90 ms, sigma 0.1) each way; followers apply"),
+        (&*THREE_REGIONS, "sigma 0.2) each way; f5: log-normal (median 90 ms, sigma 0.1) each way; followers apply"),
     ] {
+        let (markdown, json) = (crate::edge::markdown(rendered), &rendered.json);
         assert!(markdown.contains(delays), "{markdown:.2000}");
         assert!(markdown.contains("predicted from the injected delays alone, by simulation of 100,000 writes"));
         assert!(markdown.contains("A dashed line is an acknowledgement in transit."));

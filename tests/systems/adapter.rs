@@ -325,7 +325,7 @@ fn reads_false_disables_polling() {
     assert_eq!(json(&lab, "data/W1/manifest.json")["system"]["capabilities"]["reads"], false);
     assert!(!lab.path("data/W1/reads.csv").exists());
     assert!(
-        lab.read("report/report.md")
+        lab.both_pages()
             .contains("The system cannot be read while writes are in flight, so the followers were not polled")
     );
     let probed = lab.run_cleanly(&["probe", "mine"]);

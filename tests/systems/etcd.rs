@@ -58,7 +58,7 @@ fn assert_delayed(lab: &Lab) {
         assert_eq!(last, acknowledged);
     }
     assert!(lab.ok(&["check-consistency"]).contains("W=2  consistent: all 16 follower values match"));
-    let report = lab.read("report/report.md");
+    let report = lab.both_pages();
     assert!(report.contains("one leader, 2 to 4 followers (twice W)"), "{report}");
     assert!(report.contains("a follower of `etcd` acknowledges a write before making it visible"), "{report}");
     assert!(!report.contains("had reached fewer than W"), "{report}");

@@ -75,7 +75,7 @@ pub(crate) fn assert_elected(lab: &Lab) {
             assert_eq!(final_values(lab, quorum, &follower), chosen, "{follower}");
         }
     }
-    let report = lab.read("report/report.md");
+    let report = lab.both_pages();
     assert!(report.contains("the elected leader after the leader failure: 0 of "), "{report}");
 }
 
@@ -198,7 +198,7 @@ pub(crate) fn assert_loss_only_at_w0(lab: &Lab) {
         }
         assert!(metrics["leaderless_ms"].as_f64() >= metrics["promoted_after_ms"].as_f64());
     }
-    let report = lab.read("report/report.md");
+    let report = lab.both_pages();
     assert!(report.contains("the promoted follower after the leader failure: "), "{report}");
     assert!(report.contains("at W = 0 and 0 of "), "{report}");
 }
@@ -226,5 +226,5 @@ pub(crate) fn assert_read_back(lab: &Lab) {
         let lost = metrics["lost"]["lower"].as_u64().unwrap();
         assert_eq!(lost > 0, quorum == 0, "{metrics}");
     }
-    assert!(lab.read("report/report.md").contains("loses no acknowledged write if W is at least 1"));
+    assert!(lab.both_pages().contains("loses no acknowledged write if W is at least 1"));
 }

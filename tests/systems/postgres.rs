@@ -79,7 +79,7 @@ fn latency_is_at_least_the_delay_of_the_awaited_standby() {
         assert!(info.contains("application_name=f2 state=streaming sync_state=quorum"), "{info}");
     }
     assert!(lab.ok(&["check-consistency"]).contains("W=3  consistent: all 69 follower values match"));
-    let report = lab.read("report/report.md");
+    let report = lab.both_pages();
     assert!(report.contains("With `synchronous_commit = on` a follower acknowledges a write once"), "{report}");
 }
 
@@ -96,7 +96,7 @@ fn asynchronous_commit_is_reported() {
     let latencies = column(&lab.read("data/W3/writes.csv"), "latency_us");
     assert!(latencies.iter().all(|us| us.parse::<u64>().unwrap() < 1_500_000), "{latencies:?}");
     assert_nothing_lost(&lab, &lab.ok(&["check-consistency"]));
-    let report = lab.read("report/report.md");
+    let report = lab.both_pages();
     assert!(report.contains("W has no effect") && report.contains("Data files are stored in memory"), "{report}");
 }
 

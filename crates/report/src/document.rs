@@ -16,7 +16,7 @@ pub struct Document {
     /// Caveats that affect how the results should be read.
     pub warnings: Vec<String>,
     pub sections: Vec<Section>,
-    /// Sections that are collapsed on screen and expanded in print.
+    /// Supplementary sections. The lab report shows them on a page of their own.
     pub appendices: Vec<Section>,
 }
 
@@ -155,6 +155,20 @@ pub struct Noted {
     pub table: Table,
     /// The footnotes, in numerical order.
     pub notes: Vec<String>,
+}
+
+impl Document {
+    /// Moves the appendices into a document of their own, which repeats the front matter.
+    pub(crate) fn split_off_details(&mut self) -> Self {
+        Self {
+            title: format!("{}: details", self.title),
+            author: self.author.clone(),
+            subtitle: self.subtitle.clone(),
+            warnings: self.warnings.clone(),
+            sections: std::mem::take(&mut self.appendices),
+            ..Self::default()
+        }
+    }
 }
 
 impl Noted {

@@ -27,22 +27,31 @@ impl Exhibits {
     pub(crate) fn take(&mut self, directive: &str) -> TeraResult<Vec<Block>> {
         let invalid =
             |expected: String| Error::message(format!("invalid directive `:: {directive:.60}`: expected {expected}"));
+        let unknown_topic = || invalid(list_of_choices(TOPICS.iter().map(|topic| topic.id)));
         let (kind, name) = directive.split_once(' ').map_or((directive, ""), |(kind, name)| (kind, name.trim()));
         let (is_selected, limit): (fn(&Block) -> bool, usize) = match kind {
             "figure" => (Block::is_picture, 1),
             "table" => (|block| matches!(block, Block::Table(_)), 1),
             "text" => (|block| matches!(block, Block::Paragraph { .. }), usize::MAX),
             "all" => (|_| true, usize::MAX),
+            "command" => return Ok(take_through_listing(self.blocks_of(name).ok_or_else(unknown_topic)?)),
             "rest" => {
                 let chapter = Chapter::NAMED.iter().find(|(known, _)| *known == name);
                 let expected = || invalid(list_of_choices(Chapter::NAMED.map(|(name, _)| name)));
                 return Ok(self.take_chapter(chapter.ok_or_else(expected)?.1));
             }
-            _ => return Err(invalid("figure, table, text, all or rest, followed by a name".to_owned())),
+            _ => return Err(invalid("figure, table, text, command, all or rest, followed by a name".to_owned())),
         };
-        let topic = self.0.iter_mut().find(|(topic, _)| topic.id == name);
-        let (_, blocks) = topic.ok_or_else(|| invalid(list_of_choices(TOPICS.iter().map(|topic| topic.id))))?;
-        Ok(blocks.extract_if(.., |block| is_selected(block)).take(limit).collect())
+        Ok(self
+            .blocks_of(name)
+            .ok_or_else(unknown_topic)?
+            .extract_if(.., |block| is_selected(block))
+            .take(limit)
+            .collect())
+    }
+
+    fn blocks_of(&mut self, name: &str) -> Option<&mut Vec<Block>> {
+        self.0.iter_mut().find(|(topic, _)| topic.id == name).map(|(_, blocks)| blocks)
     }
 
     fn take_chapter(&mut self, chapter: Chapter) -> Vec<Block> {
@@ -57,7 +66,13 @@ impl Exhibits {
     }
 }
 
-/// Turns a collapsed table into a separate block, because only whole appendices collapse in the lab report.
+/// Removes the first code listing and the blocks that introduce it.
+fn take_through_listing(blocks: &mut Vec<Block>) -> Vec<Block> {
+    let end = blocks.iter().position(|block| matches!(block, Block::Code { .. })).map_or(0, |index| index + 1);
+    blocks.drain(..end).collect()
+}
+
+/// Turns a collapsed table into a separate block, because the lab report collapses nothing.
 fn unfold(block: Block) -> Vec<Block> {
     match block {
         Block::Figure(mut figure) if !figure.table.rows.is_empty() => {

@@ -7,7 +7,7 @@
 //!
 //! The prose comes from [`Templates`], whose variables are defined in `facts`. `topics` generates the tables and
 //! figures, using the plot types in [`charts`]. `outline` merges both into a [`document::Document`], which [`page`]
-//! lays out.
+//! lays out as two pages: the report and its details.
 
 mod answer;
 pub mod charts;

@@ -4,13 +4,15 @@ use serde::Serialize;
 use tera::{Context, TeraResult};
 
 use super::charts;
-use super::document::Document;
+use super::document::{Document, Link};
 use super::templates::{HTML, MARKDOWN, Templates};
 
 /// The variables available to a layout template.
 #[derive(Serialize)]
 struct LayoutInput<'a> {
     document: &'a Document,
+    /// A link to the report's other page, if it has one.
+    other_page: Option<Link>,
     /// CSS colour declarations for the light and dark themes.
     light: String,
     dark: String,
@@ -19,16 +21,21 @@ struct LayoutInput<'a> {
 
 /// Renders a self-contained HTML page with the built-in layout.
 pub fn html(document: &Document) -> TeraResult<String> {
-    render(&Templates::default(), HTML, document)
+    render(&Templates::default(), HTML, document, None)
 }
 
 /// Renders Markdown with the built-in layout. Figures refer to PNG files in the same directory.
 pub fn markdown(document: &Document) -> TeraResult<String> {
-    render(&Templates::default(), MARKDOWN, document)
+    render(&Templates::default(), MARKDOWN, document, None)
 }
 
-pub(crate) fn render(templates: &Templates, layout: &str, document: &Document) -> TeraResult<String> {
+pub(crate) fn render(
+    templates: &Templates,
+    layout: &str,
+    document: &Document,
+    other_page: Option<Link>,
+) -> TeraResult<String> {
     let (light, dark) = charts::variables();
-    let input = LayoutInput { document, light, dark, style: templates.style() };
+    let input = LayoutInput { document, other_page, light, dark, style: templates.style() };
     templates.layout(layout)?.render(layout, &Context::from_serialize(&input)?)
 }

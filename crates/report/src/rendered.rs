@@ -8,7 +8,7 @@ use tera::{Context, Tera, TeraResult};
 
 use super::answer::Answer;
 use super::digest::{Digest, total_failures};
-use super::document::Document;
+use super::document::{Document, Link};
 use super::exhibits::Exhibits;
 use super::facts::Facts;
 use super::figures::Figures;
@@ -31,6 +31,10 @@ pub struct Rendered {
     pub html: String,
     /// The contents of `report.md`.
     pub markdown: String,
+    /// The contents of `details.html`, which has the appendices.
+    pub details_html: String,
+    /// The contents of `details.md`.
+    pub details_markdown: String,
     /// The contents of `summary.csv`.
     pub csv: String,
     /// The contents of `summary.json`.
@@ -55,6 +59,8 @@ pub struct ReportFiles {
     pub html: PathBuf,
     /// The Markdown, CSV and JSON files.
     pub texts: [PathBuf; 5],
+    /// `details.html` and `details.md`.
+    pub details: [PathBuf; 2],
     /// `recipe.toml`.
     pub recipe: Option<PathBuf>,
     /// The PNG files, starting with `answer.png`.
@@ -66,7 +72,8 @@ pub struct ReportFiles {
 impl ReportFiles {
     /// Returns every path, starting with `report.html`.
     pub fn paths(&self) -> impl Iterator<Item = &Path> {
-        std::iter::once(&self.html).chain(&self.texts).chain(&self.recipe).chain(&self.figures).map(PathBuf::as_path)
+        let texts = std::iter::once(&self.html).chain(&self.texts).chain(&self.details);
+        texts.chain(&self.recipe).chain(&self.figures).map(PathBuf::as_path)
     }
 }
 
@@ -126,11 +133,15 @@ pub fn render_with(
     )?;
     let mut document = front_matter(&report, &digest, presentation);
     outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
+    let appendices = document.split_off_details();
+    let templates = &presentation.templates;
 
     let table = SummaryTable::new(&report, &summary);
     Ok(Rendered {
-        html: page::render(&presentation.templates, HTML, &document)?,
-        markdown: page::render(&presentation.templates, MARKDOWN, &document)?,
+        html: page::render(templates, HTML, &document, Some(link("Details", "details.html")))?,
+        markdown: page::render(templates, MARKDOWN, &document, Some(link("Details", "details.md")))?,
+        details_html: page::render(templates, HTML, &appendices, Some(link("Report", "report.html")))?,
+        details_markdown: page::render(templates, MARKDOWN, &appendices, Some(link("Report", "report.md")))?,
         csv: summary_csv(&report),
         json: summary_json::json(&digest, &report, &reads)?,
         metrics: metrics_csv(&report),
@@ -147,6 +158,10 @@ pub fn render_with(
         summary,
         figures,
     })
+}
+
+fn link(text: &str, file: &str) -> Link {
+    Link { text: text.to_owned(), href: Some(file.to_owned()) }
 }
 
 fn front_matter(report: &Report, digest: &Digest, presentation: &Presentation) -> Document {
@@ -191,6 +206,8 @@ impl Rendered {
             ("metrics.csv", &self.metrics),
             ("summary.csv", &self.csv),
             ("summary.json", &self.json),
+            ("details.md", &self.details_markdown),
+            ("details.html", &self.details_html),
             ("report.md", &self.markdown),
             ("report.html", &self.html),
         ];
@@ -200,10 +217,12 @@ impl Rendered {
         let optional = TOPICS.iter().filter_map(|topic| topic.file).chain([RECIPE]);
         let obsolete: Vec<&str> = optional.filter(|name| all.iter().all(|(written, _)| written != name)).collect();
         let set_aside = files::write_report(folder, &all, &obsolete, &self.json)?;
-        let [answer, metrics, csv, json, markdown, html] = texts.map(|(name, _)| folder.join(name));
+        let [answer, metrics, csv, json, details_markdown, details_html, markdown, html] =
+            texts.map(|(name, _)| folder.join(name));
         Ok(ReportFiles {
             html,
             texts: [markdown, answer, metrics, csv, json],
+            details: [details_html, details_markdown],
             recipe: recipe.map(|(name, _)| folder.join(name)),
             figures: pictures.iter().map(|(name, _)| folder.join(name)).collect(),
             set_aside,

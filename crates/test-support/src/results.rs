@@ -23,8 +23,15 @@ pub fn final_values(lab: &Lab, quorum: u32, node: &str) -> BTreeMap<String, Stri
     serde_json::from_value(json(lab, &format!("data/W{quorum}/{node}.json"))["store"].clone()).unwrap()
 }
 
-/// Renders the report of runs that were made with `--no-report`, and returns its Markdown.
+/// Renders the report of runs that were made with `--no-report`, and returns the Markdown of both pages.
 pub fn render_report(lab: &Lab) -> String {
     lab.ok(&["report"]);
-    lab.read("report/report.md")
+    lab.both_pages()
+}
+
+impl Lab {
+    /// The Markdown of the report, followed by that of its details.
+    pub fn both_pages(&self) -> String {
+        self.read("report/report.md") + &self.read("report/details.md")
+    }
 }

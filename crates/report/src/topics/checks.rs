@@ -1,10 +1,10 @@
-//! The lab's hypotheses, the checks for leader defects, and the check of the quorum guarantee.
+//! The lab's hypotheses, the convergence mechanisms, and the check of the quorum guarantee.
 
 use crate::document::{Block, Table};
 use crate::model::{ComparedExperiment, ComparedRun, Report, RunReport};
-use crate::number::{bounds, count, fixed, grouped, listed, maybe, ms};
+use crate::number::{bounds, count, grouped, listed, maybe, ms};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::{Bounds, Claim, ClaimFinding, Diagnosis, Durability, Evidence, LeaderDefect, Need};
+use labctl_metrics::{Bounds, Claim, ClaimFinding, Durability, Evidence, Need};
 
 pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's hypotheses", Chapter::Overview, claims);
 
@@ -13,24 +13,11 @@ pub(super) const MECHANISMS: Topic =
         Ok(mechanism_table(&report.experiments).map(Block::Table).into_iter().collect())
     });
 
-pub(super) const DIAGNOSIS: Topic = Topic {
-    needs: &[Need::IndependentWrites],
-    ..Topic::new("diagnosis", "Leader behaviour", Chapter::Checks, diagnosis)
-};
-
 pub(super) const GUARANTEE: Topic = Topic {
     needs: &[Need::Arrivals, Need::Received],
     finding: Finding::Always(|report| guarantee(&report.runs)),
     ..Topic::new("guarantee", "Quorum guarantee", Chapter::Checks, |_, page| Ok(vec![Block::paragraph(page.finding())]))
 };
-
-/// A description of each leader defect.
-const RULES: [(LeaderDefect, &str); 4] = [
-    (LeaderDefect::WaitsForAll, "a leader that waits for all followers at every W"),
-    (LeaderDefect::WaitsForNone, "a leader that responds without waiting for any follower"),
-    (LeaderDefect::FewerThanW, "a leader that responds with fewer than W acknowledgements"),
-    (LeaderDefect::CancelsAtQuorum, "replication that is cancelled once W followers have acknowledged"),
-];
 
 fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
     let row = |claim: &Claim| {
@@ -95,73 +82,9 @@ fn was_observed(evidence: &Evidence) -> bool {
     }
 }
 
-fn diagnosis(report: &Report, _: &mut Page<'_>) -> Blocks {
-    if report.diagnoses.is_empty() {
-        let rules = listed(RULES.iter().map(|(_, defect)| defect));
-        let text = format!("{}{} {rules}.{}", busy(report), no_defect(report), fault_caveat(report));
-        return Ok(vec![Block::paragraph(text)]);
-    }
-    let blocks = report
-        .diagnoses
-        .iter()
-        .flat_map(|diagnosis| [Block::paragraph(diagnosis.sentence.clone()), Block::Table(readings(diagnosis))]);
-    Ok(blocks.collect())
-}
-
-/// Reports that no defect was diagnosed. A quorum violation is still mentioned, because it implies either a faulty
-/// leader or mismatched files.
-fn no_defect(report: &Report) -> String {
-    let breaches = breaches(report.runs.iter().filter_map(|run| run.durability()));
-    if breaches.is_empty() {
-        return "No leader defect was detected. The checks look for".to_owned();
-    }
-    let why = if report.runs.iter().any(|run| run.is_outside) {
-        "The leader responds too early"
-    } else {
-        "Either the leader responds too early, or writes.csv and the replication trace come from different runs"
-    };
-    format!("The quorum was violated: {breaches}. {why}. The other checks detected no defect. They look for")
-}
-
 /// Lists the quorum violations.
 fn breaches<'a>(all: impl Iterator<Item = &'a Durability>) -> String {
     all.filter_map(|durability| Some(durability.breach?.to_string())).collect::<Vec<_>>().join("; ")
-}
-
-/// Notes that the latency checks were skipped because the machine was busy.
-fn busy(report: &Report) -> &'static str {
-    let is_busy = report.runs.iter().any(RunReport::was_machine_busy);
-    if is_busy {
-        "This machine's CPUs were saturated, so high latency cannot be attributed to the leader. "
-    } else {
-        ""
-    }
-}
-
-/// Notes which writes the checks used if faults were injected.
-fn fault_caveat(report: &Report) -> &'static str {
-    let with_faults = || report.runs.iter().filter(|run| run.faults.is_some());
-    if with_faults().count() == 0 {
-        ""
-    } else if with_faults().all(|run| run.overhead.figures.n == 0) {
-        " Every write overlapped a fault, so latency could not be checked."
-    } else {
-        " The latency checks used only writes that did not overlap a fault."
-    }
-}
-
-fn readings(diagnosis: &Diagnosis) -> Table {
-    let defect = RULES.iter().find(|(fault, _)| *fault == diagnosis.fault).map_or("", |(_, defect)| defect);
-    let (quantity, decimals) = match diagnosis.fault {
-        LeaderDefect::CancelsAtQuorum => ("fraction of replication messages that never arrived", 2),
-        LeaderDefect::WaitsForAll | LeaderDefect::WaitsForNone | LeaderDefect::FewerThanW => {
-            ("mean latencies in ms", 1)
-        }
-    };
-    let readings = diagnosis.readings.iter().map(|reading| {
-        vec![reading.quorum.to_string(), fixed(reading.measured, decimals), fixed(reading.expected, decimals)]
-    });
-    Table::new(format!("Evidence of {defect}: {quantity}.")).numbers(&["W", "measured", "expected"]).rows(readings)
 }
 
 /// Reports whether acknowledged writes had reached W followers, and how many were later overwritten.
@@ -178,7 +101,12 @@ fn guarantee(runs: &[RunReport]) -> String {
     } else {
         let unknown =
             if unchecked > 0 { format!(" {} could not be checked.", grouped(unchecked)) } else { String::new() };
-        format!("Some writes were acknowledged before they had reached W followers: {breaches}.{unknown}")
+        let cause = if is_polled {
+            "The leader responds too early"
+        } else {
+            "Either the leader responds too early, or writes.csv and the replication trace come from different runs"
+        };
+        format!("Some writes were acknowledged before they had reached W followers: {breaches}.{unknown} {cause}.")
     };
     let fewer = Bounds {
         lower: sum(|durability| durability.held_by_fewer.lower),

@@ -4,6 +4,7 @@ mod checks;
 mod client_reads;
 mod comparison;
 mod consistency;
+mod diagnosis;
 mod durability;
 mod faults;
 mod lag;
@@ -38,7 +39,7 @@ pub(super) const TOPICS: &[Topic] = &[
     survival::SURVIVAL,
     checks::CLAIMS,
     checks::MECHANISMS,
-    checks::DIAGNOSIS,
+    diagnosis::TOPIC,
     writes::DISTRIBUTION,
     writes::LATENCY_OVER_TIME,
     writes::TIMELINES,

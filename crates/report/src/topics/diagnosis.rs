@@ -1,0 +1,40 @@
+//! The leader defects that the measurements reveal.
+
+use crate::document::{Block, Table};
+use crate::model::Report;
+use crate::number::fixed;
+use crate::topic::{Blocks, Chapter, Page, Topic};
+use labctl_metrics::{Diagnosis, LeaderDefect};
+
+pub(super) const TOPIC: Topic = Topic::new("diagnosis", "Leader behaviour", Chapter::Checks, blocks);
+
+/// A description of each leader defect.
+const RULES: [(LeaderDefect, &str); 4] = [
+    (LeaderDefect::WaitsForAll, "a leader that waits for all followers at every W"),
+    (LeaderDefect::WaitsForNone, "a leader that responds without waiting for any follower"),
+    (LeaderDefect::FewerThanW, "a leader that responds with fewer than W acknowledgements"),
+    (LeaderDefect::CancelsAtQuorum, "replication that is cancelled once W followers have acknowledged"),
+];
+
+fn blocks(report: &Report, _: &mut Page<'_>) -> Blocks {
+    let mut blocks = Vec::new();
+    for diagnosis in &report.diagnoses {
+        blocks.push(Block::paragraph(diagnosis.sentence.clone()));
+        blocks.extend((!diagnosis.readings.is_empty()).then(|| Block::Table(readings(diagnosis))));
+    }
+    Ok(blocks)
+}
+
+fn readings(diagnosis: &Diagnosis) -> Table {
+    let defect = RULES.iter().find(|(fault, _)| *fault == diagnosis.fault).map_or("", |(_, defect)| defect);
+    let (quantity, decimals) = match diagnosis.fault {
+        LeaderDefect::CancelsAtQuorum => ("fraction of replication messages that never arrived", 2),
+        LeaderDefect::WaitsForAll | LeaderDefect::WaitsForNone | LeaderDefect::FewerThanW => {
+            ("mean latencies in ms", 1)
+        }
+    };
+    let readings = diagnosis.readings.iter().map(|reading| {
+        vec![reading.quorum.to_string(), fixed(reading.measured, decimals), fixed(reading.expected, decimals)]
+    });
+    Table::new(format!("Evidence of {defect}: {quantity}.")).numbers(&["W", "measured", "expected"]).rows(readings)
+}
