@@ -68,7 +68,7 @@ class Ending:
 
 def inconsistent_below_n(below: list[Ending]) -> str:
     """Followers are inconsistent for W < N."""
-    if any(ending.had_to_match for ending in below):
+    if any(ending.had_to_match for ending in below) and all(ending.verdict != "inconsistent" for ending in below):
         return "refuted"
     shown = below and all(ending.verdict != "unknown" and ending.might_differ for ending in below)
     return "confirmed" if shown else "not_testable"

@@ -190,7 +190,8 @@ def lost_on_average(found: re.Match, of: Runs) -> Wrong:
 
 def wrong_at_each(found: re.Match, of: Runs) -> Wrong:
     counts = {str(run.quorum): sum(pair.state != "match" for pair in consistency.pairs(run, run.settled)) for run in of.runs}
-    if re.findall(r"([\d,]+) of [\d,]+ at W = (\d+)", found[0]) != [(f"{n:,}", quorum) for quorum, n in counts.items() if n]:
+    rows = re.findall(r"(?m)^\| (\d+) \| \S+ \| \S+ \| ([\d,]+) \|", found[0])
+    if [(quorum, n) for quorum, n in rows if n != "0"] != [(quorum, f"{n:,}") for quorum, n in counts.items() if n]:
         yield f"the wrong copies are {counts}"
 
 
@@ -237,16 +238,16 @@ def slowest(found: re.Match, of: Runs) -> Wrong:
 
 
 def unknown_latency(_: re.Match, of: Runs) -> Wrong:
-    if all(run.acknowledged and not faults.cut_off(run) for run in of.runs):
+    quorums = {run.quorum for run in of.runs if steps.is_comparable(run)}
+    if {1, len(of.runs[0].followers)} <= quorums:
         yield "that of each W is"
 
 
 def rises(found: re.Match, of: Runs) -> Wrong:
-    """Whether the same writes took longer at each W than at the one before."""
-    tested = [run for run in of.runs if int(found[1]) <= run.quorum <= int(found[2])]
+    """Whether the mean is higher at each comparable W than at the one before."""
+    tested = [run for run in of.runs if int(found[1]) <= run.quorum <= int(found[2]) and steps.is_comparable(run)]
     for low, high in zip(tested, tested[1:]):
-        step = steps.Step.between(low, high)
-        if mean(step.differences_us or [0]) <= 0:
+        if mean_ms(high) <= mean_ms(low):
             yield f"it does not from W = {low.quorum} to W = {high.quorum}"
 
 
@@ -325,7 +326,7 @@ ELSEWHERE: list[tuple[str, Callable[[re.Match, Runs], Wrong]]] = [
     (r"(?:wait for each other|competed for CPU time|queueing behind other writes)[^.]*\.", never),
     (r"was saturated[^.]*\.", never),
     (r"The slowest write, at W = (\d+), took ([\d.]+) ms(?:: it waited for (f\d+))?", slowest),
-    (r"Latency was not measured at all the quorums needed to test this claim\.", unknown_latency),
+    (r"Too few quorums can be compared|These runs do not allow a comparison of W = 1", unknown_latency),
     (r"Mean latency rises at every step from W = (\d+) to W = (\d+)", rises),
     (r"(?m)^There is no usable trace at ([W=\d, and]+) so [^\n]*\n\n(?:(?!##)[^\n]*\n)*", left_out),
     (r"an older write may have overwritten it", replaced),
@@ -333,7 +334,7 @@ ELSEWHERE: list[tuple[str, Callable[[re.Match, Runs], Wrong]]] = [
     (r"Every acknowledged write overlapped a fault, so the overhead is unknown", all_met_a_fault),
     (r"No acknowledged write has all its delays in the trace", no_delays),
     (r"Estimated mean number of lost writes( if a random follower is promoted)?: [^*\]]+", lost_on_average),
-    (r"The check found divergent values: [^.]+\.", wrong_at_each),
+    (r"\| W \| Values compared \|.*\n.*\n(?:\|.*\n)+", wrong_at_each),
 ]
 
 

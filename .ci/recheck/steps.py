@@ -8,7 +8,7 @@ from .facts import Fault, Run
 from .faults import cut_off, spans
 from .latency import copies_of
 from .sample import Dependence, Interval, dependence_of, interval_of, mean, mean_interval, mean_of, quantiles_of
-from .sample import standard_error, student_quantile
+from .sample import quantile, standard_error, student_quantile
 
 
 def delays_us(run: Run) -> dict[int, list[tuple[str, int]]]:
@@ -42,8 +42,14 @@ class Step:
 
     @property
     def is_paired(self) -> bool:
-        """Whether the step may be told write by write."""
-        return bool(self.same) and not self.other
+        """Whether the interval compares write by write: all writes of both runs are paired, and independent."""
+        is_complete = len(self.same) == len(self.low.acknowledged) == len(self.high.acknowledged)
+        return is_complete and not self.is_correlated and not self.dependence.is_dependent
+
+    @property
+    def is_correlated(self) -> bool:
+        """Whether one round gives no interval."""
+        return any(is_dependent(run) or was_too_busy(run) for run in (self.low, self.high))
 
     @property
     def differences_us(self) -> list[int]:
@@ -124,14 +130,17 @@ def welch(low: list[int], high: list[int]) -> tuple[float, Interval]:
     return rise, (rise - half, rise + half)
 
 
-def rise_us(step: Step) -> tuple[float, Interval] | None:
-    """How much the mean rises: write by write where the delays were the same, else of all writes.
-    None where a fault cut either run's latencies off, so that neither has a mean."""
+def rise_us(step: Step) -> tuple[float, Interval]:
+    """The difference of the means of all acknowledged writes, and its interval."""
+    rise, interval = welch(latencies_us(step.low), latencies_us(step.high))
     if step.is_paired:
-        return float(mean(step.differences_us)), mean_interval(step.differences_us, step.dependence)
-    if cut_off(step.low) or cut_off(step.high):
-        return None
-    return welch(latencies_us(step.low), latencies_us(step.high))
+        return rise, mean_interval(step.differences_us, step.dependence)
+    return rise, (None, None) if step.is_correlated else interval
+
+
+def is_comparable(run: Run) -> bool:
+    """Whether a run may be used for a trend: no fault interrupted it, and at least ten and half of its writes succeeded."""
+    return not cut_off(run) and len(run.acknowledged) >= max(10, len(run.writes) / 2)
 
 
 def latencies_us(run: Run) -> list[int]:
@@ -171,21 +180,24 @@ def added_ms(fault: Fault) -> int:
 
 def judge(steps: list[Step]) -> str:
     """Confirmed if the mean rises beyond chance at every step; refuted if it does not at one, or rises by less
-    than half of what the delays alone would make it; no verdict where latencies depend on each other."""
-    rises = [(step, rise_us(step)) for step in steps]
+    than half of what the delays alone would make it; no verdict where latencies depend on each other,
+    unless the median at the higher W exceeds p95 at the lower one."""
     directions = []
-    for step, rise in rises:
-        if rise is None:
-            continue
+    for step in steps:
         predicted = [predicted_mean_us(run) for run in (step.low, step.high)]
         expected = max(0, predicted[1] - predicted[0]) if None not in predicted else 0
-        lower, upper = rise[1]
-        if any(is_dependent(run) or was_too_busy(run) for run in (step.low, step.high)):
-            return "not_testable"
-        if lower is not None and lower > 0:
+        rise, (lower, upper) = rise_us(step)
+        if step.is_correlated:
+            is_separated = quantile(latencies_us(step.high), "0.5") > quantile(latencies_us(step.low), "0.95")
+            # With a slow follower, only the run that waits for it has no closed form; its prediction is far higher.
+            is_predicted = predicted[0] is not None and rise >= expected / 2
+            if not (is_separated and is_predicted):
+                return "not_testable"
+            directions.append("rises")
+        elif lower > 0:
             directions.append("rises")
         else:
-            directions.append("no" if upper is not None and upper < expected / 2 else "unclear")
+            directions.append("no" if upper < expected / 2 or lower == upper == 0 else "unclear")
     if "no" in directions:
         return "refuted"
     return "confirmed" if directions and "unclear" not in directions else "not_testable"
@@ -194,19 +206,19 @@ def judge(steps: list[Step]) -> str:
 def claims(runs: list[Run]) -> dict[str, Value]:
     """What became of the statements on latency, by their paths in summary.json: it rises with W,
     and W = 1 has the lowest and W = N the highest."""
-    tested = [run for run in runs if 1 <= run.quorum <= len(run.followers) and run.acknowledged]
+    tested = [run for run in runs if run.quorum <= len(run.followers) and is_comparable(run)]
     lowest = [run for run in tested if run.quorum == 1]
     highest = [run for run in tested if run.quorum == len(run.followers)]
     neighbours = [Step.between(low, high) for low, high in zip(tested, tested[1:])]
     extremes = []
     if lowest and highest and lowest != highest:
-        extremes = [Step.between(lowest[0], run) for run in tested if run is not lowest[0]]
-        between = [run for run in tested if run not in (*lowest, *highest)]
+        extremes = [Step.between(lowest[0], run) for run in tested if run.quorum > 1]
+        between = [run for run in tested if 1 < run.quorum < highest[0].quorum]
         extremes += [Step.between(run, highest[0]) for run in between]
     found: dict[str, Value] = {}
     for claim, of_claim in ((0, neighbours), (1, extremes)):
         found[f"claims[{claim}].finding"] = judge(of_claim)
-        shown = [(step, rise) for step in of_claim if (rise := rise_us(step)) is not None]
+        shown = [(step, rise_us(step)) for step in of_claim]
         for index, (step, (rise, interval)) in enumerate(shown):
             at = f"claims[{claim}].evidence.steps[{index}]"
             found |= {f"{at}.from": step.low.quorum, f"{at}.to": step.high.quorum, f"{at}.is_paired": step.is_paired}

@@ -118,7 +118,7 @@ fn an_unavailable_value_has_a_reason() {
 #[test]
 fn a_difference_within_sampling_noise_is_not_called_a_rise() {
     let mut runs = sample::runs("quorum", &edge::with_quorums(&[1, 5]));
-    let latencies: Vec<_> = runs[0].writes.iter().map(|write| write.latency_us + TimeSpan::new(1000)).collect();
+    let latencies: Vec<_> = runs[0].writes.iter().rev().map(|write| write.latency_us + TimeSpan::new(1000)).collect();
     runs[1].writes.iter_mut().zip(latencies).for_each(|(write, latency)| write.latency_us = latency);
     let headline = report::render(&runs, &[]).unwrap().answer.sentence;
     assert!(headline.contains("Mean write latency was "), "{headline}");

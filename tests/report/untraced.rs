@@ -183,7 +183,7 @@ fn unreported_delays_allow_predictions_but_no_overhead() {
     runs.iter_mut().for_each(system);
     let rendered = edge::render(&runs);
     for run in json(&rendered)["runs"].as_array().unwrap() {
-        assert!(run["latency"]["predicted"].is_object() && run["expected"].is_object(), "{run}");
+        assert!(run["latency"]["predicted"].is_object() && run["expected"].is_null(), "{run}");
         assert_eq!(run["summary"]["overhead_p50_ms"], Value::Null);
     }
     let text = section(&rendered, "Overhead");

@@ -1,7 +1,7 @@
 //! Computes latency, consistency, staleness and durability metrics from recorded runs.
 //!
 //! Start with [`RunFigures`], which collects the metrics of one [`RunData`](labctl_core::data::RunData), and
-//! [`ExperimentFigures`], which combines the runs of an experiment.
+//! [`ExperimentFigures`], which combines the runs of an experiment. [`AllRounds`] adds the later rounds.
 //!
 //! [`Latency`] and [`Overhead`] describe write latency, and [`Prediction`] gives its theoretical value.
 //! [`RunConsistency`] compares the followers with the leader. [`Lag`] and [`Staleness`] describe how far behind the
@@ -29,6 +29,7 @@ mod latency;
 mod limits;
 mod loss;
 mod prediction;
+mod rounds;
 mod run_figures;
 mod staleness;
 mod statistics;
@@ -49,8 +50,8 @@ pub use comparison::systems::{
     SystemRun, Throughput,
 };
 pub use consistency::{
-    Cause, Cell, CellState, Consistency, Counts, FollowerConsistency, Mechanism, Moment, Overtaking, RacingCopy,
-    RunConsistency, Verdict, can_be_replaced,
+    Cause, CauseCounts, Cell, CellState, Consistency, Counts, FollowerConsistency, Mechanism, Moment, Overtaking,
+    RacingCopy, RunConsistency, Verdict, can_be_replaced,
 };
 pub use copies::{ReplicationHistory, is_gone};
 pub use diagnosis::{Diagnosis, LeaderDefect, LeaderEvidence, Symptom, diagnose, latency_mismatch};
@@ -58,11 +59,13 @@ pub use early::EarlyFollower;
 pub use evidence::{Need, NothingWritten, Withheld};
 pub use faults::{AffectedWrites, FaultFigures, FaultPeriod, LostCopies, RecoveredFollower, Spread, faults_left_out};
 pub use figures::{CostPerAck, ExperimentFigures};
+pub use latency::change::{Direction, LatencyChange};
 pub use latency::distribution::{Latency, ok_latencies};
 pub use latency::open_loop::{LATE_MS, OpenLoop};
 pub use latency::overhead::{
     CLIENT_BOUND, DriverCost, Load, MACHINE_SATURATED, Overhead, WarmUp, WriteOverhead, write_overheads,
 };
+pub use latency::pooled::{Exclusion, LatencySamples, MIN_WRITES_FOR_TREND, PooledLatency};
 pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline, write_lives};
 pub use limits::{
     AskedNetwork, FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, LimitFacts,
@@ -78,6 +81,7 @@ pub use prediction::theory::{
     MonteCarlo, NotPredicted, OrderStatistic, PredictedFigures, PredictedLag, Prediction, PredictionMethod, RunSpread,
     Simulated,
 };
+pub use rounds::AllRounds;
 pub use run_figures::{ArrivalFigures, RunFigures, Summary};
 pub use staleness::lag::{Lag, LagFigures, PredictedLagFigures};
 pub use staleness::polling::{LagEstimate, LagPoint, PollingResults};

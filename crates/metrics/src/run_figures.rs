@@ -16,6 +16,7 @@ use crate::prediction::expected::Expected;
 use crate::staleness::Staleness;
 use crate::staleness::lag::Lag;
 use labctl_core::data::{Manifest, RunData, WriteRow, at_once};
+use labctl_core::model::SystemName;
 
 /// The metrics of one run. Once they are computed, the run's raw rows can be dropped.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -38,7 +39,7 @@ pub struct RunFigures {
     /// Acknowledged writes missing from the final state.
     pub survival: Survival,
     /// The results expected by the model. `None` if the workload is too large to simulate, faults were configured, or
-    /// the model does not apply to the system.
+    /// the system is not labnode.
     pub expected: Option<Expected>,
     /// The effects of injected faults, if there were any.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -74,7 +75,7 @@ impl RunFigures {
             || (Latency::of(run), Overhead::of(run), RunConsistency::of(run), Survival::of(run), Pairable::of(run)),
         );
         let config = &run.manifest.config;
-        let is_modelled = config.faults.is_empty() && Need::OwnDelays.is_met(run);
+        let is_modelled = config.faults.is_empty() && is_labnode(run) && Need::OwnDelays.is_met(run);
         Self {
             summary: Summary::from_parts(run, &latency, &overhead, &consistency),
             expected: trials
@@ -110,6 +111,11 @@ impl RunFigures {
     }
 }
 
+/// Whether the run measured labnode. The model simulates labnode's followers, so it says nothing about another system.
+fn is_labnode(run: &RunData) -> bool {
+    run.manifest.system_name() == SystemName::LABNODE
+}
+
 /// The metrics that depend on when writes arrived at followers.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -143,8 +149,11 @@ impl ArrivalFigures {
         }
     }
 
-    /// Adds the model's estimate of failover loss across different seeds.
+    /// Adds the model's estimate of failover loss across different seeds, if the system is labnode.
     pub fn with_model(self, run: &RunData) -> Self {
+        if !is_labnode(run) {
+            return self;
+        }
         Self { durability: self.durability.map(|durability| durability.with_model(run)), ..self }
     }
 }

@@ -146,7 +146,7 @@ pub fn render_with(
         json: summary_json::json(&digest, &report, &reads)?,
         metrics: metrics_csv(&report),
         recipe: report.runs.first().and_then(|run| recipe(&run.manifest).ok()).map(|text| text + "\n"),
-        terminal: terminal_text(&prose.headline, &table, &prose.findings) + &terminal_reads(&reads),
+        terminal: terminal_text(&prose.headline, terminal_reads(&reads), &table, &prose.findings),
         answer: Answer {
             sentence: prose.headline,
             columns: table.headings,

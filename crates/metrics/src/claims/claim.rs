@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use crate::consistency::{Mechanism, Verdict};
+use crate::limits::in_three_digits;
 use crate::statistics::descriptive::Difference;
 use labctl_core::config::{ExperimentName, Pacing};
 use labctl_core::model::ReplicationOrder;
@@ -36,9 +37,10 @@ pub struct Claim {
 }
 
 impl Claim {
-    /// Whether the runs contradict the model of labnode.
-    pub fn refutes_model(&self) -> bool {
-        matches!(&self.evidence, Evidence::Divergence { runs } if runs.iter().any(|run| run.refutes_model.is_some()))
+    /// Always false, because the model is now applied only to labnode.
+    #[deprecated(note = "the model is applied only to labnode")]
+    pub const fn refutes_model(&self) -> bool {
+        false
     }
 }
 
@@ -69,8 +71,7 @@ pub enum Evidence {
     },
 }
 
-/// The difference in mean latency between two quorums. Writes are paired if they had the same delays in both runs.
-/// Otherwise all writes of each run are used.
+/// The difference in mean latency between two quorums, over all acknowledged writes of all rounds.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Step {
@@ -78,9 +79,9 @@ pub struct Step {
     pub from: u32,
     /// The higher W.
     pub to: u32,
-    /// Whether the writes were paired.
+    /// Whether the confidence interval compares each write with the same write at the other quorum.
     pub is_paired: bool,
-    /// Whether latencies within a run are correlated, which makes one run per quorum inconclusive.
+    /// Whether latencies within a run are correlated, so that a confidence interval requires several rounds.
     pub is_dependent: bool,
     /// Mean latency at the lower W.
     pub from_mean_ms: f64,
@@ -117,7 +118,7 @@ pub struct TailShape {
     pub p99_to_median: f64,
 }
 
-/// The divergence observed in one run, and whether convergence was guaranteed.
+/// The divergence observed in all rounds of one quorum, and whether convergence was guaranteed.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Divergence {
@@ -148,8 +149,8 @@ pub struct Divergence {
     /// The number of simulated runs.
     #[cfg_attr(feature = "schema", schemars(range(min = 1)))]
     pub trials: Option<u32>,
-    /// The central 95% range of divergent values in simulated runs. Set only if an untraced run fell below that range,
-    /// which means that the model does not fit the system.
+    /// Always `None`. Kept for compatibility.
+    #[doc(hidden)]
     #[serde(skip)]
     pub refutes_model: Option<(f64, f64)>,
 }
@@ -182,6 +183,11 @@ pub enum Counterexample {
         /// The quorums below N at which convergence was guaranteed.
         quorums: Vec<u32>,
     },
+}
+
+/// Formats a time like the summary table: `187 ms`, `33.4 ms` or `-0.25 ms`.
+pub(super) fn duration(ms: f64) -> String {
+    format!("{}{}", if ms <= -0.005 { "-" } else { "" }, in_three_digits(ms.abs()))
 }
 
 /// Formats quorums, e.g. "W = 1, 2 and 4".

@@ -2,93 +2,82 @@
 //! chance.
 
 use super::claim::ClaimFinding::{self, Confirmed, NotTestable, Refuted};
-use super::claim::{Claim, Counterexample, Divergence, Evidence, quorum_list};
-use crate::consistency::{Cause, Mechanism, Verdict};
+use super::claim::{Claim, Counterexample, Divergence, Evidence, duration, quorum_list};
+use crate::consistency::{CauseCounts, Mechanism, Verdict};
 use crate::figures::ExperimentFigures;
+use crate::loss::failover::keeps_order;
 use crate::prediction::theory::Prediction;
+use crate::rounds::AllRounds;
 use crate::run_figures::RunFigures;
 use labctl_core::config::ExperimentName;
 use labctl_core::model::{LinkOrder, Quorum};
 
+/// One divergent round decides the verdict. A verdict of consistent needs every round.
+fn verdict_of_rounds(rounds: &[&RunFigures]) -> Verdict {
+    let worst_first = [Verdict::Inconsistent, Verdict::Unknown].into_iter();
+    let mut found = worst_first.filter(|verdict| rounds.iter().any(|run| run.consistency.verdict == *verdict));
+    found.next().unwrap_or(Verdict::Consistent)
+}
+
 impl Divergence {
-    /// `expected` is the verdict that the claim predicts for this run.
-    fn from_run(run: &RunFigures, expected: Verdict) -> Self {
-        let settled = &run.consistency.settled;
-        let verdict = run.consistency.verdict;
-        let caused =
-            |is: fn(Cause) -> bool| settled.differing().filter(|cell| cell.cause.is_some_and(is)).count() as u64;
-        let model = run.expected.as_ref().filter(|_| verdict != Verdict::Unknown && run.replaced.is_none());
-        let refuted = model.filter(|expected| (settled.total.differing() as f64) < expected.diverged.low);
-        Self {
-            quorum: run.quorum(),
+    /// Combines the rounds at one quorum. `expected` is the verdict that the claim predicts for them.
+    fn at(experiment: &AllRounds<'_>, quorum: u32, expected: Verdict) -> Option<Self> {
+        let mut rounds = experiment.at(quorum);
+        let first = *rounds.first()?;
+        let verdict = verdict_of_rounds(&rounds);
+        let mechanism = first.mechanism.filter(|_| rounds.iter().all(|run| run.mechanism == first.mechanism));
+        if verdict == Verdict::Inconsistent {
+            // As in the summary, a round in which replication did not finish is not counted.
+            rounds.retain(|run| run.summary.diverged.is_some());
+        }
+        let causes = CauseCounts::of(rounds.iter().flat_map(|run| run.consistency.settled.differing()));
+        Some(Self {
+            quorum,
             verdict,
             held: (verdict != Verdict::Unknown).then_some(verdict == expected),
-            pairs: settled.total.pairs(),
-            diverged: settled.total.differing(),
-            overtaken: caused(|cause| matches!(cause, Cause::Overtaken { .. })),
-            lost: caused(|cause| matches!(cause, Cause::Lost { .. } | Cause::Erased { .. })),
-            behind_at_last_ack: run.consistency.at_last_ack.total.differing(),
-            replaced: run.replaced,
-            mechanism: run.mechanism,
-            chance_of_any: run.expected.as_ref().map(|expected| expected.chance_of_any),
-            trials: run.expected.as_ref().map(|expected| expected.trials),
-            refutes_model: refuted.map(|expected| (expected.diverged.low, expected.diverged.high)),
-        }
+            pairs: rounds.iter().map(|run| run.consistency.settled.total.pairs()).sum(),
+            diverged: rounds.iter().map(|run| run.consistency.settled.total.differing()).sum(),
+            overtaken: causes.reordered,
+            lost: causes.timed_out + causes.failed + causes.erased,
+            behind_at_last_ack: rounds.iter().map(|run| run.consistency.at_last_ack.total.differing()).sum(),
+            replaced: rounds.iter().map(|run| run.replaced).sum(),
+            mechanism,
+            chance_of_any: first.expected.as_ref().map(|expected| expected.chance_of_any),
+            trials: first.expected.as_ref().map(|expected| expected.trials),
+            refutes_model: None,
+        })
     }
 
-    /// Whether this run or the simulation shows that followers can diverge.
+    /// Whether these runs or the simulation show that followers can diverge.
     fn may_differ(&self) -> bool {
-        let is_simulated = self.mechanism.is_none() && self.share().is_some();
-        self.verdict == Verdict::Inconsistent || self.replaced.is_some_and(|replaced| replaced > 0) || is_simulated
+        self.verdict == Verdict::Inconsistent || self.divergence_evidence().is_some()
     }
 
-    /// The mechanism that guarantees convergence, provided that the run agrees with it.
+    /// The mechanism that guarantees convergence, provided that the runs agree with it.
     fn guarantee(&self) -> Option<Mechanism> {
         self.mechanism.filter(|_| self.verdict == Verdict::Consistent && !self.may_differ())
     }
 
-    /// Describes the final state, e.g. "2 of 50 follower values diverged (2 due to out-of-order arrival)".
+    /// Describes the final state, e.g. "At W = 5, 2 of 50 follower values diverged".
     fn outcome(&self) -> String {
-        match (self.diverged, self.pairs) {
-            (0, 1) => return "the only follower value matched the leader".to_owned(),
-            (0, pairs) => return format!("all {pairs} follower values matched the leader"),
-            _ => {}
-        }
-        let unexplained = self.diverged.saturating_sub(self.overtaken + self.lost);
-        let causes: Vec<String> = [
-            (self.overtaken, "due to out-of-order arrival"),
-            (self.lost, "due to a lost write"),
-            (unexplained, "with an unknown cause"),
-        ]
-        .into_iter()
-        .filter(|(number, _)| *number > 0)
-        .map(|(number, why)| format!("{number} {why}"))
-        .collect();
-        let which = match self.pairs {
-            1 => "the only follower value".to_owned(),
-            pairs => format!("{} of {pairs} follower values", self.diverged),
+        let outcome = match (self.diverged, self.pairs) {
+            (0, _) => "every follower matched the leader".to_owned(),
+            (_, 1) => "the only follower value diverged".to_owned(),
+            (diverged, pairs) => format!("{diverged} of {pairs} follower values diverged"),
         };
-        format!("{which} diverged ({})", causes.join(", "))
+        format!("At W = {}, {outcome}", self.quorum)
     }
 
-    /// A clause giving the evidence that a consistent run could have diverged. Empty if there is none.
-    fn divergence_evidence(&self) -> String {
-        let replaced = self.replaced.filter(|replaced| *replaced > 0).map(|replaced| match replaced {
-            1 => "an older write temporarily replaced a newer one on a follower".to_owned(),
-            many => format!("older writes temporarily replaced {many} newer ones on a follower"),
-        });
-        let share = self.share().map(|share| format!("{share} of simulated runs diverged"));
-        replaced.into_iter().chain(share).collect::<Vec<_>>().join(", and ")
-    }
-
-    /// The percentage of simulated runs that diverged. `None` if it is zero or the model does not fit this system.
-    fn share(&self) -> Option<String> {
-        let chance = self.chance_of_any.filter(|chance| *chance > 0.0 && self.refutes_model.is_none())?;
-        Some(match chance * 100.0 {
-            percent if percent < 0.5 => "fewer than 1%".to_owned(),
-            percent if percent > 99.5 && percent < 100.0 => "more than 99%".to_owned(),
-            percent => format!("{percent:.0}%"),
-        })
+    /// A clause that shows that consistent runs could have diverged. A measurement is preferred to the simulation.
+    fn divergence_evidence(&self) -> Option<String> {
+        match self.replaced {
+            Some(1) => Some("an older write temporarily replaced a newer one on a follower".to_owned()),
+            Some(many @ 2..) => Some(format!("older writes temporarily replaced {many} newer ones on a follower")),
+            _ if self.mechanism.is_none() && self.chance_of_any.is_some_and(|chance| chance > 0.0) => {
+                Some("simulated runs with other delays diverged".to_owned())
+            }
+            _ => None,
+        }
     }
 }
 
@@ -100,78 +89,82 @@ fn quorums<'a>(runs: impl IntoIterator<Item = &'a Divergence>) -> Vec<u32> {
     runs.into_iter().map(|run| run.quorum).collect()
 }
 
-fn below_n(experiment: &ExperimentFigures) -> Vec<Divergence> {
-    let below = experiment.runs.iter().filter(|run| run.quorum() < experiment.followers());
-    below.map(|run| Divergence::from_run(run, Verdict::Inconsistent)).collect()
+fn at_every_quorum(experiment: &AllRounds<'_>, expected: Verdict) -> Vec<Divergence> {
+    experiment.first.runs.iter().filter_map(|run| Divergence::at(experiment, run.quorum(), expected)).collect()
 }
 
-fn at_n(experiment: &ExperimentFigures) -> Option<Divergence> {
-    let run = Divergence::from_run(experiment.at(experiment.followers())?, Verdict::Consistent);
-    // A model that is refuted at another W does not apply at this one either.
-    let elsewhere = || below_n(experiment).iter().find_map(|run| run.refutes_model);
-    Some(Divergence { refutes_model: run.refutes_model.or_else(elsewhere), ..run })
+fn below_n(experiment: &AllRounds<'_>) -> Vec<Divergence> {
+    let mut runs = at_every_quorum(experiment, Verdict::Inconsistent);
+    runs.retain(|run| run.quorum < experiment.first.followers());
+    runs
 }
 
-pub(super) fn inconsistent_below_n(experiment: &ExperimentFigures) -> Claim {
+fn at_n(experiment: &AllRounds<'_>) -> Option<Divergence> {
+    Divergence::at(experiment, experiment.first.at(experiment.first.followers())?.quorum(), Verdict::Consistent)
+}
+
+pub(super) fn inconsistent_below_n(experiment: &AllRounds<'_>) -> Claim {
     let runs = below_n(experiment);
     let (finding, sentence) = evaluate_below_n(&runs);
     claim("Followers are inconsistent for W < N: they are not guaranteed to converge", finding, sentence, runs)
+}
+
+/// The mechanism that guarantees convergence at some of these quorums, unless followers diverged at another.
+fn guarantee_among(runs: &[Divergence]) -> Option<(Mechanism, Vec<u32>)> {
+    let mechanism = runs.iter().find_map(Divergence::guarantee)?;
+    let guaranteed = quorums(runs.iter().filter(|run| run.guarantee() == Some(mechanism)));
+    runs.iter().all(|run| run.verdict != Verdict::Inconsistent).then_some((mechanism, guaranteed))
+}
+
+fn guaranteed(quorums: &[u32], mechanism: Mechanism) -> String {
+    format!(
+        "At {}, every follower matched the leader. This is guaranteed once every message has arrived, because {}.",
+        quorum_list(quorums),
+        mechanism.reason()
+    )
 }
 
 fn evaluate_below_n(runs: &[Divergence]) -> (ClaimFinding, String) {
     if runs.is_empty() {
         return (NotTestable, "No W below N was run.".to_owned());
     }
-    if let Some(mechanism) = runs.iter().find_map(Divergence::guarantee) {
-        let guaranteed: Vec<&Divergence> = runs.iter().filter(|run| run.guarantee().is_some()).collect();
-        let lagged = quorums(guaranteed.iter().copied().filter(|run| run.behind_at_last_ack > 0));
-        let (guaranteed, reason) = (quorum_list(&quorums(guaranteed)), mechanism.reason());
-        let mut text = format!(
-            "At {guaranteed}, all followers converged. This is guaranteed once every message has arrived, \
-             because {reason}."
-        );
-        if !lagged.is_empty() {
-            let lagged = quorum_list(&lagged);
-            text += &format!(
-                " At {lagged}, some followers were still behind when the last write completed, and \
-             caught up afterwards."
-            );
-        }
-        return (Refuted, text);
+    if let Some((mechanism, quorums)) = guarantee_among(runs) {
+        return (Refuted, guaranteed(&quorums, mechanism));
     }
-    let unknown = quorums(runs.iter().filter(|run| run.verdict == Verdict::Unknown));
-    if !unknown.is_empty() {
-        return (NotTestable, format!("The final state of the followers at {} is unknown.", quorum_list(&unknown)));
+    let with_verdict = |verdict| runs.iter().filter(move |run| run.verdict == verdict);
+    let mut sentences = Vec::new();
+    let diverged = quorums(with_verdict(Verdict::Inconsistent));
+    if !diverged.is_empty() {
+        sentences.push(format!("Followers diverged at {}.", quorum_list(&diverged)));
     }
-    if let Some((run, (low, high))) = runs.iter().find_map(|run| Some((run, run.refutes_model?))) {
-        let text = format!(
-            "At W = {}, only {} of {} follower values diverged. If followers kept the last write to arrive, {low:.0} \
-             to {high:.0} would diverge, so the followers seem to ignore older writes.",
-            run.quorum, run.diverged, run.pairs
-        );
-        return (NotTestable, text);
-    }
-    let unproven = quorums(runs.iter().filter(|run| !run.may_differ()));
+    sentences.extend(with_verdict(Verdict::Consistent).filter_map(matched_by_chance));
+    let unproven = quorums(with_verdict(Verdict::Consistent).filter(|run| !run.may_differ()));
     if !unproven.is_empty() {
-        let unproven = quorum_list(&unproven);
-        return (
-            NotTestable,
-            format!("At {unproven}, all followers converged, but this can happen by chance in a single run."),
-        );
+        sentences.push(matched_without_guarantee(&unproven));
     }
-    let counts: Vec<String> =
-        runs.iter().map(|run| format!("{} of {} at W = {}", run.diverged, run.pairs, run.quorum)).collect();
-    let converged_by_chance = runs.iter().filter(|run| run.verdict == Verdict::Consistent);
-    let converged_by_chance: String = converged_by_chance
-        .map(|run| format!(" At W = {}, convergence is not guaranteed: {}.", run.quorum, run.divergence_evidence()))
-        .collect();
-    (Confirmed, format!("Divergent follower values: {}.{converged_by_chance}", counts.join(", ")))
+    let unknown = quorums(with_verdict(Verdict::Unknown));
+    if !unknown.is_empty() {
+        sentences.push(unknown_state(&unknown));
+    }
+    (if unproven.is_empty() && unknown.is_empty() { Confirmed } else { NotTestable }, sentences.join(" "))
 }
 
-pub(super) fn consistent_at_n(experiment: &ExperimentFigures) -> Claim {
+fn matched_by_chance(run: &Divergence) -> Option<String> {
+    Some(format!("{}, but {}.", run.outcome(), run.divergence_evidence()?))
+}
+
+fn matched_without_guarantee(quorums: &[u32]) -> String {
+    format!("At {}, every follower matched the leader, but that does not establish a guarantee.", quorum_list(quorums))
+}
+
+fn unknown_state(quorums: &[u32]) -> String {
+    format!("The final state of the followers at {} is unknown.", quorum_list(quorums))
+}
+
+pub(super) fn consistent_at_n(experiment: &AllRounds<'_>) -> Claim {
     let run = at_n(experiment);
     let (finding, sentence) = match &run {
-        None => (NotTestable, format!("W = {} was not run.", experiment.followers())),
+        None => (NotTestable, format!("There are no results at W = {}.", experiment.first.followers())),
         Some(run) => evaluate_at_n(run),
     };
     let statement = "Followers are consistent at W = N: they are guaranteed to converge";
@@ -179,40 +172,22 @@ pub(super) fn consistent_at_n(experiment: &ExperimentFigures) -> Claim {
 }
 
 fn evaluate_at_n(run: &Divergence) -> (ClaimFinding, String) {
-    let outcome = run.outcome();
-    if run.verdict == Verdict::Unknown {
-        return (NotTestable, format!("The final state of the followers at W = {} is unknown.", run.quorum));
-    }
-    if run.verdict == Verdict::Inconsistent {
-        let simulated = run
-            .share()
-            .map_or_else(String::new, |share| format!(" Followers also diverged in {share} of simulated runs."));
-        return (Refuted, format!("In this run, {outcome}.{simulated}"));
-    }
-    if run.may_differ() {
-        return (
-            Refuted,
-            format!("In this run, {outcome}, but this is not guaranteed: {}.", run.divergence_evidence()),
-        );
-    }
-    match run.guarantee() {
-        Some(mechanism) => {
-            let reason = mechanism.reason();
-            (
-                Confirmed,
-                format!("In this run, {outcome}. This is guaranteed once every message has arrived, because {reason}."),
-            )
-        }
-        None => (NotTestable, format!("In this run, {outcome}. A single run does not establish a guarantee.")),
+    match (run.verdict, matched_by_chance(run), run.guarantee()) {
+        (Verdict::Unknown, ..) => (NotTestable, unknown_state(&[run.quorum])),
+        (Verdict::Inconsistent, ..) => (Refuted, format!("{}.", run.outcome())),
+        (Verdict::Consistent, Some(sentence), _) => (Refuted, sentence),
+        (Verdict::Consistent, None, Some(mechanism)) => (Confirmed, guaranteed(&[run.quorum], mechanism)),
+        (Verdict::Consistent, None, None) => (NotTestable, matched_without_guarantee(&[run.quorum])),
     }
 }
 
-pub(super) fn guaranteed_only_at_n(experiment: &ExperimentFigures, others: &[ExperimentFigures]) -> Claim {
-    let all = [experiment].into_iter().chain(others);
-    let examples: Vec<Counterexample> =
-        all.flat_map(|experiment| [diverged_at_n(experiment), consistent_below_n(experiment)]).flatten().collect();
+pub(super) fn guaranteed_only_at_n(experiment: &AllRounds<'_>, others: &[AllRounds<'_>]) -> Claim {
+    let same_system = others.iter().filter(|other| other.first.system_name() == experiment.first.system_name());
+    let mut examples = Vec::new();
+    examples.extend([diverged_at_n(experiment), consistent_below_n(experiment)].into_iter().flatten());
+    examples.extend(same_system.flat_map(|other| [diverged_at_n(other), consistent_below_n(other)]).flatten());
     let (finding, sentence) = if examples.is_empty() {
-        (NotTestable, without_counterexample(experiment))
+        (NotTestable, "These runs contain no counterexample, but other conditions may produce one.".to_owned())
     } else {
         (Refuted, describe_all(&examples))
     };
@@ -220,25 +195,21 @@ pub(super) fn guaranteed_only_at_n(experiment: &ExperimentFigures, others: &[Exp
     Claim { statement, finding, sentence, evidence: Evidence::Counterexamples { examples } }
 }
 
-fn diverged_at_n(experiment: &ExperimentFigures) -> Option<Counterexample> {
+fn diverged_at_n(experiment: &AllRounds<'_>) -> Option<Counterexample> {
     let run = at_n(experiment).filter(|run| evaluate_at_n(run).0 == Refuted)?;
+    let ExperimentFigures { name, config, .. } = experiment.first;
     Some(Counterexample::DivergedAtN {
-        experiment: experiment.name.clone(),
-        pacing: experiment.config.workload.pacing,
-        order: experiment.config.network.order,
+        experiment: name.clone(),
+        pacing: config.workload.pacing,
+        order: config.network.order,
         run,
     })
 }
 
-fn consistent_below_n(experiment: &ExperimentFigures) -> Option<Counterexample> {
-    let runs = below_n(experiment);
-    let mechanism = runs.iter().find_map(Divergence::guarantee)?;
-    Some(Counterexample::ConsistentBelowN {
-        experiment: experiment.name.clone(),
-        order: experiment.config.network.order,
-        mechanism,
-        quorums: quorums(runs.iter().filter(|run| run.guarantee().is_some())),
-    })
+fn consistent_below_n(experiment: &AllRounds<'_>) -> Option<Counterexample> {
+    let (mechanism, quorums) = guarantee_among(&below_n(experiment))?;
+    let ExperimentFigures { name, config, .. } = experiment.first;
+    Some(Counterexample::ConsistentBelowN { experiment: name.clone(), order: config.network.order, mechanism, quorums })
 }
 
 /// Describes the first counterexample of each kind, preferring the current experiment, and lists the others by name.
@@ -265,15 +236,8 @@ impl Counterexample {
 fn describe(example: &Counterexample) -> String {
     match example {
         Counterexample::DivergedAtN { experiment, run, .. } => {
-            let but = match run.verdict {
-                Verdict::Consistent => format!(", but only by chance: {}", run.divergence_evidence()),
-                Verdict::Inconsistent | Verdict::Unknown => String::new(),
-            };
-            format!(
-                "W = N does not guarantee consistency: in `{experiment}` at W = {}, {}{but}.",
-                run.quorum,
-                run.outcome()
-            )
+            let verb = if run.verdict == Verdict::Inconsistent { "diverged" } else { "can diverge" };
+            format!("W = N is not sufficient: in `{experiment}`, followers {verb} at W = {}.", run.quorum)
         }
         Counterexample::ConsistentBelowN { experiment, mechanism, quorums, .. } => format!(
             "W = N is not necessary: in `{experiment}`, even W = {} is enough, since {}.",
@@ -283,26 +247,14 @@ fn describe(example: &Counterexample) -> String {
     }
 }
 
-fn without_counterexample(experiment: &ExperimentFigures) -> String {
-    let here = at_n(experiment).and_then(|run| run.guarantee()).map_or_else(String::new, |mechanism| {
-        format!(" Here W = {} is enough, since {}.", experiment.followers(), mechanism.reason())
-    });
-    format!(
-        "These runs contain no counterexample, but they do not establish a guarantee under other conditions.{here} \
-         The experiments \
-         `quorum` and `versioned` test this claim."
-    )
-}
-
 /// The claim about the benefit and cost of ordered links. `None` if the experiment's links are independent.
-pub(super) fn never_diverge(experiment: &ExperimentFigures) -> Option<Claim> {
-    if experiment.config.link_order() == LinkOrder::Independent {
+pub(super) fn never_diverge(experiment: &AllRounds<'_>) -> Option<Claim> {
+    if experiment.first.config.link_order() == LinkOrder::Independent {
         return None;
     }
-    let runs: Vec<Divergence> =
-        experiment.runs.iter().map(|run| Divergence::from_run(run, Verdict::Consistent)).collect();
+    let runs = at_every_quorum(experiment, Verdict::Consistent);
     let (finding, sentence) = evaluate_ordered(&runs);
-    let sentence = format!("{sentence}{}", cost_of_order(experiment));
+    let sentence = format!("{sentence}{}", cost_of_order(experiment.first));
     let statement = "With ordered links, followers converge at any W unless a message is lost, at the cost of \
      head-of-line blocking";
     Some(Claim { statement, finding, sentence, evidence: Evidence::Divergence { runs } })
@@ -311,17 +263,21 @@ pub(super) fn never_diverge(experiment: &ExperimentFigures) -> Option<Claim> {
 fn evaluate_ordered(runs: &[Divergence]) -> (ClaimFinding, String) {
     let has_lossless_links = |run: &&Divergence| run.mechanism == Some(Mechanism::OrderedLinks);
     if let Some(run) = runs.iter().filter(has_lossless_links).find(|run| run.verdict == Verdict::Inconsistent) {
-        return (Refuted, format!("At W = {}, every message arrived, yet {}.", run.quorum, run.outcome()));
+        return (Refuted, format!("{}, although every message arrived.", run.outcome()));
     }
     let is_guaranteed = |run: &&Divergence| run.guarantee() == Some(Mechanism::OrderedLinks);
     let guaranteed = quorums(runs.iter().filter(is_guaranteed));
     let others = quorums(runs.iter().filter(|run| !is_guaranteed(run)));
     if guaranteed.is_empty() {
-        return (NotTestable, "No run confirms that every message was delivered.".to_owned());
+        return (
+            NotTestable,
+            "No quorum shows the effect of ordering alone: messages may have been lost, or followers check versions."
+                .to_owned(),
+        );
     }
     let reason = Mechanism::OrderedLinks.reason();
     let guarantee_text =
-        format!("At {}, all followers converged, which is guaranteed because {reason}.", quorum_list(&guaranteed));
+        format!("At {}, every follower matched the leader, because {reason}.", quorum_list(&guaranteed));
     if others.is_empty() {
         return (Confirmed, guarantee_text);
     }
@@ -338,6 +294,10 @@ fn evaluate_ordered(runs: &[Divergence]) -> (ClaimFinding, String) {
 /// Compares predicted latency over ordered and independent links at the lowest and highest W. The result starts with a
 /// space so that it can be appended to a sentence.
 fn cost_of_order(experiment: &ExperimentFigures) -> String {
+    // Both predictions omit the writes that time out, so they would cover different writes.
+    if !keeps_order(&experiment.config) {
+        return String::new();
+    }
     let mut independent = experiment.config.clone();
     independent.network.link = Some(LinkOrder::Independent);
     let compare = |run: &RunFigures| {
@@ -350,8 +310,9 @@ fn cost_of_order(experiment: &ExperimentFigures) -> String {
         return " The model predicts no latency cost from ordering, because each link's delay is constant.".to_owned();
     }
     let ends = compared.first().into_iter().chain(compared.last().filter(|_| compared.len() > 1));
-    let ends = ends
-        .map(|(quorum, ordered, unordered)| format!("{ordered:.1} ms instead of {unordered:.1} ms at W = {quorum}"));
+    let ends = ends.map(|(quorum, ordered, unordered)| {
+        format!("{} instead of {} at W = {quorum}", duration(*ordered), duration(*unordered))
+    });
     let ends = ends.collect::<Vec<String>>().join(" and ");
     if ends.is_empty() {
         return ends;

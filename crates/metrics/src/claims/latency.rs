@@ -1,191 +1,150 @@
 //! Claims about latency.
 
 use super::claim::ClaimFinding::{self, Confirmed, NotTestable, Refuted};
-use super::claim::{Claim, Evidence, Step, TailShape};
-use crate::figures::ExperimentFigures;
-use crate::run_figures::RunFigures;
-use crate::statistics::descriptive::Difference;
+use super::claim::{Claim, Evidence, Step, TailShape, duration, quorum_list};
+use crate::latency::change::{Direction, LatencyChange};
+use crate::latency::pooled::{Correlation, Exclusion, PooledLatency};
+use crate::rounds::AllRounds;
 
-/// The result of one [`Step`]. With several steps, the variant listed first decides the claim.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Direction {
-    /// Latencies are correlated, so one run per quorum is inconclusive.
-    Dependent,
-    /// The mean falls, or fails to rise as predicted.
-    NoRise,
-    /// The difference is within sampling noise.
-    Unclear,
-    /// The increase is statistically significant.
-    Rise,
-}
+const NOTHING_TO_COMPARE: &str = "Too few quorums can be compared to test this hypothesis.";
+const NO_EXTREMES: &str = "These runs do not allow a comparison of W = 1 with W = N.";
 
-impl Step {
-    fn between(experiment: &ExperimentFigures, from: &RunFigures, to: &RunFigures) -> Option<Self> {
-        let pair = experiment.pair(from.quorum(), to.quorum());
-        let paired = pair.filter(|pair| pair.other_delays == 0).and_then(|pair| {
-            let mean = pair.mean?;
-            let rise = Difference { value_ms: mean.value_ms, interval_ms: mean.interval_ms };
-            Some((pair.from_mean_ms?, pair.to_mean_ms?, rise))
-        });
-        let unpaired = || {
-            let (from_mean, to_mean) = (from.latency.mean?, to.latency.mean?);
-            Some((from_mean.value_ms, to_mean.value_ms, to_mean.above(&from_mean)))
-        };
-        let (from_mean_ms, to_mean_ms, rise) = paired.or_else(unpaired)?;
-        let predicted = from.latency.predicted.zip(to.latency.predicted);
-        Some(Self {
-            from: from.quorum(),
-            to: to.quorum(),
-            is_paired: paired.is_some(),
-            is_dependent: [from, to].iter().any(|run| is_correlated(run)),
-            from_mean_ms,
-            to_mean_ms,
-            rise,
-            predicted_rise_ms: predicted.map(|(from, to)| to.mean_ms - from.mean_ms),
-        })
-    }
-
-    fn direction(&self) -> Direction {
-        if self.is_dependent {
-            return Direction::Dependent;
-        }
-        let (Some(low), Some(high)) = (self.rise.interval_ms.lower, self.rise.interval_ms.upper) else {
-            return Direction::Unclear;
-        };
-        // Sampling noise can leave a step slightly below the prediction, but very rarely below half of it.
-        let threshold_ms = self.predicted_rise_ms.unwrap_or(0.0).max(0.0) / 2.0;
-        if low > 0.0 {
-            Direction::Rise
-        } else if high < threshold_ms {
-            Direction::NoRise
-        } else {
-            Direction::Unclear
-        }
-    }
-
-    /// Formats the step, e.g. "from W = 1 (168.2 ms) to W = 2 (335.0 ms)".
-    fn phrase(&self) -> String {
-        format!("from W = {} ({:.1} ms) to W = {} ({:.1} ms)", self.from, self.from_mean_ms, self.to, self.to_mean_ms)
-    }
-
-    /// Formats the increase, e.g. "166.8 ms (95% CI 120.1 to 213.5)".
-    fn rise_phrase(&self) -> String {
-        match (self.rise.interval_ms.lower, self.rise.interval_ms.upper) {
-            (Some(low), Some(high)) => format!("{:.1} ms (95% CI {low:.1} to {high:.1})", self.rise.value_ms),
-            _ if self.is_dependent => format!("{:.1} ms (no confidence interval)", self.rise.value_ms),
-            _ => format!("{:.1} ms (too few writes for a confidence interval)", self.rise.value_ms),
+impl From<&LatencyChange> for Step {
+    fn from(change: &LatencyChange) -> Self {
+        Self {
+            from: change.from,
+            to: change.to,
+            is_paired: change.is_paired,
+            is_dependent: change.correlation.is_some(),
+            from_mean_ms: change.means_ms[0],
+            to_mean_ms: change.means_ms[1],
+            rise: change.rise,
+            predicted_rise_ms: change.predicted_rise_ms,
         }
     }
 }
 
-/// The runs with W from 1 to N that have at least one acknowledged write.
-fn tested(experiment: &ExperimentFigures) -> Vec<&RunFigures> {
-    let within = 1..=experiment.followers();
-    experiment.runs.iter().filter(|run| within.contains(&run.quorum()) && run.latency.n > 0).collect()
-}
-
-/// Whether the run's latencies are correlated, which is always assumed when the CPUs are saturated.
-fn is_correlated(run: &RunFigures) -> bool {
-    run.latency.dependence.is_dependent || is_machine_saturated(run)
-}
-
-fn is_machine_saturated(run: &RunFigures) -> bool {
-    run.load.and_then(|load| load.driver?.is_machine_saturated) == Some(true)
-}
-
-/// Explains why correlated latencies make the comparison of two quorums inconclusive.
-fn inconclusive_reason(runs: &[&RunFigures], quorums: [u32; 2]) -> &'static str {
-    let mut compared = runs.iter().filter(|run| quorums.contains(&run.quorum()));
-    if compared.clone().any(|run| is_machine_saturated(run)) {
-        "The machine's CPUs were saturated, so the result is inconclusive."
-    } else if compared.any(|run| run.load.is_some_and(|load| load.is_saturated == Some(true))) {
-        "Under this load, latencies are correlated and vary more between runs than a single run suggests, so one run \
-         per quorum is inconclusive."
-    } else {
-        "The latencies of consecutive writes are correlated, so one run per quorum is inconclusive."
+/// Formats the size of a change, e.g. "167 ms (95% CI 120 to 214 ms)".
+fn amount(change: &LatencyChange) -> String {
+    let value = duration(change.rise.value_ms);
+    match (change.rise.interval_ms.lower.map(duration), change.rise.interval_ms.upper.map(duration)) {
+        (Some(lower), Some(upper)) if lower != upper => {
+            format!("{value} (95% CI {} to {upper})", lower.trim_end_matches(" ms"))
+        }
+        _ => value,
     }
 }
 
-const NOTHING_TO_COMPARE: &str = "Latency was not measured at all the quorums needed to test this claim.";
-
-/// Evaluates a claim that every step is an increase. `explain` produces the explanation if the claim is confirmed.
-fn evaluate(
-    statement: &'static str,
-    runs: &[&RunFigures],
-    steps: Vec<Step>,
-    explain: impl Fn(&[Step]) -> String,
-) -> Claim {
-    let (finding, sentence) = match steps.iter().min_by_key(|step| step.direction()) {
-        None => (NotTestable, NOTHING_TO_COMPARE.to_owned()),
-        Some(decisive) => {
-            let (step, rise) = (decisive.phrase(), decisive.rise_phrase());
-            match decisive.direction() {
-                Direction::Dependent => {
-                    let why = inconclusive_reason(runs, [decisive.from, decisive.to]);
-                    (NotTestable, format!("{why} The measured difference {step} is {rise}."))
-                }
-                Direction::NoRise => {
-                    let theory = decisive.predicted_rise_ms.map(|rise| format!("; the model predicts {rise:.1} ms"));
-                    let theory = theory.unwrap_or_default();
-                    (Refuted, format!("Mean latency does not rise {step}: the difference is {rise}{theory}."))
-                }
-                Direction::Unclear => {
-                    (NotTestable, format!("The difference {step} is {rise}, which is within sampling noise."))
-                }
-                Direction::Rise => (Confirmed, explain(&steps)),
-            }
+/// States a change, and why it is not a rise if it is not.
+fn describe(change: &LatencyChange) -> String {
+    let quorums = format!("From W = {} to W = {}", change.from, change.to);
+    let changed = format!("{quorums}, the mean changed by {}", amount(change));
+    match change.direction {
+        Direction::Rise => format!("{quorums}, the mean rose by {}.", amount(change)),
+        Direction::Equal => format!("{quorums}, the mean did not change."),
+        Direction::Unclear => format!("{changed}, which is within sampling noise."),
+        Direction::NoRise => match change.predicted_rise_ms {
+            Some(predicted_ms) => format!("{changed}, whereas the injected delays predict {}.", duration(predicted_ms)),
+            None => format!("{changed}."),
+        },
+        Direction::Unknown => {
+            let reason = change.correlation.unwrap_or(Correlation::Consecutive).reason();
+            format!("{changed}. {reason}, so a confidence interval requires independent rounds (`--rounds`).")
         }
+    }
+}
+
+/// Names the quorums whose latency is not used, with a leading space.
+fn exclusions(experiment: &AllRounds<'_>) -> String {
+    let mut text = String::new();
+    for exclusion in [Exclusion::Interrupted, Exclusion::MostFailed, Exclusion::TooFewWrites] {
+        let excluded = experiment.latencies().iter().filter(|latency| latency.exclusion == Some(exclusion));
+        let quorums: Vec<u32> = excluded.map(|latency| latency.quorum).collect();
+        if !quorums.is_empty() {
+            text += &format!(" Latency at {} is excluded because {}.", quorum_list(&quorums), exclusion.reason());
+        }
+    }
+    text
+}
+
+/// Returns the change that decides a claim that all of them are rises. Among rises, this is the smallest.
+fn decisive(changes: &[LatencyChange]) -> Option<&LatencyChange> {
+    changes.iter().min_by(|a, b| a.direction.cmp(&b.direction).then(a.rise.value_ms.total_cmp(&b.rise.value_ms)))
+}
+
+fn claim_of_rises(statement: &'static str, changes: &[LatencyChange], sentence: String) -> Claim {
+    let finding = match decisive(changes).map(|change| change.direction) {
+        Some(Direction::Rise) => Confirmed,
+        Some(Direction::Equal | Direction::NoRise) => Refuted,
+        Some(Direction::Unknown | Direction::Unclear) | None => NotTestable,
     };
+    let steps = changes.iter().map(Step::from).collect();
     Claim { statement, finding, sentence, evidence: Evidence::Steps { steps } }
 }
 
-pub(super) fn rises(experiment: &ExperimentFigures) -> Claim {
-    let runs = tested(experiment);
-    let steps = runs.windows(2).filter_map(|pair| Step::between(experiment, pair[0], pair[1])).collect();
-    evaluate("Latency rises with the write quorum W", &runs, steps, |steps| {
-        let smallest = steps.iter().min_by(|a, b| a.rise.value_ms.total_cmp(&b.rise.value_ms));
-        let ends = steps.first().zip(steps.last());
-        format!(
-            "Mean latency rises at every step{}; the smallest step is {}.",
-            // Each step uses its own set of paired writes, so the first and last means are not comparable.
-            ends.map_or_else(String::new, |(first, last)| format!(" from W = {} to W = {}", first.from, last.to)),
-            smallest.map_or_else(String::new, |step| format!("{}, {}", step.phrase(), step.rise_phrase())),
-        )
-    })
+pub(super) fn rises(experiment: &AllRounds<'_>) -> Claim {
+    let latencies = experiment.comparable();
+    let changes: Vec<_> = latencies.windows(2).map(|pair| experiment.change(pair[0], pair[1])).collect();
+    let sentence = match (decisive(&changes), changes.as_slice()) {
+        (None, _) => NOTHING_TO_COMPARE.to_owned(),
+        (Some(smallest), [first, .., last]) if smallest.direction == Direction::Rise => format!(
+            "Mean latency rises at every step from W = {} to W = {}. The smallest step, from W = {} to W = {}, is {}.",
+            first.from,
+            last.to,
+            smallest.from,
+            smallest.to,
+            amount(smallest)
+        ),
+        (Some(change), _) => describe(change),
+    };
+    claim_of_rises("Latency rises with the write quorum W", &changes, sentence + &exclusions(experiment))
 }
 
-pub(super) fn extremes(experiment: &ExperimentFigures) -> Claim {
-    let runs = tested(experiment);
-    let followers = experiment.followers();
-    let at = |quorum: u32| runs.iter().copied().find(|run| run.quorum() == quorum);
-    let steps = match (at(1), at(followers)) {
-        (Some(lowest), Some(highest)) if followers > 1 => {
-            let from_lowest =
-                runs.iter().filter(|run| run.quorum() > 1).filter_map(|run| Step::between(experiment, lowest, run));
-            let between = runs.iter().filter(|run| (2..followers).contains(&run.quorum()));
-            from_lowest.chain(between.filter_map(|run| Step::between(experiment, run, highest))).collect()
+/// The latencies at W = 1 and above. The lab's hypotheses on extremes and tails assume that a write waits for a follower.
+fn synchronous<'a>(experiment: &'a AllRounds<'_>) -> Vec<&'a PooledLatency> {
+    experiment.comparable().into_iter().filter(|latency| latency.quorum > 0).collect()
+}
+
+pub(super) fn extremes(experiment: &AllRounds<'_>) -> Claim {
+    const STATEMENT: &str = "W = 1 has the lowest latency and W = N the highest";
+    let (latencies, followers) = (synchronous(experiment), experiment.first.followers());
+    let (lowest, between, highest) = match latencies.as_slice() {
+        [lowest, between @ .., highest] if (lowest.quorum, highest.quorum) == (1, followers) => {
+            (lowest, between, highest)
         }
-        _ => Vec::new(),
+        _ => return claim_of_rises(STATEMENT, &[], format!("{NO_EXTREMES}{}", exclusions(experiment))),
     };
-    evaluate("W = 1 has the lowest latency and W = N the highest", &runs, steps, |steps| {
-        let whole = steps.iter().find(|step| (step.from, step.to) == (1, followers));
-        let phrase = whole.map_or_else(String::new, |step| format!("{}, by {}", step.phrase(), step.rise_phrase()));
-        format!(
-            "Of the {} quorums tested, W = 1 is the fastest and W = {followers} the slowest. Mean latency rises \
-         {phrase}.",
-            runs.len()
-        )
-    })
+    let whole = experiment.change(lowest, highest);
+    let mut changes: Vec<_> = between.iter().map(|latency| experiment.change(lowest, latency)).collect();
+    changes.push(whole);
+    changes.extend(between.iter().map(|latency| experiment.change(latency, highest)));
+
+    let mut sentence = describe(&whole);
+    match decisive(&changes) {
+        Some(change) if change.direction != whole.direction => sentence += &format!(" {}", describe(change)),
+        _ if whole.direction == Direction::Rise && !between.is_empty() => {
+            let quorums: Vec<u32> = between.iter().map(|latency| latency.quorum).collect();
+            sentence += &format!(" The mean at {} was between these two.", quorum_list(&quorums));
+        }
+        _ => {}
+    }
+    if experiment.first.at(0).is_some() {
+        sentence += " W = 0 waits for no follower and is not part of this hypothesis.";
+    }
+    claim_of_rises(STATEMENT, &changes, sentence + &exclusions(experiment))
+}
+
+fn ratio(a: f64, b: f64) -> Option<f64> {
+    (b > 0.0).then(|| a / b)
 }
 
 impl TailShape {
-    fn from_run(run: &RunFigures) -> Option<Self> {
-        let (median, p95, p99) = (run.latency.median?, run.latency.p95?, run.latency.p99?);
-        let ratio = |a: f64, b: f64| (b > 0.0).then(|| a / b);
+    fn new(latency: &PooledLatency) -> Option<Self> {
+        let PooledLatency { median, p95, p99, .. } = latency;
         Some(Self {
-            quorum: run.quorum(),
-            n: run.latency.n,
-            is_dependent: is_correlated(run),
+            quorum: latency.quorum,
+            n: latency.mean.n,
+            is_dependent: latency.correlation.is_some(),
             median_ms: median.value_ms,
             p95_ms: p95.value_ms,
             p99_ms: p99.value_ms,
@@ -195,51 +154,50 @@ impl TailShape {
             p99_to_median: ratio(p99.value_ms, median.value_ms)?,
         })
     }
+
+    /// Whether the median is significantly further below p95 than in `other`.
+    fn is_wider_than(&self, other: &Self) -> bool {
+        self.median_to_p95_high.zip(other.median_to_p95_low).is_some_and(|(own, other)| own < other)
+    }
 }
 
 /// Evaluates "the tail dominates": slow followers determine a typical write's latency, so the median approaches the
 /// high percentiles.
-pub(super) fn tails(experiment: &ExperimentFigures) -> Claim {
-    let runs = tested(experiment);
-    let shapes: Vec<TailShape> = match runs.as_slice() {
-        [lowest, .., highest] => [lowest, highest].into_iter().filter_map(|run| TailShape::from_run(run)).collect(),
+pub(super) fn tails(experiment: &AllRounds<'_>) -> Claim {
+    let ends = match synchronous(experiment).as_slice() {
+        [lowest, .., highest] => vec![*lowest, *highest],
         _ => Vec::new(),
     };
+    let shapes: Vec<TailShape> = ends.iter().filter_map(|latency| TailShape::new(latency)).collect();
     let (finding, sentence) = match shapes.as_slice() {
-        [low, high] => evaluate_tails(low, high, inconclusive_reason(&runs, [low.quorum, high.quorum])),
-        _ => (NotTestable, NOTHING_TO_COMPARE.to_owned()),
+        _ if ends.is_empty() => (NotTestable, NOTHING_TO_COMPARE.to_owned()),
+        [low, high] => evaluate_tails(low, high, ends.iter().filter_map(|latency| latency.correlation).min()),
+        _ => (NotTestable, "The median latency is zero, so it cannot be compared with the tail.".to_owned()),
     };
     let statement = "The tail dominates at high W: a typical write is about as slow as the slowest followers";
     Claim { statement, finding, sentence, evidence: Evidence::Tails { shapes } }
 }
 
-fn evaluate_tails(low: &TailShape, high: &TailShape, inconclusive_reason: &str) -> (ClaimFinding, String) {
-    let apart = |below: Option<f64>, above: Option<f64>| below.zip(above).is_some_and(|(below, above)| below < above);
+fn evaluate_tails(low: &TailShape, high: &TailShape, correlation: Option<Correlation>) -> (ClaimFinding, String) {
     let numbers = format!(
-        "the median is {:.0}% of p95 at W = {} and {:.0}% at W = {}",
+        "The median is {:.0}% of p95 at W = {} and {:.0}% at W = {}.",
         low.median_to_p95 * 100.0,
         low.quorum,
         high.median_to_p95 * 100.0,
         high.quorum
     );
-    let unbounded = |shape: &&TailShape| shape.median_to_p95_low.is_none() || shape.median_to_p95_high.is_none();
-    if low.is_dependent || high.is_dependent {
-        (NotTestable, format!("{inconclusive_reason} In these runs, {numbers}."))
-    } else if apart(low.median_to_p95_high, high.median_to_p95_low) {
-        let text = format!(
-            "The median approaches the tail as W rises: {numbers}. The relative spread also narrows: p99 is {:.1} \
-             times the median at W = {} and {:.1} times at W = {}.",
-            low.p99_to_median, low.quorum, high.p99_to_median, high.quorum
-        );
-        (Confirmed, text)
-    } else if apart(high.median_to_p95_high, low.median_to_p95_low) {
-        (Refuted, format!("The median does not approach the tail as W rises: {numbers}."))
-    } else if let Some(shape) = [low, high].into_iter().find(unbounded) {
-        (
-            NotTestable,
-            format!("{} writes at W = {} are too few for a confidence interval: {numbers}.", shape.n, shape.quorum),
-        )
+    let shapes = [low, high];
+    if shapes.iter().all(|shape| shape.median_ms == shape.p99_ms) {
+        (NotTestable, format!("{numbers} The latencies have no tail."))
+    } else if let Some(correlation) = correlation {
+        (NotTestable, format!("{numbers} {}, so percentiles have no confidence interval.", correlation.reason()))
+    } else if low.is_wider_than(high) {
+        (Confirmed, numbers)
+    } else if high.is_wider_than(low) {
+        (Refuted, numbers)
+    } else if shapes.iter().any(|shape| shape.median_to_p95_low.is_none() || shape.median_to_p95_high.is_none()) {
+        (NotTestable, format!("{numbers} There are too few writes for a confidence interval of p95."))
     } else {
-        (NotTestable, format!("The confidence intervals overlap: {numbers}."))
+        (NotTestable, format!("{numbers} The confidence intervals overlap."))
     }
 }

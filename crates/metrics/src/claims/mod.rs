@@ -3,6 +3,7 @@
 use self::consistency::{consistent_at_n, guaranteed_only_at_n, inconsistent_below_n, never_diverge};
 use self::latency::{extremes, rises, tails};
 use crate::figures::ExperimentFigures;
+use crate::rounds::AllRounds;
 
 mod claim;
 mod consistency;
@@ -12,16 +13,24 @@ mod tests;
 
 pub use claim::{Claim, ClaimFinding, Counterexample, Divergence, Evidence, Step, TailShape};
 
-/// Evaluates the lab's six claims, plus a seventh if links are ordered. The experiments in `others` can supply
-/// counterexamples to general claims.
+/// Evaluates the claims on the first round of an experiment. See [`AllRounds::claims`].
 pub fn claims(experiment: &ExperimentFigures, others: &[ExperimentFigures]) -> Vec<Claim> {
-    let lab_claims = [
-        rises(experiment),
-        extremes(experiment),
-        tails(experiment),
-        inconsistent_below_n(experiment),
-        consistent_at_n(experiment),
-        guaranteed_only_at_n(experiment, others),
-    ];
-    lab_claims.into_iter().chain(never_diverge(experiment)).collect()
+    let others: Vec<_> = others.iter().map(|other| AllRounds::without_samples(other, &[])).collect();
+    AllRounds::without_samples(experiment, &[]).claims(&others)
+}
+
+impl AllRounds<'_> {
+    /// Evaluates the lab's six claims, plus a seventh if links are ordered. Experiments on the same system in `others`
+    /// can supply counterexamples to general claims.
+    pub fn claims(&self, others: &[AllRounds<'_>]) -> Vec<Claim> {
+        let lab_claims = [
+            rises(self),
+            extremes(self),
+            tails(self),
+            inconsistent_below_n(self),
+            consistent_at_n(self),
+            guaranteed_only_at_n(self, others),
+        ];
+        lab_claims.into_iter().chain(never_diverge(self)).collect()
+    }
 }

@@ -65,7 +65,7 @@ fn a_barrier_makes_w_n_consistent() {
     assert_eq!(claims[AT_N].finding, ClaimFinding::Confirmed);
     assert_eq!(
         claims[AT_N].sentence,
-        "In this run, all 50 follower values matched the leader. This is guaranteed once every message has arrived, \
+        "At W = 5, every follower matched the leader. This is guaranteed once every message has arrived, \
          because each write to a key starts only after the previous one has reached every follower."
     );
     assert_eq!(claims[GUARANTEE].finding, ClaimFinding::NotTestable);
@@ -118,7 +118,7 @@ fn a_single_consistent_run_is_inconclusive() {
     }
     let found = claims(&matched, &[]);
     assert_eq!(found[BELOW_N..].iter().map(|claim| claim.finding).collect::<Vec<_>>(), [ClaimFinding::NotTestable; 3]);
-    assert!(found[AT_N].sentence.ends_with("A single run does not establish a guarantee."), "{}", found[AT_N].sentence);
+    assert!(found[AT_N].sentence.ends_with("that does not establish a guarantee."), "{}", found[AT_N].sentence);
     // Even a temporary overwrite by an older write refutes the claim.
     matched.runs[1].replaced = Some(3);
     let found = claims(&matched, &[]);
@@ -140,13 +140,7 @@ fn divergence_at_w_n_refutes_the_guarantee() {
     );
     let claims = claims(&lossy, &[]);
     assert_eq!((claims[AT_N].finding, claims[GUARANTEE].finding), (ClaimFinding::Refuted, ClaimFinding::Refuted));
-    for claim in [&claims[AT_N], &claims[GUARANTEE]] {
-        assert!(
-            claim.sentence.contains("10 of 50 follower values diverged (10 due to a lost write)"),
-            "{}",
-            claim.sentence
-        );
-    }
+    assert_eq!(claims[AT_N].sentence, "At W = 5, 10 of 50 follower values diverged.");
 }
 
 #[test]
@@ -159,7 +153,8 @@ fn other_experiments_refute_the_guarantee_from_both_sides() {
     );
     assert!(matches!(&examples[1], Counterexample::ConsistentBelowN { quorums, .. } if quorums == &[1, 2, 3, 4]));
     assert!(
-        claim.sentence.contains("`quorum` at W = 5") && claim.sentence.contains("`versioned`, even W = 1 is enough"),
+        claim.sentence.contains("`quorum`, followers diverged at W = 5")
+            && claim.sentence.contains("`versioned`, even W = 1 is enough"),
         "{}",
         claim.sentence
     );
@@ -173,14 +168,10 @@ fn accidental_consistency_is_reported_as_not_guaranteed() {
         .unwrap();
     for others in [&[][..], &[versioned()]] {
         let claims = claims(&lucky, others);
-        assert!(
-            claims[AT_N].sentence.contains("matched the leader, but this is not guaranteed: "),
-            "{}",
-            claims[AT_N].sentence
-        );
+        let sentence = &claims[AT_N].sentence;
+        assert!(sentence.contains("matched the leader, but older writes temporarily replaced"), "{sentence}");
         let sentence = &claims[GUARANTEE].sentence;
-        assert!(sentence.contains("matched the leader, but only by chance: "), "{sentence}");
-        assert!(sentence.contains("of simulated runs diverged."), "{sentence}");
+        assert!(sentence.contains("followers can diverge at W = 5."), "{sentence}");
     }
 }
 
@@ -190,9 +181,8 @@ fn version_order_refutes_that_a_small_w_must_diverge() {
     assert_eq!(claim.finding, ClaimFinding::Refuted);
     assert_eq!(
         claim.sentence,
-        "At W = 1, 2, 3 and 4, all followers converged. This is guaranteed once every message has arrived, because \
-         followers keep the newest version regardless of arrival order. At W = 1, 2, 3 and 4, some followers were \
-         still behind when the last write completed, and caught up afterwards."
+        "At W = 1, 2, 3 and 4, every follower matched the leader. This is guaranteed once every message has arrived, \
+         because followers keep the newest version regardless of arrival order."
     );
 }
 
@@ -201,7 +191,7 @@ fn a_leader_that_waits_for_everyone_refutes_that_latency_rises() {
     let flat = lab("quorum", 1..=5, |_| {}, |drawn| LeaderAnswer::after(drawn.sorted_us[4]));
     let claims = claims(&flat, &[]);
     assert_eq!((claims[RISES].finding, claims[EXTREMES].finding), (ClaimFinding::Refuted, ClaimFinding::Refuted));
-    assert!(claims[RISES].sentence.ends_with("the model predicts 166.7 ms."), "{}", claims[RISES].sentence);
+    assert_eq!(claims[RISES].sentence, "From W = 1 to W = 2, the mean did not change.");
 }
 
 #[test]
@@ -212,10 +202,13 @@ fn falling_latency_refutes_all_latency_claims() {
 }
 
 #[test]
-fn latency_claims_are_inconclusive_without_injected_delay() {
+fn constant_virtual_latencies_have_no_sampling_noise() {
     let constant = |config: &mut Experiment| config.network.delay = uniform_ms(0, 0).unwrap();
     let found = findings(&lab("throughput", 1..=5, constant, |_| LeaderAnswer::after(700)), &[]);
-    assert_eq!(found[RISES..=TAILS], [ClaimFinding::NotTestable; 3]);
+    assert_eq!(found[RISES..=TAILS], [ClaimFinding::Refuted, ClaimFinding::Refuted, ClaimFinding::NotTestable]);
+    let ordered = |config: &mut Experiment| config.network.link = Some(LinkOrder::Ordered);
+    let found = findings(&lab("steps", 1..=5, ordered, |drawn| LeaderAnswer::after(20_000 * drawn.quorum as u64)), &[]);
+    assert_eq!(found[RISES..=EXTREMES], [ClaimFinding::Confirmed; 2]);
 }
 
 #[test]
@@ -248,13 +241,14 @@ fn quorums_above_n_are_ignored() {
 }
 
 #[test]
-fn the_explanation_reflects_the_measurements() {
-    let sentence = claims(&quorum(), &[])[RISES].sentence.clone();
-    let mut slower = quorum();
-    for pair in &mut slower.paired {
-        pair.from_mean_ms = pair.from_mean_ms.map(|mean_ms| mean_ms + 1.0);
-    }
-    assert_ne!(sentence, claims(&slower, &[])[RISES].sentence);
+fn a_quorum_at_which_most_writes_failed_is_excluded_from_the_trend() {
+    let mut runs: Vec<RunData> = [1, 3, 5].map(|w| RunBuilder::new(w).load(right_leader).build()).into();
+    runs[2].writes[1..].iter_mut().for_each(|write| write.outcome = labctl_core::data::WriteOutcome::Failed);
+    let found = claims(&figures(&runs), &[]);
+    let sentence = &found[RISES].sentence;
+    assert!(sentence.starts_with("From W = 1 to W = 3, the mean rose by "), "{sentence}");
+    assert!(sentence.ends_with("Latency at W = 5 is excluded because most writes failed."), "{sentence}");
+    assert_eq!(found[EXTREMES].finding, ClaimFinding::NotTestable);
 }
 
 #[test]
@@ -271,7 +265,7 @@ fn steps_use_paired_writes() {
     for (step, pair) in steps.iter().zip(lab.steps()) {
         let mean = pair.mean.unwrap();
         assert!(step.is_paired && !step.is_dependent);
-        assert_eq!((step.rise.value_ms, step.rise.interval_ms), (mean.value_ms, mean.interval_ms));
+        assert!((step.rise.value_ms - mean.value_ms).abs() < 1e-9 && step.rise.interval_ms == mean.interval_ms);
         let independent =
             lab.at(step.to).unwrap().latency.mean.unwrap().above(&lab.at(step.from).unwrap().latency.mean.unwrap());
         assert!(mean.interval_ms.lower > independent.interval_ms.lower);
@@ -284,7 +278,7 @@ fn correlated_latencies_are_inconclusive() {
     lab.runs[2].latency.dependence.is_dependent = true;
     let found = claims(&lab, &[]);
     assert_eq!(found[RISES].finding, ClaimFinding::NotTestable);
-    assert!(found[RISES].sentence.contains("one run per quorum is inconclusive"), "{}", found[RISES].sentence);
+    assert!(found[RISES].sentence.contains("requires independent rounds"), "{}", found[RISES].sentence);
     lab.runs[4].latency.dependence.is_dependent = true;
     assert_eq!(claims(&lab, &[])[TAILS].finding, ClaimFinding::NotTestable);
 }
@@ -293,12 +287,12 @@ fn correlated_latencies_are_inconclusive() {
 fn correlation_is_attributed_to_load_only_when_saturated() {
     let mut lab = quorum();
     lab.runs[4].latency.dependence.is_dependent = true;
-    let begins = |lab: &ExperimentFigures, with: &str| {
+    let mentions = |lab: &ExperimentFigures, with: &str| {
         for claim in &claims(lab, &[])[RISES..=TAILS] {
-            assert!(claim.sentence.starts_with(with), "{}", claim.sentence);
+            assert!(claim.sentence.contains(with), "{}", claim.sentence);
         }
     };
-    begins(&lab, "The latencies of consecutive writes are correlated");
+    mentions(&lab, "The latencies of consecutive writes are correlated");
     lab.runs[4].faults = Some(FaultFigures {
         quorum: 5,
         spells: Vec::new(),
@@ -307,9 +301,9 @@ fn correlation_is_attributed_to_load_only_when_saturated() {
         returned: Vec::new(),
         leader_loss: None,
     });
-    begins(&lab, "The latencies of consecutive writes are correlated");
+    mentions(&lab, "The latencies of consecutive writes are correlated");
     lab.runs[4].load.as_mut().unwrap().is_saturated = Some(true);
-    begins(&lab, "Under this load");
+    mentions(&lab, "Under this load");
     let driver = lab.runs[4].load.as_mut().unwrap();
     driver.driver = Some(crate::DriverCost {
         cpu_us_per_write: 9.0,
@@ -318,17 +312,14 @@ fn correlation_is_attributed_to_load_only_when_saturated() {
         machine_busy: Some(0.9),
         is_machine_saturated: Some(true),
     });
-    begins(&lab, "The machine's CPUs were saturated");
+    mentions(&lab, "The machine's CPUs were saturated");
 }
 
 #[test]
 fn unbounded_intervals_are_reported_as_too_few_samples() {
     let few = |config: &mut Experiment| config.workload.writes = 40.try_into().unwrap();
     let sentence = &claims(&lab("quorum", 1..=5, few, right_leader), &[])[TAILS].sentence;
-    assert!(
-        sentence.starts_with("40 writes at W = 1 are too few for a confidence interval: the median is"),
-        "{sentence}"
-    );
+    assert!(sentence.ends_with("There are too few writes for a confidence interval of p95."), "{sentence}");
 }
 
 #[test]
@@ -345,13 +336,13 @@ fn the_ordering_claim_is_refuted_by_divergence_but_not_by_message_loss() {
     assert_eq!(kept.finding, ClaimFinding::Confirmed);
     assert_eq!(
         kept.sentence,
-        "At W = 1, 2, 3, 4 and 5, all followers converged, which is guaranteed because links deliver writes in \
+        "At W = 1, 2, 3, 4 and 5, every follower matched the leader, because links deliver writes in \
          order. The model predicts no latency cost from ordering, because each link's delay is constant."
     );
     // The fixture delays each message independently, which violates the configured link order.
     let broken = claim(&lab("ordered", 1..=5, ordered, right_leader)).unwrap();
     assert_eq!(broken.finding, ClaimFinding::Refuted, "{}", broken.sentence);
-    assert!(broken.sentence.starts_with("At W = 1, every message arrived, yet "), "{}", broken.sentence);
+    assert!(broken.sentence.contains("diverged, although every message arrived."), "{}", broken.sentence);
     let mut run = RunBuilder::new(1).configure(same).load(right_leader).build();
     run.replication.edit()[7].outcome = labctl_core::data::ReplicationOutcome::Timeout;
     let lost = claim(&figures(&[run])).unwrap();
@@ -359,18 +350,14 @@ fn the_ordering_claim_is_refuted_by_divergence_but_not_by_message_loss() {
 }
 
 #[test]
-fn the_model_is_not_used_for_nodes_that_contradict_it() {
-    let mut lab = lab("mine", 1..=5, |_| {}, right_leader);
-    for run in &mut lab.runs {
-        run.consistency.verdict = Verdict::Consistent;
-        (run.consistency.settled.total.stale, run.consistency.settled.total.missing) = (0, 0);
-        run.replaced = None;
-    }
-    let found = claims(&lab, &[]);
-    assert_eq!(found[BELOW_N..].iter().map(|claim| claim.finding).collect::<Vec<_>>(), [ClaimFinding::NotTestable; 3]);
-    let sentence = &found[BELOW_N].sentence;
-    assert!(
-        sentence.starts_with("At W = 1, only 0 of ") && sentence.ends_with("seem to ignore older writes."),
-        "{sentence}"
-    );
+fn the_model_of_labnode_is_not_evidence_about_another_system() {
+    let mut run = RunBuilder::new(5).configure(|config| config.network.order = ReplicationOrder::Version);
+    run = run.load(right_leader);
+    let mut run = crate::fixture::without_trace(run.build());
+    // The followers compare versions, but the configuration does not declare it.
+    run.manifest.config.network.order = ReplicationOrder::Arrival;
+    run.manifest.system.as_mut().unwrap().capabilities.own_delays = true;
+    let mine = figures(&[run]);
+    assert_eq!(mine.runs[0].expected, None);
+    assert_eq!(findings(&mine, &[quorum()])[BELOW_N..], [ClaimFinding::NotTestable; 3]);
 }

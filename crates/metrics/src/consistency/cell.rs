@@ -101,6 +101,53 @@ impl Cause {
     }
 }
 
+/// The number of divergent values with each cause.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct CauseCounts {
+    /// An older write arrived after the newest and overwrote it.
+    pub reordered: u64,
+    /// The replication of the newest write timed out.
+    pub timed_out: u64,
+    /// The replication of the newest write failed, for example because the follower was down.
+    pub failed: u64,
+    /// A restart erased the newest write.
+    pub erased: u64,
+    pub unknown: u64,
+}
+
+impl CauseCounts {
+    pub fn of<'a>(divergent: impl Iterator<Item = &'a Cell>) -> Self {
+        let mut counts = Self::default();
+        for cell in divergent {
+            match cell.cause {
+                Some(Cause::Overtaken { .. }) => counts.reordered += 1,
+                Some(Cause::Lost { outcome: ReplicationOutcome::Timeout, .. }) => counts.timed_out += 1,
+                Some(Cause::Lost { .. }) => counts.failed += 1,
+                Some(Cause::Erased { .. }) => counts.erased += 1,
+                Some(Cause::Lagging { .. } | Cause::Unknown) | None => counts.unknown += 1,
+            }
+        }
+        counts
+    }
+
+    pub const fn total(self) -> u64 {
+        self.reordered + self.timed_out + self.failed + self.erased + self.unknown
+    }
+}
+
+impl std::iter::Sum for CauseCounts {
+    fn sum<I: Iterator<Item = Self>>(all: I) -> Self {
+        all.fold(Self::default(), |a, b| Self {
+            reordered: a.reordered + b.reordered,
+            timed_out: a.timed_out + b.timed_out,
+            failed: a.failed + b.failed,
+            erased: a.erased + b.erased,
+            unknown: a.unknown + b.unknown,
+        })
+    }
+}
+
 /// A race in which the older of two writes to a key arrived last and left a follower with a divergent value.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Overtaking {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-pub use self::cell::{Cause, Cell, CellState, Overtaking, RacingCopy};
+pub use self::cell::{Cause, CauseCounts, Cell, CellState, Overtaking, RacingCopy};
 use self::history::History;
 pub use self::mechanism::{Mechanism, can_be_replaced};
 use labctl_core::data::{RunData, Snapshot};

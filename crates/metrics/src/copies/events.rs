@@ -79,6 +79,8 @@ pub(crate) fn merged<T, K: Ord>(
 pub(crate) struct CountOverTime {
     /// The integral, in count times microseconds.
     area: Bounds<f64>,
+    /// The total time that `area` covers.
+    duration_us: f64,
     /// The maximum during the workload.
     pub(crate) most: Bounds<f64>,
     /// When the upper bound first reached its maximum.
@@ -87,6 +89,7 @@ pub(crate) struct CountOverTime {
 
 impl CountOverTime {
     pub(super) fn add(&mut self, now: Bounds<f64>, from_us: Micros, lasted_us: f64) {
+        self.duration_us += lasted_us;
         self.area.lower += now.lower * lasted_us;
         self.area.upper += now.upper * lasted_us;
         self.most.lower = self.most.lower.max(now.lower);
@@ -95,9 +98,9 @@ impl CountOverTime {
         }
     }
 
-    /// The time-weighted mean over a workload of this duration.
-    pub(crate) fn mean(&self, load_us: Micros) -> Bounds<f64> {
-        self.area.map(|area| if load_us > Micros::ZERO { area / load_us.get() as f64 } else { 0.0 })
+    /// The time-weighted mean over the workload.
+    pub(crate) fn mean(&self) -> Bounds<f64> {
+        self.area.map(|area| if self.duration_us > 0.0 { area / self.duration_us } else { 0.0 })
     }
 }
 

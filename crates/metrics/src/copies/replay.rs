@@ -192,7 +192,11 @@ impl Replay {
         if to_us <= from_us || from_us > self.load_us {
             return;
         }
-        let lasted_us = (to_us.min(self.load_us) - from_us).get() as f64;
+        self.record(from_us, (to_us.min(self.load_us) - from_us).get() as f64);
+    }
+
+    /// Adds the current counts to the tally, weighted by the time for which they lasted.
+    fn record(&mut self, from_us: Micros, lasted_us: f64) {
         for (history, now) in self.tally.by_copies.iter_mut().zip(&self.by_copies) {
             history.add(now.map(|writes| writes as f64), from_us, lasted_us);
         }
@@ -320,5 +324,9 @@ impl Replay {
             }
         }
         self.tally.at_ack.push(at_ack);
+        // A workload that took no virtual time has no instants to average over, so each acknowledgement counts as one.
+        if self.load_us == Micros::ZERO {
+            self.record(Micros::ZERO, 1.0);
+        }
     }
 }

@@ -6,7 +6,7 @@ use super::axis::{Frame, Scale, framed, placeholder, spread, ticks};
 use super::colour::{Colour, Hue};
 use super::scene::{Anchor, Point, Scene, Stroke};
 
-/// Figure widths in logical pixels: full page, next to a table, and on a phone.
+/// Figure widths in logical pixels: full page, on a slide, and on a phone.
 pub(crate) const WIDE: u32 = 900;
 pub(crate) const NARROW: u32 = 600;
 pub(crate) const PHONE: u32 = 400;

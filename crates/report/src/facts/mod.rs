@@ -4,8 +4,11 @@
 //! are already formatted, and a list with no items is an empty string.
 
 mod checks;
+mod consistency;
+mod durability;
+mod latency;
+mod lists;
 mod reads;
-mod results;
 mod setup;
 
 use std::collections::BTreeMap;
@@ -24,10 +27,10 @@ pub(crate) struct Facts<'a> {
     /// The unformatted summary, for custom templates.
     rows: &'a [SummaryRow],
     setup: setup::Setup,
-    latency: Option<results::Latency>,
-    availability: results::Availability,
-    consistency: results::Consistency,
-    durability: results::Durability,
+    latency: Option<latency::Latency>,
+    availability: latency::Availability,
+    consistency: consistency::Consistency,
+    durability: durability::Durability,
     reads: Option<reads::Reads>,
     checks: checks::Checks,
     /// The recommended W, if the experiment has limits.
@@ -48,10 +51,10 @@ impl<'a> Facts<'a> {
         Some(Self {
             rows,
             setup: setup::Setup::new(report, report.runs.first()?),
-            latency: results::Latency::new(report, rows),
-            availability: results::Availability::new(rows),
-            consistency: results::Consistency::new(report, rows),
-            durability: results::Durability::new(rows),
+            latency: latency::Latency::new(report, rows),
+            availability: latency::Availability::new(report.runs.first()?, rows),
+            consistency: consistency::Consistency::new(report, rows),
+            durability: durability::Durability::new(rows),
             reads: reads::Reads::new(report, reads),
             checks: checks::Checks::new(report),
             recommendation: limits_sentence(&report.limits),

@@ -1,13 +1,13 @@
 //! Template variables for a workload with reads.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use labctl_history::Guarantee;
 use labctl_metrics::ClientReads;
 use serde::Serialize;
 
 use crate::model::Report;
-use crate::number::{count, listed};
+use crate::number::{count, list_of_choices, listed};
 
 #[derive(Serialize)]
 pub(super) struct Reads {
@@ -19,6 +19,13 @@ pub(super) struct Reads {
     failed: String,
     /// The guarantees that any run violated.
     violated: String,
+    /// The guarantees that were tested and never violated, joined with `or`.
+    upheld: String,
+    /// For example, `12 of 25`: the combinations of W and R without any violation. Empty unless there are several
+    /// values of R, and only some combinations had a violation.
+    clean_combinations: String,
+    /// Whether more than one read quorum was measured.
+    has_several_quorums: bool,
     /// The documented guarantees that were violated, each with its values of W.
     contradicted: String,
     /// Whether labctl knows which guarantees the system documents.
@@ -43,7 +50,13 @@ impl Reads {
             reads => count(reads as u64, "read"),
         };
         let violated = Guarantee::ALL.into_iter().filter(|guarantee| violating(*guarantee).next().is_some());
+        let is_tested = |guarantee| all.iter().any(|reads| reads.result(guarantee).eligible_reads > 0);
+        let upheld = Guarantee::ALL.into_iter().filter(|kept| is_tested(*kept) && violating(*kept).next().is_none());
+        let has_several_quorums = all.iter().map(|reads| reads.read_quorum).collect::<BTreeSet<_>>().len() > 1;
         Some(Self {
+            upheld: list_of_choices(upheld.map(Guarantee::noun)),
+            clean_combinations: clean_combinations(all).filter(|_| has_several_quorums).unwrap_or_default(),
+            has_several_quorums,
             description: run.manifest.config.clients.to_string(),
             successful: total(|reads| reads.reads),
             failed: total(|reads| reads.failed),
@@ -55,4 +68,15 @@ impl Reads {
                 && !despite_overlap(Guarantee::NoStaleReads),
         })
     }
+}
+
+/// Counts the combinations of W and R that had no violation in any round, out of those with a successful read.
+fn clean_combinations(all: &[&ClientReads]) -> Option<String> {
+    let mut is_clean = BTreeMap::new();
+    for reads in all.iter().filter(|reads| reads.reads > 0) {
+        let has_no_violation = reads.observed.iter().all(|result| result.violations == 0);
+        *is_clean.entry((reads.quorum, reads.read_quorum)).or_insert(true) &= has_no_violation;
+    }
+    let clean = is_clean.values().filter(|is_clean| **is_clean).count();
+    (1..is_clean.len()).contains(&clean).then(|| format!("{clean} of {}", is_clean.len()))
 }

@@ -1,10 +1,10 @@
 //! Per-run data that the summary and the value tables need in addition to the `RunReport`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use labctl_core::data::{RunData, WriteOutcome};
-use labctl_core::model::{NodeId, TimeSpan};
-use labctl_metrics::{ClientReads, Consistency, Mechanism, RunFigures};
+use labctl_core::data::{Manifest, ReplicationOutcome, RunData, WriteRow};
+use labctl_core::model::NodeId;
+use labctl_metrics::{CauseCounts, ClientReads, Consistency, Mechanism, RunFigures};
 
 /// Size limits of a value table. The node dumps contain the rest.
 const MAX_KEYS: usize = 12;
@@ -13,11 +13,13 @@ const MAX_CHARACTERS: usize = 24;
 
 #[derive(Debug, Default)]
 pub(crate) struct RunDetails {
-    /// Latencies of the writes acknowledged before the first fault, or of all acknowledged writes if there was no fault.
-    /// Percentiles cannot be combined across rounds, so the samples are kept, at 8 bytes per write.
-    pub(crate) before_fault: Vec<TimeSpan>,
-    /// Latencies of the remaining acknowledged writes.
-    pub(crate) after_fault: Vec<TimeSpan>,
+    /// The causes of the divergent values. All counts are zero if replication did not finish.
+    pub(crate) causes: CauseCounts,
+    /// The number of traced replication messages, and of those that timed out.
+    pub(crate) messages: u64,
+    pub(crate) timed_out_messages: u64,
+    /// Writes that started while an earlier write to their key was in flight. Counted only if such writes wait for a lock.
+    pub(crate) blocked_writes: u64,
     pub(crate) values: FinalValues,
     pub(crate) mechanism: Option<Mechanism>,
     pub(crate) reads: Vec<ClientReads>,
@@ -42,19 +44,39 @@ pub(crate) struct FinalValue {
 
 impl RunDetails {
     pub(super) fn new(run: &RunData, figures: &RunFigures) -> Self {
-        let first_fault = run.faults.iter().map(|fault| fault.begun_us).min();
-        let values = FinalValues::new(run, &figures.consistency.settled);
-        let mut details =
-            Self { values, mechanism: figures.mechanism, reads: ClientReads::from_run(run), ..Self::default() };
-        for write in run.writes.iter().filter(|write| write.outcome == WriteOutcome::Ok) {
-            if first_fault.is_none_or(|fault| write.end() <= fault) {
-                details.before_fault.push(write.latency_us);
-            } else {
-                details.after_fault.push(write.latency_us);
-            }
+        let settled = &figures.consistency.settled;
+        let timed_out = run.replication.iter().filter(|row| row.outcome == ReplicationOutcome::Timeout);
+        Self {
+            causes: CauseCounts::of(settled.differing().filter(|_| figures.summary.diverged.is_some())),
+            messages: run.replication.len() as u64,
+            timed_out_messages: timed_out.count() as u64,
+            blocked_writes: if has_row_locks(&run.manifest) { overlapping_writes(&run.writes) } else { 0 },
+            values: FinalValues::new(run, settled),
+            mechanism: figures.mechanism,
+            reads: ClientReads::from_run(run),
         }
-        details
     }
+}
+
+/// Whether a write locks its key until the quorum responds, as PostgreSQL's row lock does.
+fn has_row_locks(manifest: &Manifest) -> bool {
+    manifest.config.system.kind.as_str() == "postgres"
+        && manifest.quorum.get() > 0
+        && !manifest.capabilities().ignores_quorum
+}
+
+/// Counts the writes that started while an earlier write to the same key was in flight.
+fn overlapping_writes(writes: &[WriteRow]) -> u64 {
+    let mut in_order: Vec<&WriteRow> = writes.iter().collect();
+    in_order.sort_by_key(|row| (row.start_us, row.write));
+    let mut busy_until = BTreeMap::new();
+    let mut overlapping = 0;
+    for row in in_order {
+        let until = busy_until.entry(row.key).or_insert(row.start_us);
+        overlapping += u64::from(row.start_us < *until);
+        *until = row.end().max(*until);
+    }
+    overlapping
 }
 
 impl FinalValues {

@@ -58,15 +58,17 @@ impl WriteSeries {
             latency_ms: row.latency_us.as_ms(),
             outcome: row.outcome,
         };
-        let (first, second) = run.writes.split_at(run.writes.len() / 2);
-        let half = |rows: &[WriteRow]| {
+        let mut in_order: Vec<&WriteRow> = run.writes.iter().collect();
+        in_order.sort_by_key(|row| row.write);
+        let (first, second) = in_order.split_at(in_order.len() / 2);
+        let half = |rows: &[&WriteRow]| {
             let acknowledged = rows.iter().filter(|row| row.outcome == WriteOutcome::Ok);
             let sample: Sample = acknowledged.map(|row| row.latency_us).collect();
             (sample.len() as u64, sample.quantile_ms(0.5))
         };
         Self {
             writes: run.writes.len() as u64,
-            plotted: run.writes.iter().step_by(stride).map(point).collect(),
+            plotted: in_order.iter().copied().step_by(stride).map(point).collect(),
             halves: [first, second].map(half),
         }
     }

@@ -6,16 +6,18 @@ use labctl_core::config::{ExperimentName, Pacing};
 use labctl_core::data::RunData;
 use labctl_core::model::{LinkOrder, ReplicationOrder, SystemName, as_uniform_ms};
 use labctl_metrics::{
-    Claim, CostPerAck, Diagnosis, ExperimentFigures, JudgedQuorums, Mechanism, Need, Paired, RunFigures, SideBySide,
-    SteadyLoad, Verdict, claims, diagnose,
+    AllRounds, Claim, CostPerAck, Diagnosis, ExperimentFigures, JudgedQuorums, LatencyChange, Mechanism, Need, Paired,
+    PooledLatency, RunFigures, SideBySide, SteadyLoad, Verdict, diagnose,
 };
 
 mod details;
 mod excerpts;
+mod ordering;
 mod run;
 
 pub(crate) use details::{FinalValues, RunDetails};
 pub use excerpts::{ConsistencyReport, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite, WriteSeries};
+pub(crate) use ordering::FollowerOrder;
 pub use run::{AnalysedRun, FaultReport, OverheadReport, RunReport};
 
 /// The input runs of a report.
@@ -57,7 +59,7 @@ pub struct Report {
     pub paired: Vec<Paired>,
     /// The latency added per acknowledgement, or `None` if no two runs can be compared.
     pub cost_per_ack: Option<CostPerAck>,
-    /// The lab's hypotheses and their verdicts.
+    /// The lab's hypotheses and their verdicts, over all rounds.
     pub claims: Vec<Claim>,
     /// Defects detected in the leader.
     pub diagnoses: Vec<Diagnosis>,
@@ -77,6 +79,12 @@ pub struct Report {
     /// apply.
     #[serde(skip)]
     pub steady: Option<SteadyLoad>,
+    /// The latency over all rounds, at each W that has one.
+    #[serde(skip)]
+    pub(crate) latencies: Vec<PooledLatency>,
+    /// The change in mean latency from the lowest to the highest W that can be compared.
+    #[serde(skip)]
+    pub(crate) latency_change: Option<LatencyChange>,
 }
 
 /// An experiment in the comparison table.
@@ -86,7 +94,7 @@ pub struct ComparedExperiment {
     pub name: ExperimentName,
     /// How its writes were paced.
     pub pacing: Pacing,
-    /// How followers handle out-of-order writes. Absent for a system that replicates an ordered log.
+    /// How followers handle out-of-order writes. Absent if that is unknown or the system replicates an ordered log.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "labctl_core::model::schema::order"))]
     pub order: Option<ReplicationOrder>,
@@ -133,22 +141,32 @@ pub struct ComparedRun {
 impl Report {
     /// Combines the runs into a report. Returns `None` if there are no runs.
     #[must_use]
-    pub fn of(mut all: ReportedRuns) -> Option<Self> {
+    pub fn of(all: ReportedRuns) -> Option<Self> {
+        Self::with_details(all).map(|(report, _)| report)
+    }
+
+    /// Builds the report, and returns the details of each run in the order of [`Self::all_rounds`].
+    pub(crate) fn with_details(mut all: ReportedRuns) -> Option<(Self, Vec<RunDetails>)> {
         all.runs.sort_by_key(|run| run.figures.quorum());
-        let (figures, mut runs): (_, Vec<RunReport>) =
-            all.runs.into_iter().map(|run| (run.figures, run.report)).unzip();
-        let (mut figures, other_figures) = (ExperimentFigures::from_runs(figures)?, all.others);
-        let claims = claims(&figures, &other_figures);
-        if claims.iter().any(Claim::refutes_model) {
-            figures.runs.iter_mut().for_each(|run| run.expected = None);
-            runs.iter_mut().for_each(|run| run.expected = None);
+        let first_round = all.runs.len();
+        let (mut figures, mut runs, mut details, mut samples) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        for run in all.runs.into_iter().chain(all.rounds) {
+            figures.push(run.figures);
+            runs.push(run.report);
+            details.push(run.details);
+            samples.push(run.latencies);
         }
+        let (later_figures, rounds) = (figures.split_off(first_round), runs.split_off(first_round));
+        let (figures, other_figures) = (ExperimentFigures::from_runs(figures)?, all.others);
+        let all_rounds = AllRounds::new(&figures, &later_figures, &samples);
+        let others: Vec<_> =
+            other_figures.iter().map(|other| AllRounds::without_samples(other, &all.rounds_of_others)).collect();
         let side_by_side = {
             let beside: Vec<_> = other_figures.iter().filter(|other| figures.is_comparable(other)).collect();
             let systems =
                 if beside.is_empty() { Vec::new() } else { std::iter::once(&figures).chain(beside).collect() };
             let first = figures.runs.iter().chain(other_figures.iter().flat_map(|other| &other.runs));
-            let later = all.rounds.iter().map(|run| &run.figures).chain(&all.rounds_of_others);
+            let later = later_figures.iter().chain(&all.rounds_of_others);
             SideBySide::of(&systems, &first.chain(later).collect::<Vec<_>>())
         };
         let beside = if other_figures.is_empty() { None } else { Some(&figures) };
@@ -156,29 +174,29 @@ impl Report {
             paired: figures.steps().cloned().collect(),
             diagnoses: diagnoses(&figures, &runs),
             experiments: beside.into_iter().chain(&other_figures).map(ComparedExperiment::from_figures).collect(),
-            steady: steady(&figures, &runs),
-            rounds: all.rounds.into_iter().map(|run| run.report).collect(),
-            experiment: figures.name,
+            steady: steady(&figures, &runs, &rounds),
+            latencies: all_rounds.latencies().to_vec(),
+            latency_change: all_rounds.latency_change(),
+            claims: all_rounds.claims(&others),
+            experiment: figures.name.clone(),
+            rounds,
             runs,
             cost_per_ack: figures.cost_per_ack,
-            claims,
             side_by_side,
             none_lost_from: None,
             limits: JudgedQuorums::default(),
         };
-        Some(report.with_guarantee(None))
-    }
-
-    /// Builds the report, and returns the details of each run in the order of [`Self::all_rounds`].
-    pub(crate) fn with_details(mut all: ReportedRuns) -> Option<(Self, Vec<RunDetails>)> {
-        all.runs.sort_by_key(|run| run.figures.quorum());
-        let details = all.runs.iter_mut().chain(&mut all.rounds).map(|run| std::mem::take(&mut run.details)).collect();
-        Some((Self::of(all)?, details))
+        Some((report.with_guarantee(None), details))
     }
 
     /// Returns the runs of the first round, followed by those of later rounds.
     pub(crate) fn all_rounds(&self) -> impl Iterator<Item = &RunReport> {
         self.runs.iter().chain(&self.rounds)
+    }
+
+    /// Returns the latency at one W over all rounds.
+    pub(crate) fn latency_at(&self, quorum: u32) -> Option<&PooledLatency> {
+        self.latencies.iter().find(|latency| latency.quorum == quorum)
     }
 
     /// Returns the largest number of rounds at any W.
@@ -215,12 +233,17 @@ fn diagnoses(figures: &ExperimentFigures, runs: &[RunReport]) -> Vec<Diagnosis> 
     diagnose(&figures.config, &runs.iter().map(|run| run.evidence).collect::<Vec<_>>())
 }
 
-/// Simulates the workload at the write rate of the lowest W, if any write arrived out of order.
-fn steady(figures: &ExperimentFigures, runs: &[RunReport]) -> Option<SteadyLoad> {
+/// Simulates labnode at the mean write rate of the lowest W, if any write arrived out of order.
+fn steady(figures: &ExperimentFigures, runs: &[RunReport], rounds: &[RunReport]) -> Option<SteadyLoad> {
     let has_reordering = runs.iter().any(|run| run.overtaking.is_some()) && runs.len() > 1;
-    let has_own_delays = runs.iter().all(|run| run.withheld(&[Need::OwnDelays]).is_none());
-    let first = runs.first().filter(|_| has_reordering && has_own_delays)?;
-    SteadyLoad::of(&figures.config, first.load?.rate_per_s)
+    let first = runs.first().filter(|first| has_reordering && first.expected.is_some())?;
+    let lowest: Vec<&RunReport> = runs.iter().chain(rounds).filter(|run| run.quorum == first.quorum).collect();
+    SteadyLoad::of(&figures.config, mean_write_rate(&lowest)?)
+}
+
+/// Returns the acknowledged writes per second, averaged over the rounds of one W.
+pub(crate) fn mean_write_rate(rounds: &[&RunReport]) -> Option<f64> {
+    rounds.iter().map(|run| Some(run.load?.rate_per_s / rounds.len() as f64)).sum()
 }
 
 impl ComparedExperiment {
@@ -230,7 +253,7 @@ impl ComparedExperiment {
         Self {
             name: figures.name.clone(),
             pacing: config.workload.pacing,
-            order: (!has_log).then_some(config.network.order),
+            order: (!has_log).then(|| ordering::declared_order(figures.system_name(), config)).flatten(),
             link: config.link_order(),
             delays: config.network.delays_in_words(config.followers),
             max_delay_ms: as_uniform_ms(&config.network.delay).map(|(_, max)| max),

@@ -6,9 +6,9 @@ use super::details::RunDetails;
 use super::excerpts::{ConsistencyReport, DistributionCurves, PlottedWrite, WriteSeries, downsample};
 use labctl_core::data::{Contradiction, Manifest, RunData};
 use labctl_metrics::{
-    ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, Lag, Latency, LeaderEvidence, Load, Need,
-    NothingWritten, Overhead, Overtaking, PollingResults, ReplicationHistory, RunFigures, Sample, Staleness, Summary,
-    Survival, Withheld, WriteTimeline, keeps_order, ok_latencies, write_lives, write_overheads,
+    ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, Lag, Latency, LatencySamples, LeaderEvidence,
+    Load, Need, NothingWritten, Overhead, Overtaking, PollingResults, ReplicationHistory, RunFigures, Sample,
+    Staleness, Summary, Survival, Withheld, WriteTimeline, keeps_order, ok_latencies, write_lives, write_overheads,
 };
 
 /// Maximum number of simulations for an experiment that appears only in comparisons.
@@ -237,6 +237,7 @@ pub struct AnalysedRun {
     pub figures: RunFigures,
     pub(super) report: RunReport,
     pub(super) details: RunDetails,
+    pub(super) latencies: LatencySamples,
 }
 
 impl AnalysedRun {
@@ -249,7 +250,12 @@ impl AnalysedRun {
         // Free the index of the trace first, so that the details do not add to peak memory.
         drop(account);
         let details = RunDetails::new(run, &figures);
-        Self { figures: RunFigures { arrivals: report.arrivals.clone(), ..figures }, report, details }
+        Self {
+            figures: RunFigures { arrivals: report.arrivals.clone(), ..figures },
+            report,
+            details,
+            latencies: LatencySamples::of(run),
+        }
     }
 
     /// Analyses another experiment's run in just enough detail to compare it with this run.

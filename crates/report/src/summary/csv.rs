@@ -49,6 +49,7 @@ fn loss(lost: &Sourced<LostWrites>) -> Option<String> {
     match lost {
         Sourced::Estimated(_) => midpoint_if_narrow(writes).map(|mean| fixed(mean, 1)),
         // A possible loss must not be reported as zero.
-        _ => (writes.lower > 0.0 || writes.upper == 0.0).then(|| fixed(writes.lower, 0)),
+        _ => (writes.lower > 0.0 || writes.upper == 0.0)
+            .then(|| fixed(writes.lower, usize::from(writes.lower.fract() != 0.0))),
     }
 }

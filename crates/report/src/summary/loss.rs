@@ -4,7 +4,7 @@ use labctl_metrics::Bounds;
 use serde::Serialize;
 
 use super::sourced::Sourced;
-use crate::metrics::{LOST, Metric};
+use crate::metrics::{LOST, LOST_RANDOM, Metric};
 use crate::model::{Report, RunReport};
 
 /// Acknowledged writes that were lost, or that a leader failure would have lost.
@@ -47,6 +47,30 @@ pub(super) fn lost_writes(report: &Report, rounds: &[&RunReport]) -> Sourced<Los
     }
 }
 
+/// Returns the loss with a random successor. If the leader failed, this is the mean over the survivors of that failure,
+/// so that it can be compared with `lost`, the loss with the most up-to-date successor.
+pub(super) fn lost_with_random_successor(rounds: &[&RunReport], lost: &Sourced<LostWrites>) -> Sourced<LostWrites> {
+    if !rounds.iter().any(|run| run.leader_failed()) {
+        return hypothetical(rounds, &LOST_RANDOM);
+    }
+    let mut total = Some(Bounds::exactly(0.0));
+    for run in rounds.iter().filter(|run| run.leader_failed()) {
+        total = total.zip(mean_over_survivors(run)).map(|(total, round)| sum(total, round));
+    }
+    match lost.measured().zip(total) {
+        Some((lost, writes)) => Sourced::Measured(LostWrites { writes, scope: LossScope::Successor, ..*lost }),
+        None => Sourced::Unavailable("the data of each follower at the leader failure are unknown".to_owned()),
+    }
+}
+
+fn mean_over_survivors(run: &RunReport) -> Option<Bounds<f64>> {
+    if let Some(missed) = run.failover.as_ref().and_then(|failover| failover.missed) {
+        return Some(Bounds::exactly(missed.one));
+    }
+    let loss = run.faults.as_ref()?.figures.leader_loss.as_ref()?;
+    (!loss.survivors.is_empty()).then_some(loss.random)
+}
+
 fn measured_loss(run: &RunReport, has_rollback: bool) -> Option<LostWrites> {
     let counted = |writes: Bounds<u64>, acknowledged, scope| LostWrites {
         writes: writes.map(|count| count as f64),
@@ -72,7 +96,7 @@ fn measured_loss(run: &RunReport, has_rollback: bool) -> Option<LostWrites> {
 }
 
 /// Returns the mean loss if the leader had failed at a random instant. `metric` selects the follower that is promoted.
-pub(super) fn hypothetical(rounds: &[&RunReport], metric: &Metric) -> Sourced<LostWrites> {
+fn hypothetical(rounds: &[&RunReport], metric: &Metric) -> Sourced<LostWrites> {
     let (mut total, mut is_estimate) = (Bounds::exactly(0.0), false);
     for run in rounds {
         let loss = metric.measure(run);

@@ -39,7 +39,7 @@ pub(crate) fn observation(result: &GuaranteeResult) -> String {
     }
 }
 
-/// The text to append to the terminal summary. It is empty if the workload has no reads.
+/// The table for the terminal. It is empty if the workload has no reads.
 pub(crate) fn terminal_reads(all: &[&ClientReads]) -> String {
     if all.is_empty() {
         return String::new();
@@ -61,5 +61,5 @@ pub(crate) fn terminal_reads(all: &[&ClientReads]) -> String {
         lines.iter_mut().zip(&table).for_each(|(line, row)| *line += &format!("{:>width$}", row[column]));
     }
     let grid: Vec<&str> = lines.iter().map(|line| line.trim_end()).collect();
-    format!("\n\nRead latency (ms) and violations of each guarantee:\n\n{}\n\n{LEGEND}", grid.join("\n"))
+    format!("Read latency (ms) and violations of each guarantee:\n\n{}\n\n{LEGEND}", grid.join("\n"))
 }

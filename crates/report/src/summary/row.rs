@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use labctl_core::model::store::Rules;
-use labctl_metrics::{Bounds, FailoverFigures, Mechanism, Need, Sample, Verdict, quantile_ranks};
+use labctl_metrics::{Bounds, CauseCounts, FailoverFigures, Mechanism, Need, PooledLatency, Verdict, quantile_ranks};
 use serde::Serialize;
 
-use super::loss::{LostWrites, hypothetical, lost_writes, sum};
+use super::loss::{LostWrites, lost_with_random_successor, lost_writes, sum};
 use super::sourced::Sourced;
-use crate::metrics::{LOST_RANDOM, without};
-use crate::model::{Report, RunDetails, RunReport};
+use crate::metrics::without;
+use crate::model::{Report, RunDetails, RunReport, mean_write_rate};
 
 /// The results of one write quorum over all rounds.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -25,6 +25,16 @@ pub struct SummaryRow {
     /// Acknowledged writes per second, averaged over the rounds.
     pub writes_per_s: Option<f64>,
     pub divergence: Sourced<Divergence>,
+    /// The causes of the divergent values.
+    pub causes: CauseCounts,
+    /// Follower values that differed from the leader's when the last write completed. `None` unless every round has a count.
+    pub behind_at_last_ack: Option<u64>,
+    /// The number of replication messages in the leader's trace.
+    pub messages: u64,
+    /// The replication messages that exceeded the replication timeout.
+    pub timed_out_messages: u64,
+    /// Writes that had to wait for an earlier write's lock on the same key.
+    pub blocked_writes: u64,
     /// Why followers had to converge. `None` if nothing forces them to, or if a round did not end consistent.
     pub convergence: Option<Mechanism>,
     /// The number of followers that can fail while writes still reach their quorum.
@@ -33,7 +43,7 @@ pub struct SummaryRow {
     pub leader_failed: bool,
     /// The measured loss, or else the expected loss if the most up-to-date follower is promoted.
     pub lost_writes: Sourced<LostWrites>,
-    /// The expected loss if a random follower is promoted.
+    /// The loss if a random follower is promoted. It refers to the same leader failure as `lost_writes`.
     pub lost_with_random_successor: Sourced<LostWrites>,
     /// Whether the system is documented to lose no acknowledged write at this W, whatever was measured.
     pub has_durability_guarantee: bool,
@@ -86,19 +96,26 @@ pub(crate) fn summarize(report: &Report, details: &[RunDetails]) -> Vec<SummaryR
         let (rounds, details): (Vec<_>, Vec<_>) =
             report.all_rounds().zip(details).filter(|(run, _)| run.quorum == first.quorum).unzip();
         let is_consistent = rounds.iter().all(|run| run.consistency.verdict == Verdict::Consistent);
+        let mechanism = details.first().and_then(|run| run.mechanism);
+        let lost_writes = lost_writes(report, &rounds);
         SummaryRow {
             quorum: first.quorum,
             rounds: rounds.len(),
             writes: rounds.iter().map(|run| run.course.writes).sum(),
             failed_writes: rounds.iter().map(|run| run.latency.failed + run.latency.unknown).sum(),
-            latency: latency(&rounds, &details),
-            writes_per_s: rounds.iter().map(|run| Some(run.load?.rate_per_s / rounds.len() as f64)).sum(),
+            latency: latency(report.latency_at(first.quorum), &rounds),
+            writes_per_s: mean_write_rate(&rounds),
             divergence: divergence(&rounds),
-            convergence: details.first().and_then(|run| run.mechanism).filter(|_| is_consistent),
+            causes: details.iter().map(|run| run.causes).sum(),
+            behind_at_last_ack: rounds.iter().map(|run| run.summary.behind_at_last_ack).sum(),
+            messages: details.iter().map(|run| run.messages).sum(),
+            timed_out_messages: details.iter().map(|run| run.timed_out_messages).sum(),
+            blocked_writes: details.iter().map(|run| run.blocked_writes).sum(),
+            convergence: mechanism.filter(|_| is_consistent && details.iter().all(|run| run.mechanism == mechanism)),
             failures_tolerated: failures_tolerated(first, &rounds),
             leader_failed: rounds.iter().any(|run| run.leader_failed()),
-            lost_writes: lost_writes(report, &rounds),
-            lost_with_random_successor: hypothetical(&rounds, &LOST_RANDOM),
+            lost_with_random_successor: lost_with_random_successor(&rounds, &lost_writes),
+            lost_writes,
             has_durability_guarantee: report.none_lost_from(first).is_some_and(|minimum| first.quorum >= minimum)
                 || first.failover.as_ref().is_some_and(FailoverFigures::promises_none_lost),
             stale_reads: stale_reads(&rounds),
@@ -107,18 +124,19 @@ pub(crate) fn summarize(report: &Report, details: &[RunDetails]) -> Vec<SummaryR
     report.runs.iter().map(row).collect()
 }
 
-fn latency(rounds: &[&RunReport], details: &[&RunDetails]) -> Sourced<LatencySummary> {
+fn latency(pooled: Option<&PooledLatency>, rounds: &[&RunReport]) -> Sourced<LatencySummary> {
     let is_before_fault = rounds.iter().any(|run| run.latency.cut_off > 0);
-    let before = details.iter().flat_map(|run| &run.before_fault);
-    let after = details.iter().filter(|_| !is_before_fault).flat_map(|run| &run.after_fault);
-    let sample: Sample = before.chain(after).copied().collect();
-    match (sample.mean_ms(), [0.5, 0.95, 0.99].map(|p| sample.quantile_ms(p))) {
-        (Some(mean_ms), [Some(median_ms), Some(p95_ms), Some(p99_ms)]) => {
-            let samples = sample.len();
-            Sourced::Measured(LatencySummary { mean_ms, median_ms, p95_ms, p99_ms, samples, is_before_fault })
-        }
-        _ if is_before_fault => Sourced::Unavailable("no write was acknowledged before the fault".to_owned()),
-        _ => Sourced::Unavailable("no write was acknowledged".to_owned()),
+    match pooled {
+        Some(PooledLatency { mean, median, p95, p99, .. }) => Sourced::Measured(LatencySummary {
+            mean_ms: mean.value_ms,
+            median_ms: median.value_ms,
+            p95_ms: p95.value_ms,
+            p99_ms: p99.value_ms,
+            samples: mean.n as usize,
+            is_before_fault,
+        }),
+        None if is_before_fault => Sourced::Unavailable("no write was acknowledged before the fault".to_owned()),
+        None => Sourced::Unavailable("no write was acknowledged".to_owned()),
     }
 }
 

@@ -1,5 +1,7 @@
 //! Formats the summary as the table that the terminal and both reports share.
 
+use labctl_metrics::Exclusion;
+
 use super::loss::{LossScope, LostWrites};
 use super::row::SummaryRow;
 use super::sourced::Sourced;
@@ -22,7 +24,7 @@ impl SummaryTable {
 
     pub(crate) fn new(report: &Report, summary: &[SummaryRow]) -> Self {
         let mut table =
-            Self { headings: Vec::new(), rows: vec![Vec::new(); summary.len()], notes: latency_notes(summary) };
+            Self { headings: Vec::new(), rows: vec![Vec::new(); summary.len()], notes: latency_notes(report, summary) };
         table.column("W", summary, |row| row.quorum.to_string());
         for (index, name) in Self::STATISTICS.into_iter().enumerate() {
             table.column(name, summary, |row| {
@@ -103,9 +105,9 @@ impl SummaryTable {
 }
 
 impl LostWrites {
-    /// Formats a measured loss: `41`, or `39 to 41`.
+    /// Formats a measured loss: `41`, `39 to 41`, or `14.4` for a mean over several followers.
     pub(crate) fn count(&self) -> String {
-        bounds(self.writes, |writes| grouped(writes as u64))
+        bounds(self.writes, |writes| if writes.fract() == 0.0 { grouped(writes as u64) } else { fixed(writes, 1) })
     }
 }
 
@@ -128,7 +130,7 @@ fn studies_reads(report: &Report) -> bool {
     staleness.any(|staleness| staleness.reads.len() > 1 || staleness.reads.iter().any(|read| !read.at.is_empty()))
 }
 
-fn latency_notes(summary: &[SummaryRow]) -> Vec<String> {
+fn latency_notes(report: &Report, summary: &[SummaryRow]) -> Vec<String> {
     let latencies = || summary.iter().filter_map(|row| Some((row.quorum, row.latency.value()?)));
     let integer = |value: f64| grouped(value as u64);
     let rounds = range(summary.iter().map(|row| row.rounds as f64), integer)
@@ -140,5 +142,10 @@ fn latency_notes(summary: &[SummaryRow]) -> Vec<String> {
     let small_samples = latencies().filter(|(_, latency)| latency.is_p99_approximate());
     let approximate = range(small_samples.map(|(_, latency)| latency.samples as f64), integer)
         .map(|samples| format!("p99 is approximate with a sample size of {samples}."));
-    [rounds, before_fault, approximate].into_iter().flatten().collect()
+    let mostly_failed = report.latencies.iter().filter(|latency| latency.exclusion == Some(Exclusion::MostFailed));
+    let mostly_failed = listed(mostly_failed.map(|latency| latency.quorum));
+    let survivors = (!mostly_failed.is_empty()).then(|| {
+        format!("Most writes failed at W = {mostly_failed}. Latency there covers only the others and is not used for trends.")
+    });
+    [rounds, before_fault, survivors, approximate].into_iter().flatten().collect()
 }

@@ -5,10 +5,10 @@ use super::table::SummaryTable;
 const WIDTH: usize = 100;
 const GAP: usize = 3;
 
-/// Returns the headline, the table with its notes, and further findings, within 100 columns.
-pub(crate) fn terminal_text(headline: &str, table: &SummaryTable, findings: &[String]) -> String {
+/// Returns the headline, the table of reads, the summary table with its notes, and further findings, within 100 columns.
+pub(crate) fn terminal_text(headline: &str, reads: String, table: &SummaryTable, findings: &[String]) -> String {
     let paragraphs = |texts: &[String]| texts.iter().map(|text| wrap(text)).collect::<Vec<_>>().join("\n");
-    let parts = [wrap(headline), grid(table), paragraphs(&table.notes), paragraphs(findings)];
+    let parts = [wrap(headline), reads, grid(table), paragraphs(&table.notes), paragraphs(findings)];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n\n")
 }
 
@@ -73,7 +73,7 @@ mod tests {
         let mut headings = vec!["W"];
         headings.extend(SummaryTable::STATISTICS.into_iter().chain(["Lost\nwrites"; 6]));
         let table = SummaryTable { headings, rows: vec![vec!["1,000,000".to_owned(); 11]], notes: Vec::new() };
-        let text = terminal_text(&"lost at W = 12, ".repeat(30), &table, &[]);
+        let text = terminal_text(&"lost at W = 12, ".repeat(30), String::new(), &table, &[]);
         assert!(text.lines().all(|line| line.len() <= WIDTH), "{text}");
         assert_eq!((text.matches("W = 12").count(), text.matches("Lost").count()), (30, 6), "{text}");
     }

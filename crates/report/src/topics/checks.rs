@@ -21,9 +21,10 @@ pub(super) const GUARANTEE: Topic = Topic {
 
 fn claims(report: &Report, _: &mut Page<'_>) -> Blocks {
     let row = |claim: &Claim| {
+        let is_guarantee = matches!(claim.evidence, Evidence::Divergence { .. });
         let verdict = match claim.finding {
             ClaimFinding::Confirmed => "confirmed",
-            ClaimFinding::Refuted if was_observed(&claim.evidence) => "observed but not guaranteed",
+            ClaimFinding::Refuted if is_guarantee && was_observed(&claim.evidence) => "observed but not guaranteed",
             ClaimFinding::NotTestable if was_observed(&claim.evidence) => "observed but inconclusive",
             ClaimFinding::Refuted => "refuted",
             ClaimFinding::NotTestable => "inconclusive",

@@ -173,12 +173,11 @@ fn experiments_finding(experiments: &[ComparedExperiment]) -> Option<String> {
 
 /// Lists in parentheses the settings in which `other` differs from `this`.
 fn differing_settings(this: &ComparedExperiment, other: &ComparedExperiment) -> String {
-    let order = (this.order != other.order).then(|| match other.order {
-        Some(ReplicationOrder::Version) => "followers keep the newest version".to_owned(),
-        Some(ReplicationOrder::Arrival) => "followers apply writes in arrival order".to_owned(),
-        None => "ordered log".to_owned(),
+    let order = other.order.filter(|order| this.order != Some(*order)).map(|order| match order {
+        ReplicationOrder::Version => "followers keep the newest version".to_owned(),
+        ReplicationOrder::Arrival => "followers apply writes in arrival order".to_owned(),
     });
-    let link = (this.link != other.link && other.order.is_some()).then(|| format!("{} links", other.link));
+    let link = (this.link != other.link).then(|| format!("{} links", other.link));
     let pacing = (this.pacing != other.pacing).then(|| format!("{} pacing", other.pacing));
     let differences: Vec<String> = [order, link, pacing].into_iter().flatten().collect();
     if differences.is_empty() { String::new() } else { format!(" ({})", differences.join(", ")) }

@@ -93,14 +93,16 @@ fn durability(report: &Report, page: &mut Page<'_>) -> Blocks {
         // The arrival times are too imprecise to plot.
         return Ok(vec![losses]);
     }
-    let reading = "Acknowledged writes that were not yet on every follower, averaged over the workload. Each \
+    let reading = "Each \
         segment is labelled with the number of followers that had the write or a newer one for its key. A write \
         on no follower would be lost with the leader. A killed follower counts as empty.";
     let subtitle = "Labels give the number of followers that had the write. A write on no follower would be lost \
         with the leader.";
     let axis = "Acknowledged writes not on every follower (mean over the workload)";
+    let peaks = Block::paragraph(format!("{}.", page.finding()));
+    page.set_caption("Mean number of acknowledged writes that were not yet on every follower");
     let figure = page.figure(reading, subtitle, copies_table(&all), |title| rows::bars(&bars, axis, title))?;
-    Ok(vec![figure, losses])
+    Ok(vec![figure, peaks, losses])
 }
 
 /// Groups the partially replicated writes by their number of replicas.
@@ -184,12 +186,12 @@ fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
     let cell = |loss: Loss| {
         // The peak for a random follower is a mean over followers, so it can be fractional.
         let peak = |writes: f64| fixed(writes, if writes.fract() == 0.0 { 0 } else { 2 });
-        format!("{} ({})", bounds(loss.mean_writes, |writes| fixed(writes, 2)), bounds(loss.max_writes, peak))
+        format!("{} (peak {})", bounds(loss.mean_writes, |writes| fixed(writes, 2)), bounds(loss.max_writes, peak))
     };
     let model = |estimate: Option<LossExpectation>| {
         maybe(estimate, |estimate| {
             let range = Interval { lower: Some(estimate.max_writes.low), upper: Some(estimate.max_writes.high) };
-            format!("{} ({})", fixed(estimate.mean_writes.mean, 2), interval(range, |end| fixed(end, 0)))
+            format!("{} (peak {})", fixed(estimate.mean_writes.mean, 2), interval(range, |end| fixed(end, 0)))
         })
     };
     let row = |(run, d): &(&RunReport, &Durability)| {
@@ -207,9 +209,9 @@ fn loss_table(all: &[(&RunReport, &Durability)]) -> Table {
     };
     Table::new(
         "Estimated number of acknowledged writes lost if the leader fails and is replaced by the follower with the \
-         newest write, by a random follower, or by all followers' data combined. Each cell is the mean over the \
-         workload, with the peak in parentheses. The columns marked as model give the mean over simulated runs, and \
-         the range that contains the central 95% of those runs' peaks. Only reachable followers can become the \
+         newest write, by a random follower, or by all followers' data combined. Each cell gives the mean over the \
+         workload and the peak. The model columns summarize simulated runs: their mean loss, and the range in which \
+         95% of their peaks fall. Only reachable followers can become the \
          leader. Messages still waiting out their injected delay are lost with the leader, whereas a real network \
          would deliver messages already sent.",
     )

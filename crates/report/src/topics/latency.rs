@@ -1,11 +1,10 @@
 //! Write latency by quorum, and paired comparisons between quorums.
 
 use super::statistics::{
-    BASIS, BESIDE_PREDICTION, Statistics, beside_prediction, intervals, method_sentence, reading, short_reading,
-    summary_chart,
+    BASIS, BESIDE_PREDICTION, Statistics, beside_prediction, intervals, method, method_sentence, summary_chart,
 };
 use crate::ReportError;
-use crate::charts::against_quorum::{NARROW, PHONE, WIDE};
+use crate::charts::against_quorum::PHONE;
 use crate::document::{Block, Table};
 use crate::figures::with_phone_version;
 use crate::metrics::MEAN;
@@ -15,6 +14,8 @@ use crate::several_runs::{first_and_last, quorums_where};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::model::store::StoreModel;
 use labctl_metrics::{CostPerAck, Need, NotPredicted, Paired};
+
+const CAPTION: &str = "Write latency by quorum";
 
 pub(super) const TOPIC: Topic = Topic {
     file: Some("quorum_vs_latency_full.png"),
@@ -37,21 +38,19 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 fn figure(report: &Report, statistics: &[Statistics], page: &mut Page<'_>) -> Result<Block, ReportError> {
-    let (chart, differs_from_first_round) = summary_chart(report, page.inputs.summary);
-    let (reading, subtitle) = if differs_from_first_round {
-        page.set_caption("Write latency by quorum");
-        let is_predicted = chart.series.iter().any(|line| !line.predicted.is_empty());
-        let dashed = if is_predicted { " Dashed lines are predicted." } else { "" };
-        let text =
-            format!("Solid lines show the measured latencies, which are also listed in the summary table.{dashed}");
-        (text.clone(), text)
-    } else {
-        (reading(statistics), format!("{} per quorum. {}", writes_per_quorum(&report.runs), short_reading(statistics)))
-    };
-    // The PNG file, which has a title, is full width. On the page the plot shares a row with the summary table.
-    let figure = page.figure(reading + &unpredicted(&report.runs), &subtitle, Table::default(), |title| {
-        chart.scene_of_width(if title.is_some() { WIDE } else { NARROW }, title)
-    })?;
+    let chart = summary_chart(report);
+    let mut subtitle = "Solid lines are measured.".to_owned();
+    if report.latencies.iter().any(|latency| latency.mean.interval_ms.lower.is_some()) {
+        subtitle += " Bars are 95% confidence intervals of the mean.";
+    }
+    let mut reading = subtitle.clone();
+    if let Some(method) = method(statistics) {
+        subtitle += " The dashed line is the predicted mean.";
+        reading += &format!(" The dashed line is the mean predicted from {BASIS}, {method}.");
+    }
+    page.set_caption(if report.latencies.is_empty() { page.finding().to_owned() } else { CAPTION.to_owned() });
+    let figure =
+        page.figure(reading + &unpredicted(&report.runs), &subtitle, Table::default(), |title| chart.scene(title))?;
     with_phone_version(figure, &chart.scene_of_width(PHONE, None))
 }
 

@@ -29,9 +29,9 @@ pub(super) const VALUES: Topic = Topic::new("values", "Final values", Chapter::O
 
 fn summary(report: &Report, page: &mut Page<'_>) -> Blocks {
     // answer.png is a compact version of the latency plot, for slides and READMEs.
-    let (chart, _) = summary_chart(report, page.inputs.summary);
+    let chart = summary_chart(report);
     page.set_caption("Write latency by quorum");
-    page.picture("Solid lines are measured; dashed lines, if any, are predicted.", |title, subtitle| {
+    page.picture("Solid lines are measured; a dashed line is the predicted mean.", |title, subtitle| {
         chart.scene_of_width(NARROW, Some((title, subtitle)))
     });
 

@@ -5,7 +5,7 @@ use crate::ReportError;
 use crate::charts::Hue;
 use crate::charts::shares::{ShareChart, ShareCurve};
 use crate::document::{Block, Table};
-use crate::model::{Report, RunReport};
+use crate::model::{FollowerOrder, Report, RunReport};
 use crate::number::{bounds, count, fixed, grouped, interval, maybe, share};
 use crate::several_runs::{evenly, first_and_last};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
@@ -33,7 +33,8 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let promise = "If a read queries R followers and R + W > N, at least one of them has received the write.";
     let limit = " However, these followers apply writes in arrival order, so an older write may have overwritten it, and no \
          R guarantees a fresh read.";
-    let can_be_replaced = runs.iter().any(|run| can_be_replaced(&run.manifest));
+    let can_be_replaced =
+        report.ordering() == FollowerOrder::Arrival && runs.iter().any(|run| can_be_replaced(&run.manifest));
     blocks.push(Block::paragraph(format!("{promise}{}", if can_be_replaced { limit } else { "" })));
     blocks.extend(latencies(runs).and_then(|table| Block::details("Modelled read and write latency", table)));
     Ok(blocks)

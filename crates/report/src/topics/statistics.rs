@@ -7,8 +7,7 @@ use crate::figures::whiskers;
 use crate::metrics::{MEAN, MEDIAN, P95, P99};
 use crate::model::{Report, RunReport};
 use crate::number::{count, fixed, grouped, interval, listed, maybe, ms};
-use crate::summary::SummaryRow;
-use labctl_metrics::{Interval, Mean, MonteCarlo, PredictedFigures, Quantile, RunSpread};
+use labctl_metrics::{Interval, Mean, MonteCarlo, PooledLatency, PredictedFigures, Quantile, RunSpread};
 
 /// The basis of the predictions.
 pub(super) const BASIS: &str = "the injected delays alone";
@@ -52,6 +51,11 @@ impl Statistics {
             }
         }
         Self { quorum, n, measured, predicted, is_dependent }
+    }
+
+    fn from_pooled(latency: &PooledLatency) -> Self {
+        let PooledLatency { quorum, mean, median, p95, p99, predicted, .. } = *latency;
+        Self::new(quorum, mean.n, estimates(Some(mean), [median, p95, p99].map(Some)), predicted, false)
     }
 
     pub(super) fn from_latency(run: &RunReport) -> Self {
@@ -161,20 +165,17 @@ pub(super) fn method_sentence(all: &[Statistics]) -> String {
     format!(" Predictions are computed from {BASIS}, {method}{error}.")
 }
 
-/// Plots the latencies of the summary table, with the limits as horizontal lines. Also returns whether the values
-/// differ from those of the complete first round, in which case the plot has no confidence intervals.
-pub(super) fn summary_chart(report: &Report, summary: &[SummaryRow]) -> (Chart, bool) {
-    let differs =
-        summary.iter().any(|row| row.rounds > 1 || row.latency.value().is_some_and(|latency| latency.is_before_fault));
-    let mut all: Vec<Statistics> = report.runs.iter().map(Statistics::from_latency).collect();
-    for (statistics, row) in all.iter_mut().zip(summary).filter(|_| differs) {
-        let without_interval = |ms| Some((ms, Interval { lower: None, upper: None }));
-        statistics.measured =
-            row.latency.value().map_or([None; 4], |latency| latency.statistics().map(without_interval));
+/// Plots the latencies of the summary table, with the limits as horizontal lines. To keep the plot readable, only the
+/// mean has a confidence interval and a prediction.
+pub(super) fn summary_chart(report: &Report) -> Chart {
+    let all: Vec<Statistics> = report.latencies.iter().map(Statistics::from_pooled).collect();
+    let mut chart = chart(&all, "Write latency (ms)");
+    for percentile in chart.series.iter_mut().skip(1) {
+        percentile.predicted.clear();
+        percentile.measured.iter_mut().for_each(|point| point.interval = None);
     }
     let limits = [(report.limits.p99_ms, Hue::Vermillion), (report.limits.median_ms, Hue::Blue)];
-    let limits = limits.into_iter().filter_map(|(limit, hue)| Some((limit?, hue))).collect();
-    (Chart { limits, ..chart(&all, "Write latency (ms)") }, differs)
+    Chart { limits: limits.into_iter().filter_map(|(limit, hue)| Some((limit?, hue))).collect(), ..chart }
 }
 
 /// Plots one line per statistic.

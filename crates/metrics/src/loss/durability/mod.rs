@@ -157,14 +157,14 @@ impl Durability {
 
     pub(crate) fn from_copies(copies: &Copies<'_>) -> Self {
         let manifest = &copies.run.manifest;
-        let (quorum, load_us, tally) = (manifest.quorum.get(), manifest.last_ack_us(), copies.tally());
+        let (quorum, tally) = (manifest.quorum.get(), copies.tally());
         let acked = copies.writes.iter().filter(|write| write.acknowledged_us().is_some());
         let (known, unknown): (Vec<_>, Vec<_>) = acked.partition(|write| write.place().is_some());
         let (unchecked, breached) = breached_writes(quorum, copies);
         let checked = (known.len() + unknown.len()) as u64 - unchecked;
         let exposure = |(copies, (count, settled_writes)): (u32, (&CountOverTime, &Bounds<u64>))| Exposure {
             copies,
-            mean_writes: count.mean(load_us),
+            mean_writes: count.mean(),
             max_writes: count.most.map(|most| most as u64),
             max_at_ms: count.most_at_us.as_ms(),
             settled_writes: *settled_writes,
@@ -172,7 +172,7 @@ impl Durability {
         let held_by_fewer = |held: fn(Bounds<usize>) -> usize| {
             tally.at_ack.iter().filter(|at_ack| held(at_ack.held) < quorum as usize).count() as u64
         };
-        let loss = |count: &CountOverTime| Loss { mean_writes: count.mean(load_us), max_writes: count.most };
+        let loss = |count: &CountOverTime| Loss { mean_writes: count.mean(), max_writes: count.most };
         Self {
             quorum,
             acknowledged: known.len() as u64,
@@ -262,7 +262,7 @@ impl ExpectedLoss {
             events.into_iter().for_each(|(at_us, event)| replay.apply(at_us, event));
             let tally = replay.finish();
             let counts = [tally.most_advanced, tally.random, tally.on_no_follower()];
-            losses.push(counts.map(|count| (count.mean(load_us).upper, count.most.upper)));
+            losses.push(counts.map(|count| (count.mean().upper, count.most.upper)));
         }
         let expectation = |which: usize| LossExpectation {
             mean_writes: Expectation::from_values(losses.iter().map(|run| run[which].0).collect()),

@@ -246,3 +246,11 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_workload_that_takes_no_time_is_averaged_over_its_acknowledgements() {
+    let run = RunBuilder::new(0).delay_ms(10, 20).load(|_| crate::fixture::LeaderAnswer::after(0)).build();
+    assert_eq!(run.manifest.load_us, TimeSpan::ZERO);
+    // After the n-th acknowledgement, n writes are on no follower.
+    assert_eq!(Durability::of(&run).loss.most_advanced.mean_writes, Bounds::exactly(50.5));
+}

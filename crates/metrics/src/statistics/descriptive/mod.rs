@@ -42,7 +42,7 @@ impl Interval {
     }
 
     /// A symmetric interval, which is unbounded if the half-width is unknown.
-    fn around(value: f64, half: Option<f64>) -> Self {
+    pub(crate) fn around(value: f64, half: Option<f64>) -> Self {
         Self { lower: half.map(|half| value - half), upper: half.map(|half| value + half) }
     }
 }

@@ -1,0 +1,91 @@
+//! Decides whether mean latency differs between two quorums.
+
+use super::pooled::{Correlation, PooledLatency, interval_of_rounds};
+use crate::comparison::paired::Paired;
+use crate::statistics::descriptive::{Difference, Interval};
+
+/// The direction of a [`LatencyChange`]. If a claim needs several rises, the variant listed first decides it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Direction {
+    /// Latencies are correlated, and there are too few rounds for a confidence interval.
+    Unknown,
+    /// The means are equal, without sampling error.
+    Equal,
+    /// The mean falls, or rises by less than half of the prediction.
+    NoRise,
+    /// The confidence interval includes zero.
+    Unclear,
+    Rise,
+}
+
+/// The change in mean latency from a lower to a higher quorum.
+#[derive(Debug, Clone, Copy, PartialEq)]
+#[non_exhaustive]
+pub struct LatencyChange {
+    pub from: u32,
+    pub to: u32,
+    /// The difference of the two pooled means.
+    pub rise: Difference,
+    pub predicted_rise_ms: Option<f64>,
+    pub direction: Direction,
+    pub(crate) means_ms: [f64; 2],
+    pub(crate) is_paired: bool,
+    pub(crate) correlation: Option<Correlation>,
+}
+
+impl LatencyChange {
+    /// `pair` compares the first rounds write by write. It narrows the interval if it covers every write.
+    pub(crate) fn between(low: &PooledLatency, high: &PooledLatency, pair: Option<&Paired>) -> Self {
+        let correlation = low.correlation.into_iter().chain(high.correlation).min();
+        let complete = pair.filter(|pair| pair.same_delays == low.mean.n && pair.same_delays == high.mean.n);
+        let paired = complete.and_then(|pair| pair.mean).map(|mean| mean.interval_ms);
+        let paired = paired.filter(|interval| correlation.is_none() && interval.lower.is_some());
+        let mut rise = high.mean.above(&low.mean);
+        if correlation.is_some() {
+            rise.interval_ms = interval_by_round(rise.value_ms, low, high);
+        } else if let Some(interval_ms) = paired {
+            rise.interval_ms = interval_ms;
+        }
+        let predicted_rise_ms = low.predicted.zip(high.predicted).map(|(low, high)| high.mean_ms - low.mean_ms);
+        // Correlation hides the sampling error, but cannot explain a predicted shift that is larger than the spread.
+        let is_separated = correlation.is_some()
+            && high.median.value_ms > low.p95.value_ms
+            && predicted_rise_ms.is_some_and(|predicted| predicted > 0.0 && rise.value_ms >= predicted / 2.0);
+        Self {
+            from: low.quorum,
+            to: high.quorum,
+            rise,
+            predicted_rise_ms,
+            direction: if is_separated { Direction::Rise } else { direction(rise.interval_ms, predicted_rise_ms) },
+            means_ms: [low.mean.value_ms, high.mean.value_ms],
+            is_paired: paired.is_some(),
+            correlation,
+        }
+    }
+}
+
+/// The interval of a difference, from the differences between the rounds that have the same seed.
+fn interval_by_round(value_ms: f64, low: &PooledLatency, high: &PooledLatency) -> Interval {
+    let (low, high) = (&low.round_means_ms, &high.round_means_ms);
+    if !low.iter().map(|(seed, _)| seed).eq(high.iter().map(|(seed, _)| seed)) {
+        return Interval::OPEN;
+    }
+    interval_of_rounds(value_ms, low.iter().zip(high).map(|((_, low_ms), (_, high_ms))| high_ms - low_ms))
+}
+
+fn direction(interval: Interval, predicted_rise_ms: Option<f64>) -> Direction {
+    /// Half of the clock's resolution. A smaller difference is floating-point error.
+    const ROUNDING_MS: f64 = 0.0005;
+    let (Some(lower), Some(upper)) = (interval.lower, interval.upper) else { return Direction::Unknown };
+    // Sampling noise can leave a step slightly below the prediction, but very rarely below half of it.
+    let threshold_ms = predicted_rise_ms.unwrap_or(0.0).max(0.0) / 2.0;
+    if lower.abs() < ROUNDING_MS && upper.abs() < ROUNDING_MS {
+        Direction::Equal
+    } else if lower > 0.0 {
+        Direction::Rise
+    } else if upper < threshold_ms {
+        Direction::NoRise
+    } else {
+        Direction::Unclear
+    }
+}

@@ -1,0 +1,195 @@
+//! The write latency at one quorum, over all rounds.
+
+use std::collections::BTreeSet;
+
+use crate::prediction::theory::PredictedFigures;
+use crate::run_figures::RunFigures;
+use crate::statistics::descriptive::{Interval, Mean, Quantile, Sample};
+use labctl_core::data::{RunData, WriteOutcome};
+use labctl_core::model::{Micros, TimeSpan};
+
+/// The smallest number of acknowledged writes from which a trend is stated.
+pub const MIN_WRITES_FOR_TREND: u64 = 10;
+
+/// The latencies of a run's acknowledged writes. Percentiles cannot be combined across rounds, so these samples are
+/// kept until the rounds are pooled, at 8 bytes per write.
+#[derive(Debug, Default)]
+pub struct LatencySamples {
+    /// The writes acknowledged before the first fault, or all acknowledged writes if there was no fault.
+    before_fault: Vec<TimeSpan>,
+    after_fault: Vec<TimeSpan>,
+}
+
+impl LatencySamples {
+    pub fn of(run: &RunData) -> Self {
+        let first_fault = run.faults.iter().map(|fault| fault.begun_us).min();
+        let mut samples = Self::default();
+        for write in run.writes.iter().filter(|write| write.outcome == WriteOutcome::Ok) {
+            if first_fault.is_none_or(|fault| write.end() <= fault) {
+                samples.before_fault.push(write.latency_us);
+            } else {
+                samples.after_fault.push(write.latency_us);
+            }
+        }
+        samples
+    }
+}
+
+/// Why the latency at one quorum is excluded from comparisons with other quorums.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Exclusion {
+    /// A fault interrupted writes. Slow writes are more likely to be in flight, so the others are a biased sample.
+    Interrupted,
+    /// More than half of the writes failed. The survivors are typically the fastest writes.
+    MostFailed,
+    /// Fewer than [`MIN_WRITES_FOR_TREND`] writes were acknowledged.
+    TooFewWrites,
+}
+
+impl Exclusion {
+    /// Describes the reason in a clause that can follow "because".
+    pub const fn reason(self) -> &'static str {
+        match self {
+            Self::Interrupted => "a fault interrupted writes",
+            Self::MostFailed => "most writes failed",
+            Self::TooFewWrites => "too few writes were acknowledged",
+        }
+    }
+}
+
+/// Why the writes at one quorum are not independent samples. With several reasons, the first is reported.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Correlation {
+    BusyMachine,
+    Queueing,
+    Consecutive,
+    /// Several rounds drew the same delays.
+    RepeatedSeed,
+}
+
+impl Correlation {
+    fn of(run: &RunFigures) -> Option<Self> {
+        if run.load.and_then(|load| load.driver?.is_machine_saturated) == Some(true) {
+            Some(Self::BusyMachine)
+        } else if !run.latency.dependence.is_dependent {
+            None
+        } else if run.load.is_some_and(|load| load.is_saturated == Some(true)) {
+            Some(Self::Queueing)
+        } else {
+            Some(Self::Consecutive)
+        }
+    }
+
+    /// Describes the reason at the start of a sentence.
+    pub(crate) const fn reason(self) -> &'static str {
+        match self {
+            Self::BusyMachine => "The machine's CPUs were saturated",
+            Self::Queueing => "Under this load, latencies are correlated",
+            Self::Consecutive => "The latencies of consecutive writes are correlated",
+            Self::RepeatedSeed => "Several rounds used the same seed",
+        }
+    }
+}
+
+/// The latency of the acknowledged writes at one quorum. Every statement about latency across quorums uses these values.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct PooledLatency {
+    pub quorum: u32,
+    pub rounds: usize,
+    /// If latencies are correlated, the interval is computed from the means of the rounds, and needs at least two.
+    pub mean: Mean,
+    pub median: Quantile,
+    pub p95: Quantile,
+    pub p99: Quantile,
+    pub predicted: Option<PredictedFigures>,
+    /// With [`Exclusion::Interrupted`], the statistics cover only the writes acknowledged before the first fault.
+    pub exclusion: Option<Exclusion>,
+    pub(crate) correlation: Option<Correlation>,
+    /// The seed and the mean latency of each round, by seed. Empty unless the rounds are independent.
+    pub(crate) round_means_ms: Vec<(u64, f64)>,
+}
+
+impl PooledLatency {
+    /// Pools the rounds of one quorum. Returns `None` if no write was acknowledged, or none before an interruption.
+    pub fn new(rounds: &[(&RunFigures, &LatencySamples)]) -> Option<Self> {
+        let runs: Vec<&RunFigures> = rounds.iter().map(|(run, _)| *run).collect();
+        let is_interrupted = runs.iter().any(|run| run.latency.cut_off > 0);
+        let before = rounds.iter().flat_map(|(_, samples)| &samples.before_fault);
+        let after = rounds.iter().filter(|_| !is_interrupted).flat_map(|(_, samples)| &samples.after_fault);
+        let sample: Sample = before.chain(after).copied().collect();
+        let quantiles = [sample.quantile(0.5)?, sample.quantile(0.95)?, sample.quantile(0.99)?];
+        Self::from_statistics(&runs, sample.mean()?, quantiles)
+    }
+
+    /// The latency of a single round. Returns `None` if no write was acknowledged or a fault interrupted writes.
+    pub(crate) fn of_run(run: &RunFigures) -> Option<Self> {
+        let latency = &run.latency;
+        let mut mean = latency.mean?;
+        if is_constant(&[run]) {
+            (mean.standard_error_ms, mean.interval_ms) = (Some(0.0), Interval::exactly(mean.value_ms));
+        }
+        Self::from_statistics(&[run], mean, [latency.median?, latency.p95?, latency.p99?])
+    }
+
+    fn from_statistics(runs: &[&RunFigures], mut mean: Mean, mut quantiles: [Quantile; 3]) -> Option<Self> {
+        let first = runs.first()?;
+        let is_repeated = has_repeated_delays(runs);
+        let correlation = runs.iter().filter_map(|run| Correlation::of(run)).min();
+        let correlation = correlation.or(is_repeated.then_some(Correlation::RepeatedSeed));
+        let correlation = correlation.filter(|_| !is_constant(runs));
+        let round_means = runs.iter().map(|run| Some((run.manifest.seed, run.latency.mean?.value_ms)));
+        let mut round_means_ms = round_means.collect::<Option<Vec<_>>>().filter(|_| !is_repeated).unwrap_or_default();
+        round_means_ms.sort_by_key(|(seed, _)| *seed);
+        if correlation.is_some() {
+            mean.standard_error_ms = None;
+            mean.interval_ms = interval_of_rounds(mean.value_ms, round_means_ms.iter().map(|(_, ms)| *ms));
+            quantiles.iter_mut().for_each(|quantile| quantile.interval_ms = Interval::OPEN);
+        }
+        let [median, p95, p99] = quantiles;
+        Some(Self {
+            quorum: first.quorum(),
+            rounds: runs.len(),
+            mean,
+            median,
+            p95,
+            p99,
+            predicted: first.latency.predicted.filter(|_| runs.iter().all(|run| run.latency.predicted.is_some())),
+            exclusion: exclusion(runs, mean.n),
+            correlation,
+            round_means_ms,
+        })
+    }
+}
+
+/// Student's 95% confidence interval around `value_ms`, with one observation per round.
+pub(crate) fn interval_of_rounds(value_ms: f64, rounds_ms: impl Iterator<Item = f64>) -> Interval {
+    let sample: Sample = rounds_ms.map(|ms| Micros::new((ms * 1000.0).round() as i64)).collect();
+    let half_width_ms = sample.mean().and_then(|mean| Some(mean.interval_ms.upper? - mean.value_ms));
+    Interval::around(value_ms, half_width_ms)
+}
+
+/// Whether every write took the same virtual time, so that there is no sampling error.
+fn is_constant(runs: &[&RunFigures]) -> bool {
+    let first_ms = runs.first().and_then(|run| run.latency.min_ms);
+    runs.iter().all(|run| {
+        run.manifest.backend.is_virtual_time() && run.latency.min_ms == first_ms && run.latency.max_ms == first_ms
+    })
+}
+
+fn has_repeated_delays(runs: &[&RunFigures]) -> bool {
+    let seeds: BTreeSet<u64> = runs.iter().map(|run| run.manifest.seed).collect();
+    let mut configs = runs.iter().map(|run| &run.manifest.config);
+    seeds.len() < runs.len() && configs.any(|config| !config.network.has_constant_delays(config.followers.get()))
+}
+
+fn exclusion(runs: &[&RunFigures], acknowledged: u64) -> Option<Exclusion> {
+    let failed: u64 = runs.iter().map(|run| run.latency.failed + run.latency.unknown).sum();
+    if runs.iter().any(|run| run.latency.cut_off > 0) {
+        Some(Exclusion::Interrupted)
+    } else if failed > acknowledged {
+        Some(Exclusion::MostFailed)
+    } else {
+        (acknowledged < MIN_WRITES_FOR_TREND).then_some(Exclusion::TooFewWrites)
+    }
+}

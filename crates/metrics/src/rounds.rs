@@ -1,0 +1,65 @@
+//! All rounds of an experiment, from which conclusions across quorums are drawn.
+
+use crate::figures::ExperimentFigures;
+use crate::latency::change::LatencyChange;
+use crate::latency::pooled::{LatencySamples, PooledLatency};
+use crate::run_figures::RunFigures;
+
+/// An experiment's runs in every round, and their pooled latency.
+#[derive(Debug)]
+pub struct AllRounds<'a> {
+    pub(crate) first: &'a ExperimentFigures,
+    later: Vec<&'a RunFigures>,
+    latencies: Vec<PooledLatency>,
+}
+
+impl<'a> AllRounds<'a> {
+    /// `samples` has one entry per run: those of `first`, followed by those of `later`.
+    pub fn new(first: &'a ExperimentFigures, later: &'a [RunFigures], samples: &[LatencySamples]) -> Self {
+        let all: Vec<_> = first.runs.iter().chain(later).zip(samples).collect();
+        let mut latencies = Vec::new();
+        for quorum in first.runs.iter().map(RunFigures::quorum) {
+            let rounds: Vec<_> = all.iter().copied().filter(|(run, _)| run.quorum() == quorum).collect();
+            latencies.extend(PooledLatency::new(&rounds));
+        }
+        Self { first, later: later.iter().collect(), latencies }
+    }
+
+    /// Like [`Self::new`], but latency covers only the first round. Runs of other experiments in `later` are ignored.
+    pub fn without_samples(first: &'a ExperimentFigures, later: &'a [RunFigures]) -> Self {
+        Self {
+            first,
+            later: later.iter().filter(|run| run.manifest.experiment == first.name).collect(),
+            latencies: first.runs.iter().filter_map(PooledLatency::of_run).collect(),
+        }
+    }
+
+    /// The latency at each quorum that has one, in order of W.
+    pub fn latencies(&self) -> &[PooledLatency] {
+        &self.latencies
+    }
+
+    /// The change in mean latency from the lowest to the highest quorum that can be compared.
+    pub fn latency_change(&self) -> Option<LatencyChange> {
+        match self.comparable().as_slice() {
+            [lowest, .., highest] => Some(self.change(lowest, highest)),
+            _ => None,
+        }
+    }
+
+    /// The latencies that may be used for a trend.
+    pub(crate) fn comparable(&self) -> Vec<&PooledLatency> {
+        let followers = self.first.followers();
+        self.latencies.iter().filter(|latency| latency.quorum <= followers && latency.exclusion.is_none()).collect()
+    }
+
+    pub(crate) fn change(&self, low: &PooledLatency, high: &PooledLatency) -> LatencyChange {
+        let pair = self.first.pair(low.quorum, high.quorum).filter(|_| low.rounds == 1 && high.rounds == 1);
+        LatencyChange::between(low, high, pair)
+    }
+
+    /// Every round at one quorum.
+    pub(crate) fn at(&self, quorum: u32) -> Vec<&'a RunFigures> {
+        self.first.runs.iter().chain(self.later.iter().copied()).filter(|run| run.quorum() == quorum).collect()
+    }
+}

@@ -1,0 +1,126 @@
+//! Template variables that describe lost writes and stale reads.
+
+use labctl_metrics::Bounds;
+use serde::Serialize;
+
+use super::lists::{extremes, per_quorum, quorums};
+use crate::number::{NONE, bounds, fixed, grouped, listed, maybe, share};
+use crate::summary::{LostWrites, Sourced, SummaryRow};
+
+/// An estimate of the share of stale reads is omitted if its bounds are further apart than this.
+const MAX_STALE_RANGE: f64 = 0.25;
+
+const TOO_WIDE: &str = "the recorded arrival times allow too wide a range for an estimate";
+
+#[derive(Serialize)]
+pub(super) struct Durability {
+    leader_failed: bool,
+    /// Measured losses whose lower bound is above zero, such as `41 of 41 at W = 1`.
+    lost: String,
+    /// Measured losses whose lower bound is zero.
+    possibly_lost: String,
+    none_lost_at: String,
+    /// Quorums at which the leader failed but the loss could not be measured.
+    unknown_at: String,
+    /// Quorums at which writes were lost despite a documented guarantee.
+    contradicted_at: String,
+    /// Whether W = 1 and every higher W were measured to lose nothing.
+    one_was_enough: bool,
+    /// The estimated loss at the lowest and the highest W at which at least half of the writes succeeded.
+    estimated: String,
+    /// Whether the estimated loss is clearly lower at the highest W than at the lowest.
+    estimate_falls: bool,
+    documented_at: String,
+    /// The estimated stale reads at the lowest and the highest W.
+    stale: String,
+    /// Why some results are unavailable.
+    reasons: Vec<String>,
+    table: Vec<DurabilityRow>,
+}
+
+#[derive(Serialize)]
+struct DurabilityRow {
+    quorum: u32,
+    rate: String,
+    lost: String,
+    lost_at_random: String,
+    stale: String,
+}
+
+impl Durability {
+    pub(super) fn new(rows: &[SummaryRow]) -> Self {
+        let measured = |is_selected: fn(&LostWrites) -> bool| {
+            listed(per_quorum(rows, |row| {
+                let lost = row.lost_writes.measured().filter(|lost| is_selected(lost))?;
+                Some(format!("{} of {}", lost.count(), grouped(lost.acknowledged)))
+            }))
+        };
+        let lost_none = |row: &SummaryRow| row.lost_writes.measured().is_some_and(|lost| lost.writes.upper == 0.0);
+        let estimates: Vec<Bounds<f64>> = rows.iter().filter_map(comparable_estimate).collect();
+        let estimate = |row: &SummaryRow| Some(bounds(comparable_estimate(row)?, |mean| fixed(mean, 1)));
+        let reasons = rows.iter().flat_map(|row| {
+            let too_wide = has_wide_estimate(row).then_some(TOO_WIDE);
+            [row.lost_writes.reason(), row.lost_with_random_successor.reason(), row.stale_reads.reason(), too_wide]
+        });
+        Self {
+            leader_failed: rows.iter().any(|row| row.leader_failed),
+            lost: measured(|lost| lost.writes.lower > 0.0),
+            possibly_lost: measured(|lost| lost.writes.lower == 0.0 && lost.writes.upper > 0.0),
+            none_lost_at: quorums(rows, lost_none),
+            unknown_at: quorums(rows, |row| row.leader_failed && row.lost_writes.measured().is_none()),
+            contradicted_at: quorums(rows, |row| row.has_durability_guarantee && row.has_measured_loss()),
+            one_was_enough: rows.iter().any(|row| row.quorum == 1 && row.failed_writes < row.writes)
+                && rows.iter().filter(|row| row.quorum > 0).all(lost_none),
+            estimated: extremes(&per_quorum(rows, estimate), "and"),
+            estimate_falls: matches!(estimates.as_slice(), [first, .., last] if first.lower > last.upper + 0.1),
+            documented_at: quorums(rows, |row| matches!(row.lost_writes, Sourced::Documented(_))),
+            stale: extremes(&per_quorum(rows, stale_reads), "and"),
+            reasons: reasons.flatten().map(str::to_owned).collect(),
+            table: rows.iter().map(DurabilityRow::new).collect(),
+        }
+    }
+}
+
+impl DurabilityRow {
+    fn new(row: &SummaryRow) -> Self {
+        Self {
+            quorum: row.quorum,
+            rate: maybe(
+                row.writes_per_s,
+                |rate| if rate < 10.0 { fixed(rate, 1) } else { grouped(rate.round() as u64) },
+            ),
+            lost: loss_cell(&row.lost_writes),
+            lost_at_random: loss_cell(&row.lost_with_random_successor),
+            stale: maybe(stale_reads(row), |stale| stale),
+        }
+    }
+}
+
+/// Returns whether the upper bound of an estimate is more than twice the lower bound, and more than half a write above it.
+fn is_too_wide(lost: &Sourced<LostWrites>) -> bool {
+    matches!(lost, Sourced::Estimated(LostWrites { writes, .. }) if writes.upper - writes.lower > writes.lower.max(0.5))
+}
+
+fn has_wide_estimate(row: &SummaryRow) -> bool {
+    is_too_wide(&row.lost_writes)
+        || is_too_wide(&row.lost_with_random_successor)
+        || (row.stale_reads.value().is_some() && stale_reads(row).is_none())
+}
+
+/// Returns the estimated loss, unless it is small only because most writes were never acknowledged.
+fn comparable_estimate(row: &SummaryRow) -> Option<Bounds<f64>> {
+    match &row.lost_writes {
+        lost if is_too_wide(lost) || 2 * row.failed_writes > row.writes => None,
+        Sourced::Estimated(lost) => Some(lost.writes),
+        _ => None,
+    }
+}
+
+fn loss_cell(lost: &Sourced<LostWrites>) -> String {
+    if is_too_wide(lost) { NONE.to_owned() } else { lost.labelled() }
+}
+
+fn stale_reads(row: &SummaryRow) -> Option<String> {
+    let stale = row.stale_reads.value().filter(|stale| stale.upper - stale.lower <= MAX_STALE_RANGE)?;
+    Some(bounds(*stale, share))
+}
