@@ -29,8 +29,8 @@ pub use backend::{
     Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, REPLACE_ADVICE, Refusal, UpCluster,
 };
 pub use compose::{
-    BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, built_images, images_built_from,
-    projects_left, remove_images,
+    BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, Service, built_images,
+    images_built_from, projects_left, remove_images,
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};
 pub use error::ClusterError;
@@ -148,6 +148,9 @@ pub trait Cluster: Send {
     /// # Errors
     /// If a node fails to start, or `cancel` is cancelled. [`Self::down`] removes the nodes that did start.
     fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError>;
+
+    /// Gives the nodes copies of the directories that they would mount from the user's project. Call it before `up`.
+    fn copy_mounts(&mut self) {}
 
     /// Applies actions to a node in order, and returns the current addresses. A restarted node may have a new address,
     /// and may not be ready for requests yet.

@@ -11,8 +11,10 @@ mod own_image;
 mod project;
 mod run_file;
 mod user_file;
+mod user_mounts;
 mod user_resources;
 mod user_run;
+mod user_services;
 mod yaml;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,11 +30,13 @@ pub use own_image::{BuiltImage, OwnImage};
 pub(super) use project::control_port;
 pub use project::{ExistingProject, projects_left};
 use tokio_util::sync::CancellationToken;
+pub use user_services::Service;
 
 use self::orphans::{UP_PROJECT, WorkingDir};
 use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project};
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
 use self::user_file::{JoinedNetwork, ResolvedFile};
+use self::user_mounts::MountCopy;
 use self::user_run::{Additions, variables};
 use super::docker::Call;
 use super::folder::OwnedFolder;
@@ -58,6 +62,8 @@ pub struct ComposeCluster {
     files: Option<OwnedFolder>,
     /// The networks of each node of a user's Compose file.
     networks: BTreeMap<NodeId, Vec<JoinedNetwork>>,
+    /// The directories to copy before the nodes start. `None` if the nodes mount the originals.
+    copies: Option<Vec<MountCopy>>,
     /// Container ids by node, and by proxy.
     containers: BTreeMap<String, String>,
     /// The last known address of each node, keyed by the name of the node or of its proxy.
@@ -98,6 +104,7 @@ impl ComposeCluster {
             first_port,
             files: None,
             networks: BTreeMap::new(),
+            copies: None,
             containers: BTreeMap::new(),
             addresses: BTreeMap::new(),
             proxies: Proxies::default(),
@@ -151,7 +158,10 @@ impl ComposeCluster {
             }
             ContainerSpec::Project(project) => {
                 let (name, variables) = (&self.project.name, variables(project, &self.spec.nodes, Some(&self.spec)));
-                let file = ResolvedFile::read(docker, project, name, &variables, cancel)?;
+                let mut file = ResolvedFile::read(docker, project, name, &variables, cancel)?;
+                if let Some(copies) = &mut self.copies {
+                    *copies = file.replace_mounts();
+                }
                 file.write(&self.project.file, &Additions { run, project, images: &self.deployment.user_images })?;
                 let networks = project.services.iter().map(|(node, service)| (*node, file.networks(service, name)));
                 self.networks = networks.collect();
@@ -220,6 +230,7 @@ impl Cluster for ComposeCluster {
     fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
         let call = self.prepare_command(cancel)?.args(["up", "--detach", "--no-build"]);
         self.progress = Progress::Starting;
+        user_mounts::fill(&self.project, self.copies.as_deref().unwrap_or_default(), cancel)?;
         let call = match &self.deployment.containers {
             // Also start the services in the user's file that are not nodes.
             ContainerSpec::Project(_) => call,
@@ -238,6 +249,10 @@ impl Cluster for ComposeCluster {
             self.proxies.register(link, control);
         }
         self.locate(&running)
+    }
+
+    fn copy_mounts(&mut self) {
+        self.copies = Some(Vec::new());
     }
 
     fn inject(

@@ -18,7 +18,7 @@ use crate::docker::{Call, Docker};
 use labctl_core::model::ProjectSpec;
 
 /// `compose config` does not contact the engine, but Compose 1.x is a Python program and can start slowly.
-const CONFIG_LIMIT: Duration = Duration::from_secs(30);
+pub(super) const CONFIG_LIMIT: Duration = Duration::from_secs(30);
 
 /// The network of services that do not specify one.
 pub(super) const DEFAULT_NETWORK: &str = "default";
@@ -203,7 +203,7 @@ fn invalid_file(file: &Path, project: &ProjectSpec, why: &str) -> ClusterError {
 }
 
 /// Joins Compose's error output into one line, without the warnings.
-fn error_summary(output: &str) -> String {
+pub(super) fn error_summary(output: &str) -> String {
     let lines = output.lines().map(str::trim).filter(|line| !line.is_empty() && !line.contains("level=warning"));
     lines.collect::<Vec<_>>().join(" ")
 }

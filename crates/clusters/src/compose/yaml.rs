@@ -1,16 +1,39 @@
-//! Converts the YAML output of Compose to JSON values.
+//! Converts Compose files and the YAML output of Compose to JSON values.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Number, Value};
-use yaml_rust2::parser::{Event, EventReceiver, Parser};
+use yaml_rust2::parser::{Event, Parser};
 use yaml_rust2::scanner::TScalarStyle;
+
+const MAX_DEPTH: usize = 64;
+/// Limits the expansion of aliases, which can be exponential in a file that Compose has not validated.
+const MAX_COPIED_BYTES: usize = 16 << 20;
 
 /// Parses the first YAML document.
 pub(super) fn parse(text: &str) -> Result<Value, String> {
     let mut document = Document::default();
-    Parser::new_from_str(text).load(&mut document, false).map_err(|error| error.to_string())?;
-    Ok(document.root)
+    let mut parser = Parser::new_from_str(text);
+    loop {
+        match parser.next_token().map_err(|error| error.to_string())?.0 {
+            Event::DocumentEnd | Event::StreamEnd => return Ok(document.root),
+            event => document.on_event(event),
+        }
+        if document.open.len() > MAX_DEPTH || document.copied_bytes > MAX_COPIED_BYTES {
+            return Err("it is nested too deeply, or its aliases expand to too much data".to_owned());
+        }
+    }
+}
+
+/// The approximate memory that a value needs. Nesting is penalized, because aliases can also build deep values.
+fn weight(value: &Value, depth: usize) -> usize {
+    let inner = match value {
+        Value::String(text) => text.len(),
+        Value::Array(items) => items.iter().map(|item| weight(item, depth + 1)).sum(),
+        Value::Object(entries) => entries.iter().map(|(key, item)| key.len() + weight(item, depth + 1)).sum(),
+        _ => 0,
+    };
+    inner + size_of::<Value>() * depth
 }
 
 /// A partially parsed document.
@@ -21,6 +44,7 @@ struct Document {
     open: Vec<(Open, usize)>,
     /// Values by anchor. Compose 1.x uses anchors for values that several services share.
     anchored: BTreeMap<usize, Value>,
+    copied_bytes: usize,
 }
 
 enum Open {
@@ -29,7 +53,7 @@ enum Open {
     Table(Map<String, Value>, Option<String>),
 }
 
-impl EventReceiver for Document {
+impl Document {
     fn on_event(&mut self, event: Event) {
         match event {
             Event::SequenceStart(anchor, _) => self.open.push((Open::List(Vec::new()), anchor)),
@@ -44,13 +68,15 @@ impl EventReceiver for Document {
                 let is_text = is_key || style != TScalarStyle::Plain;
                 self.add(if is_text { Value::String(text) } else { plain(text) }, anchor);
             }
-            Event::Alias(anchor) => self.add(self.anchored.get(&anchor).cloned().unwrap_or_default(), 0),
+            Event::Alias(anchor) => {
+                let value = self.anchored.get(&anchor).cloned().unwrap_or_default();
+                self.copied_bytes += weight(&value, 1);
+                self.add(value, 0);
+            }
             Event::Nothing | Event::StreamStart | Event::StreamEnd | Event::DocumentStart | Event::DocumentEnd => {}
         }
     }
-}
 
-impl Document {
     /// Adds a value to the innermost open collection. An `anchor` of 0 means none.
     fn add(&mut self, value: Value, anchor: usize) {
         if anchor > 0 {
@@ -60,12 +86,26 @@ impl Document {
             None => self.root = value,
             Some((Open::List(items), _)) => items.push(value),
             Some((Open::Table(entries, key), _)) => match (key.take(), value) {
+                (Some(key), value) if key == "<<" => merge(entries, value),
                 (Some(key), value) => drop(entries.insert(key, value)),
                 (None, Value::String(name)) => *key = Some(name),
                 // Compose only prints string keys.
                 (None, _) => *key = Some(String::new()),
             },
         }
+    }
+}
+
+/// Applies a merge key. Explicit entries and earlier merges take precedence.
+fn merge(entries: &mut Map<String, Value>, merged: Value) {
+    match merged {
+        Value::Array(tables) => tables.into_iter().for_each(|table| merge(entries, table)),
+        Value::Object(table) => {
+            for (key, value) in table {
+                entries.entry(key).or_insert(value);
+            }
+        }
+        _ => {}
     }
 }
 
@@ -111,6 +151,19 @@ mod tests {
         assert_eq!(read, json!({ "services": { "a": service, "b": other }, "volumes": {}, "version": "3.8" }));
         assert!(parse("a: [").is_err());
         assert_eq!(parse(""), Ok(Value::Null));
+    }
+
+    #[test]
+    fn merge_keys_supply_defaults() {
+        let read = parse("a: &a {x: 1, y: 1}\nb: {y: 2, <<: [*a]}\nc: {<<: *a, x: 3}").unwrap();
+        assert_eq!((&read["b"], &read["c"]), (&json!({ "x": 1, "y": 2 }), &json!({ "x": 3, "y": 1 })));
+    }
+
+    #[test]
+    fn exponential_aliases_and_deep_nesting_are_rejected() {
+        let doubling: String = (1..60).map(|n| format!("k{n}: &a{n} [*a{0}, *a{0}]\n", n - 1)).collect();
+        assert!(parse(&format!("k: &a0 {}\n{doubling}", "x".repeat(10_000))).is_err());
+        assert!(parse(&"- ".repeat(10_000)).is_err());
     }
 
     /// The inputs are in the form that docker-compose 1.29.2 prints.

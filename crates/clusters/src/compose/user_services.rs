@@ -1,0 +1,107 @@
+//! Lists the services of a user's Compose file, with the settings that identify the nodes.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use serde_json::Value;
+use tokio_util::sync::CancellationToken;
+
+use super::user_file::{CONFIG_LIMIT, error_summary};
+use super::yaml;
+use crate::ClusterError;
+use crate::docker::{Docker, Programs, Unavailable};
+
+/// A service of a user's Compose file.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Service {
+    pub name: String,
+    /// A variable without a value has an empty string.
+    pub environment: BTreeMap<String, String>,
+    /// The files in `env_file`. Empty after [`Self::resolve_all`], which adds their variables to `environment`.
+    pub env_files: Vec<String>,
+    /// The container ports in `ports`, followed by those in `expose`.
+    pub ports: Vec<u16>,
+    /// The command, as one line.
+    pub command: String,
+    /// Whether the image is built from source.
+    pub is_built: bool,
+    /// The number of containers.
+    pub replicas: u64,
+}
+
+impl Service {
+    /// Parses a Compose file without Docker, and therefore without interpolation. Returns `None` for invalid YAML.
+    pub fn parse_all(text: &str) -> Option<Vec<Self>> {
+        let content = yaml::parse(text.trim_start_matches('\u{feff}')).ok()?;
+        let services = content["services"].as_object().into_iter().flatten();
+        Some(services.map(|(name, service)| Self::new(name, service)).collect())
+    }
+
+    /// Resolves a file with `compose config`, which applies `.env` and `env_file`. Blocks until Compose exits.
+    ///
+    /// # Errors
+    /// If Docker is unavailable, or the file is invalid.
+    pub fn resolve_all(file: &Path, cancel: &CancellationToken) -> Result<Vec<Self>, ClusterError> {
+        let docker = Docker::new(Programs::default(), cancel).map_err(|unavailable| match unavailable {
+            Unavailable::Unasked(error) => error,
+            unavailable => ClusterError::Unusable {
+                found: format!("{} needs Docker, but {unavailable}", file.display()),
+                advice: "see `labctl doctor`, or run the nodes as local processes with `labctl init --command COMMAND`"
+                    .to_owned(),
+            },
+        })?;
+        let file = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
+        let folder = file.parent().unwrap_or(Path::new("/")).to_owned();
+        let invalid = |why: &str| ClusterError::Setup(format!("Compose cannot parse {}: {why}", file.display()));
+        let call = docker.compose_with_env_file(CONFIG_LIMIT).args(["-p", "labctl-discovery"]);
+        let call = call.args(["-f".into(), file.clone(), "--project-directory".into(), folder.clone()]);
+        match call.args(["config"]).dir(folder).read(cancel) {
+            Ok(printed) => Self::parse_all(&printed).ok_or_else(|| invalid("its output is not valid YAML")),
+            Err(ClusterError::Failed { stderr, .. }) => Err(invalid(&error_summary(&stderr))),
+            Err(error) => Err(error),
+        }
+    }
+
+    fn new(name: &str, service: &Value) -> Self {
+        let environment = match &service["environment"] {
+            Value::Object(variables) => variables.iter().map(|(name, value)| (name.clone(), text(value))).collect(),
+            Value::Array(variables) => variables.iter().map(|variable| assignment(&text(variable))).collect(),
+            _ => BTreeMap::new(),
+        };
+        let ports = ["ports", "expose"].into_iter().filter_map(|key| service[key].as_array()).flatten();
+        let env_files = match &service["env_file"] {
+            Value::Null => Vec::new(),
+            Value::Array(files) => files.iter().map(|file| text(file.get("path").unwrap_or(file))).collect(),
+            file => vec![text(file)],
+        };
+        Self {
+            name: name.to_owned(),
+            environment,
+            env_files,
+            ports: ports.filter_map(container_port).collect(),
+            command: text(&service["command"]),
+            is_built: !service["build"].is_null(),
+            replicas: service["deploy"]["replicas"].as_u64().or(service["scale"].as_u64()).unwrap_or(1),
+        }
+    }
+}
+
+fn text(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        Value::Array(words) => words.iter().map(text).collect::<Vec<_>>().join(" "),
+        other => other.to_string(),
+    }
+}
+
+fn assignment(variable: &str) -> (String, String) {
+    let (name, value) = variable.split_once('=').unwrap_or((variable, ""));
+    (name.to_owned(), value.to_owned())
+}
+
+/// Accepts the long syntax, and the short syntax such as `127.0.0.1:80:8000/tcp`.
+fn container_port(port: &Value) -> Option<u16> {
+    let port = text(port.get("target").unwrap_or(port));
+    port.trim_end_matches("/tcp").rsplit(':').next()?.parse().ok().filter(|port| *port > 0)
+}
