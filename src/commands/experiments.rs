@@ -1,15 +1,17 @@
-//! Loads the configuration and resolves experiment names, falling back to the built-in catalog.
+//! Loads or discovers the configuration and resolves experiment names, falling back to the built-in catalog.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use anyhow::{anyhow, bail};
+use anyhow::{anyhow, bail, ensure};
+use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints};
+use tokio_util::sync::CancellationToken;
 
 use super::output::{self, note, say};
 use crate::catalog;
 use crate::commands::cli::{Exit, ExperimentSelection, Paths};
-use crate::config::{Config, ConfigError, Experiment, ExperimentName, Network, Reads, SystemConfig};
+use crate::config::{BackendChoice, Config, ConfigError, Experiment, ExperimentName, Network, Reads, SystemConfig};
 use crate::metrics::{LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, quantile_ranks};
 use crate::model::LinkOrder;
 use crate::systems::{KINDS, system_of};
@@ -32,8 +34,44 @@ pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
             "{FILE}: no such file, but a similar file exists: rename {similar} to {FILE}, or pass --config {similar}"
         );
     }
-    note!("using the built-in experiments; run `labctl init --lab` to create an editable {FILE}");
+    match discovery::labs_below(Path::new("."), 2).first().map(|file| file.strip_prefix(".").unwrap_or(file)) {
+        Some(file) => note!(
+            "using the built-in experiments, not the nodes of {}; for those, run `labctl init` next to that file",
+            file.display()
+        ),
+        None => note!("using the built-in experiments; run `labctl init --lab` to create an editable {FILE}"),
+    }
     Ok(Config::from_bytes(catalog::text().into(), file, &KINDS)?)
+}
+
+/// The Compose file whose nodes a command uses instead of the built-in experiments. `names` are the experiments and
+/// `backend` is the backend that the command line selects.
+pub(super) fn lab(paths: &Paths, names: &[&str], backend: Option<BackendChoice>) -> anyhow::Result<Option<PathBuf>> {
+    let is_configured =
+        paths.config != Path::new(FILE) || paths.config.exists() || similar_file(Path::new(".")).is_some();
+    if is_configured || names.iter().any(|name| *name != discovery::NAME) || backend == Some(BackendChoice::Sim) {
+        return Ok(None);
+    }
+    let Some(file) = discovery::lab_in(Path::new("")) else { return Ok(None) };
+    let backend = backend.unwrap_or(BackendChoice::Auto);
+    ensure!(
+        matches!(backend, BackendChoice::Auto | BackendChoice::Compose),
+        "the nodes of {} run with Docker Compose, not with --backend {backend}; remove that flag, describe a local \
+         process with `labctl init --command COMMAND`, or name the experiment `quorum` to use labctl's own node",
+        file.display()
+    );
+    Ok(Some(file))
+}
+
+/// Discovers the mapping of the nodes in a Compose file, and prints it.
+pub(super) async fn discover(file: &Path, hints: &Hints, cancel: &CancellationToken) -> anyhow::Result<Discovered> {
+    let found = match discovery::discover(file, hints, |text| note!("{text}"), cancel).await {
+        Ok(found) => found,
+        Err(DiscoveryError::Start { source, .. }) => return Err(source.context(file.display().to_string())),
+        Err(incomplete) => bail!("{}: {incomplete}", file.display()),
+    };
+    note!("found in {}:\n  {}", file.display(), found.summary.join("\n  "));
+    Ok(found)
 }
 
 /// The current definition of an experiment, whose limits are applied to its saved runs. An invalid configuration file

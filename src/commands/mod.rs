@@ -67,7 +67,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     // If stderr is closed, reporting the logging failure on stderr would panic.
     log.log_internal_errors(false).without_time().with_target(false).init();
     let exit = match cli.command {
-        Command::Init(args) => init::init(&cli.paths, &args),
+        Command::Init(args) => block_on(init::init(&cli.paths, &args))?,
         Command::Probe(args) => block_on(probe::probe(&cli.paths, &args))?,
         Command::Conformance(args) => block_on(conformance::conformance(&cli.paths, &args))?,
         Command::Measure(args) => block_on(measure::run(&cli.paths, &args))?,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-pub(super) use labctl_run::nodes::{SharedCluster, end_of_a_node, end_processes, explain};
+pub(super) use labctl_run::nodes::{SharedCluster, end_processes};
 use tokio_util::sync::CancellationToken;
 
 use super::output::note;

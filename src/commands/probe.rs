@@ -1,60 +1,72 @@
-//! `labctl probe`: sends one write, one read and one dump, and shows how each configured rule interprets the responses.
+//! `labctl probe`: shows how each configured rule interprets a write, a read and a dump, and tests the settings.
 
 use anyhow::{Context, bail};
-use labctl_run::probe::{Probed, probe_session};
+use labctl_run::discovery::Hints;
+use labctl_run::probe::{Effect, Effects, Probed, Trial, Verdict, probe_session, test_effects};
 use serde::Serialize;
-use tokio_util::sync::CancellationToken;
 
 use super::experiments;
-use super::nodes::{SharedCluster, choose_backend, end_of_a_node, explain};
+use super::nodes::choose_backend;
 use super::output::{note, say, say_json};
 use super::signals::{self, Activity};
-use crate::clusters::{ClusterError, ClusterSpec};
 use crate::commands::cli::{Exit, Format, Paths, Probe};
 use crate::config::{Config, Experiment, ExperimentName, default_experiment};
-use crate::load::await_ready;
-use crate::model::{Endpoints, Quorum, TimeSpan};
-use crate::systems::{Clock, Explained, KINDS, Rule, System, system_of};
+use crate::model::{Quorum, TimeSpan};
+use crate::systems::{Explained, KINDS, Rule, system_of};
 
 /// Starts the system, probes it, and prints the results.
 pub(super) async fn probe(paths: &Paths, args: &Probe) -> anyhow::Result<Exit> {
-    let config = experiments::read(paths)?;
-    let (name, experiment) = find(&config, &args.name)?;
+    let given = args.experiment.as_deref().or(Some(args.name.as_str()).filter(|name| !name.is_empty()));
+    let cancel = signals::cancel_on_signal(Activity::new("stopping the nodes"))?;
+    let (config, known_effects) = match experiments::lab(paths, given.as_slice(), args.backend)? {
+        Some(file) => {
+            let found = experiments::discover(&file, &Hints::default(), &cancel).await?;
+            (found.config, Some(found.effects))
+        }
+        None => (experiments::read(paths)?, None),
+    };
+    let (name, experiment) = find(&config, given.unwrap_or(config.default.as_str()))?;
     let backend = args.backend.unwrap_or(experiment.backend);
     let quorum = args.quorum.or_else(|| experiment.quorums.first().copied()).context("the experiment has no quorum")?;
-    // A probe injects no faults.
+    // A probe does not inject the experiment's faults.
     let experiment = &Experiment { backend, quorums: vec![quorum], faults: Vec::new(), ..experiment.at(quorum) };
-    let cancel = signals::cancel_on_signal(Activity::new("stopping the nodes"))?;
     let system = system_of(experiment).with_context(|| format!("experiment {name}"))?;
-    let nodes = system.nodes(experiment, quorum);
-    let (dialer, own_delays) = (system.dialer(), system.capabilities().own_delays);
-    let spec = ClusterSpec::new(&name, experiment, quorum, nodes, dialer, own_delays);
-    let backend = choose_backend(system.as_ref(), experiment, &spec.nodes, None, &cancel).await?;
+    let backend = choose_backend(system.as_ref(), experiment, &system.nodes(experiment, quorum), None, &cancel).await?;
     note!("backend {}", backend.describe());
-    let cluster = SharedCluster::new(backend.cluster(spec)?);
-    let starting = cancel.clone();
-    let probed = match cluster.with(move |cluster| cluster.up(&starting)).await {
-        Ok(endpoints) => match probe_when_ready(system.as_ref(), experiment, &endpoints, &cluster, &cancel).await {
-            Ok(probed) => Ok(probed),
-            Err(error) => Err(explain(error, &cluster, &cancel).await),
-        },
-        Err(error) => Err(error.into()),
+    let trial = Trial::start(backend.as_ref(), &name, experiment, &cancel).await?;
+    let mut probed = trial.finish(probe_session(trial.session.as_ref(), experiment, &trial.clock)).await?;
+    if args.format == Format::Text {
+        probed.steps.iter().flat_map(|(what, step)| lines(what, step)).for_each(|line| say!("{line}"));
+    }
+    let effects = match known_effects {
+        _ if !probed.is_leader_usable() => Effects::default(),
+        Some(effects) => effects,
+        None => test_effects(backend.as_ref(), &name, experiment, &cancel).await?,
     };
-    let down = cluster.with(|cluster| cluster.down()).await;
-    let probed = probed?;
-    down?;
+    probed.add_effects(&effects, quorum.get());
     match args.format {
-        Format::Text => print(&probed),
+        Format::Text => print_verdict(&probed, &effects),
         Format::Json => say_json(&Document {
             experiment: &name,
             system: experiment.system.name.as_str(),
             backend: backend.name(),
             quorum,
             steps: probed.steps.iter().map(|(what, step)| document(what, step)).collect(),
+            effects: &effects.tested,
             problems: &probed.problems,
         })?,
     }
-    Ok(if probed.problems.is_empty() { Exit::Success } else { Exit::Usage })
+    Ok(if !probed.problems.is_empty() {
+        Exit::Usage
+    } else if is_inconclusive(&effects) {
+        Exit::Incomplete
+    } else {
+        Exit::Success
+    })
+}
+
+fn is_inconclusive(effects: &Effects) -> bool {
+    effects.tested.iter().any(|effect| effect.verdict == Verdict::Inconclusive)
 }
 
 /// Resolves the name of an experiment or a system. A system resolves to the first experiment that uses it, or to the
@@ -89,40 +101,18 @@ pub(super) fn find(config: &Config, name: &str) -> anyhow::Result<(ExperimentNam
     }
 }
 
-async fn probe_when_ready(
-    system: &dyn System,
-    experiment: &Experiment,
-    endpoints: &Endpoints,
-    cluster: &SharedCluster,
-    cancel: &CancellationToken,
-) -> anyhow::Result<Probed> {
-    let clock = Clock::monotonic();
-    let quorum = experiment.quorums.first().copied().context("the experiment has no quorum")?;
-    let session = system.connect(endpoints, experiment, quorum, clock)?;
-    let probing = async {
-        tokio::select! {
-            biased;
-            ready = await_ready(session.as_ref(), experiment.followers, &clock) => ready?,
-            ended = end_of_a_node(cluster, cancel) => return Err(ended.into()),
+fn print_verdict(probed: &Probed, effects: &Effects) {
+    for Effect { subject, verdict, evidence } in &effects.tested {
+        match verdict {
+            Verdict::Confirmed => say!("confirmed: {}: {evidence}", subject.name()),
+            Verdict::Inconclusive => say!("inconclusive: {}: {evidence}", subject.name()),
+            // These are among the problems.
+            Verdict::Refuted => {}
         }
-        cluster.with(|cluster| cluster.start_epoch()).await?;
-        anyhow::Ok(probe_session(session.as_ref(), experiment, &clock).await)
-    };
-    tokio::select! {
-        biased;
-        () = cancel.cancelled() => Err(ClusterError::Interrupted.into()),
-        probed = probing => probed,
     }
-}
-
-/// Prints each request with its result, and then any problems.
-fn print(probed: &Probed) {
-    for (what, step) in &probed.steps {
-        lines(what, step).iter().for_each(|line| say!("{line}"));
-    }
-    match probed.problems.as_slice() {
-        [] => say!("all responses match the system's configuration: labctl can measure this system"),
-        problems => problems.iter().for_each(|problem| say!("problem: {problem}")),
+    probed.problems.iter().for_each(|problem| say!("problem: {problem}"));
+    if probed.problems.is_empty() && !is_inconclusive(effects) {
+        say!("all responses match the system's configuration: labctl can measure this system");
     }
 }
 
@@ -161,6 +151,7 @@ struct Document<'a> {
     backend: &'a str,
     quorum: Quorum,
     steps: Vec<StepDocument<'a>>,
+    effects: &'a [Effect],
     problems: &'a [String],
 }
 

@@ -22,7 +22,8 @@ fn argument_row(argument: &Arg) -> String {
         if !choices.is_empty() {
             help += &format!(". Values: {}", choices.join(", "));
         }
-        default.extend(argument.get_default_values().iter().map(|value| format!("`{}`", value.display())));
+        let defaults = argument.get_default_values().iter().filter(|value| !value.is_empty());
+        default.extend(defaults.map(|value| format!("`{}`", value.display())));
     }
     row([&format!("`{short}{argument}`"), &help, &default])
 }

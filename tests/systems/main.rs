@@ -9,6 +9,7 @@ mod adapter_restarts;
 mod cassandra;
 mod compose;
 mod conformance;
+mod discovery;
 mod dumps;
 mod etcd;
 mod evidence;

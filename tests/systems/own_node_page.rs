@@ -7,8 +7,8 @@ use labctl_test_support::lab::Ended;
 
 use crate::python_node::Student;
 
-/// The heading that separates local processes from containers.
-const IN_CONTAINERS: &str = "\n## In containers\n";
+/// The heading that separates containers from local processes.
+const WITHOUT_DOCKER: &str = "\n## Without Docker\n";
 
 fn page() -> String {
     fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/your-own-node.md")).unwrap()
@@ -51,18 +51,19 @@ fn numbers_and_widths_are_masked_and_words_are_not() {
 /// Runs the commands in one part of the page and checks their output.
 fn follow(part: &str, student: &Student) {
     let commands = commands(part);
-    assert!(commands.len() >= 3, "{commands:?}");
+    assert!(commands.len() >= 2, "{commands:?}");
     for (command, expected) in commands {
         let ended: Ended = student.command("sh", &["-c", &command]).output().unwrap().into();
         // The page shows one deliberate failure, an incorrect rule.
         let code = if expected.iter().any(|line| line.starts_with("problem: ")) { 2 } else { 0 };
         assert_eq!(ended.code, Some(code), "{command}: {}", ended.stderr);
-        let printed: Vec<String> = ended.stdout.lines().map(masked).collect();
+        let printed: Vec<String> = ended.stderr.lines().chain(ended.stdout.lines()).map(masked).collect();
         let mut rest = printed.iter();
         for line in expected.iter().filter(|line| *line != "...") {
             assert!(
                 rest.any(|actual| actual == line),
-                "{command} does not print, in this order: {line}\n{}",
+                "{command} does not print, in this order: {line}\n{}{}",
+                ended.stderr,
                 ended.stdout
             );
         }
@@ -74,13 +75,13 @@ fn follow(part: &str, student: &Student) {
 #[ignore = "needs python"]
 fn guide_works_on_processes() {
     let student = Student::new();
-    follow(page().split_once(IN_CONTAINERS).unwrap().0, &student);
+    follow(page().split_once(WITHOUT_DOCKER).unwrap().1, &student);
 }
 
 #[test]
 #[ignore = "needs docker and python"]
 fn guide_works_in_containers() {
     let student = Student::in_containers();
-    follow(page().split_once(IN_CONTAINERS).unwrap().1, &student);
+    follow(page().split_once(WITHOUT_DOCKER).unwrap().0, &student);
     student.assert_nothing_left();
 }

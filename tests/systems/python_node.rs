@@ -130,6 +130,7 @@ fn dialogue(student: &Student, start: &[(&str, &str)]) {
 #[ignore = "needs python"]
 fn interactive_init_works_for_processes() {
     let student = Student::new();
+    fs::remove_file(student.folder.path().join("docker-compose.yml")).unwrap();
     dialogue(
         &student,
         &[
@@ -147,11 +148,13 @@ fn interactive_init_works_for_processes() {
 #[ignore = "needs docker and python"]
 fn interactive_init_works_for_containers() {
     let student = Student::in_containers();
+    // Under its usual name, the file would be discovered without any prompt.
+    fs::rename(student.folder.path().join("docker-compose.yml"), student.folder.path().join("nodes.yml")).unwrap();
     dialogue(
         &student,
         &[
             ("Number [1]: ", "2"),
-            ("The Compose file [docker-compose.yml]: ", ""),
+            ("The Compose file [docker-compose.yml]: ", "nodes.yml"),
             ("The leader's service [leader]: ", ""),
             ("The followers' services; {index} counts from 1 [follower{index}]: ", "f{index}"),
             ("The port on which each node listens in its container [8080]: ", ""),

@@ -6,11 +6,15 @@
 //! [`load`] generates the workload, injects faults and records the results through any session. Start reading at
 //! [`load::record()`].
 //!
+//! [`discovery`] finds the [`mapping`] of a student's nodes from their Compose file, and [`probe`] tests a mapping.
+//!
 //! [`sim`] runs the same workload in virtual time against labnode, the reference implementation of a replicated store.
 
 pub mod catalog;
+pub mod discovery;
 pub mod load;
 pub mod machine;
+pub mod mapping;
 pub mod measure;
 pub mod nodes;
 pub mod probe;

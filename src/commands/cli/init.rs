@@ -5,7 +5,7 @@ use clap::{Args, ValueEnum};
 use crate::config::ExperimentName;
 use crate::model::{Followers, Millis};
 
-/// `labctl init`. On a terminal, it prompts for omitted values.
+/// `labctl init`. It discovers omitted values from a Compose file, or prompts for them on a terminal.
 #[derive(Debug, Clone, Default, PartialEq, Args)]
 pub struct Init {
     /// Name for your system, also used for its experiment [default: mine]
@@ -20,14 +20,14 @@ pub struct Init {
     /// Compose file that runs the nodes in containers; can be combined with --command
     #[arg(long, value_name = "FILE", help_heading = "How nodes start")]
     pub compose: Option<String>,
-    /// The leader's service in the Compose file [default: leader]
-    #[arg(long, value_name = "SERVICE", requires = "compose", help_heading = "How nodes start")]
+    /// The leader's service in the Compose file [default: discovered, or leader]
+    #[arg(long, value_name = "SERVICE", help_heading = "How nodes start")]
     pub leader_service: Option<String>,
-    /// The followers' services in the Compose file; {index} counts from 1 [default: follower{index}]
-    #[arg(long, value_name = "SERVICES", requires = "compose", help_heading = "How nodes start")]
+    /// The followers' services in the Compose file; {index} counts from 1 [default: discovered, or follower{index}]
+    #[arg(long, value_name = "SERVICES", help_heading = "How nodes start")]
     pub follower_services: Option<String>,
-    /// The port on which each node listens in its container [default: 8080]
-    #[arg(long, value_name = "PORT", requires = "compose", help_heading = "How nodes start")]
+    /// The port on which each node listens in its container [default: discovered, or 8080]
+    #[arg(long, value_name = "PORT", help_heading = "How nodes start")]
     pub container_port: Option<u16>,
     /// URLs of nodes that are already running, leader first
     #[arg(long, value_name = "URL,...", value_delimiter = ',', conflicts_with_all = ["command", "compose"],

@@ -194,9 +194,12 @@ pub struct Up {
 /// `labctl probe`.
 #[derive(Debug, Args)]
 pub struct Probe {
-    /// Name of an experiment or of a `[system.NAME]` table
-    #[arg(value_name = "NAME")]
+    /// Name of an experiment or of a `[system.NAME]` table [default: the default experiment]
+    #[arg(value_name = "NAME", default_value = "", hide_default_value = true)]
     pub name: String,
+    /// The same as NAME
+    #[arg(short, long, value_name = "NAME", conflicts_with = "name")]
+    pub experiment: Option<String>,
     /// The write quorum [default: the first in the experiment's list]
     #[arg(short, long, value_name = "W")]
     pub quorum: Option<Quorum>,

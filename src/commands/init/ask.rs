@@ -1,17 +1,18 @@
 //! The questions that `labctl init` asks. A question is skipped if a flag answers it.
 
 use anyhow::Context;
+use labctl_run::mapping::{
+    self, Api, Compose, Delays, Description, Dump, FollowerServices, NODE_VARIABLES, NodeEnvironment, QuorumSetting,
+    Read, Start,
+};
 
 use super::questions::{self, Questions};
-use super::render::{
-    Answers, Compose, DelayAnswer, DumpAnswer, InterfaceAnswer, NODE_VARIABLES, NodeEnvironment, QuorumAnswer, Start,
-};
 use crate::commands::cli::{DelayUnit, DelayedBy, Init, Interface, QuorumTold, millis};
 use crate::config::ExperimentName;
 use crate::model::{Followers, Millis};
 
 /// Combines the flags with the user's answers.
-pub(super) fn collect(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Answers> {
+pub(super) fn collect(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Description> {
     let name = args.name.as_ref().map(ToString::to_string);
     let name =
         questions.text("--name", name.as_deref(), "Name of your system", "mine", str::parse::<ExperimentName>)?;
@@ -51,8 +52,8 @@ pub(super) fn collect(args: &Init, questions: &mut Questions<'_>) -> anyhow::Res
     };
     let shortest = bound("--min-delay-ms", args.min_delay_ms, "Minimum replication delay, in ms", "0")?;
     let longest = bound("--max-delay-ms", args.max_delay_ms, "Maximum replication delay, in ms", "1000")?;
-    let node_environment = node_environment(args)?;
-    Ok(Answers {
+    let node_environment = Some(node_environment(args)?);
+    Ok(Description {
         name,
         followers,
         start,
@@ -137,11 +138,11 @@ fn compose(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Compose
         "8080",
         port,
     )?;
-    Ok(Compose { file, leader, followers, port })
+    Ok(Compose { file, leader, followers: FollowerServices::Pattern(followers), port, follower_ports: Vec::new() })
 }
 
 /// Asks for the requests of a custom API.
-fn paths(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<InterfaceAnswer> {
+fn paths(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Api> {
     questions.print("Enter each request as a method, a path and an optional JSON body. Filters use jq syntax.")?;
     questions.print("To send W with each write, include {quorum}, or \"{quorum_number}\" for a JSON number.")?;
     let write = r#"PUT /kv/{key} {"value": "{value}"}"#;
@@ -166,32 +167,33 @@ fn paths(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Interface
     let unless_none = |text: &str| if text == "none" { Ok(None) } else { questions::request(text).map(Some) };
     let question = "Read request (`none` if unsupported)";
     let read = questions.text("--read", args.read.as_deref(), question, "GET /kv/{key}", unless_none)?;
-    let read = read.map(|read| {
+    let read = read.map(|request| {
         let question = "Filter that extracts the value from the response";
-        anyhow::Ok((read, questions.text("--value", args.value.as_deref(), question, ".value", non_empty)?))
+        let value = questions.text("--value", args.value.as_deref(), question, ".value", non_empty)?;
+        anyhow::Ok(Read { request, value, absent: None })
     });
     let read = read.transpose()?;
     let question = "Request for all of a node's data (`reads` to read each key, `none` if unsupported)";
     let default = if read.is_some() { "reads" } else { "none" };
     let parse_dump = |text: &str| if text == "reads" { Ok(None) } else { unless_none(text).map(Some) };
     let dump = match questions.text("--dump", args.dump.as_deref(), question, default, parse_dump)? {
-        None => DumpAnswer::Reads,
-        Some(None) => DumpAnswer::Nothing,
+        None => Dump::Reads,
+        Some(None) => Dump::Nothing,
         Some(Some(request)) => {
             let question = "Filter that extracts the {key, value} entries";
             let entries = questions.text("--entries", args.entries.as_deref(), question, "to_entries[]", non_empty)?;
-            DumpAnswer::Request(request, entries)
+            Dump::Request(request, entries)
         }
     };
-    Ok(InterfaceAnswer { write, status, ok, read, dump })
+    Ok(Api { write, status, ok, read, dump })
 }
 
 fn quorum(
     args: &Init,
     start: &Start,
-    paths: Option<&InterfaceAnswer>,
+    paths: Option<&Api>,
     questions: &mut Questions<'_>,
-) -> anyhow::Result<QuorumAnswer> {
+) -> anyhow::Result<QuorumSetting> {
     let in_writes = paths.is_some_and(|paths| {
         let body = paths.write.json.as_ref().map(ToString::to_string).unwrap_or_default();
         ["{quorum}", "{quorum_number}"].iter().any(|name| paths.write.line.contains(name) || body.contains(name))
@@ -212,11 +214,11 @@ fn quorum(
             let question = "Variable that sets W";
             let is_asked = matches!(start, Start::Started { .. }) && paths.is_some();
             let given = args.quorum_variable.as_deref().or((!is_asked).then_some("WRITE_QUORUM"));
-            QuorumAnswer::PerStart(questions.text("--quorum-variable", given, question, "WRITE_QUORUM", non_empty)?)
+            QuorumSetting::PerStart(questions.text("--quorum-variable", given, question, "WRITE_QUORUM", non_empty)?)
         }
         QuorumTold::ByRequest => {
             let default = r#"POST /config {"quorum": "{quorum_number}"}"#;
-            QuorumAnswer::ByRequest(questions.text(
+            QuorumSetting::ByRequest(questions.text(
                 "--set-quorum",
                 args.set_quorum.as_deref(),
                 "Request that sets W",
@@ -224,16 +226,11 @@ fn quorum(
                 questions::request,
             )?)
         }
-        QuorumTold::PerWrite => QuorumAnswer::PerWrite,
+        QuorumTold::PerWrite => QuorumSetting::PerWrite,
     })
 }
 
-fn delays(
-    args: &Init,
-    start: &Start,
-    interface: Interface,
-    questions: &mut Questions<'_>,
-) -> anyhow::Result<DelayAnswer> {
+fn delays(args: &Init, start: &Start, interface: Interface, questions: &mut Questions<'_>) -> anyhow::Result<Delays> {
     let is_started = matches!(start, Start::Started { .. });
     let given = args.delays.or((!is_started).then_some(DelayedBy::Own));
     let by = questions.choose(
@@ -245,20 +242,19 @@ fn delays(
         ],
     )?;
     if by == DelayedBy::Proxies {
-        return Ok(DelayAnswer::Proxies);
+        return Ok(Delays::Proxies);
     }
-    let pair = |text: &str| match text.split_once(',') {
-        Some((shortest, longest)) if !shortest.is_empty() && !longest.is_empty() => {
-            Ok((shortest.trim().to_owned(), longest.trim().to_owned()))
-        }
-        _ => Err("it must be two variables, such as MIN_DELAY_MS,MAX_DELAY_MS".to_owned()),
-    };
     let default = "MIN_DELAY_MS,MAX_DELAY_MS";
     // The lab's interface fixes these variables, and nodes that are already running receive none.
     let is_asked = is_started && interface == Interface::Paths;
     let given = args.delay_variables.as_deref().or((!is_asked).then_some(default));
-    let variables =
-        questions.text("--delay-variables", given, "Variables for the minimum and maximum delay", default, pair)?;
+    let variables = questions.text(
+        "--delay-variables",
+        given,
+        "Variables for the minimum and maximum delay",
+        default,
+        delay_variables,
+    )?;
     let unit = match args.delay_unit {
         Some(unit) => unit,
         None if !is_asked => DelayUnit::Ms,
@@ -268,5 +264,21 @@ fn delays(
             &[(DelayUnit::Ms, "milliseconds"), (DelayUnit::S, "seconds")],
         )?,
     };
-    Ok(DelayAnswer::Own { variables, unit })
+    Ok(Delays::Own { variables, unit: delay_unit(unit) })
+}
+
+pub(super) fn delay_variables(text: &str) -> Result<(String, String), String> {
+    match text.split_once(',') {
+        Some((shortest, longest)) if !shortest.is_empty() && !longest.is_empty() => {
+            Ok((shortest.trim().to_owned(), longest.trim().to_owned()))
+        }
+        _ => Err("it must be two variables, such as MIN_DELAY_MS,MAX_DELAY_MS".to_owned()),
+    }
+}
+
+pub(super) fn delay_unit(unit: DelayUnit) -> mapping::DelayUnit {
+    match unit {
+        DelayUnit::Ms => mapping::DelayUnit::Ms,
+        DelayUnit::S => mapping::DelayUnit::S,
+    }
 }

@@ -1,7 +1,6 @@
 //! `labctl init --experiment`: copies built-in experiments into the user's file.
 
 use std::fs;
-use std::io::Write as _;
 use std::path::Path;
 
 use anyhow::Context;
@@ -9,7 +8,7 @@ use anyhow::Context;
 use crate::catalog;
 use crate::commands::cli::ExperimentSelection;
 use crate::commands::experiments::unknown;
-use crate::commands::output::say;
+use crate::commands::output::{say, write_file};
 use crate::config::{Config, Section};
 use crate::systems::KINDS;
 
@@ -30,9 +29,9 @@ pub(super) fn append(file: &Path, entries: Vec<Section<'_>>) -> anyhow::Result<(
     let addition: String = added.iter().flat_map(|entry| ["\n", entry.text, "\n"]).collect();
     let mut content = fs::read(file).with_context(|| format!("{}: cannot read", file.display()))?;
     content.extend(addition.bytes());
-    Config::from_bytes(content, file, &KINDS).context("nothing was copied, because the result would be invalid")?;
-    let written = fs::File::options().append(true).open(file).and_then(|mut file| file.write_all(addition.as_bytes()));
-    written.with_context(|| format!("{}: cannot write", file.display()))?;
+    Config::from_bytes(content.clone(), file, &KINDS)
+        .context("nothing was copied, because the result would be invalid")?;
+    write_file(file, &content)?;
     kept.iter().for_each(|entry| say!("kept `{}`, which {} already defines", entry.name, file.display()));
     added.iter().for_each(|entry| say!("added `{}` to {}", entry.name, file.display()));
     Ok(())

@@ -2,29 +2,29 @@
 
 mod ask;
 mod copy;
+mod discover;
 mod questions;
-mod render;
 #[cfg(test)]
 mod tests;
 
-use std::fs::File;
-use std::io::{self, ErrorKind, IsTerminal, Write as _};
+use std::io::{self, ErrorKind, IsTerminal};
 use std::path::Path;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{anyhow, bail};
 use labctl_core::input::without_passwords;
+use labctl_core::suggestion::Suggestion;
+use labctl_run::mapping::render;
 
 use self::ask::collect;
 use self::questions::Questions;
-use super::experiments;
-use super::output::say;
+use super::output::{say, write_file};
 use crate::catalog;
 use crate::commands::cli::{Exit, Init, Interface, Paths};
 use crate::config::{Problem, parse};
 use crate::systems::KINDS;
 
 /// Creates an `experiments.toml`, or copies built-in experiments into an existing one.
-pub(super) fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {
+pub(super) async fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {
     check_interface(args)?;
     let file = &paths.config;
     if args.lab || args.experiment.is_some() {
@@ -33,7 +33,9 @@ pub(super) fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {
     if !args.force && file.symlink_metadata().is_ok() {
         return Err(already_exists(file));
     }
-    let answers = if io::stdin().is_terminal() && io::stderr().is_terminal() {
+    let answers = if let Some(compose_file) = discover::compose_file(args)? {
+        discover::describe(&compose_file, file, args).await?
+    } else if io::stdin().is_terminal() && io::stderr().is_terminal() {
         let (mut input, mut output) = (io::stdin().lock(), io::stderr());
         collect(args, &mut Questions::on(&mut input, &mut output))?
     } else {
@@ -43,14 +45,12 @@ pub(super) fn init(paths: &Paths, args: &Init) -> anyhow::Result<Exit> {
     if KINDS.iter().any(|kind| kind.name() == answers.name.as_str()) {
         bail!("{} is the name of a built-in system; choose another name with --name", answers.name);
     }
-    let text = render::render(&answers);
+    let text = render(&answers);
     check(&text)?;
     write(file, &text, args.force)?;
-    let config =
-        if file == Path::new(experiments::FILE) { String::new() } else { format!(" --config {}", file.display()) };
     say!("wrote {}", file.display());
-    say!("next: labctl probe {}{config}   (one write, one read, one dump)", answers.name);
-    say!("      labctl run all{config}    (run the experiment and write the report)");
+    say!("next: {}   (test the mapping)", paths.suggest(Suggestion::new("probe")));
+    say!("      {}   (run the experiment and write the report)", paths.suggest(Suggestion::new("run").arg("all")));
     Ok(Exit::Success)
 }
 
@@ -123,10 +123,8 @@ fn check(text: &str) -> anyhow::Result<()> {
 
 /// Writes the file, overwriting an existing file only if `force` is set.
 fn write(file: &Path, text: &str, force: bool) -> anyhow::Result<()> {
-    let opened = if force { File::create(file) } else { File::create_new(file) };
-    let mut open = match opened {
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => return Err(already_exists(file)),
-        opened => opened.with_context(|| format!("{}: cannot write", file.display()))?,
-    };
-    open.write_all(text.as_bytes()).with_context(|| format!("{}: cannot write", file.display()))
+    if !force && file.symlink_metadata().is_ok() {
+        return Err(already_exists(file));
+    }
+    write_file(file, text.as_bytes())
 }

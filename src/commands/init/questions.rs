@@ -3,6 +3,7 @@
 use std::io::{BufRead, Write};
 
 use anyhow::{Context, anyhow, bail};
+use labctl_run::mapping::RequestText;
 use serde_json::Value;
 
 /// Prompts on a terminal, or uses the defaults if there is none.
@@ -113,14 +114,6 @@ pub(super) fn command(line: &str) -> Result<Vec<String>, String> {
     }
     words.extend(word);
     if words.is_empty() { Err("the command must not be empty".to_owned()) } else { Ok(words) }
-}
-
-/// An HTTP request with an optional JSON body.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) struct RequestText {
-    /// Method and path.
-    pub(super) line: String,
-    pub(super) json: Option<Value>,
 }
 
 /// Reads `METHOD /path` or `METHOD /path {"json": ...}`.

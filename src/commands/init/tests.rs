@@ -17,7 +17,7 @@ fn args(arguments: &[&str]) -> Init {
 fn dialogue(arguments: &[&str], typed: &str) -> (String, anyhow::Result<String>) {
     let (mut input, mut output) = (typed.as_bytes(), Vec::new());
     let answers = collect(&args(arguments), &mut Questions::on(&mut input, &mut output));
-    let file = answers.map(|answers| render::render(&answers));
+    let file = answers.map(|answers| render(&answers));
     file.iter().for_each(|file| super::check(file).unwrap());
     (String::from_utf8(output).unwrap(), file)
 }
@@ -26,7 +26,7 @@ fn dialogue(arguments: &[&str], typed: &str) -> (String, anyhow::Result<String>)
 fn file(arguments: &[&str]) -> String {
     let args = args(arguments);
     check_flags(&args).unwrap();
-    let file = render::render(&collect(&args, &mut Questions::non_interactive()).unwrap());
+    let file = render(&collect(&args, &mut Questions::non_interactive()).unwrap());
     super::check(&file).unwrap();
     file
 }

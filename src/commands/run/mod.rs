@@ -1,5 +1,6 @@
 //! `labctl run`: turns each selected experiment into a job per round, runs its quorums, and writes the report.
 
+mod discovered;
 mod integration;
 mod job;
 mod list;
@@ -66,7 +67,15 @@ const STARTING: &str = "exiting";
 
 /// Runs the selected experiments one after the other.
 pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
-    let config = experiments::read(paths)?;
+    let activity = Activity::new(STARTING);
+    let (config, cancel) = match discovered::lab(paths, args)? {
+        Some(file) if args.dry_run => return Ok(discovered::describe(&file)),
+        Some(file) => {
+            let cancel = signals::cancel_on_signal(activity.clone())?;
+            (discovered::config(&file, &activity, &cancel).await?, Some(cancel))
+        }
+        None => (experiments::read(paths)?, None),
+    };
     if args.list {
         list::print(&config, paths);
         return Ok(Exit::Success);
@@ -101,8 +110,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     if let Some(seed) = args.seed {
         note!("seed {seed}");
     }
-    let activity = Activity::new(STARTING);
-    let cancel = signals::cancel_on_signal(activity.clone())?;
+    let cancel = cancel.map_or_else(|| signals::cancel_on_signal(activity.clone()), Ok)?;
     let mut finished = Vec::new();
     for job in &jobs {
         let done = run_job(job, paths, args, &presentation, &cancel, &activity)

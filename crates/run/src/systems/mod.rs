@@ -22,6 +22,7 @@ mod start;
 mod tests;
 mod traits;
 
+pub(crate) use self::connections::plain_client;
 pub use self::delays::Quiet;
 pub use self::explained::{Explained, Rule};
 pub use self::labnode::{Clock, limits, program};

@@ -1,10 +1,18 @@
-//! Sends a few test requests to a system, and checks that the responses agree with each other.
+//! Sends a few test requests to a system, and checks that the responses agree with each other and with the settings.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+mod effects;
+pub(crate) mod observe;
+mod trial;
+pub(crate) mod writes;
 
+use std::time::Duration;
+
+pub use self::effects::{Effect, Effects, Subject, Verdict, test_effects};
+pub use self::trial::Trial;
+use self::writes::planned;
 use crate::systems::{Clock, Explained, PlannedWrite, ProbeStep, Session};
 use labctl_core::config::Experiment;
-use labctl_core::model::{NodeId, TimeSpan, WriteId, WriteOutcome};
+use labctl_core::model::{NodeId, TimeSpan, WriteOutcome};
 
 /// How long to wait for replication beyond the longest network delay.
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(2);
@@ -21,6 +29,8 @@ pub struct Probed {
     pub steps: Vec<(&'static str, Explained)>,
     /// Problems with the system or its configured requests. If there are none, the system can be measured.
     pub problems: Vec<String>,
+    /// Whether the last problem is that no follower received the write.
+    is_unreplicated: bool,
 }
 
 /// Writes to the leader, then reads and dumps the leader and one follower. Failures are recorded as problems.
@@ -56,6 +66,7 @@ pub async fn probe_session(session: &dyn Session, experiment: &Experiment, clock
             let may_lack_path =
                 probed.steps.iter().any(|(_, step)| !step.node.is_leader() && step.is_absent_by_status());
             let path = if may_lack_path { "that followers serve the read path, and " } else { "" };
+            probed.is_unreplicated = true;
             probed.problems.push(format!(
                 "no follower has the write after {0:.1} s: check {path}that the leader receives the follower \
                  addresses in the format it expects. Pass the addresses in [system.{1}.environment]; to omit the \
@@ -67,12 +78,6 @@ pub async fn probe_session(session: &dyn Session, experiment: &Experiment, clock
         }
     }
     probed
-}
-
-fn planned(id: u64, key: &str) -> PlannedWrite {
-    // Use a unique value, because nodes that were already running may contain data from an earlier probe.
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    PlannedWrite { id: WriteId::new(id), key: key.into(), value: format!("value-{}", now.as_micros()) }
 }
 
 /// Whether the node supports dumps or reads.
@@ -101,6 +106,26 @@ async fn arrival(
 }
 
 impl Probed {
+    /// Whether the leader responded as the mapping expects, which [`test_effects`] requires.
+    pub fn is_leader_usable(&self) -> bool {
+        self.problems.is_empty() || self.is_unreplicated
+    }
+
+    /// Adds the refuted effects to the problems. `quorum` is the W of the probe.
+    pub fn add_effects(&mut self, effects: &Effects, quorum: u32) {
+        if let Some(larger) = effects.replicates_at.filter(|larger| self.is_unreplicated && *larger > quorum) {
+            // The followers' addresses are correct after all.
+            self.problems = vec![format!(
+                "no follower has the write at W = {quorum}, but replication works at W = {larger}: the leader \
+                 probably counts itself, and sends nothing when it alone is a quorum"
+            )];
+        } else if self.is_unreplicated {
+            return;
+        }
+        let refuted = effects.tested.iter().filter(|effect| effect.verdict == Verdict::Refuted);
+        self.problems.extend(refuted.map(|effect| format!("{}: {}", effect.subject.name(), effect.evidence)));
+    }
+
     /// Sends a write. Returns its version if it succeeded and the response includes one.
     async fn write(&mut self, session: &dyn Session, write: &PlannedWrite, what: &'static str) -> Option<u64> {
         let explained = match session.explain(ProbeStep::Write(write)).await {

@@ -1,102 +1,22 @@
-//! Generates an `experiments.toml` from the user's answers.
+//! Formats a description as a commented `experiments.toml`.
 
 use std::fmt::Write as _;
 
 use serde_json::Value;
 
-use super::questions::RequestText;
-use crate::commands::cli::DelayUnit;
-use crate::config::ExperimentName;
-use crate::model::{Followers, Millis};
+use super::description::{
+    Api, Compose, DelayUnit, Delays, Description, Dump, FollowerServices, NODE_VARIABLES, NodeEnvironment,
+    QuorumSetting, Read, RequestText, Start,
+};
+use labctl_core::model::Millis;
 
-/// The user's description of a system.
-#[derive(Debug)]
-pub(super) struct Answers {
-    /// The name of both the system and its experiment.
-    pub(super) name: ExperimentName,
-    pub(super) followers: Followers,
-    pub(super) start: Start,
-    pub(super) node_environment: NodeEnvironment,
-    /// The custom API, or `None` for the lab's API.
-    pub(super) paths: Option<InterfaceAnswer>,
-    pub(super) quorum: QuorumAnswer,
-    pub(super) counts_leader: bool,
-    pub(super) delays: DelayAnswer,
-    /// The minimum and maximum replication delay.
-    pub(super) bounds_ms: (Millis, Millis),
-}
-
-/// The environment variables that configure a node at startup.
-#[derive(Debug)]
-pub(super) struct NodeEnvironment {
-    /// The names of the role, follower list and port variables.
-    pub(super) variables: [String; 3],
-    /// The format of a follower's address. `None` means a URL.
-    pub(super) follower: Option<String>,
-    /// Custom values for the leader and follower roles.
-    pub(super) roles: Option<[String; 2]>,
-}
-
-#[derive(Debug)]
-pub(super) enum Start {
-    /// labctl starts the nodes. At least one of the two methods is set.
-    Started { command: Option<Vec<String>>, compose: Option<Compose> },
-    /// The addresses of nodes that are already running, leader first.
-    Running(Vec<String>),
-}
-
-/// Which services of a Compose file are the nodes.
-#[derive(Debug)]
-pub(super) struct Compose {
-    pub(super) file: String,
-    pub(super) leader: String,
-    pub(super) followers: String,
-    pub(super) port: u16,
-}
-
-/// The requests and response filters of a custom API.
-#[derive(Debug)]
-pub(super) struct InterfaceAnswer {
-    pub(super) write: RequestText,
-    pub(super) status: Vec<u16>,
-    pub(super) ok: Option<String>,
-    /// The read request and its value filter, or `None` if reads are unsupported.
-    pub(super) read: Option<(RequestText, String)>,
-    pub(super) dump: DumpAnswer,
-}
-
-/// How to retrieve all of a node's data.
-#[derive(Debug)]
-pub(super) enum DumpAnswer {
-    Request(RequestText, String),
-    /// Read each key separately.
-    Reads,
-    Nothing,
-}
-
-/// How W is configured: by a variable, by a request to the leader, or with each write.
-#[derive(Debug)]
-pub(super) enum QuorumAnswer {
-    PerStart(String),
-    ByRequest(RequestText),
-    PerWrite,
-}
-
-/// Whether the nodes or labctl's proxies delay replication messages.
-#[derive(Debug)]
-pub(super) enum DelayAnswer {
-    Own { variables: (String, String), unit: DelayUnit },
-    Proxies,
-}
-
-/// The default names of the role, follower list and port variables.
-pub(super) const NODE_VARIABLES: [&str; 3] = ["ROLE", "FOLLOWERS", "PORT"];
 /// The `lab` preset already sets these variables, so the generated file omits them.
 const LAB_QUORUM: &str = "WRITE_QUORUM";
 const LAB_DELAYS: (&str, &str) = ("MIN_DELAY_MS", "MAX_DELAY_MS");
 
-pub(super) fn render(answers: &Answers) -> String {
-    let name = answers.name.as_str();
+/// The text of the `experiments.toml`.
+pub fn render(system: &Description) -> String {
+    let name = system.name.as_str();
     let mut text = format!(
         r#"# How labctl starts {name}, and how it talks to it. `labctl validate` checks this file, `labctl probe {name}` tries
 # it on running nodes, and `labctl run all` measures the system.
@@ -123,23 +43,23 @@ keys = 10
 [system.{name}]
 kind = "http"
 "#,
-        quorums = commented(&format!("quorums = {}", quorums(answers)), quorums_comment(answers)),
-        followers = answers.followers,
-        shortest = answers.bounds_ms.0,
-        longest = answers.bounds_ms.1,
-        concurrency = concurrency(answers.bounds_ms.1),
+        quorums = commented(&format!("quorums = {}", quorums(system)), quorums_comment(system)),
+        followers = system.followers,
+        shortest = system.bounds_ms.0,
+        longest = system.bounds_ms.1,
+        concurrency = concurrency(system.bounds_ms.1),
     );
-    head(&mut text, answers);
-    start(&mut text, name, answers);
-    environment(&mut text, name, answers);
-    if let QuorumAnswer::ByRequest(request) = &answers.quorum {
+    head(&mut text, system);
+    start(&mut text, name, system);
+    environment(&mut text, name, system);
+    if let QuorumSetting::ByRequest(request) = &system.quorum {
         let _ = write!(
             text,
             "\n# Sets W before the workload starts.\n[system.{name}.set_quorum]\n{}",
             request_keys(request)
         );
     }
-    if let Some(paths) = &answers.paths {
+    if let Some(paths) = &system.paths {
         mapping(&mut text, name, paths);
     }
     text
@@ -167,70 +87,67 @@ fn concurrency(longest: Millis) -> String {
 }
 
 /// The quorums to run: 1 to the follower count, provided that labctl can set W.
-fn quorums(answers: &Answers) -> String {
-    if matches!((&answers.start, &answers.quorum), (Start::Running(_), QuorumAnswer::PerStart(_))) {
+fn quorums(system: &Description) -> String {
+    if matches!((&system.start, &system.quorum), (Start::Running(_), QuorumSetting::PerStart(_))) {
         return "[1]".to_owned();
     }
-    let all: Vec<String> = (1..=answers.followers.get()).map(|quorum| quorum.to_string()).collect();
+    let all: Vec<String> = (1..=system.followers.get()).map(|quorum| quorum.to_string()).collect();
     format!("[{}]", all.join(", "))
 }
 
 /// The comment for the `quorums` key.
-fn quorums_comment(answers: &Answers) -> &'static str {
-    match (&answers.start, &answers.quorum) {
+fn quorums_comment(system: &Description) -> &'static str {
+    match (&system.start, &system.quorum) {
         (Start::Started { .. }, _) => "values of W; each gets a fresh cluster",
-        (Start::Running(_), QuorumAnswer::PerStart(_)) => "the W that the running nodes were started with",
+        (Start::Running(_), QuorumSetting::PerStart(_)) => "the W that the running nodes were started with",
         (Start::Running(_), _) => "values of W; all use the same running nodes",
     }
 }
 
-fn head(text: &mut String, answers: &Answers) {
-    if answers.paths.is_none() {
+fn head(text: &mut String, system: &Description) {
+    if system.paths.is_none() {
         push(text, "preset = \"lab\"", "PUT and GET /kv/{key}, GET /debug/store, and the lab's variables");
     }
-    let (quorum, how) = match answers.quorum {
-        QuorumAnswer::PerStart(_) => ("quorum = \"per_start\"", "W is set when nodes start"),
-        QuorumAnswer::ByRequest(_) => ("quorum = \"by_request\"", "W is set by a request to the leader"),
-        QuorumAnswer::PerWrite => ("quorum = \"per_write\"", "W is set with each write"),
+    let (quorum, how) = match system.quorum {
+        QuorumSetting::PerStart(_) => ("quorum = \"per_start\"", "W is set when nodes start"),
+        QuorumSetting::ByRequest(_) => ("quorum = \"by_request\"", "W is set by a request to the leader"),
+        QuorumSetting::PerWrite => ("quorum = \"per_write\"", "W is set with each write"),
     };
     push(text, quorum, how);
-    let (counts, comment) = match answers.counts_leader {
+    let (counts, comment) = match system.counts_leader {
         true => ("counts_leader = true", "labctl passes W + 1 to the system"),
         false => ("counts_leader = false", "labctl passes W to the system unchanged"),
     };
     push(text, counts, comment);
-    let (delays, who) = match answers.delays {
-        DelayAnswer::Own { .. } => ("delays = \"own\"", "the nodes delay replication themselves"),
-        DelayAnswer::Proxies => ("delays = \"proxies\"", "labctl's proxies between the nodes delay replication"),
+    let (delays, who) = match system.delays {
+        Delays::Own { .. } => ("delays = \"own\"", "the nodes delay replication themselves"),
+        Delays::Fixed => ("delays = \"own\"", "labctl cannot set the delays; the network above must describe them"),
+        Delays::Proxies => ("delays = \"proxies\"", "labctl's proxies between the nodes delay replication"),
     };
     push(text, delays, who);
 }
 
-fn start(text: &mut String, name: &str, answers: &Answers) {
-    let comment = match &answers.start {
+fn start(text: &mut String, name: &str, system: &Description) {
+    let comment = match &system.start {
+        Start::Started { .. } if system.node_environment.is_none() => "Which services are the nodes.",
         Start::Started { .. } => "How nodes start. {followers} expands to the followers' addresses.",
         Start::Running(_) => "Where the nodes run. labctl does not start or stop them.",
     };
     let _ = write!(text, "\n# {comment}\n[system.{name}.start]\n");
-    let NodeEnvironment { follower, roles, .. } = &answers.node_environment;
-    if let Some(each) = follower {
+    if let Some(NodeEnvironment { follower: Some(each), .. }) = &system.node_environment {
         let _ = writeln!(text, "follower_list = {{ each = {} }}", quoted(each));
     }
-    if let Some([leader, follower]) = roles {
+    if let Some(NodeEnvironment { roles: Some([leader, follower]), .. }) = &system.node_environment {
         let _ = writeln!(text, "roles = {{ leader = {}, follower = {} }}", quoted(leader), quoted(follower));
     }
-    match &answers.start {
+    match &system.start {
         Start::Started { command, compose } => {
             if let Some(command) = command {
                 let words: Vec<String> = command.iter().map(|word| quoted(word)).collect();
                 let _ = writeln!(text, "command = [{}]", words.join(", "));
             }
-            if let Some(Compose { file, leader, followers, port }) = compose {
-                let (file, leader, followers) = (quoted(file), quoted(leader), quoted(followers));
-                let _ = writeln!(
-                    text,
-                    "compose = {{ file = {file}, leader = {leader}, followers = {followers}, port = {port} }}"
-                );
+            if let Some(compose) = compose {
+                let _ = writeln!(text, "compose = {{ {} }}", compose_keys(compose));
             }
         }
         Start::Running(urls) => {
@@ -242,21 +159,34 @@ fn start(text: &mut String, name: &str, answers: &Answers) {
     }
 }
 
-fn environment(text: &mut String, name: &str, answers: &Answers) {
-    if matches!(answers.start, Start::Running(_)) {
+fn compose_keys(Compose { file, leader, followers, port, follower_ports }: &Compose) -> String {
+    let followers = match followers {
+        FollowerServices::Pattern(pattern) => quoted(pattern),
+        FollowerServices::Names(names) => inline(&names.as_slice().into()),
+    };
+    let ports = match follower_ports.as_slice() {
+        [] => format!("port = {port}"),
+        ports => format!("leader_port = {port}, port = {ports:?}"),
+    };
+    format!("file = {}, leader = {}, followers = {followers}, {ports}", quoted(file), quoted(leader))
+}
+
+fn environment(text: &mut String, name: &str, system: &Description) {
+    if matches!(system.start, Start::Running(_)) {
         return;
     }
-    let is_lab = answers.paths.is_none();
+    let is_lab = system.paths.is_none();
     let mut variables: Vec<(&str, &str)> = Vec::new();
-    let custom = answers.node_environment.variables.iter().zip(NODE_VARIABLES).zip(["{role}", "{followers}", "{port}"]);
+    let custom = system.node_environment.iter().flat_map(|node| &node.variables);
+    let custom = custom.zip(NODE_VARIABLES).zip(["{role}", "{followers}", "{port}"]);
     let custom = custom.filter(|((variable, default), _)| !is_lab || variable != default);
     variables.extend(custom.map(|((variable, _), value)| (variable.as_str(), value)));
-    if let QuorumAnswer::PerStart(variable) = &answers.quorum
+    if let QuorumSetting::PerStart(variable) = &system.quorum
         && !(is_lab && variable == LAB_QUORUM)
     {
         variables.push((variable, "{quorum}"));
     }
-    if let DelayAnswer::Own { variables: (shortest, longest), unit } = &answers.delays
+    if let Delays::Own { variables: (shortest, longest), unit } = &system.delays
         && !(is_lab && *unit == DelayUnit::Ms && (shortest.as_str(), longest.as_str()) == LAB_DELAYS)
     {
         let (min, max) = match unit {
@@ -268,35 +198,46 @@ fn environment(text: &mut String, name: &str, answers: &Answers) {
     if variables.is_empty() {
         return;
     }
-    let _ = write!(text, "\n# Variables of each node; {{role}} is leader or follower.\n[system.{name}.environment]\n");
+    let comment = match system.node_environment {
+        Some(_) => "Variables of each node; {role} is leader or follower.",
+        None => "Variables that replace those in the Compose file.",
+    };
+    let _ = write!(text, "\n# {comment}\n[system.{name}.environment]\n");
     for (variable, value) in variables {
         let _ = writeln!(text, "{} = {}", key(variable), quoted(value));
     }
 }
 
-fn mapping(text: &mut String, name: &str, paths: &InterfaceAnswer) {
+fn mapping(text: &mut String, name: &str, paths: &Api) {
     let _ = write!(text, "\n# A write, to the leader.\n[system.{name}.write]\n{}", request_keys(&paths.write));
     let statuses: Vec<String> = paths.status.iter().map(ToString::to_string).collect();
     push(text, &format!("status = [{}]", statuses.join(", ")), "other codes mean failed (400 or above) or unknown");
     if let Some(ok) = &paths.ok {
         let _ = writeln!(text, "ok = {}", quoted(ok));
     }
-    if let Some((read, value)) = &paths.read {
+    if let Some(Read { request, value, absent }) = &paths.read {
         let _ = write!(
             text,
             "\n# A read, from any node; 404 or null means that the key is absent.\n[system.{name}.read]\n"
         );
-        let _ = writeln!(text, "{}value = {}", request_keys(read), quoted(value));
+        let _ = writeln!(text, "{}value = {}", request_keys(request), quoted(value));
+        if let Some(status) = absent {
+            let _ = writeln!(text, "absent = [404, {status}]");
+        }
     }
-    if !matches!(paths.dump, DumpAnswer::Nothing) {
+    if !matches!(paths.dump, Dump::Nothing) {
         let _ = write!(text, "\n# Retrieves all of a node's data.\n[system.{name}.dump]\n");
     }
     match &paths.dump {
-        DumpAnswer::Request(request, entries) => {
+        Dump::Request(request, entries) => {
             let _ = writeln!(text, "{}entries = {}", request_keys(request), quoted(entries));
         }
-        DumpAnswer::Reads => push(text, "by = \"reads\"", "read each key separately"),
-        DumpAnswer::Nothing => {}
+        Dump::OfFollowers(request, entries) => {
+            let _ = writeln!(text, "{}entries = {}", request_keys(request), quoted(entries));
+            push(text, "of = \"followers\"", "the leader is read key by key");
+        }
+        Dump::Reads => push(text, "by = \"reads\"", "read each key separately"),
+        Dump::Nothing => {}
     }
 }
 

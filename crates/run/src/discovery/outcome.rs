@@ -1,0 +1,99 @@
+//! Learns how the leader reports a missed quorum, by comparing responses while followers are stopped.
+
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
+use serde_json::Value;
+
+use super::filters::{ok_rule, success_flag};
+use super::hints::Hints;
+use super::http::{Http, Response};
+use super::requests::Requests;
+use crate::mapping::{Api, Dump};
+use crate::probe::observe::{Client, Reply};
+use crate::systems::PlannedWrite;
+use labctl_core::model::{NodeId, ignore_poison};
+
+/// What is known about the responses to writes.
+#[derive(Debug, Default)]
+pub(super) struct Outcomes {
+    statuses: BTreeSet<u16>,
+    successes: Vec<Value>,
+    /// The body of a failed write with a successful status.
+    failure: Option<Value>,
+    fails_by_status: bool,
+}
+
+impl Outcomes {
+    pub(super) fn new(responses: &[Response]) -> Self {
+        let mut outcomes = Self::default();
+        for response in responses {
+            outcomes.record(response, false);
+        }
+        outcomes
+    }
+
+    /// Returns whether the response reports a success.
+    pub(super) fn record(&mut self, response: &Response, is_degraded: bool) -> bool {
+        if !response.is_success() || is_degraded && !self.statuses.contains(&response.status) {
+            self.fails_by_status |= is_degraded;
+            return false;
+        }
+        if ok_rule(&self.successes, &response.body).is_some_and(|rule| is_degraded || rule.is_explicit) {
+            self.failure = Some(response.body.clone());
+            return false;
+        }
+        if !is_degraded {
+            self.statuses.insert(response.status);
+            self.successes.push(response.body.clone());
+        }
+        true
+    }
+
+    pub(super) fn ok(&self) -> Option<String> {
+        match &self.failure {
+            Some(failure) => ok_rule(&self.successes, failure).map(|rule| rule.filter),
+            None if self.fails_by_status => None,
+            None => success_flag(self.successes.first()?),
+        }
+    }
+
+    pub(super) fn api(&self, requests: Requests, hints: &Hints) -> Api {
+        let seen = Vec::from_iter(self.statuses.iter().copied());
+        let status = [hints.status.clone(), seen].into_iter().find(|list| !list.is_empty()).unwrap_or(vec![200]);
+        let Requests { write, read, dump, .. } = requests;
+        Api { write, status, ok: hints.ok.clone().or_else(|| self.ok()), read, dump }
+    }
+}
+
+/// Sends the discovered requests, and records the responses to writes.
+pub(super) struct Learner<'a> {
+    pub(super) http: &'a Http,
+    pub(super) requests: &'a Requests,
+    pub(super) outcomes: &'a Mutex<Outcomes>,
+}
+
+impl Client for Learner<'_> {
+    fn write<'a>(&'a self, write: &'a PlannedWrite, is_degraded: bool) -> BoxFuture<'a, Reply> {
+        let reply = self.http.write(&self.requests.write, write).map(move |response| match response {
+            Ok(response) => {
+                let is_success = ignore_poison(self.outcomes.lock()).record(&response, is_degraded);
+                Reply { is_success, text: response.to_string() }
+            }
+            Err(error) => Reply { is_success: false, text: error.to_string() },
+        });
+        reply.boxed()
+    }
+
+    fn holds<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, bool> {
+        let request = match (&self.requests.dump, &self.requests.read) {
+            (Dump::Request(request, _) | Dump::OfFollowers(request, _), _) => request,
+            (_, Some(read)) => &read.request,
+            (_, None) => return async { false }.boxed(),
+        };
+        let response = self.http.read(node, request, write);
+        response.map(|response| response.is_ok_and(|found| found.body.to_string().contains(&write.value))).boxed()
+    }
+}

@@ -1,0 +1,240 @@
+//! Finds the write, read and dump requests by trying the conventional ones. A write counts only if its value can be
+//! read back.
+
+use std::time::Duration;
+
+use serde_json::Value;
+use tokio::time::{Instant, sleep};
+
+use super::conventions::{DUMP_PATHS, PREFIXES, READ_FORMS, READ_NAMES, WRITE_FORMS, WRITE_METHODS, WRITE_NAMES};
+use super::error::Incomplete;
+use super::filters::{contains, dump_entries, read_value};
+use super::hints::Hints;
+use super::http::{Http, NoResponse, Response};
+use crate::mapping::{Dump, Read, RequestText};
+use crate::probe::writes::Writes;
+use crate::systems::PlannedWrite;
+use labctl_core::model::NodeId;
+
+/// The time after which the search gives up, so that nodes that accept every request slowly cannot stall it.
+const SEARCH_LIMIT: Duration = Duration::from_secs(90);
+/// The time for a write to reach the followers if the leader responds early.
+const REPLICATION_WAIT: Duration = Duration::from_secs(2);
+const FLAGS: &str = "--write 'METHOD /PATH JSON' --read 'GET /PATH/{key}' --value FILTER";
+
+/// The requests of an API.
+#[derive(Debug, Clone)]
+pub(super) struct Requests {
+    pub(super) write: RequestText,
+    pub(super) read: Option<Read>,
+    pub(super) dump: Dump,
+    /// The responses to writes while all nodes were running.
+    pub(super) responses: Vec<Response>,
+}
+
+/// Expands `NAME` in each form, once per prefix.
+fn paths(form: &str, names: &[&str], prefix: &str) -> Vec<String> {
+    names.iter().map(|name| format!("{prefix}{}", form.replace("NAME", name))).collect()
+}
+
+fn write_candidates() -> Vec<RequestText> {
+    let mut candidates = Vec::new();
+    for prefix in PREFIXES {
+        for (form, fields) in WRITE_FORMS {
+            let json: Value = fields.iter().map(|field| (*field, format!("{{{field}}}"))).collect();
+            let json = (!fields.is_empty()).then_some(json);
+            for path in paths(form, WRITE_NAMES, prefix) {
+                let lines = WRITE_METHODS.iter().map(|method| format!("{method} {path}"));
+                candidates.extend(lines.map(|line| RequestText { line, json: json.clone() }));
+            }
+        }
+    }
+    candidates
+}
+
+fn get(forms: &[&str], names: &[&str]) -> Vec<RequestText> {
+    let paths = PREFIXES.iter().flat_map(|prefix| forms.iter().flat_map(|form| paths(form, names, prefix)));
+    paths.map(|path| RequestText { line: format!("GET {path}"), json: None }).collect()
+}
+
+/// The requests with which one node returned a written value.
+#[derive(Debug, Default)]
+struct Retrieved {
+    reads: Vec<Read>,
+    dumps: Vec<(RequestText, String)>,
+    /// A request and a response that contains the value in a form that no filter was found for.
+    unparsed: Option<String>,
+}
+
+impl Retrieved {
+    fn is_empty(&self) -> bool {
+        self.reads.is_empty() && self.dumps.is_empty()
+    }
+}
+
+/// The search for one cluster's API.
+pub(super) struct Search<'a> {
+    pub(super) http: &'a Http,
+    pub(super) hints: &'a Hints,
+    pub(super) writes: &'a Writes,
+}
+
+impl Search<'_> {
+    pub(super) async fn run(&self) -> Result<Requests, Incomplete> {
+        let mut notes = Notes::default();
+        let found = tokio::time::timeout_at(Instant::now() + SEARCH_LIMIT, self.find_write(&mut notes)).await;
+        let Ok(Some((request, write, first, leader))) = found else { return Err(notes.into_error()) };
+        let follower = self.retrieve_from_follower(&write).await;
+        // Some APIs return 201 for a new key and 200 for an update.
+        let update = self.http.write(&request, &PlannedWrite { key: write.key, ..self.writes.next() }).await;
+        let responses = first.into_iter().chain(update).filter(Response::is_success).collect();
+        let (read, dump) = choose(leader, follower);
+        Ok(Requests { write: request, read, dump: self.hints.dump.clone().unwrap_or(dump), responses })
+    }
+
+    async fn find_write(&self, notes: &mut Notes) -> Option<(RequestText, PlannedWrite, Option<Response>, Retrieved)> {
+        let candidates = self.hints.write.clone().map_or_else(write_candidates, |given| vec![given]);
+        for request in candidates {
+            let write = self.writes.next();
+            let response = self.http.write(&request, &write).await;
+            // A leader that misses its quorum has usually stored the value, so a server error is still a candidate.
+            let may_be_stored = match &response {
+                Ok(response) => response.is_success() || response.status >= 500 && response.status != 501,
+                Err(error) => *error == NoResponse::Timeout,
+            };
+            notes.add_write(&request, &response);
+            if !may_be_stored {
+                continue;
+            }
+            let retrieved = self.retrieve(NodeId::Leader, &write).await;
+            if !retrieved.is_empty() {
+                return Some((request, write, response.ok(), retrieved));
+            }
+            if let (Some(read), None) = (retrieved.unparsed, &notes.unparsed) {
+                notes.unparsed = Some((request.line, read));
+            }
+        }
+        None
+    }
+
+    async fn retrieve_from_follower(&self, write: &PlannedWrite) -> Retrieved {
+        for wait in [Duration::ZERO, REPLICATION_WAIT] {
+            sleep(wait).await;
+            for node in self.http.followers() {
+                let retrieved = self.retrieve(node, write).await;
+                if !retrieved.is_empty() {
+                    return retrieved;
+                }
+            }
+        }
+        Retrieved::default()
+    }
+
+    async fn retrieve(&self, node: NodeId, write: &PlannedWrite) -> Retrieved {
+        let mut found = Retrieved::default();
+        let reads = self.hints.read.clone().map_or_else(|| get(READ_FORMS, READ_NAMES), Vec::from_iter);
+        for request in reads {
+            let Some(response) = self.response_with_value(node, &request, write).await else { continue };
+            match self.as_read(node, &request, write, &response).await {
+                Some(read) => found.reads.push(read),
+                None => drop(found.unparsed.get_or_insert(format!("{} -> {response}", request.line))),
+            }
+        }
+        let (dumps, given) = match &self.hints.dump {
+            Some(Dump::Request(request, entries)) => (vec![request.clone()], Some(entries)),
+            Some(_) => (Vec::new(), None),
+            None => (get(DUMP_PATHS, &[""]), None),
+        };
+        for request in dumps {
+            let Some(response) = self.response_with_value(node, &request, write).await else { continue };
+            match given.cloned().or_else(|| dump_entries(&response.body, write.key.as_str(), &write.value)) {
+                Some(entries) => found.dumps.push((request, entries)),
+                None => drop(found.unparsed.get_or_insert(format!("{} -> {response}", request.line))),
+            }
+        }
+        found
+    }
+
+    async fn response_with_value(&self, node: NodeId, request: &RequestText, write: &PlannedWrite) -> Option<Response> {
+        let response = self.http.read(node, request, write).await.ok()?;
+        (response.status == 200 && response.body.to_string().contains(&write.value)).then_some(response)
+    }
+
+    /// Derives the rules of a read from its responses for a present and a missing key.
+    async fn as_read(
+        &self,
+        node: NodeId,
+        request: &RequestText,
+        write: &PlannedWrite,
+        found: &Response,
+    ) -> Option<Read> {
+        let missing = self.http.read(node, request, &self.writes.next()).await.ok();
+        if missing.as_ref().is_some_and(|missing| contains(&missing.body, &write.value)) {
+            // The request ignores the key, so it is a dump.
+            return None;
+        }
+        let body = missing.as_ref().filter(|missing| missing.status == 200).map(|missing| &missing.body);
+        let value =
+            self.hints.value.clone().or_else(|| read_value(&found.body, write.key.as_str(), &write.value, body));
+        let absent = missing.map(|missing| missing.status).filter(|status| !matches!(status, 200 | 404 | 500..));
+        Some(Read { request: request.clone(), value: value?, absent })
+    }
+}
+
+/// Prefers requests that the leader and the followers both serve. If no follower returned the value, replication is
+/// broken, which is for the conformance checks to report.
+fn choose(leader: Retrieved, follower: Retrieved) -> (Option<Read>, Dump) {
+    let is_shared = |read: &&Read| follower.is_empty() || follower.reads.iter().any(|its| its.request == read.request);
+    let read = leader.reads.iter().find(is_shared).cloned();
+    let dump = leader.dumps.iter().find(|dump| follower.is_empty() || follower.dumps.contains(dump)).cloned();
+    if let Some((request, entries)) = dump {
+        return (read, Dump::Request(request, entries));
+    }
+    let first = |dumps: Vec<_>| dumps.into_iter().next();
+    match (read.or(leader.reads.into_iter().next()), first(follower.dumps), first(leader.dumps)) {
+        (Some(read), Some((request, entries)), _) => (Some(read), Dump::OfFollowers(request, entries)),
+        (Some(read), None, _) => (Some(read), Dump::Reads),
+        (None, _, Some((request, entries))) => (None, Dump::Request(request, entries)),
+        (None, _, None) => (None, Dump::Nothing),
+    }
+}
+
+/// The observations that explain an unsuccessful search.
+#[derive(Debug, Default)]
+struct Notes {
+    tried: usize,
+    /// The first write that was accepted, and the first that reached an endpoint but was rejected.
+    accepted: Option<String>,
+    rejected: Option<String>,
+    /// A write whose value was returned in an unknown form, and that response.
+    unparsed: Option<(String, String)>,
+}
+
+impl Notes {
+    fn add_write(&mut self, request: &RequestText, response: &Result<Response, NoResponse>) {
+        self.tried += 1;
+        let (slot, text) = match response {
+            Ok(Response { status: 404 | 405 | 501, .. }) => return,
+            Ok(response) if response.is_success() => (&mut self.accepted, response.to_string()),
+            Ok(response) => (&mut self.rejected, response.to_string()),
+            Err(error) => (&mut self.rejected, error.to_string()),
+        };
+        slot.get_or_insert(format!("{} -> {text}", request.line));
+    }
+
+    fn into_error(self) -> Incomplete {
+        if let Some((write, read)) = self.unparsed {
+            let missing = "cannot extract the value from the response to a read, because it is not a JSON string";
+            let flags = r#"--value FILTER`, where FILTER is a jq filter such as `.[rindex(" ") + 1:]"#;
+            return Incomplete::needs(missing, flags)
+                .after(&[format!("write     {write}"), format!("read      {read}")]);
+        }
+        let (missing, seen) = match self.accepted {
+            Some(accepted) => ("cannot find a request that returns a written value".to_owned(), Some(accepted)),
+            None => {
+                (format!("cannot find the write request; the leader accepted none of {}", self.tried), self.rejected)
+            }
+        };
+        Incomplete::needs(missing, FLAGS).after(&Vec::from_iter(seen.map(|seen| format!("tried     {seen}"))))
+    }
+}

@@ -1,0 +1,148 @@
+//! Finds the leader, the followers and their ports among the services of a Compose file.
+
+use std::collections::BTreeSet;
+
+use super::conventions::{
+    FOLLOWERS, HELPERS, LEADER_FLAGS, LEADERS, NUMBERED_FOLLOWERS, PORT_VARIABLES, ROLE_VARIABLES, has_word, words,
+};
+use super::error::Incomplete;
+use super::hints::Hints;
+use crate::mapping::{Compose, FollowerServices};
+use labctl_clusters::Service;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    Leader,
+    Follower,
+}
+
+/// The services that are nodes.
+#[derive(Debug)]
+pub(super) struct Nodes<'a> {
+    pub(super) leader: &'a Service,
+    pub(super) followers: Vec<&'a Service>,
+    leader_port: u16,
+    follower_ports: Vec<u16>,
+}
+
+/// The last role in a name, so that `leader-follower-lab-leader` is a leader.
+fn role_in(name: &str) -> Option<Role> {
+    let name = name.to_lowercase();
+    let last = |list: &[&str]| list.iter().filter_map(|word| name.rfind(word)).max();
+    match (last(LEADERS), last(FOLLOWERS)) {
+        (None, None) => None,
+        (leader, follower) => Some(if leader > follower { Role::Leader } else { Role::Follower }),
+    }
+}
+
+fn role(service: &Service) -> Option<Role> {
+    // `replica` must not match here.
+    let name = service.name.to_lowercase().replace("replication", "").replace("replicated", "");
+    let words = words(&name);
+    if words.iter().rev().find(|word| word.parse::<u32>().is_err()).is_some_and(|last| has_word(last, HELPERS)) {
+        return None;
+    }
+    let value = |name: &&str| service.environment.get(*name).map(|value| value.to_lowercase());
+    let by_flag = LEADER_FLAGS.iter().filter_map(value).find_map(|flag| match flag.as_str() {
+        "true" | "1" | "yes" => Some(Role::Leader),
+        "false" | "0" | "no" => Some(Role::Follower),
+        _ => None,
+    });
+    let is_numbered = matches!(&words[..], [.., word, number]
+        if NUMBERED_FOLLOWERS.contains(&word.as_str()) && number.parse::<u32>().is_ok());
+    let by_name = role_in(&name).or(is_numbered.then_some(Role::Follower));
+    // The name comes first, so that a follower with the wrong role variable is graded as a faulty follower.
+    by_name.or_else(|| ROLE_VARIABLES.iter().filter_map(value).find_map(|role| role_in(&role))).or(by_flag)
+}
+
+/// The services with a role, in natural order: `f2` precedes `f10`.
+pub(super) fn with_role(services: &[Service], wanted: Role) -> Vec<&Service> {
+    let mut found: Vec<&Service> = services.iter().filter(|service| role(service) == Some(wanted)).collect();
+    found.sort_by_key(|service| (service.name.len(), &service.name));
+    found
+}
+
+fn names<'a>(services: impl IntoIterator<Item = &'a Service>) -> String {
+    services.into_iter().map(|service| service.name.as_str()).collect::<Vec<_>>().join(", ")
+}
+
+impl<'a> Nodes<'a> {
+    pub(super) fn find(services: &'a [Service], hints: &Hints) -> Result<Self, Incomplete> {
+        Self::identify(services, hints).map_err(|error| error.after(&[format!("services  {}", names(services))]))
+    }
+
+    fn identify(services: &'a [Service], hints: &Hints) -> Result<Self, Incomplete> {
+        let named = |name: &str| services.iter().find(|service| service.name == name);
+        let leaders = match &hints.leader {
+            Some(name) => named(name).into_iter().collect(),
+            None => with_role(services, Role::Leader),
+        };
+        let leader = match leaders[..] {
+            [leader] => leader,
+            [] => return Err(Incomplete::needs("cannot find the leader's service", "--leader-service SERVICE")),
+            _ => {
+                let missing = format!("cannot tell which service is the leader: {}", names(leaders));
+                return Err(Incomplete::needs(missing, "--leader-service SERVICE"));
+            }
+        };
+        let mut followers = match &hints.followers {
+            Some(pattern) if !pattern.contains("{index}") => named(pattern).into_iter().collect(),
+            Some(pattern) => (1..).map_while(|index| named(&pattern.replace("{index}", &format!("{index}")))).collect(),
+            None => with_role(services, Role::Follower),
+        };
+        followers.retain(|follower| follower.name != leader.name);
+        if followers.is_empty() {
+            return Err(Incomplete::needs("cannot find the followers' services", "--follower-services 'NAME{index}'"));
+        }
+        if let Some(shared) = followers.iter().find(|one| one.replicas > 1 || dialed_ports(leader, one).len() > 1) {
+            let missing = format!("the service {} runs several followers, so labctl cannot stop just one", shared.name);
+            return Err(Incomplete::new(missing, "give each follower its own service in the Compose file"));
+        }
+        let dialed = |follower| dialed_ports(leader, follower).first().copied();
+        let own = |service, variable| own_port(service, variable).or(hints.port);
+        let ports: Vec<Option<u16>> = followers.iter().map(|one| dialed(one).or(own(one, "FOLLOWER_PORT"))).collect();
+        // The nodes usually run the same program, and therefore have the same default port.
+        let common = ports[0].filter(|_| ports.iter().all(|port| *port == ports[0]));
+        let Some(leader_port) = hints.port.or(own(leader, "LEADER_PORT")).or(common) else {
+            let missing = format!("cannot find the port on which {} listens", leader.name);
+            return Err(Incomplete::needs(missing, "--container-port PORT"));
+        };
+        let follower_ports = ports.into_iter().map(|port| port.unwrap_or(leader_port)).collect();
+        Ok(Self { leader, followers, leader_port, follower_ports })
+    }
+
+    pub(super) fn compose(&self, file: &str) -> Compose {
+        let is_shared = self.follower_ports.iter().all(|port| *port == self.leader_port);
+        Compose {
+            file: file.to_owned(),
+            leader: self.leader.name.clone(),
+            followers: FollowerServices::Names(self.followers.iter().map(|service| service.name.clone()).collect()),
+            port: self.leader_port,
+            follower_ports: if is_shared { Vec::new() } else { self.follower_ports.clone() },
+        }
+    }
+
+    /// Each node as `SERVICE:PORT`.
+    pub(super) fn describe(&self) -> String {
+        let followers = self.followers.iter().zip(&self.follower_ports);
+        let followers: Vec<String> = followers.map(|(service, port)| format!("{}:{port}", service.name)).collect();
+        format!("{}:{}; {}", self.leader.name, self.leader_port, followers.join(", "))
+    }
+}
+
+/// The ports with which the leader's variables and command refer to a follower.
+fn dialed_ports(leader: &Service, follower: &Service) -> BTreeSet<u16> {
+    let is_separator = |c: char| !(c.is_alphanumeric() || "-_.:".contains(c));
+    let addresses = leader.environment.values().chain([&leader.command]).flat_map(|text| text.split(is_separator));
+    addresses.filter_map(|address| address.strip_prefix(&follower.name)?.strip_prefix(':')?.parse().ok()).collect()
+}
+
+/// The port that a service's own settings name. `variable` is the port variable that is specific to its role.
+fn own_port(service: &Service, variable: &str) -> Option<u16> {
+    let variables = PORT_VARIABLES.iter().chain([&variable]);
+    let configured = variables.filter_map(|name| service.environment.get(*name)).find_map(|port| port.parse().ok());
+    let argument = service.command.split([' ', '=']).skip_while(|word| *word != "--port").nth(1);
+    let configured = argument.and_then(|port| port.parse().ok()).or(configured);
+    // A published port has been tested by the author, whereas the program may ignore a variable.
+    configured.filter(|port| service.ports.contains(port)).or(service.ports.first().copied()).or(configured)
+}

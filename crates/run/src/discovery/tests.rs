@@ -1,0 +1,164 @@
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::filters::{dump_entries, read_value};
+use super::http::Response;
+use super::locate::is_lab;
+use super::*;
+
+/// The facts that a Compose file yields, or the error.
+fn found_with(compose: &str, env_file: &str, hints: &Hints) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("compose.yml");
+    fs::write(&file, compose).unwrap();
+    fs::write(folder.path().join(".env"), env_file).unwrap();
+    let discovery = Discovery { file: &file, hints, cancel: &CancellationToken::new() };
+    match discovery.draft(&Service::parse_all(compose).unwrap()) {
+        Ok((draft, _, found)) => {
+            discovery.configure(&draft).unwrap();
+            [found, describe_settings(&draft).into()].concat().join("\n")
+        }
+        Err(error) => error.to_string(),
+    }
+}
+
+fn found(compose: &str) -> String {
+    found_with(compose, "", &Hints::default())
+}
+
+#[test]
+fn services_ports_and_variables_follow_the_conventions() {
+    let prefixed = "services:
+  kv-leader: {environment: [WRITE_QUORUM=3, READ_QUORUM=1, MIN_DELAY=0, MAX_DELAY=1000, MAX_RETRY_DELAY=5], ports: ['80:8000']}
+  kv_follower_10: {}
+  kv_follower_2: {}
+  leader-db: {image: redis}";
+    insta::assert_snapshot!(found(prefixed), @"
+    nodes     kv-leader:8000; kv_follower_2:8000, kv_follower_10:8000
+    settings  WRITE_QUORUM; MIN_DELAY and MAX_DELAY in milliseconds
+    ");
+    let by_role = "services:
+  a: {environment: {IS_LEADER: true, PORT: 5000, PEERS: 'http://b:5001;c:5002', W: 1, DELAY_MIN: 0.1, DELAY_MAX: 1.0}}
+  b: {environment: {ROLE: Follower}}
+  c: {environment: {IS_LEADER: false}}";
+    insta::assert_snapshot!(found(by_role), @"
+    nodes     a:5000; b:5001, c:5002
+    settings  W; DELAY_MIN and DELAY_MAX in seconds
+    ");
+    let outside = "services:\n  master:\n    command: node --port 7000 --w ${quorum:-2}\n  f1: {expose: [7001]}";
+    insta::assert_snapshot!(found_with(outside, "# MAX_LAG=1\nexport MIN_LAG_MS=0\nMAX_LAG_MS=5", &Hints::default()), @"
+    nodes     master:7000; f1:7001
+    settings  quorum; MIN_LAG_MS and MAX_LAG_MS in milliseconds
+    ");
+}
+
+#[test]
+fn an_error_names_the_findings_the_missing_fact_and_its_flag() {
+    let two_leaders = "services: {leader1: {ports: [80], environment: [QUORUM=1]}, leader2: {}, follower1: {}}";
+    insta::assert_snapshot!(found(two_leaders), @"
+    cannot tell which service is the leader: leader1, leader2
+      services  follower1, leader1, leader2
+    supply it with `labctl init --leader-service SERVICE`
+    ");
+    let hints = Hints { leader: Some("leader1".to_owned()), ..Hints::default() };
+    assert!(found_with(two_leaders, "", &hints).starts_with("nodes     leader1:80; follower1:80\n"));
+    insta::assert_snapshot!(found("services: {leader: {ports: [80], environment: [TOKEN=secret]}, follower1: {}}"), @"
+    cannot find a variable that sets the write quorum
+      nodes     leader:80; follower1:80
+      leader    has TOKEN
+    supply it with `labctl init --quorum-variable VARIABLE`
+    ");
+    for (services, expected) in [
+        ("leader: {environment: [W=1]}, follower1: {}", "--container-port"),
+        ("leader: {ports: [80], environment: [W=1, MAX_DELAY=9]}, follower1: {}", "--delay-variables"),
+        ("leader: {ports: [80], environment: ['F=followers:1,followers:2']}, followers: {}", "its own service"),
+        ("leader: {ports: [80]}, follower: {deploy: {replicas: 5}}", "its own service"),
+        ("leader: {}, node1: {}", "--follower-services"),
+    ] {
+        let error = found(&format!("services: {{{services}}}"));
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn unrelated_compose_files_are_not_labs() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("kv.env"), "WRITE_QUORUM=3").unwrap();
+    for (services, expected) in [
+        ("leader: {build: .}, follower1: {build: .}", true),
+        ("leader: {image: kv, environment: [WRITE_QUORUM=1]}, follower1: {image: kv}", true),
+        ("leader: {image: kv, env_file: [kv.env]}, follower1: {image: kv}", true),
+        ("master: {build: ., environment: [QUORUM=1]}, slave1: {build: .}", true),
+        ("leader: {build: ., followers: [", true),
+        ("web: {build: .}, db: {image: postgres}", false),
+        ("web: {build: .}, redis-leader: {image: redis}, redis-follower: {image: redis}", false),
+        ("pg-primary: {build: db}, pg-replica: {build: db}", false),
+        ("redis-master: {build: .}, redis-replica: {}, sentinel: {environment: [SENTINEL_QUORUM=2]}", false),
+        ("web: [", false),
+    ] {
+        assert_eq!(is_lab(&format!("services: {{{services}}}"), folder.path()), expected, "{services}");
+    }
+}
+
+#[test]
+fn the_closest_lab_in_a_subfolder_wins() {
+    let root = tempfile::tempdir().unwrap();
+    let add = |folder: &str, services: &str| {
+        fs::create_dir_all(root.path().join(folder)).unwrap();
+        fs::write(root.path().join(folder).join("docker-compose.yml"), format!("services: {{{services}}}")).unwrap();
+    };
+    add("labs/lab1", "web: {build: .}");
+    assert!(find_lab(root.path()).unwrap_err().to_string().starts_with("cannot find a Compose file"));
+    for folder in ["labs/lab4", "labs/lab4/test", ".git"] {
+        add(folder, "leader: {build: .}, follower1: {}");
+    }
+    assert_eq!(find_lab(root.path()).unwrap(), root.path().join("labs/lab4/docker-compose.yml"));
+    assert_eq!(lab_in(root.path()), None);
+    add("labs/lab4-old", "leader: {build: .}, follower1: {}");
+    assert!(find_lab(root.path()).unwrap_err().to_string().starts_with("cannot tell which Compose file"));
+}
+
+#[test]
+fn filters_follow_the_path_to_the_written_value() {
+    for (found, absent, expected) in [
+        (json!("v"), None, Some(".")),
+        (json!({ "data": { "the value": ["v", 3] } }), None, Some(r#".data["the value"][0]"#)),
+        (json!({ "value": "v" }), Some(json!({ "error": "no" })), Some(".value")),
+        (json!({ "value": "v" }), Some(json!("not found")), Some("try .value catch null")),
+        (json!({ "value": "v" }), Some(json!({ "value": "" })), Some(r#".value | if . == "" then null else . end"#)),
+        (json!({ "k": "v" }), None, Some("[.[]? | .][0]")),
+        (json!("The value of k is v"), None, None),
+    ] {
+        assert_eq!(read_value(&found, "k", "v", absent.as_ref()).as_deref(), expected, "{found}");
+    }
+    for (dump, expected) in [
+        (json!({ "k": "v" }), Some("to_entries[]")),
+        (json!({ "store": { "k": { "val": "v" } } }), Some(".store | to_entries[] | {key, value: .value.val}")),
+        (json!({ "items": [{ "id": "k", "value": "v" }] }), Some(".items[] | {key: .id, value: .value}")),
+        (json!([["a", "b"], ["k", "v"]]), Some(".[] | {key: .[0], value: .[1]}")),
+        (json!({ "last_key": "k", "last_value": "v" }), None),
+    ] {
+        assert_eq!(dump_entries(&dump, "k", "v").as_deref(), expected, "{dump}");
+    }
+}
+
+#[test]
+fn a_missed_quorum_is_recognized_by_the_field_that_changes() {
+    let ok = |body: &Value| Response { status: 200, body: body.clone() };
+    for (successes, degraded, expected) in [
+        (json!([{ "status": "ok", "acks": 2 }]), json!({ "status": "partial", "acks": 1 }), Some(r#".status == "ok""#)),
+        (json!([{ "r": { "quorumMet": true } }]), json!({ "r": { "quorumMet": false } }), Some(".r.quorumMet == true")),
+        (json!([{ "key": "a" }]), json!({ "key": "b", "error": "only 1 of 5" }), Some(".error == null")),
+        (json!([{ "status": "ok" }, { "status": "all" }]), json!({ "status": "bad" }), Some(r#".status != "bad""#)),
+        (json!(["OK"]), json!("quorum missed"), Some(r#". == "OK""#)),
+        (json!([{ "status": "ok", "message": "2 acks" }]), json!({ "status": "ok", "message": "0 acks" }), None),
+        (json!([{ "peers": [{ "ok": true }] }]), json!({ "peers": [{ "ok": false }] }), None),
+    ] {
+        let mut outcomes = Outcomes::new(&successes.as_array().unwrap().iter().map(ok).collect::<Vec<_>>());
+        assert_eq!(outcomes.record(&ok(&degraded), true), expected.is_none(), "{degraded}");
+        assert_eq!(outcomes.ok().as_deref(), expected, "{degraded}");
+    }
+}

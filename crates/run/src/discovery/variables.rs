@@ -1,0 +1,126 @@
+//! Finds the variables that set the quorum and the delay.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::conventions::{
+    DELAY, MAX_SECONDS, MAXIMUM, MILLISECONDS, MINIMUM, NOT_DELAY, NOT_QUORUM, QUORUM, SECONDS, has_word,
+};
+use super::error::Incomplete;
+use super::hints::Hints;
+use crate::mapping::{DelayUnit, Delays, QuorumSetting};
+use labctl_clusters::Service;
+use labctl_core::input::{MIB, read_file};
+
+type Scope = BTreeMap<String, String>;
+
+/// The variables that can configure the nodes. The first scope with a matching name decides.
+#[derive(Debug)]
+pub(super) struct Variables(Vec<Scope>);
+
+/// A file's text, or an empty string if it is not a readable, regular file.
+pub(super) fn text_of(file: &Path) -> String {
+    let bytes = file.is_file().then(|| read_file(file, MIB).ok()).flatten().unwrap_or_default();
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+/// The names in `${NAME}` and `${NAME:-default}`, with their defaults.
+fn interpolated(text: &str) -> Scope {
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let references = lines.flat_map(|line| line.split("${").skip(1)).filter_map(|rest| Some(rest.split_once('}')?.0));
+    let mut scope = Scope::new();
+    for reference in references {
+        let (name, default) = reference.split_once([':', '-', '?']).unwrap_or((reference, ""));
+        scope.insert(name.to_owned(), default.trim_start_matches('-').to_owned());
+    }
+    scope
+}
+
+fn dotenv(text: &str) -> Scope {
+    let lines = text.lines().map(|line| line.trim().trim_start_matches("export "));
+    let assignments = lines.filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('='));
+    let unquoted =
+        |value: &str| value.split('#').next().unwrap_or_default().trim().trim_matches(['"', '\'']).to_owned();
+    assignments.map(|(name, value)| (name.trim().to_owned(), unquoted(value))).collect()
+}
+
+fn is_quorum(name: &str) -> bool {
+    (has_word(name, QUORUM) || name.to_lowercase().ends_with(QUORUM[0])) && !has_word(name, NOT_QUORUM)
+}
+
+fn is_delay(name: &str, bound: &[&str]) -> bool {
+    has_word(name, DELAY) && has_word(name, bound) && !has_word(name, NOT_DELAY)
+}
+
+impl Variables {
+    /// `nodes` starts with the leader. `compose` and `env_file` are the texts of the Compose file and of `.env`.
+    pub(super) fn new(nodes: &[&Service], compose: &str, env_file: &str) -> Self {
+        let mut scopes: Vec<Scope> = nodes.iter().map(|service| service.environment.clone()).collect();
+        // A program that loads `.env` itself prefers a variable that is already set.
+        scopes.extend([dotenv(env_file), interpolated(compose)]);
+        Self(scopes)
+    }
+
+    fn matching(&self, is_match: impl Fn(&str) -> bool) -> Vec<&str> {
+        for scope in &self.0 {
+            let names: Vec<&str> = scope.keys().map(String::as_str).filter(|name| is_match(name)).collect();
+            if !names.is_empty() {
+                return names;
+            }
+        }
+        Vec::new()
+    }
+
+    pub(super) fn has_quorum(&self) -> bool {
+        !self.matching(is_quorum).is_empty()
+    }
+
+    /// Lists the leader's variables, but not their values, which may be secret.
+    fn incomplete(&self, missing: String, flags: &str) -> Incomplete {
+        let names: Vec<&str> = self.0.iter().take(1).flat_map(Scope::keys).map(String::as_str).collect();
+        let names = if names.is_empty() { "no variables".to_owned() } else { names.join(", ") };
+        Incomplete::needs(missing, flags).after(&[format!("leader    has {names}")])
+    }
+
+    pub(super) fn quorum(&self, hints: &Hints) -> Result<QuorumSetting, Incomplete> {
+        if let Some(request) = &hints.set_quorum {
+            return Ok(QuorumSetting::ByRequest(request.clone()));
+        }
+        let mut names = hints.quorum_variable.as_deref().map_or_else(|| self.matching(is_quorum), |name| vec![name]);
+        if names.iter().any(|name| has_word(name, &QUORUM[..1])) {
+            names.retain(|name| has_word(name, &QUORUM[..1]));
+        }
+        let missing = match names[..] {
+            [name] => return Ok(QuorumSetting::PerStart(name.to_owned())),
+            [] => "cannot find a variable that sets the write quorum".to_owned(),
+            _ => format!("cannot tell which variable sets the write quorum: {}", names.join(", ")),
+        };
+        Err(self.incomplete(missing, "--quorum-variable VARIABLE"))
+    }
+
+    /// The most likely delay setting, and an alternative if the unit is a guess.
+    pub(super) fn delays(&self, hints: &Hints) -> Result<(Delays, Option<Delays>), Incomplete> {
+        let bounds = [MINIMUM, MAXIMUM].map(|bound| self.matching(|name| is_delay(name, bound)));
+        let variables = match (&hints.delay_variables, &bounds[0][..], &bounds[1][..]) {
+            (Some(given), ..) => given.clone(),
+            (None, [min], [max]) => ((*min).to_owned(), (*max).to_owned()),
+            (None, [], []) => return Ok((Delays::Fixed, None)),
+            _ => {
+                let names = bounds.concat().join(", ");
+                let missing = format!("cannot tell which variables set the minimum and maximum delay: {names}");
+                return Err(self.incomplete(missing, "--delay-variables MIN,MAX"));
+            }
+        };
+        let max = &variables.1;
+        let named = [(MILLISECONDS, DelayUnit::Ms), (SECONDS, DelayUnit::S)];
+        let named = named.into_iter().find_map(|(words, unit)| has_word(max, words).then_some(unit));
+        let value = self.0.iter().find_map(|scope| scope.get(max)?.parse::<f64>().ok());
+        let setting = |unit| Delays::Own { variables: variables.clone(), unit };
+        Ok(match hints.delay_unit.or(named) {
+            Some(unit) => (setting(unit), None),
+            None if value.is_some_and(|value| value > MAX_SECONDS) => (setting(DelayUnit::Ms), None),
+            // Seconds come first, because the opposite mistake would make each write take minutes.
+            None => (setting(DelayUnit::S), Some(setting(DelayUnit::Ms))),
+        })
+    }
+}

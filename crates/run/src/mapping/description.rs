@@ -1,0 +1,131 @@
+//! The facts about a system that its mapping records.
+
+use serde_json::Value;
+
+use labctl_core::config::ExperimentName;
+use labctl_core::model::{Followers, Millis};
+
+/// A system with an HTTP API, and the experiment that measures it.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Description {
+    /// The name of both the system and its experiment.
+    pub name: ExperimentName,
+    pub followers: Followers,
+    pub start: Start,
+    /// `None` if the Compose file already sets the roles, ports and follower list.
+    pub node_environment: Option<NodeEnvironment>,
+    /// The custom API, or `None` for the lab's API.
+    pub paths: Option<Api>,
+    pub quorum: QuorumSetting,
+    pub counts_leader: bool,
+    pub delays: Delays,
+    /// The minimum and maximum replication delay.
+    pub bounds_ms: (Millis, Millis),
+}
+
+/// The environment variables that configure a node at startup.
+#[derive(Debug, Clone, PartialEq)]
+pub struct NodeEnvironment {
+    /// The names of the role, follower list and port variables.
+    pub variables: [String; 3],
+    /// The format of a follower's address. `None` means a URL.
+    pub follower: Option<String>,
+    /// Custom values for the leader and follower roles.
+    pub roles: Option<[String; 2]>,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum Start {
+    /// labctl starts the nodes. At least one of the two methods is set.
+    Started { command: Option<Vec<String>>, compose: Option<Compose> },
+    /// The addresses of nodes that are already running, leader first.
+    Running(Vec<String>),
+}
+
+/// Which services of a Compose file are the nodes.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Compose {
+    pub file: String,
+    pub leader: String,
+    pub followers: FollowerServices,
+    pub port: u16,
+    /// Each follower's port. Empty if all nodes use `port`.
+    pub follower_ports: Vec<u16>,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum FollowerServices {
+    /// A template such as `follower{index}`.
+    Pattern(String),
+    Names(Vec<String>),
+}
+
+/// A request with placeholders.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RequestText {
+    /// The method and the path.
+    pub line: String,
+    pub json: Option<Value>,
+}
+
+/// A read request and the interpretation of its response.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Read {
+    pub request: RequestText,
+    /// The filter that extracts the value.
+    pub value: String,
+    /// The status for a missing key, if it is not 404.
+    pub absent: Option<u16>,
+}
+
+/// The requests and response filters of a custom API.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Api {
+    pub write: RequestText,
+    pub status: Vec<u16>,
+    pub ok: Option<String>,
+    /// `None` if reads are unsupported.
+    pub read: Option<Read>,
+    pub dump: Dump,
+}
+
+/// How to retrieve all of a node's data.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Dump {
+    Request(RequestText, String),
+    /// Only followers support the request. The leader is read key by key.
+    OfFollowers(RequestText, String),
+    /// Read each key separately.
+    Reads,
+    Nothing,
+}
+
+/// How W is configured: by a variable, by a request to the leader, or with each write.
+#[derive(Debug, Clone, PartialEq)]
+pub enum QuorumSetting {
+    PerStart(String),
+    ByRequest(RequestText),
+    PerWrite,
+}
+
+/// Whether the nodes or labctl's proxies delay replication messages.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Delays {
+    Own {
+        variables: (String, String),
+        unit: DelayUnit,
+    },
+    /// The nodes have delays that labctl cannot set, or none.
+    Fixed,
+    Proxies,
+}
+
+/// The unit of the delay variables.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DelayUnit {
+    Ms,
+    S,
+}
+
+/// The default names of the role, follower list and port variables.
+pub const NODE_VARIABLES: [&str; 3] = ["ROLE", "FOLLOWERS", "PORT"];

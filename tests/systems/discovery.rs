@@ -1,0 +1,146 @@
+//! Discovery from a Compose file, and the tests with which `labctl probe` confirms a mapping.
+
+use std::fs;
+
+use labctl_test_support::docker::{assert_nothing_left, folder_label};
+use labctl_test_support::lab::{Ended, Lab, files};
+use labctl_test_support::require;
+use serde_json::Value;
+
+use crate::python_node::{BASE, build_base_image};
+
+/// A directory with only a node and its Compose file, which mounts the directory and a missing subdirectory.
+fn repository(fault: &str) -> Lab {
+    let lab = Lab::new("");
+    fs::remove_file(lab.path("experiments.toml")).unwrap();
+    fs::write(lab.path("node.py"), include_str!("discovered_node.py")).unwrap();
+    let settings = format!("HOST=0.0.0.0\nWRITE_QUORUM=1\nMIN_DELAY=0.1\nMAX_DELAY=0.5\nFAULT={fault}\n");
+    fs::write(lab.path("settings.env"), settings).unwrap();
+    let compose = format!(
+        "x-node: &node
+  image: {BASE}
+  init: true
+  command: [python3, node.py]
+  working_dir: /app
+  volumes: ['.:/app', './state:/state']
+  env_file: settings.env
+services:
+  kv-leader: {{<<: *node, environment: [PORT=7000, 'FOLLOWERS=http://kv-follower-1:7001,http://kv-follower-2:7002']}}
+  kv-follower-1: {{<<: *node, environment: {{PORT: 7001}}}}
+  kv-follower-2: {{<<: *node, environment: {{PORT: 7002}}}}
+"
+    );
+    fs::write(lab.path("compose.yaml"), compose).unwrap();
+    lab
+}
+
+#[test]
+fn a_students_directory_never_falls_back_to_the_built_in_node() {
+    let lab = repository("");
+    for command in [&["run", "all"][..], &["probe"], &["probe", "-e", "mine"]] {
+        let ended = lab.run(&[command, &["--backend", "process"]].concat());
+        assert_eq!(ended.code, Some(2), "{}", ended.stderr);
+        assert!(ended.stderr.contains("the nodes of compose.yaml run with Docker Compose"), "{}", ended.stderr);
+    }
+    assert!(lab.ok(&["run", "all", "--dry-run"]).contains("would start the nodes of compose.yaml"));
+    for flags in [["--backend", "sim"], ["-e", "quorum"]] {
+        assert!(lab.ok(&[&["run", "all", "--dry-run"][..], &flags].concat()).contains("quorum"));
+    }
+    fs::write(lab.path("compose.yaml"), "services: {web: {build: .}, db-primary: {}, db-replica: {}}").unwrap();
+    let unrelated = lab.run(&["run", "all", "--dry-run"]);
+    assert!(
+        unrelated.stderr.contains("using the built-in experiments; run `labctl init --lab`"),
+        "{}",
+        unrelated.stderr
+    );
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn an_unusual_api_is_discovered_without_changing_the_repository() {
+    build_base_image();
+    let lab = repository("");
+    let before = files(&lab.path(""));
+    let ended = lab.run(&["init"]);
+    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
+    let found = r#"found in compose.yaml:
+  nodes     kv-leader:7000; kv-follower-1:7001, kv-follower-2:7002
+  settings  WRITE_QUORUM; MIN_DELAY and MAX_DELAY in seconds
+  write     POST /api/set {"key":"{key}","value":"{value}"} -> status 200 and .result.status == "stored"
+  read      GET /api/get?key={key} -> .data.value | if . == "" then null else . end
+  dump      GET /api/all -> .items[] | {key: .id, value: .text}
+"#;
+    assert!(ended.stderr.contains(found), "{}", ended.stderr);
+    let mut after = files(&lab.path(""));
+    after.retain(|(path, _)| !path.ends_with("experiments.toml"));
+    assert!(after == before && !lab.path("state").exists());
+    lab.ok(&["validate"]);
+    assert_nothing_left(&folder_label(&lab.path("")));
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn a_response_in_prose_is_shown_with_the_flag_that_interprets_it() {
+    build_base_image();
+    let lab = repository("prose");
+    let ended = lab.run(&["run", "all"]);
+    assert_eq!(ended.code, Some(2), "{}", ended.stderr);
+    for expected in ["GET /api/get?key={key} -> 200 \"The value is value-", "labctl init --value FILTER"] {
+        assert!(ended.stderr.contains(expected), "{}", ended.stderr);
+    }
+    assert!(!lab.path("data").exists());
+    assert_nothing_left(&folder_label(&lab.path("")));
+}
+
+/// Probes four followers as local processes. `ok` is an additional line for the write's table.
+fn probe(fault: &str, ok: &str) -> (Ended, Value) {
+    require::python();
+    let lab = Lab::new(&format!(
+        r#"default = "mine"
+[experiment.mine]
+system = "mine"
+followers = 4
+network = {{ min_delay_ms = 0, max_delay_ms = 10 }}
+[system.mine]
+kind = "http"
+delays = "own"
+start.command = ["python3", "node.py"]
+read = {{ request = "GET /api/get?key={{key}}", value = ".data.value" }}
+[system.mine.environment]
+FAULT = "{fault}"
+HOST = "{{host}}"
+PORT = "{{port}}"
+FOLLOWERS = "{{followers}}"
+ROLE = "{{role}}"
+WRITE_QUORUM = "{{quorum}}"
+MIN_DELAY = "{{min_delay_s}}"
+MAX_DELAY = "{{max_delay_s}}"
+[system.mine.write]
+request = "POST /api/set"
+json = {{ key = "{{key}}", value = "{{value}}" }}
+{ok}
+"#
+    ));
+    fs::write(lab.path("node.py"), include_str!("discovered_node.py")).unwrap();
+    let ended = lab.run(&["probe", "--format", "json"]);
+    let document = serde_json::from_str(&ended.stdout).unwrap_or_default();
+    (ended, document)
+}
+
+#[test]
+#[ignore = "needs python"]
+fn probe_rejects_mappings_that_would_cost_a_node_points() {
+    let ok = r#"ok = '.result.status == "stored"'"#;
+    for (fault, ok, expected) in [
+        ("", "", &["missed quorum: a write at W = 4 with 0 of 4 followers running counts as a success"][..]),
+        ("own-names", ok, &["quorum: a write failed at W = 2 with 2 of 4 followers", "delay: replication took"]),
+        ("counts-itself", ok, &["no follower has the write at W = 1, but", "quorum: a write succeeded at W = 4"]),
+    ] {
+        let (ended, document) = probe(fault, ok);
+        assert_eq!(ended.code, Some(2), "{fault}: {}{}", ended.stdout, ended.stderr);
+        let problems = document["problems"].as_array().unwrap();
+        for start in expected {
+            assert!(problems.iter().any(|problem| problem.as_str().unwrap().starts_with(start)), "{problems:?}");
+        }
+    }
+}
