@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
-use std::fs;
+use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
+use std::thread;
 use std::time::Duration;
 
 use serde_json::{Map, Value, json};
@@ -22,6 +23,7 @@ use labctl_core::platform;
 const PULL_LIMIT: Duration = Duration::from_mins(15);
 /// The timeout for building all images of one Compose file.
 const BUILD_LIMIT: Duration = Duration::from_mins(30);
+const LOCK_POLL: Duration = Duration::from_millis(200);
 
 /// The Compose project used for builds. No container runs in it.
 const BUILD_PROJECT: &str = "labctl-build";
@@ -162,6 +164,8 @@ fn user_file_images(
         builds.insert(service.to_owned(), json!({ "build": build, "image": name }));
         names.insert(service, name);
     }
+    // The lock is held until the names have been resolved to IDs.
+    let _lock = if renamed.iter().any(|(image, name)| image == name) { lock_base_images(cancel)? } else { None };
     if !builds.is_empty() {
         build(docker, builds, notify, cancel)?;
     }
@@ -175,6 +179,19 @@ fn user_file_images(
         ids.insert(service.to_owned(), fetch(docker, &spec, notify, cancel)?);
     }
     Ok(ids)
+}
+
+/// Waits until no other process of this labctl executable is building a base image. Two submissions that are graded in
+/// parallel may use the same name for theirs, and one would then run the other's code.
+fn lock_base_images(cancel: &CancellationToken) -> Result<Option<File>, ClusterError> {
+    let Ok(program) = env::current_exe().and_then(File::open) else { return Ok(None) };
+    while let Err(TryLockError::WouldBlock) = program.try_lock() {
+        if cancel.is_cancelled() {
+            return Err(ClusterError::Interrupted);
+        }
+        thread::sleep(LOCK_POLL);
+    }
+    Ok(Some(program))
 }
 
 /// Whether the Dockerfile of a service names an image: `FROM company/base`, `COPY --from=company/base`.
