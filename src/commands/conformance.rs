@@ -1,21 +1,20 @@
 //! `labctl conformance`: checks an implementation of the lab, or grades a class.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, bail, ensure};
 
 use super::experiments;
-use super::output::{note, say, say_json, table_of_words, write_file};
+use super::output::{check_output, note, say, say_json, table_of_words, write_file};
 use super::probe::find;
 use super::signals::{self, Activity};
-use crate::commands::cli::{Conformance, Exit, Format, Paths};
+use crate::commands::cli::{Conformance, Exit, Format, Jobs, Paths};
 use crate::config::{Config, Marking};
-use crate::conformance::{
-    Assignment, Class, Grader, MarkedNodes, NodeReport, NodeVerdict, OutputFile, Roster, read_reports,
-};
+use crate::conformance::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
+
+const SAVE_OPTIONS: &str = "--write json=class.json --write gradebook=grades.csv --write 'markdown=feedback/{node}.md'";
 
 pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Result<Exit> {
     let config = experiments::read(paths)?;
@@ -23,6 +22,9 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
     for input in args.class.iter().chain([&paths.config]) {
         let is_overwritten = outputs.iter().any(|output| output.overwrites(input));
         ensure!(!is_overwritten, "--write would overwrite the input {}; choose another file", input.display());
+    }
+    for output in &outputs {
+        check_output(output.path(), [&paths.config]).context("--write")?;
     }
     let assignments = assignments(&config, paths, args)?;
     let grader = Grader {
@@ -32,16 +34,15 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
         notify: |text| note!("{text}"),
         cancel: &signals::cancel_on_signal(Activity::new("stopping the nodes"))?,
     };
-    let reports = match (&args.class, &assignments[..]) {
+    let grades = match (&args.class, &assignments[..]) {
         (Some(list), [assignment]) => grade_class(list, assignment, &grader, args, &outputs).await?,
         (Some(_), _) => bail!("--class takes exactly one experiment or system"),
-        (None, _) => check_each(&assignments, &grader, args).await?,
+        (None, _) => check_each(&assignments, &grader, args, &outputs, &config.marking).await?,
     };
     if args.format == Format::Json {
-        say_json(&reports)?;
+        say_json(&grades)?;
     }
-    save(&outputs, &reports, &config.marking)?;
-    Ok(if args.exit_zero { Exit::Success } else { exit_code(&reports, &config.marking) })
+    Ok(if args.exit_zero { Exit::Success } else { exit_code(&grades, &config.marking) })
 }
 
 fn assignments<'a>(config: &'a Config, paths: &'a Paths, args: &'a Conformance) -> anyhow::Result<Vec<Assignment<'a>>> {
@@ -51,12 +52,12 @@ fn assignments<'a>(config: &'a Config, paths: &'a Paths, args: &'a Conformance) 
         "checking a submission needs an experiments.toml that describes how to start it; \
          pass --config FILE, or create one with `labctl init`"
     );
-    let default = args.names.is_empty().then(|| config.default.as_str());
+    let default = (args.names.is_empty() && args.experiment.is_empty()).then(|| config.default.as_str());
     let assignment = |label| {
         let (name, experiment) = find(config, label)?;
         Ok(Assignment { config, config_path: &paths.config, label, name, experiment, backend: args.backend })
     };
-    args.names.iter().map(String::as_str).chain(default).map(assignment).collect()
+    args.names.iter().chain(&args.experiment).map(String::as_str).chain(default).map(assignment).collect()
 }
 
 fn seed_from_clock() -> u64 {
@@ -67,16 +68,26 @@ async fn check_each(
     assignments: &[Assignment<'_>],
     grader: &Grader<'_>,
     args: &Conformance,
-) -> anyhow::Result<Vec<NodeReport>> {
-    let mut reports = Vec::new();
+    outputs: &[OutputFile],
+    marking: &Marking,
+) -> anyhow::Result<Vec<Grade>> {
+    let mut grades = Vec::new();
     for assignment in assignments {
-        let report = grader.grade(&assignment.candidate(args.folder.as_deref(), args.mapping.as_deref())?).await?;
+        let grade = grader.grade_submission(assignment, args.folder.as_deref(), args.mapping.as_deref()).await?;
         if args.format == Format::Text {
-            print_node(&report, &assignment.config.marking);
+            print_node(&grade, marking);
         }
-        reports.push(report);
+        grades.push(grade);
     }
-    Ok(reports)
+    let (files, earlier) = GradeFiles::open(outputs, marking, false, grader.notify)?;
+    if earlier.iter().any(|earlier| grades.iter().all(|grade| grade.report.node != earlier.report.node)) {
+        // The files hold the grades of other nodes, probably those of a class.
+        files.archive_all()?;
+    }
+    for (path, text) in outputs.iter().flat_map(|output| output.render_grades(&grades, marking)) {
+        write_file(&path, text.as_bytes())?;
+    }
+    Ok(grades)
 }
 
 async fn grade_class(
@@ -85,43 +96,38 @@ async fn grade_class(
     grader: &Grader<'_>,
     args: &Conformance,
     outputs: &[OutputFile],
-) -> anyhow::Result<Vec<NodeReport>> {
+) -> anyhow::Result<Vec<Grade>> {
     let roster = Roster::read(list).with_context(|| format!("--class {}", list.display()))?;
-    let mut earlier = Vec::new();
-    if args.resume {
-        let file = outputs.iter().find_map(OutputFile::resumable_path);
-        let file = file.context("--resume needs --write json=FILE, with one file for the whole class")?;
-        earlier = read_reports(file).with_context(|| format!("--resume: {}", file.display()))?;
-    }
     let (class, marking) = (Class { assignment, grader, mapping: args.mapping.as_deref() }, &assignment.config.marking);
-    let reports = class.grade(roster, earlier, &|reports| save(outputs, reports, marking)).await?;
+    let (mut files, earlier) = GradeFiles::open(outputs, marking, args.resume, grader.notify)?;
+    let jobs = match args.jobs {
+        Jobs::Auto => None,
+        Jobs::Number(jobs) => Some(jobs),
+    };
+    let options = ClassOptions { resume: args.resume, jobs };
+    let grades = class.update(roster, earlier, options, &mut |grades| files.save(grades)).await?;
+    files.close(&grades)?;
     if args.format == Format::Text {
-        print_class(&reports, marking);
-    }
-    Ok(reports)
-}
-
-/// Writes the output files. This runs after every submission, so it skips the files that have not changed.
-fn save(outputs: &[OutputFile], nodes: &[NodeReport], marking: &Marking) -> anyhow::Result<()> {
-    for (path, text) in outputs.iter().flat_map(|output| output.render(MarkedNodes { nodes, marking })) {
-        if !(path.is_file() && fs::read(&path).is_ok_and(|saved| saved == text.as_bytes())) {
-            write_file(&path, text.as_bytes())?;
+        print_class(&grades, marking);
+        if outputs.is_empty() {
+            say!("To save the results, add {SAVE_OPTIONS}");
         }
     }
-    Ok(())
+    Ok(grades)
 }
 
-fn exit_code(reports: &[NodeReport], marking: &Marking) -> Exit {
-    if reports.iter().any(|report| report.verdict() == NodeVerdict::Fails) {
+fn exit_code(grades: &[Grade], marking: &Marking) -> Exit {
+    if grades.iter().any(|grade| grade.report.verdict() == NodeVerdict::Fails) {
         Exit::Expectation
-    } else if reports.iter().all(|report| report.is_complete(marking)) {
+    } else if grades.iter().all(|grade| grade.is_final(marking)) {
         Exit::Success
     } else {
         Exit::Incomplete
     }
 }
 
-fn print_node(report: &NodeReport, marking: &Marking) {
+fn print_node(grade: &Grade, marking: &Marking) {
+    let report = &grade.report;
     let rows = report.checks.iter().map(|check| {
         let advisory = if check.is_required { "" } else { " (advisory)" };
         [check.check.to_string(), format!("{}{advisory}", check.verdict.word()), check.title.clone()]
@@ -131,23 +137,24 @@ fn print_node(report: &NodeReport, marking: &Marking) {
         say!("\n{}", issue.heading());
         issue.cause.lines(&report.repeat).into_iter().chain(issue.also_affects()).for_each(|line| say!("  {line}"));
     }
+    grade.remarks().iter().for_each(|remark| say!("\nnote: {remark}"));
     let ((passed, required), score) = (report.passed(), report.score(marking));
     say!("\n{}: {}, {passed} of {required} checks passed, {score}", report.node, report.verdict().word());
 }
 
-fn print_class(reports: &[NodeReport], marking: &Marking) {
-    let rows = reports.iter().map(|report| {
-        [report.node.clone(), report.verdict().word().to_owned(), report.score(marking), report.summary(marking)]
+fn print_class(grades: &[Grade], marking: &Marking) {
+    let rows = grades.iter().map(|grade| {
+        let report = &grade.report;
+        [report.node.clone(), report.verdict().word().to_owned(), report.score(marking), grade.summary(marking)]
     });
-    say!("{}\n", table_of_words(["student", "verdict", "grade", "cause"], rows));
+    say!("{}\n", table_of_words(["student", "verdict", "grade", "notes"], rows));
     let mut causes = BTreeMap::new();
-    for issue in reports.iter().filter(|report| report.passed().0 > 0).flat_map(NodeReport::issues) {
+    for issue in grades.iter().filter(|grade| grade.report.passed().0 > 0).flat_map(|grade| grade.report.issues()) {
         if issue.cause.is_required && issue.cause.failure().is_some() {
             *causes.entry(issue.cause.check).or_insert(0_usize) += 1;
         }
     }
     if let Some((check, count)) = causes.iter().max_by_key(|(_, count)| **count) {
-        say!("Most common failure: {check} ({count} of {} submissions).", reports.len());
+        say!("Most common failure: {check} ({count} of {} submissions).", grades.len());
     }
-    say!("To save the results, use --write gradebook=grades.csv --write 'markdown=feedback/{{node}}.md'.");
 }

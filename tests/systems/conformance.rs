@@ -248,6 +248,77 @@ fn a_mapping_changes_the_interface_but_not_the_checks_or_points() {
 }
 
 #[test]
+#[ignore = "needs python"]
+fn cancelled_replication_is_found_although_acknowledgements_are_slow() {
+    let lab = Lab::new(&CONFIG.replace("network =", "# network ="));
+    submit(&lab, "", "cancels,slow-acks");
+    let ended = conformance(&lab, "-e kv --only replication");
+    assert!(ended.code == Some(1) && ended.stdout.contains("the leader cancels or skips"), "{ended:?}");
+}
+
+#[test]
+#[ignore = "needs python"]
+fn feedback_quotes_a_response_that_should_have_been_an_error() {
+    let lab = Lab::new(CONFIG);
+    submit(&lab, "", "ignores-errors");
+    let stdout = conformance(&lab, "--only impossible-quorum").stdout;
+    assert!(
+        stdout.contains(r#"success (status 200: {"status": "partial"})"#) && stdout.contains("write.ok"),
+        "{stdout}"
+    );
+}
+
+#[test]
+#[ignore = "needs python"]
+fn the_teacher_sees_how_a_mapping_affects_the_mark() {
+    let lab = Lab::new(CONFIG);
+    let start = "[system.own]\nkind = 'http'\nstart.command = ['python3', 'node.py', '{port}']";
+    let dump_only = "delays = 'own'\nwrite = { request = 'PUT /kv/{key}', json = { value = '{value}' } }\n\
+                     dump.request = 'GET /all'\n\
+                     environment = { ROLE = '{role}', FOLLOWERS = '{followers}', WRITE_QUORUM = '{quorum}' }";
+    for (mode, mapping) in [("counts-itself", "preset = 'lab'\ncounts_leader = true"), ("dumps", dump_only)] {
+        submit(&lab, &format!("class/{mode}"), mode);
+        fs::write(lab.path(&format!("class/{mode}/own.toml")), format!("{start}\n{mapping}")).unwrap();
+    }
+    conformance(
+        &lab,
+        "--class class --mapping own.toml -j 2 --only unknown-key,impossible-quorum --write gradebook=grades.csv",
+    );
+    assert_grades(
+        &lab,
+        &[
+            "counts-itself,fails,2,4,50,impossible-quorum; the mapping's counts_leader = true is ignored",
+            "dumps,passes,2,2,100,unknown-key does not apply",
+        ],
+    );
+}
+
+#[test]
+fn an_earlier_grade_stays_until_its_replacement_exists() {
+    // A submission that cannot start gets its verdicts at once.
+    let lab = Lab::new(&CONFIG.replace("python3", "./missing"));
+    for student in ["anna", "omar"] {
+        fs::create_dir_all(lab.path("class").join(student)).unwrap();
+    }
+    let class = "--class class --write json=class.json --write gradebook=grades.csv";
+    assert!(!conformance(&lab, &format!("{class} --only replication")).stdout.contains("--write"));
+    conformance(&lab, &format!("{class} --only not-late --resume"));
+    let (finished, rows) = (lab.read("grades.csv"), ["anna,fails,0,26,0,does not", "omar,fails,0,26,0,does not"]);
+    assert_grades(&lab, &rows);
+
+    let both = format!("{class} --only replication,not-late");
+    conformance(&lab, &format!("{both} --deadline 0s"));
+    assert_grades(&lab, &rows);
+    assert!(lab.read("grades.csv").contains("earlier result kept for 2 of 2 checks"));
+    assert!(conformance(&lab, &format!("{both} --resume")).stderr.contains("[2/2]"));
+    assert_eq!(lab.read("grades.csv"), finished);
+    assert!(!lab.path("grades.csv.1").exists());
+
+    conformance(&lab, "--in class/anna --write json=class.json --write gradebook=grades.csv");
+    assert_eq!(lab.read("grades.csv.1"), finished);
+}
+
+#[test]
 fn a_class_does_not_remove_the_images_of_other_runs() {
     let compose = "start.compose = { file = 'compose.yml', leader = 'leader', followers = 'f{index}', port = 8000 }\nstart.command";
     let lab = Lab::new(&CONFIG.replace("\"process\"", "\"compose\"").replace("start.command", compose));

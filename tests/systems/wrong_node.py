@@ -21,6 +21,16 @@ def drop_at_quorum(write):
 replaced = {}
 if "cancels" in MODES:
     replaced["replicate"] = drop_at_quorum
+if "slow-acks" in MODES:
+    replaced["send"] = lambda follower, write, send=honest.send: (send(follower, write), time.sleep(0.25))[0]
+if "ignores-errors" in MODES:
+    replaced["answer"] = lambda request, answer=honest.answer: (
+        (200, {"status": "partial"}) if (response := answer(request))[0] == 503 else response
+    )
+if "dumps" in MODES:
+    replaced["answer"] = lambda request, answer=honest.answer: (200, honest.store) if request.path == ["all"] else answer(request)
+if "counts-itself" in MODES:
+    replaced["QUORUM"] = QUORUM - 1
 if "any-role" in MODES:
     replaced["accepts"] = lambda: True
     if not lab.LEADER:

@@ -1,19 +1,22 @@
-//! Combines the teacher's experiment with one submission's directory and mapping. A mapping is the `[system.NAME]`
-//! table that describes how to start the submission and which requests it serves.
+//! Combines the teacher's experiment with one submission's directory and mapping.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail, ensure};
-use labctl_core::config::{BackendChoice, Config, ConfigError, Experiment, ExperimentName, SystemConfig};
-use labctl_core::input::{MIB, read_file};
-use labctl_core::model::{ContainerSpec, Hosting, as_uniform_ms, uniform_ms};
-use labctl_core::programs::shell_word;
-use labctl_run::systems::{KINDS, system_of};
-use serde_json::Value;
+use anyhow::{Context, ensure};
+use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Network, SystemConfig};
+use labctl_core::model::{ContainerSpec, Distribution, Hosting, as_uniform_ms, uniform_ms};
+use labctl_core::suggestion::Suggestion;
+use labctl_run::systems::system_of;
+
+use crate::finding::Finding;
+use crate::mapping::{Mapping, counts_leader, setting};
+use crate::startup::START_REQUEST;
 
 /// Replaces the upper bound of a uniform delay. It is long enough to reorder writes, and keeps the checks quick.
-const MAX_DELAY_MS: u32 = 200;
+const SHORT_DELAY_MS: u32 = 200;
+/// Limits the upper bound for the checks that need the assignment's own delays.
+const LONG_DELAY_MS: u32 = 2_000;
 
 /// The settings that all submissions share.
 pub struct Assignment<'a> {
@@ -33,8 +36,12 @@ pub struct Candidate {
     pub(crate) command: String,
     pub(crate) name: ExperimentName,
     pub(crate) experiment: Experiment,
-    /// The problem with the submission's mapping, if it is invalid.
-    pub(crate) mapping_error: Option<String>,
+    /// Replaces the experiment's shortened delay in the checks that need long delays.
+    pub(crate) long_delay: Option<Distribution>,
+    /// The result of every check, if it is already known that the nodes cannot start.
+    pub(crate) obstacle: Option<Finding>,
+    /// The ways in which the submission's configuration differs from the assignment.
+    pub(crate) notes: Vec<String>,
 }
 
 impl Assignment<'_> {
@@ -48,10 +55,7 @@ impl Assignment<'_> {
     pub fn candidate(&self, folder: Option<&Path>, mapping: Option<&str>) -> anyhow::Result<Candidate> {
         let mut experiment =
             Experiment { faults: Vec::new(), backend: self.chosen_backend(), ..self.experiment.clone() };
-        let network = &mut experiment.network;
-        if as_uniform_ms(&network.delay).is_some_and(|(min, max)| min < max) && network.follower.is_empty() {
-            network.delay = uniform_ms(0, MAX_DELAY_MS).map_err(anyhow::Error::msg)?;
-        }
+        let long_delay = shorten_delay(&mut experiment.network)?;
         if let Some(folder) = folder {
             ensure!(folder.is_dir(), "--in {}: no such directory", folder.display());
             self.ensure_runs_submission()?;
@@ -60,16 +64,25 @@ impl Assignment<'_> {
             Some(folder) => project_root(folder, system),
             None => self.experiment.system.settings.folder().to_owned(),
         };
-        let mut mapping_error = None;
+        let (mut obstacle, mut notes) = (None, Vec::new());
         match mapping.and_then(|mapping| self.mapping(mapping, &root(&experiment.system))) {
-            Some(Ok(system)) => (experiment.system, experiment.backend) = (system, self.backend_for_mappings()),
-            Some(Err(error)) => mapping_error = Some(format!("{error:#}")),
+            Some(Ok(mapping)) => {
+                (experiment.system, experiment.backend, notes) =
+                    (mapping.system, self.backend_for_mappings(), mapping.notes);
+            }
+            Some(Err(error)) => {
+                let rule = "the submission's mapping must be valid";
+                obstacle = Some(Finding::proven(START_REQUEST, format!("{error:#}"), rule));
+            }
             None => {}
+        }
+        if experiment.system.kind.as_str() == "http" && counts_leader(&experiment.system) {
+            notes.push("checked with counts_leader = true, although the lab's W counts only followers".to_owned());
         }
         let root = root(&experiment.system);
         experiment.system.settings.set_folder(root);
-        let (label, command) = (self.label.to_owned(), self.command(folder, mapping));
-        Ok(Candidate { label, command, name: self.name.clone(), experiment, mapping_error })
+        let (label, command) = (self.label.to_owned(), self.command(folder, mapping).to_string());
+        Ok(Candidate { label, command, name: self.name.clone(), experiment, long_delay, obstacle, notes })
     }
 
     /// Rejects a built-in system, which would earn full marks for an empty submission.
@@ -104,19 +117,22 @@ impl Assignment<'_> {
     }
 
     /// Loads a mapping by system name or file name. Returns `None` if neither exists.
-    pub(crate) fn mapping(&self, name: &str, folder: &Path) -> Option<anyhow::Result<SystemConfig>> {
-        let (system, file) = (self.system(name).cloned().map(Ok), folder.join(name));
-        let system = system.or_else(|| file.is_file().then(|| read_mapping(&file).context(name.to_owned())))?;
-        Some(system.and_then(|system| self.validate(system)))
+    pub(crate) fn mapping(&self, name: &str, folder: &Path) -> Option<anyhow::Result<Mapping>> {
+        let file = folder.join(name);
+        let mapping = match self.system(name) {
+            Some(system) => Ok(Mapping { system: system.clone(), notes: Vec::new() }),
+            None if file.is_file() => Mapping::read(&file, &self.experiment.system).context(name.to_owned()),
+            None => return None,
+        };
+        Some(mapping.and_then(|mapping| Ok(Mapping { system: self.validate(mapping.system)?, ..mapping })))
     }
 
-    /// Rejects a mapping that would substitute other software for the submission, or exempt it from a check.
+    /// Rejects a mapping that would substitute other software for the submission, or exempt it from the checks.
     fn validate(&self, system: SystemConfig) -> anyhow::Result<SystemConfig> {
         ensure!(system.kind.as_str() == "http", "a mapping must have kind = \"http\", not \"{}\"", system.kind);
-        let has = |system, table| setting(system, table).is_object();
         ensure!(
-            has(&system, "/read") || (has(&system, "/dump") && !has(&self.experiment.system, "/read")),
-            "the mapping must define a read request in [system.{}.read]",
+            ["/read", "/dump"].iter().any(|table| setting(&system, table).is_object()),
+            "the mapping must define a request in [system.{0}.read] or [system.{0}.dump]",
             system.name
         );
         let experiment = Experiment { system, faults: Vec::new(), ..self.experiment.clone() };
@@ -128,55 +144,26 @@ impl Assignment<'_> {
         Ok(experiment.system)
     }
 
-    /// The arguments with which labctl checks one submission.
-    pub(crate) fn arguments(&self, folder: Option<&Path>, mapping: Option<&str>) -> Vec<String> {
-        let config = Some(self.config_path).filter(|path| *path != Path::new("experiments.toml"));
-        let options = [
-            ("--config", config.map(|path| path.display().to_string())),
-            ("--backend", self.backend.map(|backend| backend.to_string())),
-            ("--in", folder.map(|path| path.display().to_string())),
-            ("--mapping", mapping.map(str::to_owned)),
-        ];
-        let mut arguments = vec!["conformance".to_owned(), self.label.to_owned()];
-        for (flag, value) in options {
-            match value {
-                Some(value) if value.starts_with('-') => arguments.push(format!("{flag}={value}")),
-                Some(value) => arguments.extend([flag.to_owned(), value]),
-                None => {}
-            }
-        }
-        arguments
-    }
-
-    /// The shell command that checks one submission.
-    pub(crate) fn command(&self, folder: Option<&Path>, mapping: Option<&str>) -> String {
-        let arguments = self.arguments(folder, mapping);
-        format!("labctl {}", arguments.iter().map(|word| shell_word(word)).collect::<Vec<_>>().join(" "))
+    /// The command that checks one submission.
+    pub(crate) fn command(&self, folder: Option<&Path>, mapping: Option<&str>) -> Suggestion {
+        Suggestion::new("conformance")
+            .arg(self.label)
+            .path_unless("--config", self.config_path, "experiments.toml")
+            .optional("--backend", self.backend)
+            .optional("--in", folder.map(Path::display))
+            .optional("--mapping", mapping)
     }
 }
 
-/// Reads the `[system.NAME]` table of a file. Everything else in the file is discarded before validation.
-fn read_mapping(file: &Path) -> anyhow::Result<SystemConfig> {
-    let mut document: toml::Table = toml::from_slice(&read_file(file, MIB)?)?;
-    document.retain(|key, _| key == "system");
-    // A configuration must define an experiment.
-    let text = format!("default = 'unused'\n[experiment.unused]\n{document}");
-    let mut systems = match Config::from_bytes(text.into_bytes(), file, &KINDS) {
-        // The line numbers would refer to the generated text, but each message also names its key.
-        Err(ConfigError::Invalid { problems, .. }) => {
-            bail!(problems.into_iter().map(|problem| problem.message).collect::<Vec<_>>().join("\n"))
-        }
-        config => config?.systems.into_values(),
-    };
-    let (Some(system), None) = (systems.next(), systems.next()) else {
-        bail!("a mapping must contain exactly one [system.NAME] table");
-    };
-    Ok(system)
-}
-
-/// Looks up a setting by JSON pointer, such as `/start/folder`. Returns null if it is not set.
-pub(crate) fn setting(system: &SystemConfig, pointer: &str) -> Value {
-    system.settings.parse::<Value>().ok().and_then(|settings| settings.pointer(pointer).cloned()).unwrap_or_default()
+/// Shortens a uniform delay range. Returns the range for the checks that need long delays, if it is longer.
+fn shorten_delay(network: &mut Network) -> anyhow::Result<Option<Distribution>> {
+    let range = as_uniform_ms(&network.delay).filter(|(min, max)| min < max && network.follower.is_empty());
+    let Some((_, max_ms)) = range else { return Ok(None) };
+    network.delay = uniform_ms(0, SHORT_DELAY_MS).map_err(anyhow::Error::msg)?;
+    // A correct node must cope with this delay, so it stays within the assignment's range and well below the timeout.
+    let timeout_ms = u32::try_from(network.replication_timeout_s.duration().as_millis()).unwrap_or(u32::MAX);
+    let long_ms = max_ms.min(timeout_ms / 2).min(LONG_DELAY_MS);
+    (long_ms > SHORT_DELAY_MS).then(|| uniform_ms(0, long_ms)).transpose().map_err(anyhow::Error::msg)
 }
 
 fn containers(experiment: &Experiment) -> Option<ContainerSpec> {
@@ -229,6 +216,15 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn long_delays_stay_within_the_assignment() {
+        for (max_ms, expected) in [(5, None), (200, None), (1_000, Some((0, 1_000))), (60_000, Some((0, 1_000)))] {
+            let mut network = Network { delay: uniform_ms(1, max_ms).unwrap(), ..Network::default() };
+            assert_eq!(shorten_delay(&mut network).unwrap().as_ref().and_then(as_uniform_ms), expected);
+            assert_eq!(as_uniform_ms(&network.delay), Some((0, 200)));
+        }
+    }
 
     #[test]
     fn wrapper_directories_are_skipped_unless_the_command_refers_to_them() {

@@ -78,6 +78,12 @@ impl Check {
         matches!(self.name, CheckName::SpareFollower | CheckName::OwnCopies)
     }
 
+    /// Whether the check must observe replication requests that are still waiting for their delay. With short delays, a slow
+    /// node or a busy machine would send them all before the leader responds.
+    pub(crate) fn needs_long_delays(&self, quorum: Quorum) -> bool {
+        quorum.get() == 1 && matches!(self.name, CheckName::Replication | CheckName::OneKey | CheckName::AtOnce)
+    }
+
     /// Runs the check once, at the cluster's W.
     pub async fn judge(&self, cluster: &TestCluster<'_>) -> CheckVerdict {
         (self.rule)(cluster).await.map_or_else(CheckVerdict::from, |()| CheckVerdict::Passes)

@@ -66,13 +66,12 @@ impl NodeReport {
     /// The checks that did not pass, grouped by root cause.
     #[must_use]
     pub fn issues(&self) -> Vec<Issue<'_>> {
+        let unpassed = self.checks.iter().filter(|check| !check.passes());
+        let causes: Vec<_> = unpassed.clone().map(|check| (check, self.root_cause(check).check)).collect();
         let mut issues = Vec::new();
-        for cause in self.checks.iter().filter(|check| !check.passes()) {
-            let mut consequences: Vec<_> = self.checks.iter().filter(|check| self.root_cause(check) == cause).collect();
-            if !consequences.is_empty() {
-                consequences.retain(|check| *check != cause);
-                issues.push(Issue { cause, consequences });
-            }
+        for cause in unpassed.filter(|check| causes.iter().any(|(_, cause)| *cause == check.check)) {
+            let others = causes.iter().filter(|(check, root)| *root == cause.check && check.check != cause.check);
+            issues.push(Issue { cause, consequences: others.map(|(check, _)| *check).collect() });
         }
         issues
     }
@@ -81,24 +80,25 @@ impl NodeReport {
     #[must_use]
     pub fn score(&self, marking: &Marking) -> String {
         let (points, max) = self.points(marking);
-        if self.is_complete(marking) { format!("{points} of {max} points") } else { "no grade yet".to_owned() }
+        if self.is_complete(marking) { format!("{points} of {max} points") } else { "not graded".to_owned() }
     }
 
-    /// One line that names the root causes of lost points, and the reasons why checks were not judged.
+    /// One line that names the root causes of lost points, and the reasons why checks were not judged or do not apply.
     #[must_use]
     pub fn summary(&self, marking: &Marking) -> String {
         let first_line = |text: &str| text.lines().next().unwrap_or_default().to_owned();
-        let counts = |check: &&CheckReport| check.is_required || marking.points(check.check, false) > 0;
         let issues = self.issues();
         let nothing_works = self.checks.len() > 1 && issues.len() == 1 && !self.checks.iter().any(CheckReport::passes);
-        let causes = issues.iter().map(|issue| issue.cause).filter(counts).filter_map(|check| match &check.verdict {
+        let causes = issues.iter().map(|issue| issue.cause).filter(|check| check.counts(marking));
+        let causes = causes.filter_map(|check| match &check.verdict {
             CheckVerdict::Fails(broken) if broken.sent.starts_with(START_REQUEST) => {
                 Some(format!("does not start: {}", first_line(&broken.got)))
             }
             CheckVerdict::Fails(broken) if nothing_works => Some(format!("every check: {}", first_line(&broken.got))),
             CheckVerdict::Fails(_) => Some(check.check.to_string()),
             CheckVerdict::NotJudged { why } => Some(first_line(why)),
-            CheckVerdict::Passes | CheckVerdict::DoesNotApply { .. } => None,
+            CheckVerdict::DoesNotApply { why } => Some(format!("{} does not apply ({why})", check.check)),
+            CheckVerdict::Passes => None,
         });
         causes.collect::<Vec<_>>().join(", ")
     }

@@ -1,6 +1,7 @@
 //! Schedules the checks of one candidate: which W each runs at, when to restart the nodes, and when to try again.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -11,11 +12,14 @@ use labctl_run::nodes::choose_backend;
 use labctl_run::systems::system_of;
 use tokio_util::sync::CancellationToken;
 
-use crate::candidate::Candidate;
+use crate::candidate::{Assignment, Candidate, compose_file};
 use crate::checks::{CHECKS, Check, CheckedQuorum, PRECONDITION};
+use crate::dockerfile;
 use crate::finding::{Attempts, Checked, Finding};
+use crate::grade::Grade;
+use crate::hints;
 use crate::live_cluster::LiveCluster;
-use crate::startup::{START_REQUEST, diagnose};
+use crate::startup::diagnose;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
 pub(crate) const OUT_OF_TIME: &str = "the deadline passed before grading was complete";
@@ -33,13 +37,49 @@ pub struct Grader<'a> {
 }
 
 impl Grader<'_> {
+    /// Checks one submission. [`Assignment::candidate`] describes `folder` and `mapping`.
+    ///
+    /// # Errors
+    /// In the cases of [`Assignment::candidate`] and [`Self::grade`].
+    pub async fn grade_submission(
+        &self,
+        assignment: &Assignment<'_>,
+        folder: Option<&Path>,
+        mapping: Option<&str>,
+    ) -> anyhow::Result<Grade> {
+        let candidate = assignment.candidate(folder, mapping)?;
+        let report = self.grade(&candidate).await?;
+        Ok(Grade { notes: candidate.notes, ..report.into() })
+    }
+
     /// Checks one candidate.
     ///
     /// # Errors
     /// If labctl is interrupted, or the backend is unavailable. A fault in the candidate is a verdict, not an error.
     pub async fn grade(&self, candidate: &Candidate) -> anyhow::Result<NodeReport> {
-        let stop = self.cancel.child_token();
+        let stop = self.stop_at_deadline();
         let _ends_the_timer = stop.clone().drop_guard();
+        let mut run = GradingRun {
+            grader: self,
+            candidate,
+            stop,
+            backend: None,
+            cluster: None,
+            starts: BTreeMap::new(),
+            progress: String::new(),
+        };
+        let checks = run.all_checks().await;
+        let stopped = run.stop_cluster().await;
+        if self.cancel.is_cancelled() {
+            return Err(ClusterError::Interrupted.into());
+        }
+        let checks = checks?;
+        stopped.map(|()| NodeReport { node: candidate.label.clone(), repeat: candidate.command.clone(), checks })
+    }
+
+    /// A token that is cancelled at the deadline, or when labctl is interrupted.
+    fn stop_at_deadline(&self) -> CancellationToken {
+        let stop = self.cancel.child_token();
         if let Some(deadline) = self.deadline {
             let stop = stop.clone();
             tokio::spawn(async move {
@@ -47,20 +87,20 @@ impl Grader<'_> {
                 stop.cancel();
             });
         }
-        let mut run =
-            GradingRun { grader: self, candidate, stop, backend: None, cluster: None, starts: BTreeMap::new() };
-        let checks = run.all_checks().await;
-        let stopped = run.stop_cluster().await;
-        if self.cancel.is_cancelled() {
-            return Err(ClusterError::Interrupted.into());
-        }
-        let report = NodeReport { node: candidate.label.clone(), repeat: candidate.command.clone(), checks: checks? };
-        stopped.map(|()| report)
+        stop
     }
 
     pub(crate) fn checks(&self) -> impl Iterator<Item = &'static Check> {
         CHECKS.iter().filter(|check| self.only.is_empty() || self.only.contains(&check.name))
     }
+}
+
+/// The settings that can be changed only by restarting the nodes.
+#[derive(Clone, Copy)]
+struct Setup {
+    quorum: Quorum,
+    long_delays: bool,
+    seed: u64,
 }
 
 struct GradingRun<'a> {
@@ -73,14 +113,20 @@ struct GradingRun<'a> {
     cluster: Option<LiveCluster>,
     /// The result of starting the nodes, by W and seed. A failed start can be slow, so it is not repeated for each check.
     starts: BTreeMap<(Quorum, u64), Checked>,
+    /// The latest progress message, which is not repeated when the nodes restart.
+    progress: String,
 }
 
 impl GradingRun<'_> {
     async fn all_checks(&mut self) -> anyhow::Result<Vec<CheckReport>> {
         let checks: Vec<&Check> = self.grader.checks().collect();
         for quorum in self.quorums(&PRECONDITION) {
-            let CheckReport { verdict, seeds, failed_seeds, .. } = self.check_at(&PRECONDITION, quorum).await?;
+            // The checks that need long delays come first, and can then reuse the nodes.
+            let long_delays = checks.iter().any(|check| check.needs_long_delays(quorum));
+            let CheckReport { verdict, seeds, failed_seeds, .. } =
+                self.check_at(&PRECONDITION, Setup { quorum, long_delays, seed: self.grader.seed }).await?;
             if verdict != CheckVerdict::Passes {
+                let verdict = self.excuse(verdict);
                 let report = |check: &&Check| CheckReport {
                     seeds: seeds.clone(),
                     failed_seeds: failed_seeds.clone(),
@@ -95,15 +141,32 @@ impl GradingRun<'_> {
         let mut reports: Vec<CheckReport> = checks.iter().map(|check| check.report(no_quorum.clone())).collect();
         let mut schedule = Vec::new();
         for (index, check) in checks.iter().enumerate() {
-            schedule.extend(self.quorums(check).into_iter().map(|quorum| (quorum, check.kills_a_node(), index)));
-        }
-        schedule.sort_unstable();
-        for (quorum, _, index) in schedule {
-            if reports[index].failure().is_none() {
-                reports[index].merge(self.check_at(checks[index], quorum).await?);
+            for quorum in self.quorums(check) {
+                schedule.push((quorum, !check.needs_long_delays(quorum), check.kills_a_node(), index));
             }
         }
+        schedule.sort_unstable();
+        for (quorum, short_delays, _, index) in schedule {
+            if reports[index].failure().is_none() {
+                let setup = Setup { quorum, long_delays: !short_delays, seed: self.grader.seed };
+                reports[index].merge(self.check_at(checks[index], setup).await?);
+            }
+        }
+        hints::refine(&mut reports, &self.candidate.experiment.system);
         Ok(reports)
+    }
+
+    /// Withdraws a failure of the precondition if labctl may have started the submission incorrectly.
+    fn excuse(&self, verdict: CheckVerdict) -> CheckVerdict {
+        let Candidate { experiment, obstacle, .. } = self.candidate;
+        let is_local = obstacle.is_none() && compose_file(experiment).is_none();
+        match (verdict, dockerfile::limitation(&experiment.system).filter(|_| is_local)) {
+            (CheckVerdict::Fails(broken), Some(reason)) => CheckVerdict::not_judged(format!(
+                "{reason}, so it needs containers instead of start.dockerfile\n{}",
+                broken.got
+            )),
+            (verdict, _) => verdict,
+        }
     }
 
     /// The values of W at which a check runs, restricted to those that the system supports.
@@ -114,36 +177,44 @@ impl GradingRun<'_> {
             return smallest.into_iter().copied().collect();
         }
         let mut quorums = check.quorums(experiment.followers.get());
-        quorums.retain(|quorum| quorum.get() == 1 || system_of(&self.experiment(*quorum, self.grader.seed)).is_ok());
+        quorums.retain(|quorum| quorum.get() == 1 || system_of(&self.experiment_at(*quorum)).is_ok());
         quorums
     }
 
-    fn experiment(&self, quorum: Quorum, seed: u64) -> Experiment {
-        Experiment { quorums: vec![quorum], seed, ..self.candidate.experiment.at(quorum) }
+    fn experiment_at(&self, quorum: Quorum) -> Experiment {
+        Experiment { quorums: vec![quorum], ..self.candidate.experiment.at(quorum) }
+    }
+
+    fn experiment(&self, setup: Setup) -> Experiment {
+        let mut experiment = Experiment { seed: setup.seed, ..self.experiment_at(setup.quorum) };
+        if let Some(delay) = self.candidate.long_delay.as_ref().filter(|_| setup.long_delays) {
+            experiment.network.delay = delay.clone();
+        }
+        experiment
     }
 
     /// Attempts a check until there is a verdict. Each further attempt has new nodes and the next seed.
-    async fn check_at(&mut self, check: &Check, quorum: Quorum) -> anyhow::Result<CheckReport> {
-        let (start, mut attempts, mut seed) = (Instant::now(), Attempts::default(), self.grader.seed);
+    async fn check_at(&mut self, check: &Check, mut setup: Setup) -> anyhow::Result<CheckReport> {
+        let (start, mut attempts) = (Instant::now(), Attempts::default());
         loop {
-            let result = self.attempt(check, quorum, seed).await?;
-            if let Some(verdict) = attempts.record(seed, result) {
+            let result = self.attempt(check, setup).await?;
+            if let Some(verdict) = attempts.record(setup.seed, result) {
                 let (Attempts { seeds, failed_seeds }, seconds) = (attempts, start.elapsed().as_secs_f64());
                 return Ok(CheckReport { seeds, failed_seeds, seconds, ..check.report(verdict) });
             }
-            seed = (seed + 1) % MAX_SEED;
+            setup.seed = (setup.seed + 1) % MAX_SEED;
         }
     }
 
-    async fn attempt(&mut self, check: &Check, quorum: Quorum, seed: u64) -> anyhow::Result<Checked> {
-        let started = self.ensure_cluster(quorum, seed).await?;
+    async fn attempt(&mut self, check: &Check, setup: Setup) -> anyhow::Result<Checked> {
+        let started = self.ensure_cluster(setup).await?;
         if check.at == CheckedQuorum::TooMany && started.as_ref().is_err_and(Finding::is_failure) {
             // Refusing to start is a correct way to reject an impossible W, provided that the nodes start at W = N.
             let all =
                 Quorum::try_from(i64::from(self.candidate.experiment.followers.get())).map_err(anyhow::Error::msg)?;
-            return match self.starts.get(&(all, seed)) {
+            return match self.starts.get(&(all, setup.seed)) {
                 Some(known) => Ok(known.clone()),
-                None => self.ensure_cluster(all, seed).await,
+                None => self.ensure_cluster(Setup { quorum: all, ..setup }).await,
             };
         }
         let (Ok(()), Some(cluster)) = (&started, &mut self.cluster) else { return Ok(started) };
@@ -155,9 +226,10 @@ impl GradingRun<'_> {
         Ok(result)
     }
 
-    async fn ensure_cluster(&mut self, quorum: Quorum, seed: u64) -> anyhow::Result<Checked> {
-        if let Some(error) = &self.candidate.mapping_error {
-            return Ok(Err(Finding::proven(START_REQUEST, error, "the submission's mapping must be valid")));
+    async fn ensure_cluster(&mut self, setup: Setup) -> anyhow::Result<Checked> {
+        let (Setup { quorum, seed, .. }, experiment) = (setup, self.experiment(setup));
+        if let Some(obstacle) = &self.candidate.obstacle {
+            return Ok(Err(obstacle.clone()));
         }
         if self.stop.is_cancelled() {
             return Ok(out_of_time());
@@ -165,11 +237,11 @@ impl GradingRun<'_> {
         if let Some(failed @ Err(_)) = self.starts.get(&(quorum, seed)) {
             return Ok(failed.clone());
         }
-        if self.cluster.as_ref().is_some_and(|cluster| cluster.matches(quorum, seed)) {
+        if self.cluster.as_ref().is_some_and(|cluster| cluster.matches(&experiment)) {
             return Ok(Ok(()));
         }
         self.stop_cluster().await?;
-        let started = match self.start_cluster(quorum, seed).await {
+        let started = match self.start_cluster(experiment, quorum).await {
             Ok(()) => Ok(()),
             Err(_) if self.stop.is_cancelled() => out_of_time(),
             Err(error) => match diagnose(&error, &self.candidate.experiment) {
@@ -181,21 +253,22 @@ impl GradingRun<'_> {
         Ok(started)
     }
 
-    async fn start_cluster(&mut self, quorum: Quorum, seed: u64) -> anyhow::Result<()> {
-        let (experiment, name, notify) = (self.experiment(quorum, seed), &self.candidate.name, self.grader.notify);
+    async fn start_cluster(&mut self, experiment: Experiment, quorum: Quorum) -> anyhow::Result<()> {
+        let (name, notify) = (&self.candidate.name, self.grader.notify);
         let backend = match &self.backend {
             Some(backend) => backend,
             None => {
                 let system = system_of(&experiment)?;
                 let nodes = system.nodes(&experiment, quorum);
                 let backend = choose_backend(system.as_ref(), &experiment, &nodes, None, notify, &self.stop).await?;
-                let delays = experiment.network.common_delays_in_words();
-                notify(&format!("{name}: system {}, backend {}, delay {delays}", experiment.system, backend.name()));
+                notify(&format!("{name}: system {}, backend {}", experiment.system, backend.name()));
                 self.backend.insert(backend)
             }
         };
-        if self.starts.keys().all(|(started, _)| *started != quorum) {
-            notify(&format!("{name}: checking W = {quorum}"));
+        let progress = format!("{name}: checking W = {quorum}, delay {}", experiment.network.common_delays_in_words());
+        if progress != self.progress {
+            notify(&progress);
+            self.progress = progress;
         }
         self.cluster = Some(LiveCluster::start(backend.as_ref(), name, experiment, quorum, &self.stop).await?);
         Ok(())

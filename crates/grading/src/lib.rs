@@ -2,18 +2,22 @@
 //!
 //! Start with [`CHECKS`], the list of checks. Each check sends requests to a running cluster through a [`TestCluster`], and
 //! may pause or kill nodes. A [`Grader`] starts a cluster of the [`Candidate`] at each write quorum W, runs the checks and
-//! returns a [`NodeReport`]. A [`Class`] does the same for every submission in a [`Roster`], each in a child process.
-//! [`OUTPUTS`] formats the reports for students, spreadsheets and grading platforms.
+//! returns a [`NodeReport`]. A [`Class`] does the same for every submission in a [`Roster`], each in a child process, and
+//! merges the results into each student's [`Grade`]. [`OUTPUTS`] formats the reports for students, spreadsheets and grading platforms.
 
 mod candidate;
 mod checks;
 mod class;
+mod dockerfile;
 mod feedback;
 mod finding;
 mod formats;
+mod grade;
 mod grader;
+mod hints;
 mod integration;
 mod live_cluster;
+mod mapping;
 mod rules;
 mod startup;
 mod test_cluster;
@@ -21,9 +25,10 @@ mod verdict;
 
 pub use candidate::{Assignment, Candidate};
 pub use checks::{CHECKS, Check, CheckedQuorum, not_judged};
-pub use class::{Class, Roster, read_reports};
+pub use class::{Class, ClassOptions, Roster, read_reports};
 pub use feedback::Issue;
-pub use formats::{MarkedNodes, OUTPUTS, OutputFile, OutputFormat};
+pub use formats::{GradeFiles, MarkedNodes, OUTPUTS, OutputFile, OutputFormat};
+pub use grade::Grade;
 pub use grader::Grader;
 pub use integration::IntegrationRun;
 pub use test_cluster::{NodeControl, TestCluster};

@@ -71,8 +71,8 @@ impl LiveCluster {
         }
     }
 
-    pub(crate) fn matches(&self, quorum: Quorum, seed: u64) -> bool {
-        (self.quorum, self.experiment.seed) == (quorum, seed)
+    pub(crate) fn matches(&self, experiment: &Experiment) -> bool {
+        self.experiment == *experiment
     }
 
     pub(crate) async fn run(&mut self, rule: Rule) -> Checked {

@@ -7,8 +7,9 @@ use labctl_core::config::Experiment;
 use labctl_core::input::{MIB, read_file};
 use labctl_run::systems::SessionError;
 
-use crate::candidate::{compose_file, setting};
+use crate::candidate::compose_file;
 use crate::finding::Finding;
+use crate::mapping::setting;
 
 pub(crate) const START_REQUEST: &str = "the command that starts the nodes";
 const MAX_LINE_CHARS: usize = 300;

@@ -82,6 +82,20 @@ impl TestCluster<'_> {
         self.write(&write).await.map(|_| write)
     }
 
+    /// Sends a write that should fail. If it succeeds, returns the write and a description that quotes the response.
+    pub(crate) async fn try_write(&self) -> Option<(PlannedWrite, String)> {
+        let write = self.new_write();
+        let Some(explained) = self.session.explain(ProbeStep::Write(&write)).await else {
+            return self.write(&write).await.is_ok().then(|| (write, "success".to_owned()));
+        };
+        // An adapter's rejection is a valid response too, so the result must name the outcome `ok`.
+        explained.result.ok().filter(|outcome| outcome.starts_with("ok"))?;
+        let status = explained.status.map(|status| format!("status {status}"));
+        let response: Vec<String> =
+            status.into_iter().chain([explained.answer]).filter(|part| !part.is_empty()).collect();
+        Some((write, format!("success ({})", response.join(": "))))
+    }
+
     /// For example, `a write of c1 = v2 at W = 3`.
     pub(crate) fn describe(&self, write: &PlannedWrite) -> String {
         format!("a write of {} = {} at W = {}", write.key, abbreviate(&write.value), self.quorum)

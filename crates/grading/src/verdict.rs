@@ -105,8 +105,7 @@ impl NodeReport {
     /// Whether every check that affects the verdict or the points was judged.
     #[must_use]
     pub fn is_complete(&self, marking: &Marking) -> bool {
-        let counts = |check: &CheckReport| check.is_required || marking.points(check.check, false) > 0;
-        !self.checks.iter().any(|check| check.is_not_judged() && counts(check))
+        !self.checks.iter().any(|check| check.is_not_judged() && check.counts(marking))
     }
 
     #[must_use]
@@ -157,6 +156,11 @@ impl CheckReport {
             CheckVerdict::Fails(broken) => Some(broken),
             _ => None,
         }
+    }
+
+    /// Whether the check affects the verdict or the points.
+    pub(crate) fn counts(&self, marking: &Marking) -> bool {
+        self.is_required || marking.points(self.check, false) > 0
     }
 
     pub(crate) fn passes(&self) -> bool {

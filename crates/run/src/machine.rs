@@ -25,6 +25,11 @@ pub fn facts() -> HostFacts {
     }
 }
 
+/// The memory that new programs can use without swapping, if the system reports it.
+pub fn available_memory_mib() -> Option<u64> {
+    memory_mib("MemAvailable:")
+}
+
 /// A field of `/proc/meminfo` in MiB, if available.
 fn memory_mib(name: &str) -> Option<u64> {
     let meminfo = platform::read_proc("meminfo").ok()?;
@@ -116,7 +121,7 @@ pub fn check_open_files(system: &dyn System, experiment: &Experiment, with_nodes
 /// Rejects nodes that need more memory than is available.
 pub fn check_memory(nodes: &[NodeSpec]) -> Result<(), LimitError> {
     let needed_mib: u64 = nodes.iter().map(|node| node.lifecycle.memory_mib).sum();
-    match memory_mib("MemAvailable:") {
+    match available_memory_mib() {
         Some(free_mib) if needed_mib > free_mib => {
             Err(LimitError::TooLittleMemory { nodes: nodes.len(), needed_mib, free_mib })
         }

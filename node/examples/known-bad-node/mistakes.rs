@@ -70,6 +70,13 @@ pub(crate) const MISTAKES: &[Mistake] = &[
         },
     },
     Mistake {
+        name: "no-delay",
+        alter: |config, _, http| {
+            take_delays(config);
+            http
+        },
+    },
+    Mistake {
         name: "cancels-and-counts-itself",
         alter: |config, _, http| {
             let http = waiting(config, http, |quorum, _| quorum - 1);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::Format;
+use super::{Format, Jobs};
 use crate::config::{BackendChoice, CheckName, MAX_SEED};
 
 /// `labctl conformance`.
@@ -14,12 +14,18 @@ pub struct Conformance {
     /// Experiments or systems to check [default: the default experiment]
     #[arg(value_name = "NAME")]
     pub names: Vec<String>,
+    /// The same as NAME
+    #[arg(short, long, value_name = "NAME[,NAME...]", value_delimiter = ',')]
+    pub experiment: Vec<String>,
     /// Grade a class: a directory with one subdirectory per student, or a CSV class list
     #[arg(long, value_name = "DIR|FILE", conflicts_with = "folder")]
     pub class: Option<PathBuf>,
-    /// Keep the complete results in --write json=FILE, and grade the other submissions
+    /// Run only the checks that have no up-to-date result in --write json=FILE
     #[arg(long, requires = "class")]
     pub resume: bool,
+    /// Grade N submissions in parallel; `auto` starts another whenever the machine has room
+    #[arg(short, long, value_name = "N|auto", default_value = "auto")]
+    pub jobs: Jobs,
     /// Directory of the code to check [default: the directory of experiments.toml]
     #[arg(long = "in", value_name = "DIR")]
     pub folder: Option<PathBuf>,

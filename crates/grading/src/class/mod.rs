@@ -1,30 +1,39 @@
 //! Grades a class. Each submission is checked by a separate labctl process, so that it cannot disrupt the others.
 
+mod book;
 mod columns;
 mod repository;
+mod room;
 mod roster;
 mod sandbox;
+mod schedule;
 #[cfg(test)]
 mod tests;
 
-use std::io::ErrorKind;
+use std::num::NonZeroU32;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use labctl_clusters::{ClusterError, images_built_from, remove_images};
-use labctl_core::input::{MIB, read_file};
+use labctl_core::config::CheckName;
 use labctl_core::model::Hosting;
 use labctl_core::programs::shell_word;
 use labctl_run::systems::system_of;
 use tokio::task::block_in_place;
+use tokio_util::sync::CancellationToken;
 
+use self::book::{Book, carry_over};
 pub use self::roster::Roster;
 use self::roster::{Source, Submission};
 use self::sandbox::Sandbox;
+use self::schedule::{Scheduler, Task};
 use crate::candidate::{Assignment, compose_file};
+use crate::checks::not_judged;
+use crate::formats::read_grades;
+use crate::grade::{Grade, PENDING};
 use crate::grader::{Grader, OUT_OF_TIME};
-use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
+use crate::verdict::NodeReport;
 
 /// The time limit for one submission. It must leave time for every check to time out twice, so that a node that hangs
 /// still gets a grade.
@@ -38,45 +47,61 @@ pub struct Class<'a> {
     pub mapping: Option<&'a str>,
 }
 
+/// How [`Class::update`] proceeds.
+#[derive(Debug, Clone, Copy)]
+pub struct ClassOptions {
+    /// Whether to skip the checks that already have an up-to-date verdict.
+    pub resume: bool,
+    /// How many submissions to grade at a time. `None` means as many as the machine has room for.
+    pub jobs: Option<NonZeroU32>,
+}
+
 impl Class<'_> {
-    /// Grades every submission that has no complete report in `earlier`.
-    ///
-    /// `save` is called at the start and after each submission, always with a report for every student.
+    /// Runs the checks that have no verdict in `earlier`, one submission at a time. See [`Self::update`].
     ///
     /// # Errors
     /// If the assignment or a mapping in the roster is unusable, `save` fails, or labctl is interrupted.
     pub async fn grade(
         &self,
-        mut roster: Roster,
+        roster: Roster,
         earlier: Vec<NodeReport>,
         save: &dyn Fn(&[NodeReport]) -> anyhow::Result<()>,
     ) -> anyhow::Result<Vec<NodeReport>> {
-        let notify = self.grader.notify;
+        let options = ClassOptions { resume: true, jobs: Some(NonZeroU32::MIN) };
+        let earlier = earlier.into_iter().map(Grade::from).collect();
+        Ok(reports(&self.update(roster, earlier, options, &mut |grades| save(&reports(grades))).await?))
+    }
+
+    /// Grades the submissions, and merges the results into `earlier` by student and check.
+    ///
+    /// `save` is called at the start, as results arrive, and before an interruption is reported. It always receives a grade
+    /// for every student, followed by the earlier grades of students who are no longer listed.
+    ///
+    /// # Errors
+    /// If the assignment or a mapping in the roster is unusable, `save` fails, or labctl is interrupted.
+    pub async fn update(
+        &self,
+        mut roster: Roster,
+        earlier: Vec<Grade>,
+        options: ClassOptions,
+        save: &mut dyn FnMut(&[Grade]) -> anyhow::Result<()>,
+    ) -> anyhow::Result<Vec<Grade>> {
+        let Grader { notify, deadline, cancel, .. } = *self.grader;
         self.validate_assignment()?;
         self.resolve_mappings(&mut roster)?;
         roster.warnings.iter().for_each(|warning| notify(&format!("warning: {warning}")));
         let sandbox = Sandbox::new(self.assignment.uses_processes(), notify).await?;
-        let mut reports = self.initial_reports(&roster.submissions, earlier);
-        save(&reports)?;
-        for (index, submission) in roster.submissions.iter().enumerate() {
-            let (report, start) = (&mut reports[index], Instant::now());
-            if report.is_complete(&self.assignment.config.marking) {
-                continue;
-            }
-            if self.time_left().is_zero() {
-                notify("the deadline has passed; use --resume to grade the remaining submissions");
-                break;
-            }
-            let checks = self.grade_submission(submission, &sandbox).await;
-            if self.grader.cancel.is_cancelled() {
-                return Err(ClusterError::Interrupted.into());
-            }
-            report.checks = checks.unwrap_or_else(|error| self.not_judged(&format!("{error:#}")));
-            let (position, total, seconds) = (index + 1, roster.submissions.len(), start.elapsed().as_secs());
-            notify(&format!("[{position}/{total}] {}: {} ({seconds} s)", report.node, report.verdict().word()));
-            save(&reports)?;
-        }
-        Ok(reports)
+        let (grades, tasks) = self.plan(&roster.submissions, earlier, options.resume);
+        let (mut book, stop) = (Book::new(grades, save), cancel.child_token());
+        let grade = async |task: &Task| {
+            let submission = &roster.submissions[task.index];
+            let graded = self.grade_submission(submission, &task.checks, &sandbox, &stop).await;
+            graded.unwrap_or_else(|error| self.not_judged(submission, &task.checks, &format!("{error:#}")))
+        };
+        let scheduler = Scheduler { marking: &self.assignment.config.marking, deadline, notify, stop: &stop };
+        scheduler.run(tasks, options.jobs, &mut book, grade).await?;
+        let grades = book.close()?;
+        if cancel.is_cancelled() { Err(ClusterError::Interrupted.into()) } else { Ok(grades) }
     }
 
     fn validate_assignment(&self) -> anyhow::Result<()> {
@@ -107,33 +132,33 @@ impl Class<'_> {
         Ok(())
     }
 
-    /// Returns one report per submission, followed by the earlier reports of students who are no longer listed.
-    ///
-    /// An earlier report is reused only if it is for the same student, source and mapping, and covers the selected checks.
-    fn initial_reports(&self, submissions: &[Submission], mut earlier: Vec<NodeReport>) -> Vec<NodeReport> {
-        let mut reports = Vec::new();
-        for submission in submissions {
-            let (node, repeat) = (submission.student.clone(), self.command(submission));
-            let previous = earlier.iter().position(|report| report.node == node).map(|index| earlier.remove(index));
-            let reusable = previous.filter(|report| {
-                report.repeat == repeat && self.grader.checks().all(|check| report.check(check.name).is_some())
-            });
-            reports.push(reusable.unwrap_or_else(|| NodeReport {
-                node,
-                repeat,
-                checks: self.not_judged("not graded yet"),
-            }));
+    /// Returns the initial grades, and a task for each available submission that lacks a verdict.
+    fn plan(&self, submissions: &[Submission], earlier: Vec<Grade>, resume: bool) -> (Vec<Grade>, Vec<Task>) {
+        let selected: Vec<CheckName> = self.grader.checks().map(|check| check.name).collect();
+        let entries = submissions.iter().map(|submission| self.not_judged(submission, &selected, PENDING));
+        let (mut grades, unlisted) = carry_over(entries.collect(), earlier, resume);
+        let mut tasks = Vec::new();
+        for (index, (submission, grade)) in submissions.iter().zip(&mut grades).enumerate() {
+            let checks: Vec<CheckName> = selected.iter().copied().filter(|check| grade.awaits(*check)).collect();
+            if let Source::Unavailable(reason) = &submission.source {
+                grade.record(self.not_judged(submission, &checks, reason));
+            } else if !checks.is_empty() {
+                tasks.push(Task { index, checks, doubtful: Vec::new() });
+            }
         }
-        for report in earlier.into_iter().filter(|report| report.is_complete(&self.assignment.config.marking)) {
-            (self.grader.notify)(&format!("{} is no longer in the class; keeping the earlier result", report.node));
-            reports.push(report);
+        for grade in unlisted {
+            (self.grader.notify)(&format!(
+                "{} is no longer in the class; keeping the earlier result",
+                grade.report.node
+            ));
+            grades.push(grade);
         }
-        reports
+        (grades, tasks)
     }
 
     /// The shell command that checks a submission again.
     fn command(&self, submission: &Submission) -> String {
-        let check = |folder| self.assignment.command(folder, submission.mapping.as_deref());
+        let check = |folder| self.assignment.command(folder, submission.mapping.as_deref()).to_string();
         match &submission.source {
             Source::Folder(folder) => check(Some(folder)),
             Source::Repository(url) => {
@@ -144,8 +169,10 @@ impl Class<'_> {
         }
     }
 
-    fn not_judged(&self, reason: &str) -> Vec<CheckReport> {
-        self.grader.checks().map(|check| check.report(CheckVerdict::not_judged(reason))).collect()
+    fn not_judged(&self, submission: &Submission, checks: &[CheckName], reason: &str) -> Grade {
+        let mut report = not_judged(submission.student.clone(), self.command(submission), reason);
+        report.checks.retain(|check| checks.contains(&check.check));
+        report.into()
     }
 
     fn time_left(&self) -> Duration {
@@ -154,8 +181,14 @@ impl Class<'_> {
     }
 
     /// An error means that the submission could not be judged.
-    async fn grade_submission(&self, submission: &Submission, sandbox: &Sandbox) -> anyhow::Result<Vec<CheckReport>> {
-        let (cancel, mapping) = (self.grader.cancel, submission.mapping.as_deref());
+    async fn grade_submission(
+        &self,
+        submission: &Submission,
+        checks: &[CheckName],
+        sandbox: &Sandbox,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<Grade> {
+        let mapping = submission.mapping.as_deref();
         let checkout;
         let folder = match &submission.source {
             Source::Folder(folder) => folder,
@@ -171,13 +204,17 @@ impl Class<'_> {
         let (existing_images, time_left) = (images(), self.time_left());
         ensure!(!time_left.is_zero(), OUT_OF_TIME);
 
-        let mut arguments = self.assignment.arguments(Some(folder), mapping);
-        arguments.extend(self.grader.only.iter().map(|check| format!("--only={check}")));
+        let mut arguments = self.assignment.command(Some(folder), mapping).arguments().to_vec();
+        arguments.extend(checks.iter().map(|check| format!("--only={check}")));
         arguments.push(format!("--seed={}", self.grader.seed));
-        let report = sandbox.check(&arguments, time_left, cancel).await;
+        let grade = sandbox.check(&arguments, time_left, cancel).await;
         block_in_place(|| remove_images(images().difference(&existing_images)));
-        Ok(report?.checks)
+        grade
     }
+}
+
+fn reports(grades: &[Grade]) -> Vec<NodeReport> {
+    grades.iter().map(|grade| grade.report.clone()).collect()
 }
 
 /// Reads the reports that `--write json=FILE` saved. A file that does not exist yet contains none.
@@ -185,8 +222,5 @@ impl Class<'_> {
 /// # Errors
 /// If the file is unreadable or has another format.
 pub fn read_reports(file: &Path) -> anyhow::Result<Vec<NodeReport>> {
-    match read_file(file, 256 * MIB) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
-        bytes => serde_json::from_slice(&bytes?).context("the file was not written by --write json"),
-    }
+    Ok(reports(&read_grades(file)?))
 }

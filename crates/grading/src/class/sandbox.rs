@@ -9,13 +9,14 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use labctl_core::platform::read_proc;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::Command;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
+use crate::grade::Grade;
 use crate::grader::OUT_OF_TIME;
-use crate::verdict::NodeReport;
 
 /// Time for the child to stop its nodes, first after its deadline and again after SIGTERM.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);
@@ -39,7 +40,7 @@ impl Sandbox {
                 launcher.extend(WITHOUT_NETWORK.map(OsString::from));
                 format!("{ENABLE_LOOPBACK}; {WITH_LIMITS}")
             } else {
-                notify("warning: submissions can access the network, because `unshare --net` or `ip` is unavailable");
+                notify(&format!("warning: submissions can access the network, because {}", why_not_isolated()));
                 WITH_LIMITS.to_owned()
             };
             launcher.extend(["sh", "-c", &script, "labctl"].map(OsString::from));
@@ -54,7 +55,7 @@ impl Sandbox {
         arguments: &[String],
         limit: Duration,
         cancel: &CancellationToken,
-    ) -> anyhow::Result<NodeReport> {
+    ) -> anyhow::Result<Grade> {
         let mut command = Command::new(&self.launcher[0]);
         command.args(&self.launcher[1..]).args(arguments);
         command.arg("--format=json").arg(format!("--deadline={}s", limit.as_millis().div_ceil(1_000)));
@@ -69,11 +70,20 @@ impl Sandbox {
             bail!(OUT_OF_TIME);
         };
         let output = output?;
-        let Ok([report]) = serde_json::from_slice::<[NodeReport; 1]>(&output.stdout) else {
+        let Ok([grade]) = serde_json::from_slice::<[Grade; 1]>(&output.stdout) else {
             let stderr = String::from_utf8_lossy(&output.stderr);
             bail!("{} ({})", stderr.rsplit("labctl: ").next().unwrap_or_default().trim(), output.status);
         };
-        Ok(report)
+        Ok(grade)
+    }
+}
+
+fn why_not_isolated() -> &'static str {
+    if read_proc("sys/kernel/apparmor_restrict_unprivileged_userns").is_ok_and(|value| value.trim() == "1") {
+        "AppArmor restricts the user namespace that isolates them, as it does by default since Ubuntu 24.04; to lift the \
+         restriction until the next reboot, run `sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0`"
+    } else {
+        "`unshare --user --net` or `ip` is missing or not permitted"
     }
 }
 

@@ -1,14 +1,20 @@
 //! Feedback for students, in Markdown.
 
 use std::fmt::Write as _;
+use std::slice;
+
+use labctl_core::config::Marking;
 
 use super::marked::MarkedNodes;
+use crate::grade::Grade;
 
-pub(super) fn markdown(marked: MarkedNodes<'_>) -> String {
+pub(super) fn markdown(grades: &[Grade], marking: &Marking) -> String {
     let mut text = String::new();
-    for node in marked.nodes {
-        let _ =
-            writeln!(text, "## {}: {}, {}\n", escape(&node.node), node.verdict().word(), node.score(marked.marking));
+    for grade in grades {
+        let node = &grade.report;
+        let marked = MarkedNodes { nodes: slice::from_ref(node), marking };
+        let _ = writeln!(text, "## {}: {}, {}\n", escape(&node.node), node.verdict().word(), node.score(marking));
+        text.extend(grade.remarks().iter().map(|remark| format!("Note: {}\n\n", escape(remark))));
         text.push_str("| Check | Requirement | Verdict |\n|---|---|---|\n");
         for check in &node.checks {
             let advisory = if check.is_required { "" } else { " (advisory)" };

@@ -2,6 +2,7 @@
 
 use labctl_core::config::Marking;
 
+use crate::grade::Grade;
 use crate::verdict::{CheckReport, NodeReport};
 
 /// The most characters that Classroom 50 shows for one test.
@@ -15,6 +16,10 @@ pub struct MarkedNodes<'a> {
 }
 
 impl<'a> MarkedNodes<'a> {
+    pub(super) fn grades(self) -> Vec<Grade> {
+        self.nodes.iter().cloned().map(Grade::from).collect()
+    }
+
     fn worth(self, check: &CheckReport) -> u32 {
         if check.applies() { self.marking.points(check.check, check.is_required) } else { 0 }
     }

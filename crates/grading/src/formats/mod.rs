@@ -1,5 +1,6 @@
 //! Output formats for students, spreadsheets and grading platforms.
 
+mod files;
 mod junit;
 mod markdown;
 mod marked;
@@ -13,9 +14,13 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use anyhow::bail;
+use labctl_core::config::Marking;
 use serde_json::json;
 
+pub use self::files::GradeFiles;
+pub(crate) use self::files::read_grades;
 pub use self::marked::MarkedNodes;
+use crate::grade::Grade;
 
 /// In a file name, this placeholder requests one file per node.
 const NODE_PLACEHOLDER: &str = "{node}";
@@ -32,13 +37,28 @@ pub struct OutputFormat {
 pub const OUTPUTS: &[OutputFormat] = &[
     OutputFormat { name: "json", write: |marked| platforms::pretty(&json!(marked.nodes)) },
     OutputFormat { name: "csv", write: spreadsheets::csv },
-    OutputFormat { name: "markdown", write: markdown::markdown },
+    OutputFormat { name: "markdown", write: |marked| markdown::markdown(&marked.grades(), marked.marking) },
     OutputFormat { name: "junit", write: junit::junit },
     OutputFormat { name: "gradescope", write: platforms::gradescope },
     OutputFormat { name: "classroom50", write: platforms::classroom50 },
     OutputFormat { name: "vpl", write: platforms::vpl },
-    OutputFormat { name: "gradebook", write: spreadsheets::gradebook },
+    OutputFormat { name: "gradebook", write: |marked| spreadsheets::gradebook(&marked.grades(), marked.marking) },
 ];
+
+impl OutputFormat {
+    /// Like [`Self::write`], but includes the grades' remarks if the format has a place for them.
+    fn write_grades(&self, grades: &[Grade], marking: &Marking) -> String {
+        match self.name {
+            "json" => platforms::pretty(&json!(grades)),
+            "markdown" => markdown::markdown(grades, marking),
+            "gradebook" => spreadsheets::gradebook(grades, marking),
+            _ => {
+                let nodes: Vec<_> = grades.iter().map(|grade| grade.report.clone()).collect();
+                (self.write)(MarkedNodes { nodes: &nodes, marking })
+            }
+        }
+    }
+}
 
 /// A request of the form `FORMAT=FILE`.
 pub struct OutputFile {
@@ -60,10 +80,20 @@ impl FromStr for OutputFile {
 }
 
 impl OutputFile {
+    /// The path as it was given, which may contain `{node}`.
+    #[must_use]
+    pub fn path(&self) -> &Path {
+        Path::new(&self.path)
+    }
+
+    fn is_per_node(&self) -> bool {
+        self.path.contains(NODE_PLACEHOLDER)
+    }
+
     /// The path, if this is a single JSON file from which grading can resume.
     #[must_use]
     pub fn resumable_path(&self) -> Option<&Path> {
-        (self.format.name == "json" && !self.path.contains(NODE_PLACEHOLDER)).then(|| Path::new(&self.path))
+        (self.format.name == "json" && !self.is_per_node()).then(|| Path::new(&self.path))
     }
 
     /// Whether writing this output would replace the existing file `input`.
@@ -75,13 +105,19 @@ impl OutputFile {
     /// The path and contents of each file to write.
     #[must_use]
     pub fn render(&self, marked: MarkedNodes<'_>) -> Vec<(PathBuf, String)> {
-        if !self.path.contains(NODE_PLACEHOLDER) {
-            return vec![(PathBuf::from(&self.path), (self.format.write)(marked))];
+        self.render_grades(&marked.grades(), marked.marking)
+    }
+
+    /// Like [`Self::render`], but includes the grades' remarks.
+    #[must_use]
+    pub fn render_grades(&self, grades: &[Grade], marking: &Marking) -> Vec<(PathBuf, String)> {
+        if !self.is_per_node() {
+            return vec![(PathBuf::from(&self.path), self.format.write_grades(grades, marking))];
         }
         let mut taken = BTreeSet::new();
-        let files = marked.nodes.chunks(1).map(|nodes| {
-            let path = self.path.replace(NODE_PLACEHOLDER, &unique_file_name(&nodes[0].node, &mut taken));
-            (PathBuf::from(path), (self.format.write)(MarkedNodes { nodes, ..marked }))
+        let files = grades.chunks(1).map(|grade| {
+            let path = self.path.replace(NODE_PLACEHOLDER, &unique_file_name(&grade[0].report.node, &mut taken));
+            (PathBuf::from(path), self.format.write_grades(grade, marking))
         });
         files.collect()
     }

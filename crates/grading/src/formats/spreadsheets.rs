@@ -2,7 +2,10 @@
 
 use std::fmt::Write as _;
 
+use labctl_core::config::Marking;
+
 use super::marked::{MarkedNodes, scaled};
+use crate::grade::Grade;
 
 /// One row per node and check.
 pub(super) fn csv(marked: MarkedNodes<'_>) -> String {
@@ -26,16 +29,17 @@ pub(super) fn csv(marked: MarkedNodes<'_>) -> String {
 }
 
 /// One row per student. The total is empty until grading is complete, so that it cannot be imported as a zero.
-pub(super) fn gradebook(marked: MarkedNodes<'_>) -> String {
+pub(super) fn gradebook(grades: &[Grade], marking: &Marking) -> String {
     let mut text = "student,verdict,total,max_points,percent,notes\n".to_owned();
-    for node in marked.nodes {
-        let (points, max) = node.points(marked.marking);
-        let grade = if node.is_complete(marked.marking) {
+    for grade in grades {
+        let node = &grade.report;
+        let (points, max) = node.points(marking);
+        let mark = if node.is_complete(marking) {
             format!("{},{points},{max},{}", node.verdict().word(), scaled(points, max, 100.0))
         } else {
             format!("not judged,,{max},")
         };
-        let _ = writeln!(text, "{},{grade},{}", text_cell(&node.node), text_cell(&node.summary(marked.marking)));
+        let _ = writeln!(text, "{},{mark},{}", text_cell(&node.node), text_cell(&grade.summary(marking)));
     }
     // Excel needs a byte order mark to read accented names as UTF-8.
     if text.is_ascii() { text } else { format!("\u{feff}{text}") }

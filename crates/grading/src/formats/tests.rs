@@ -1,9 +1,12 @@
 #![expect(clippy::unwrap_used, reason = "tests may panic")]
 
+use std::fs;
+
 use labctl_core::config::{CheckName, Marking};
 use serde_json::Value;
 
 use super::*;
+use crate::grade::PENDING;
 use crate::{CHECKS, Check, CheckReport, CheckVerdict, NodeReport, not_judged};
 
 const STUDENT_FORMATS: [&str; 5] = ["vpl", "junit", "gradescope", "classroom50", "markdown"];
@@ -69,7 +72,7 @@ fn a_check_that_was_not_judged_is_never_an_unmarked_zero() {
         ("gradescope", "INCOMPLETE"),
         ("gradescope", "NOT JUDGED: "),
         ("classroom50", "NOT JUDGED: "),
-        ("markdown", "no grade yet"),
+        ("markdown", "not graded"),
         ("junit", "failures=\"1\" skipped=\"1\""),
         ("gradebook", "not judged,,100,,"),
     ] {
@@ -119,4 +122,44 @@ fn each_student_gets_a_separate_file() {
     let files = output.render(MarkedNodes { nodes: &nodes, marking: &Marking::default() });
     let paths: Vec<_> = files.iter().map(|(path, _)| path.to_str().unwrap()).collect();
     assert_eq!(paths, ["out/a-b/x", "out/A-b-2/x", "out/_../x"]);
+}
+
+/// Saves `grades` as one grading would, and returns the earlier grades.
+fn save(folder: &Path, requests: &[&str], grades: &[Grade]) -> Vec<Grade> {
+    let in_folder = |request: &&str| request.replace('=', &format!("={}/", folder.display())).parse().unwrap();
+    let (outputs, marking): (Vec<OutputFile>, _) = (requests.iter().map(in_folder).collect(), Marking::default());
+    let (mut files, earlier) = GradeFiles::open(&outputs, &marking, false, |_| ()).unwrap();
+    files.save(grades).unwrap();
+    earlier
+}
+
+fn file_names(folder: &Path) -> BTreeSet<String> {
+    fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
+}
+
+#[test]
+fn only_files_that_the_json_file_cannot_reproduce_are_archived() {
+    let (folder, requests) = (tempfile::tempdir().unwrap(), ["gradebook=grades.csv", "json=class.json"]);
+    let (folder, first) = (folder.path(), [node("ada", &[]).into()]);
+    save(folder, &requests, &first);
+    assert_eq!(save(folder, &requests, &[node("ada", &[CheckName::NotLate]).into()]), first);
+    assert_eq!(file_names(folder).len(), 2);
+
+    fs::write(folder.join("grades.csv"), "edited").unwrap();
+    save(folder, &requests, &first);
+    assert_eq!(fs::read_to_string(folder.join("grades.csv.1")).unwrap(), "edited");
+    assert!(fs::read_to_string(folder.join("grades.csv")).unwrap().contains("passes,100"));
+}
+
+#[test]
+fn without_a_json_file_a_new_grading_loses_no_grade() {
+    let (folder, requests) = (tempfile::tempdir().unwrap(), ["gradebook=grades.csv", "markdown={node}.md"]);
+    let folder = folder.path();
+    save(folder, &requests, &[node("ada", &[]).into()]);
+    for _ in 0..2 {
+        save(folder, &requests, &[not_judged("ada".into(), String::new(), PENDING).into()]);
+    }
+    assert_eq!(Vec::from_iter(file_names(folder)), ["ada.md", "grades.csv", "grades.csv.1"]);
+    assert!(fs::read_to_string(folder.join("grades.csv.1")).unwrap().contains("passes,100"));
+    assert!(fs::read_to_string(folder.join("ada.md")).unwrap().contains("100 of 100"));
 }

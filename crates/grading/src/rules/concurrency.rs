@@ -3,9 +3,9 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use futures_util::future::{Either, select};
+use futures_util::future::{Either, join, select};
 use labctl_core::model::NodeId;
-use labctl_run::systems::PlannedWrite;
+use labctl_run::systems::{PlannedWrite, system_of};
 
 use super::replication::replicated_write;
 use super::waiting::without_waiting;
@@ -16,12 +16,20 @@ use crate::test_cluster::{TestCluster, list};
 const RACES: usize = 16;
 /// If delays vary by less than this, reads cannot show which follower received a write first.
 const MIN_SPREAD_MS: f64 = 40.0;
+/// The leader has a delay if this many writes are seen to be late. More than one is needed, because load can delay a write.
+const DELAYED_WRITES: usize = 3;
+/// The leader has no delay if this many writes are seen to be early first.
+const EARLY_WRITES: usize = 8;
+/// Ends the search for a delay if the reads are too slow to show anything.
+const MAX_TIMED_WRITES: usize = 30;
 
-/// At W = N, a paused follower does not delay replication to the others. At a lower W, no follower is always first.
+/// At W = N, a paused follower does not delay replication to the others. At a lower W, replication is delayed, and no
+/// follower is always first.
 pub(crate) async fn at_once(cluster: &TestCluster<'_>) -> Checked {
     let followers = cluster.followers();
     let [first, .., last] = followers[..] else { return Err(single_follower()) };
     if cluster.required_acks() < followers.len() {
+        replication_is_delayed(cluster).await?;
         return first_follower_varies(cluster).await;
     }
     let (_, receivers) = replicated_write(cluster).await?;
@@ -64,10 +72,53 @@ async fn reaches(cluster: &TestCluster<'_>, followers: &[NodeId], allowed: Durat
     during_write(cluster, &write, arrives(cluster, followers, &write, allowed)).await
 }
 
-async fn first_follower_varies(cluster: &TestCluster<'_>) -> Checked {
+/// Whether all followers share one delay distribution that is wide enough to observe with reads.
+fn has_wide_delay(cluster: &TestCluster<'_>) -> bool {
+    let network = &cluster.experiment.network;
+    network.follower.is_empty() && network.delay.quantile_ms(0.9) - network.delay.quantile_ms(0.1) >= MIN_SPREAD_MS
+}
+
+/// Reads each write from the followers at the 40th percentile of the delay. With N followers, a correct leader has reached
+/// them all with a probability of 0.4^N. A read that ends after the 70th percentile cannot show that a write was early.
+async fn replication_is_delayed(cluster: &TestCluster<'_>) -> Checked {
+    let has_own_delays = system_of(cluster.experiment).is_ok_and(|system| system.capabilities().own_delays);
+    if !has_own_delays || !has_wide_delay(cluster) {
+        return Ok(());
+    }
     let (network, followers) = (&cluster.experiment.network, cluster.followers());
-    let spread_ms = network.delay.quantile_ms(0.9) - network.delay.quantile_ms(0.1);
-    if !network.follower.is_empty() || followers.len() < 3 || spread_ms < MIN_SPREAD_MS {
+    let [read_at, read_by] = [0.4, 0.7].map(|p| Duration::from_secs_f64(network.delay.quantile_ms(p) / 1_000.0));
+    let (mut delayed, mut early) = (0, 0);
+    for _ in 0..MAX_TIMED_WRITES {
+        let (write, start) = (cluster.new_write(), cluster.now());
+        let read = async {
+            cluster.clock.sleep(read_at).await;
+            (cluster.missing_from(&followers, &write).await, cluster.now() - start)
+        };
+        let (written, (missing, elapsed)) = join(cluster.write(&write), read).await;
+        written?;
+        if !missing?.is_empty() {
+            delayed += 1;
+        } else if elapsed <= read_by {
+            early += 1;
+        }
+        if delayed == DELAYED_WRITES {
+            return Ok(());
+        }
+        if early == EARLY_WRITES {
+            return Err(Finding::suspected(
+                format!("writes at W = {}, with the delay set to {}", cluster.quorum, network.common_delays_in_words()),
+                format!("{early} writes had reached every follower after {} ms", read_at.as_millis()),
+                "the leader must wait for a random delay from the configured range before each replication request",
+            )
+            .hint("the leader has no delay, ignores the delay variables, or reads them in the wrong unit"));
+        }
+    }
+    Err(Finding::NotJudged("the followers' reads are too slow to show whether replication is delayed".into()))
+}
+
+async fn first_follower_varies(cluster: &TestCluster<'_>) -> Checked {
+    let followers = cluster.followers();
+    if followers.len() < 3 || !has_wide_delay(cluster) {
         return Err(Finding::DoesNotApply(
             "the check needs at least 3 followers that share one widely varying random delay".into(),
         ));

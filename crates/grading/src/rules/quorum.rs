@@ -9,6 +9,11 @@ use super::waiting::without_waiting;
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{TestCluster, list};
 
+pub(crate) const NOT_LATE: &str =
+    "the leader must respond as soon as W followers have acknowledged, without waiting for the others";
+pub(crate) const NOT_EARLY: &str = "a write must not succeed until W followers have acknowledged it";
+/// Words with which a response of status 200 commonly reports a missed quorum.
+const FAILURE_WORDS: [&str; 7] = ["fail", "error", "false", "partial", "insufficient", "not ", "not_"];
 const QUICK_RESPONSE: Duration = Duration::from_secs(1);
 /// Time allowed for a leader with periodic health checks to notice that a follower is back.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
@@ -26,17 +31,16 @@ pub(crate) async fn not_late(cluster: &TestCluster<'_>) -> Checked {
 }
 
 async fn succeeds_within(cluster: &TestCluster<'_>, allowed: Duration) -> Checked {
-    let rule = "the leader must respond as soon as W followers have acknowledged, without waiting for the others";
     let write = cluster.new_write();
     let finding = match cluster.clock.timeout(allowed, cluster.write(&write)).await {
         Ok(Ok(_)) => return Ok(()),
-        Ok(Err(finding)) => finding.with_rule(rule),
+        Ok(Err(finding)) => finding.with_rule(NOT_LATE),
         Err(_elapsed) => {
             let got = format!(
                 "no response in {} ms, although that is enough time for a write when no follower is paused",
                 allowed.as_millis()
             );
-            Finding::suspected(cluster.describe(&write), got, rule)
+            Finding::suspected(cluster.describe(&write), got, NOT_LATE)
         }
     };
     Err(finding.hint(
@@ -63,20 +67,27 @@ pub(crate) async fn not_early(cluster: &TestCluster<'_>) -> Checked {
 }
 
 async fn rejected_without(cluster: &TestCluster<'_>, paused: &[NodeId]) -> Checked {
-    let Ok(write) = cluster.write_new_key().await else { return Ok(()) };
+    let Some((write, response)) = cluster.try_write().await else { return Ok(()) };
     // Pausing has no effect if the start command only launches a server that runs elsewhere.
     let reads = paused.iter().map(|node| cluster.session.read(*node, &write.key));
     if !paused.is_empty() && matches!(cluster.clock.timeout(QUICK_RESPONSE, select_ok(reads)).await, Ok(Ok(_))) {
         return Err(Finding::NotJudged("labctl cannot pause these nodes: a paused follower still responds".into()));
     }
     let followers = cluster.followers().len();
-    let got = format!("success, although {} of {followers} followers could respond", followers - paused.len());
-    Err(Finding::proven(
-        cluster.describe(&write),
-        got,
-        "a write must not succeed until W followers have acknowledged it",
-    )
-    .hint("the leader counts itself, counts a timeout as an acknowledgement, or waits for fewer than W followers"))
+    let got = format!("{response}, although {} of {followers} followers could respond", followers - paused.len());
+    let cause = "the leader counts itself, counts a timeout as an acknowledgement, or waits for fewer than W followers";
+    Err(Finding::proven(cluster.describe(&write), got, NOT_EARLY).hint(cause_of_success(&response, cause)))
+}
+
+/// The hint for a write that should have failed.
+fn cause_of_success<'a>(response: &str, usual: &'a str) -> &'a str {
+    let response = response.to_lowercase();
+    if FAILURE_WORDS.iter().any(|word| response.contains(word)) {
+        "the response has a successful status, but its body may report the failure; return an error status such as 503, \
+         or set write.ok in the mapping"
+    } else {
+        usual
+    }
 }
 
 async fn stored_before_response(cluster: &TestCluster<'_>) -> Checked {
@@ -144,20 +155,23 @@ pub(crate) async fn spare_follower(cluster: &TestCluster<'_>) -> Checked {
 
 pub(crate) async fn no_quorum(cluster: &TestCluster<'_>) -> Checked {
     let killed = kill_last_follower(cluster).await?;
-    if let Ok(write) = cluster.write_new_key().await {
+    if let Some((write, response)) = cluster.try_write().await {
         let sent = format!("{}, after {killed} was killed", cluster.describe(&write));
-        return Err(Finding::proven(sent, "success", "a write must fail while fewer than W followers are running")
-            .hint("the leader counts errors as acknowledgements, or responds before counting"));
+        let cause =
+            cause_of_success(&response, "the leader counts errors as acknowledgements, or responds before counting");
+        return Err(
+            Finding::proven(sent, response, "a write must fail while fewer than W followers are running").hint(cause)
+        );
     }
     cluster.apply(&[killed], NodeAction::Start).await?;
     await_recovery(cluster, &format!("after {killed} was restarted")).await
 }
 
 pub(crate) async fn impossible_quorum(cluster: &TestCluster<'_>) -> Checked {
-    let Ok(write) = cluster.write_new_key().await else { return Ok(()) };
+    let Some((write, response)) = cluster.try_write().await else { return Ok(()) };
     let sent = format!("{}, with {} followers", cluster.describe(&write), cluster.experiment.followers);
-    Err(Finding::proven(sent, "success", "a write must fail if W exceeds the number of followers")
-        .hint("the leader lowers W to the number of followers, or counts itself"))
+    let cause = cause_of_success(&response, "the leader lowers W to the number of followers, or counts itself");
+    Err(Finding::proven(sent, response, "a write must fail if W exceeds the number of followers").hint(cause))
 }
 
 pub(crate) async fn quick_refusal(cluster: &TestCluster<'_>) -> Checked {

@@ -12,6 +12,8 @@ use crate::test_cluster::{TestCluster, list};
 
 const WRITES: usize = 12;
 const RULE: &str = "every write must eventually reach every follower, including those outside the quorum";
+pub(crate) const NOTHING_ARRIVED: &str = "the leader has the wrong follower addresses, skips replication at W = 1 because \
+    it counts itself, or the followers do not serve the mapping's read request";
 
 pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
     let mut writes = Vec::new();
@@ -31,7 +33,7 @@ pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
     let cause = if cluster.has_shown.load(Ordering::Relaxed) {
         "the leader cancels or skips the remaining replication requests once W followers have responded"
     } else {
-        "the leader has the wrong follower addresses, or the followers do not serve the mapping's read request"
+        NOTHING_ARRIVED
     };
     let counts: Vec<String> = missing.iter().map(|(node, count)| format!("{count} on {node}")).collect();
     let sent = format!("{WRITES} successful writes to different keys at W = {}", cluster.quorum);

@@ -1,0 +1,196 @@
+//! Grades several submissions at a time, without letting them affect each other's marks.
+//!
+//! Load can cause a timeout, but it cannot make a correct node break a rule in any other way. A result that depends on a
+//! timeout is therefore not recorded if another submission was running. The check is repeated at the end, alone.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::num::NonZeroU32;
+use std::time::{Duration, Instant};
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use labctl_core::config::{CheckName, Marking};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use super::book::Book;
+use super::room::Room;
+use crate::grade::Grade;
+use crate::verdict::{CheckReport, CheckVerdict};
+
+/// How often the scheduler looks for room and for unsaved results.
+const TICK: Duration = Duration::from_millis(500);
+const UNCONFIRMED: &str = "the check failed while other submissions were running, and has not been repeated yet";
+
+/// Some checks of one submission.
+pub(super) struct Task {
+    /// The submission's position in the roster and in the grade book.
+    pub(super) index: usize,
+    pub(super) checks: Vec<CheckName>,
+    /// The results that this task must confirm. Empty in the first pass.
+    pub(super) doubtful: Vec<CheckReport>,
+}
+
+pub(super) struct Scheduler<'a> {
+    pub(super) marking: &'a Marking,
+    pub(super) deadline: Option<Instant>,
+    pub(super) notify: fn(&str),
+    /// Stops the running tasks.
+    pub(super) stop: &'a CancellationToken,
+}
+
+impl Scheduler<'_> {
+    /// Runs up to `jobs` tasks at a time, or as many as the machine has room for. No task is running when this returns.
+    pub(super) async fn run(
+        &self,
+        tasks: Vec<Task>,
+        jobs: Option<NonZeroU32>,
+        book: &mut Book<'_>,
+        grade: impl AsyncFn(&Task) -> Grade,
+    ) -> anyhow::Result<()> {
+        let repeats = self.pass(tasks, jobs, book, &grade).await?;
+        if !repeats.is_empty() && self.may_start() {
+            (self.notify)("repeating, one submission at a time, the checks that load may have affected");
+        }
+        self.pass(repeats, Some(NonZeroU32::MIN), book, &grade).await?;
+        if self.is_past_deadline() {
+            (self.notify)("the deadline has passed; use --resume to grade the remaining submissions");
+        }
+        Ok(())
+    }
+
+    /// Returns the tasks that must be repeated alone.
+    async fn pass(
+        &self,
+        tasks: Vec<Task>,
+        jobs: Option<NonZeroU32>,
+        book: &mut Book<'_>,
+        grade: &impl AsyncFn(&Task) -> Grade,
+    ) -> anyhow::Result<Vec<Task>> {
+        let (total, mut waiting, mut running) = (tasks.len(), VecDeque::from(tasks), FuturesUnordered::new());
+        let (mut repeats, mut overlapped) = (Vec::new(), BTreeSet::new());
+        let (mut last_start, mut last_index) = (Instant::now(), 0);
+        loop {
+            if let Err(error) = book.save_if_due() {
+                self.stop.cancel();
+                running.count().await;
+                return Err(error);
+            }
+            while self.may_start()
+                && has_room(jobs, running.len(), last_start.elapsed())
+                && let Some(task) = waiting.pop_front()
+            {
+                if !running.is_empty() {
+                    // Any other running task has already overlapped with the one that started last.
+                    overlapped.extend([last_index, task.index]);
+                }
+                (last_start, last_index) = (Instant::now(), task.index);
+                running.push(async move { (grade(&task).await, task, last_start) });
+            }
+            let (mut results, task, start) = match timeout(TICK, running.next()).await {
+                Ok(None) => return Ok(repeats),
+                Ok(Some(finished)) if !self.stop.is_cancelled() => finished,
+                Ok(Some(_)) | Err(_) => continue,
+            };
+            restore_confirmed(&mut results, task.doubtful);
+            let repeat = overlapped.contains(&task.index).then(|| self.withhold_doubtful(task.index, &mut results));
+            let repeat = repeat.filter(|repeat| !repeat.checks.is_empty());
+            let outcome = if repeat.is_some() { "to be confirmed" } else { results.report.verdict().word() };
+            let student = &book.record(task.index, results).report.node;
+            let (done, seconds) = (total - waiting.len() - running.len(), start.elapsed().as_secs());
+            (self.notify)(&format!("[{done}/{total}] {student}: {outcome} ({seconds} s)"));
+            repeats.extend(repeat);
+        }
+    }
+
+    fn is_past_deadline(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    fn may_start(&self) -> bool {
+        !self.stop.is_cancelled() && !self.is_past_deadline()
+    }
+
+    /// Removes the verdicts that other submissions may have caused, and returns the task that repeats those checks.
+    fn withhold_doubtful(&self, index: usize, results: &mut Grade) -> Task {
+        let mut doubtful = Vec::new();
+        for check in results.report.checks.iter_mut().filter(|check| check.counts(self.marking)) {
+            // A proven failure needs only one attempt.
+            if check.failure().is_some() && check.failed_seeds.len() > 1 {
+                doubtful.push(check.clone());
+                check.verdict = CheckVerdict::not_judged(UNCONFIRMED);
+            }
+        }
+        let is_needed = !results.report.is_complete(self.marking);
+        let open = results.report.checks.iter().filter(|check| is_needed && check.is_not_judged());
+        Task { index, checks: open.map(|check| check.check).collect(), doubtful }
+    }
+}
+
+fn has_room(jobs: Option<NonZeroU32>, running: usize, since_last_start: Duration) -> bool {
+    match jobs {
+        Some(jobs) => running < jobs.get() as usize,
+        None => running == 0 || Room::measure().is_some_and(|room| room.fits_another(running, since_last_start)),
+    }
+}
+
+/// Keeps the first description of a confirmed failure, because its hint draws on the results of all checks.
+fn restore_confirmed(results: &mut Grade, doubtful: Vec<CheckReport>) {
+    for first in doubtful {
+        let repeated = results.report.checks.iter_mut().find(|check| check.check == first.check);
+        let rule = first.failure().map(|broken| &broken.rule);
+        if let Some(repeated) = repeated.filter(|check| check.failure().map(|broken| &broken.rule) == rule) {
+            *repeated = first;
+        }
+    }
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
+mod tests {
+    use std::cell::{Cell, RefCell};
+
+    use super::*;
+    use crate::{CHECKS, NodeReport};
+
+    fn results(verdict: CheckVerdict, failed_seeds: &[u64]) -> Grade {
+        let check = CheckReport { failed_seeds: failed_seeds.to_vec(), ..CHECKS[0].report(verdict) };
+        NodeReport { node: String::new(), repeat: String::new(), checks: vec![check] }.into()
+    }
+
+    /// Grades five simulated submissions. Returns their verdicts, and the order in which they were started.
+    async fn grade_class(jobs: u32) -> (Vec<&'static str>, Vec<usize>) {
+        let (running, started) = (Cell::new(0), RefCell::new(Vec::new()));
+        let grade = async |task: &Task| {
+            started.borrow_mut().push(task.index);
+            running.set(running.get() + 1);
+            let was_busy = running.get() > 1;
+            tokio::time::sleep(Duration::from_millis(5)).await;
+            let is_busy = running.replace(running.get() - 1) > 1 || was_busy;
+            let fails = CheckVerdict::fails("sent", "got", "rule", None);
+            match task.index {
+                0 if is_busy => results(fails, &[1, 2]),
+                1 if is_busy => results(CheckVerdict::not_judged("the subnet is in use"), &[]),
+                2 => results(fails, &[1, 2]),
+                3 => results(fails, &[1]),
+                _ => results(CheckVerdict::Passes, &[]),
+            }
+        };
+        let tasks = (0..5).map(|index| Task { index, checks: vec![CHECKS[0].name], doubtful: Vec::new() });
+        let mut save = |_: &[Grade]| Ok(());
+        let mut book = Book::new(vec![results(CheckVerdict::not_judged("pending"), &[]); 5], &mut save);
+        let scheduler =
+            Scheduler { marking: &Marking::default(), deadline: None, notify: |_| (), stop: &CancellationToken::new() };
+        scheduler.run(tasks.collect(), NonZeroU32::new(jobs), &mut book, grade).await.unwrap();
+        (book.close().unwrap().iter().map(|grade| grade.report.verdict().word()).collect(), started.take())
+    }
+
+    #[tokio::test]
+    async fn parallel_grading_gives_the_same_marks() {
+        let expected = vec!["passes", "passes", "fails", "fails", "passes"];
+        assert_eq!(grade_class(1).await, (expected.clone(), vec![0, 1, 2, 3, 4]));
+        let (verdicts, mut started) = grade_class(5).await;
+        started.sort_unstable();
+        assert_eq!((verdicts, started), (expected, vec![0, 0, 1, 1, 2, 2, 3, 4]));
+    }
+}
