@@ -15,7 +15,7 @@ fn in_millis(text: &str) -> Option<f64> {
 }
 
 /// Parses `2.5`, `2.5ms` or `0.1s`.
-pub(in crate::commands) fn millis(text: &str) -> Result<Millis, String> {
+pub(crate) fn millis(text: &str) -> Result<Millis, String> {
     let millis = in_millis(text).and_then(|number| Millis::try_from(number).ok());
     millis.ok_or_else(|| format!("must be {}, or a time with a unit such as 1.5s", Millis::accepted()))
 }
