@@ -1,11 +1,16 @@
 //! Interprets the rows of `history.csv`. The caller decodes the file and splits it into cells.
 
 use crate::error::{InputError, quoted};
-use crate::operation::{Kind, Operation, Outcome};
+use crate::history::HistoryBuilder;
+use crate::operation::{Function, Operation, Outcome};
 
-/// The positions of the required columns. Other columns are ignored.
+/// The positions of the columns. Other columns are ignored.
 #[derive(Debug, Clone, Copy)]
-pub struct Columns([usize; 7]);
+pub struct Columns {
+    required: [usize; 7],
+    /// The value that a compare-and-set expects. `None` if the column is missing or repeated.
+    expected: Option<usize>,
+}
 
 impl Columns {
     pub const NAMES: [&str; 7] = ["session", "op", "key", "value", "start_us", "end_us", "outcome"];
@@ -34,15 +39,37 @@ impl Columns {
                 return Err(error("appears twice"));
             }
         }
-        Ok(Self(positions))
+        let mut expected = (0..cells.len()).filter(|index| is_named(&cells[*index], "expected"));
+        Ok(Self { required: positions, expected: expected.next().filter(|_| expected.next().is_none()) })
     }
 
-    /// Parses the row on `line`. `cell` returns the text at a position.
+    /// Parses the read, write or delete on `line`. `cell` returns the text at a position.
     ///
     /// # Errors
-    /// If a cell is invalid.
+    /// If a cell is invalid, or the row is a compare-and-set, which only [`Self::add_row`] accepts.
     pub fn parse<'a>(&self, line: usize, cell: impl Fn(usize) -> &'a str) -> Result<Operation<&'a str>, InputError> {
-        parse_cells(line, self.0.map(cell)).map_err(|message| InputError::new(line, message))
+        match parse_cells(line, self.required.map(cell))? {
+            (Function::Cas, _) => Err(InputError::new(line, "a compare-and-set needs one column named `expected`")),
+            (_, operation) => Ok(operation),
+        }
+    }
+
+    /// Adds the row on `line` to a history. `cell` returns the text at a position. Surrounding spaces are significant in
+    /// keys and values.
+    ///
+    /// # Errors
+    /// If the row is invalid.
+    pub fn add_row<'a>(
+        &self,
+        history: &mut HistoryBuilder,
+        line: usize,
+        cell: impl Fn(usize) -> &'a str,
+    ) -> Result<(), InputError> {
+        let Some(expected) = self.expected else { return history.push(self.parse(line, cell)?) };
+        match parse_cells(line, self.required.map(&cell))? {
+            (Function::Cas, operation) => history.push_cas(operation, Some(cell(expected))),
+            (_, operation) => history.push(operation),
+        }
     }
 }
 
@@ -50,44 +77,42 @@ fn is_named(cell: &str, name: &str) -> bool {
     cell.replace([' ', '-'], "_").eq_ignore_ascii_case(name)
 }
 
-fn parse_cells(line: usize, cells: [&str; 7]) -> Result<Operation<&str>, String> {
+fn parse_cells(line: usize, cells: [&str; 7]) -> Result<(Function, Operation<&str>), InputError> {
     let [session, op, key, value, start, end, outcome] = cells;
-    let (op, outcome) = (parse_kind(op)?, parse_outcome(outcome)?);
+    let (session, end) = (session.trim_ascii(), end.trim_ascii());
+    let (function, outcome) = (parse_function(line, op.trim_ascii())?, parse_outcome(line, outcome.trim_ascii())?);
     if let Some((column, _)) = [("session", session), ("key", key)].iter().find(|(_, text)| text.is_empty()) {
-        return Err(format!("column `{column}` is empty"));
+        return Err(InputError::new(line, format!("column `{column}` is empty")));
     }
-    let start = parse_time("start_us", start)?;
-    let end = (outcome != Outcome::Unknown && !end.is_empty()).then(|| parse_time("end_us", end)).transpose()?;
-    Ok(Operation { line, session, op, key, value: (!value.is_empty()).then_some(value), start, end, outcome })
+    if function == Function::Write && value.is_empty() {
+        return Err(InputError::new(line, "this write has no value; to remove a key, use the operation `delete`"));
+    }
+    let value = (function != Function::Delete && !value.is_empty()).then_some(value);
+    let start = parse_time(line, "start_us", start.trim_ascii())?;
+    let end = (outcome != Outcome::Unknown && !end.is_empty()).then(|| parse_time(line, "end_us", end)).transpose()?;
+    Ok((function, Operation { line, session, op: function.kind(), key, value, start, end, outcome }))
 }
 
-pub(crate) fn parse_kind(text: &str) -> Result<Kind, String> {
-    match text {
-        _ if text.eq_ignore_ascii_case("read") => Ok(Kind::Read),
-        _ if text.eq_ignore_ascii_case("write") => Ok(Kind::Write),
-        _ if text.eq_ignore_ascii_case("cas") => Err("compare-and-set is not supported, because this checker models \
-            only reads and unconditional writes; use Knossos or Porcupine for this history"
-            .into()),
-        _ => Err(format!("the operation must be `read` or `write`, not {}", quoted(text))),
-    }
+fn parse_function(line: usize, text: &str) -> Result<Function, InputError> {
+    Function::parse(text).ok_or_else(|| {
+        InputError::new(line, format!("the operation must be `read`, `write`, `cas` or `delete`, not {}", quoted(text)))
+    })
 }
 
-fn parse_outcome(text: &str) -> Result<Outcome, String> {
+fn parse_outcome(line: usize, text: &str) -> Result<Outcome, InputError> {
+    const CHOICES: &str = "`ok`, `fail` (certainly no effect) or `unknown` (may have taken effect)";
     match text {
         _ if text.eq_ignore_ascii_case("ok") => Ok(Outcome::Ok),
         _ if text.eq_ignore_ascii_case("fail") => Ok(Outcome::Fail),
         _ if text.eq_ignore_ascii_case("unknown") => Ok(Outcome::Unknown),
-        _ => Err(format!(
-            "column `outcome` must be `ok`, `fail` (certainly no effect) or `unknown` (may have taken effect), not {}",
-            quoted(text)
-        )),
+        _ => Err(InputError::new(line, format!("column `outcome` must be {CHOICES}, not {}", quoted(text)))),
     }
 }
 
 /// Accepts `10`, `10.0` and `10,00`. Rejects `1.7E+15`, which has lost digits, and `10.000`, which is ambiguous.
-fn parse_time(column: &str, text: &str) -> Result<i64, String> {
+fn parse_time(line: usize, column: &str, text: &str) -> Result<i64, InputError> {
+    const FORMAT: &str = "an integer number of microseconds in plain digits";
     let integer = [".0", ".00", ",0", ",00"].iter().find_map(|zeros| text.strip_suffix(zeros)).unwrap_or(text);
-    integer.parse().map_err(|_| {
-        format!("column `{column}` must be an integer number of microseconds in plain digits, not {}", quoted(text))
-    })
+    let time = integer.parse();
+    time.map_err(|_| InputError::new(line, format!("column `{column}` must be {FORMAT}, not {}", quoted(text))))
 }

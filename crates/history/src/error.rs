@@ -8,22 +8,43 @@ pub struct InputError {
     pub message: String,
 }
 
+/// An initial value that is not valid in the notation of its history.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct InvalidValue(pub(crate) String);
+
 impl InputError {
     pub(crate) fn new(line: usize, message: impl Into<String>) -> Self {
         Self { line, message: message.into() }
     }
 }
 
-/// Quotes input text for display, escaping control characters. Long text keeps both ends, because unique values often
-/// differ only in a prefix or suffix.
+/// Quotes input text for display, escaping control characters.
 pub(crate) fn quoted(text: &str) -> String {
+    format!("{:?}", shortened(text))
+}
+
+/// Like [`quoted`], for text that has its own syntax.
+pub(crate) fn unquoted(text: &str) -> String {
+    let mut safe = String::new();
+    for character in shortened(text).chars() {
+        match character {
+            '"' | '\'' | '\\' => safe.push(character),
+            _ => safe.extend(character.escape_debug()),
+        }
+    }
+    safe
+}
+
+/// Long text keeps both ends, because unique values often differ only in a prefix or suffix.
+fn shortened(text: &str) -> String {
     const END_BYTES: usize = 18;
     if text.len() <= 2 * END_BYTES + 3 {
-        return format!("{text:?}");
+        return text.to_owned();
     }
     let head = &text[..text.floor_char_boundary(END_BYTES)];
     let tail = &text[text.ceil_char_boundary(text.len() - END_BYTES)..];
-    format!("{:?}", format!("{head}...{tail}"))
+    format!("{head}...{tail}")
 }
 
 /// Like [`quoted`], but leaves a short alphanumeric name as it is.

@@ -1,11 +1,15 @@
 //! A validated history in compact form.
 
-use crate::error::{InputError, name, quoted};
+use crate::edn::{self, Syntax};
+use crate::error::{InputError, InvalidValue, name};
 use crate::interner::Interner;
 use crate::operation::{Kind, Operation, Outcome, TimeUnit};
+use crate::value::Value;
 
 /// Bounds memory use, and keeps every ID within 32 bits.
 const MAX_OPERATIONS: usize = 50_000_000;
+/// The ID of an initial value that no operation on the key mentions.
+const UNUSED_INITIAL: u32 = u32::MAX - 1;
 
 /// An operation whose strings are interned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,7 +22,10 @@ pub(crate) struct Entry {
     pub(crate) key: u32,
     /// Identifies the pair of key and value.
     pub(crate) value: u32,
-    pub(crate) is_absent: bool,
+    /// The value that a compare-and-set expects.
+    pub(crate) expected: Option<u32>,
+    /// Whether `value` is the initial value.
+    pub(crate) is_initial: bool,
     pub(crate) kind: Kind,
     pub(crate) outcome: Outcome,
 }
@@ -41,9 +48,28 @@ impl Entry {
     pub(crate) fn is_ok(&self, kind: Kind) -> bool {
         self.kind == kind && self.outcome == Outcome::Ok
     }
+
+    /// Whether this is a write, delete or compare-and-set that did not certainly fail.
+    pub(crate) fn may_write(&self) -> bool {
+        self.kind == Kind::Write && self.outcome != Outcome::Fail
+    }
+
+    /// The value that a successful read or compare-and-set found.
+    pub(crate) fn observed(&self) -> Option<u32> {
+        let value = if self.kind == Kind::Read { Some(self.value) } else { self.expected };
+        value.filter(|_| self.outcome == Outcome::Ok)
+    }
 }
 
-/// A history with unique written values and sequential sessions, sorted by start time.
+/// An action of Jepsen's fault injector.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct NemesisEvent {
+    pub(crate) time: i64,
+    pub(crate) line: usize,
+    pub(crate) action: String,
+}
+
+/// A history with sequential sessions, sorted by start time.
 #[derive(Debug, Default)]
 pub struct History {
     pub(crate) entries: Vec<Entry>,
@@ -51,12 +77,75 @@ pub struct History {
     pub(crate) keys: Interner,
     pub(crate) values: Interner,
     pub(crate) time_unit: TimeUnit,
+    /// The notation of the source's values. `None` for plain text.
+    pub(crate) syntax: Option<Syntax>,
+    pub(crate) initial: Value<'static>,
+    /// Sorted by time.
+    pub(crate) nemesis: Vec<NemesisEvent>,
 }
 
 impl History {
-    /// The operations in order of start time.
+    /// The operations in order of start time. A compare-and-set appears as a write of its new value, and a delete as a
+    /// write without a value.
     pub fn operations(&self) -> impl ExactSizeIterator<Item = Operation<&str>> {
         self.entries.iter().map(|entry| self.resolve(entry))
+    }
+
+    /// Makes every key start with a value instead of absent. For a Jepsen history, `text` is EDN or JSON like the file.
+    ///
+    /// # Errors
+    /// If `text` is not one value in that notation.
+    pub fn set_initial(&mut self, text: &str) -> Result<(), InvalidValue> {
+        let initial = match self.syntax {
+            Some(syntax) => edn::parse_value(text, syntax).map_err(|error| InvalidValue(error.message))?,
+            None => Value::string(text),
+        };
+        self.initial = initial.into_owned();
+        for index in 0..self.entries.len() {
+            self.entries[index].is_initial = self.value(self.entries[index].value) == self.initial;
+        }
+        Ok(())
+    }
+
+    /// Removes the operations on all other keys. Returns false, and changes nothing, if the key does not occur.
+    #[must_use]
+    pub fn retain_key(&mut self, key: &str) -> bool {
+        let occurs = self.entries.iter().any(|entry| self.keys.get(entry.key) == key);
+        self.entries.retain(|entry| !occurs || self.keys.get(entry.key) == key);
+        occurs
+    }
+
+    /// Confirms that each write stores a new value, so that every guarantee can be checked on every key.
+    ///
+    /// # Errors
+    /// If a write has no value or repeats one.
+    pub fn require_unique_values(&self) -> Result<(), InputError> {
+        let mut writers: Vec<Option<&Entry>> = vec![None; self.values.len()];
+        for write in self.entries.iter().filter(|entry| entry.kind == Kind::Write) {
+            let value = self.value(write.value);
+            if value.is_absent() {
+                return Err(InputError::new(write.line, "this write has no value"));
+            }
+            if let Some(first) = writers[write.value as usize].replace(write) {
+                let key = name(self.keys.get(write.key));
+                let message = format!("value {value} is written twice to key {key} (also on line {})", first.line);
+                return Err(InputError::new(write.line, message));
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn key(&self, id: u32) -> Value<'_> {
+        typed(&self.keys, id)
+    }
+
+    pub(crate) fn value(&self, id: u32) -> Value<'_> {
+        if id == UNUSED_INITIAL { self.initial.clone() } else { typed(&self.values, id) }
+    }
+
+    /// The ID of the initial value of a key.
+    pub(crate) fn initial_id(&self, key: u32) -> u32 {
+        self.values.find(scope(key, &self.initial), &self.initial.text).unwrap_or(UNUSED_INITIAL)
     }
 
     pub(crate) fn resolve(&self, entry: &Entry) -> Operation<&str> {
@@ -65,11 +154,16 @@ impl History {
             session: self.sessions.get(entry.session),
             op: entry.kind,
             key: self.keys.get(entry.key),
-            value: (!entry.is_absent).then(|| self.values.get(entry.value)),
+            value: Some(self.values.get(entry.value)).filter(|text| !text.is_empty()),
             start: entry.start,
             end: (entry.outcome != Outcome::Unknown).then_some(entry.end),
             outcome: entry.outcome,
         }
+    }
+
+    fn content(&self, entry: &Entry) -> (&str, &str, Kind, &str, Option<&str>) {
+        let (session, key) = (self.sessions.get(entry.session), self.keys.get(entry.key));
+        (session, key, entry.kind, self.values.get(entry.value), entry.expected.map(|id| self.values.get(id)))
     }
 
     fn check_sessions(&self) -> Result<(), InputError> {
@@ -93,60 +187,64 @@ impl History {
     }
 }
 
+/// Separates the values of different keys and types. The lowest bit marks a literal.
+fn scope(key: u32, value: &Value<'_>) -> u32 {
+    2 * key + u32::from(value.is_literal)
+}
+
+fn typed(interner: &Interner, id: u32) -> Value<'_> {
+    Value { text: interner.get(id).into(), is_literal: interner.scope(id) % 2 == 1 }
+}
+
 /// Collects and validates operations, which may be added in any order.
 #[derive(Debug, Default)]
 pub struct HistoryBuilder {
-    history: History,
-    /// For each value, the index of the entry that wrote it.
-    writers: Vec<Option<u32>>,
+    pub(crate) history: History,
 }
 
 impl HistoryBuilder {
     pub fn new(time_unit: TimeUnit) -> Self {
-        Self { history: History { time_unit, ..History::default() }, writers: Vec::new() }
+        Self { history: History { time_unit, ..History::default() } }
     }
 
-    /// Adds an operation. An empty value is equivalent to `None`.
+    /// Adds an operation. An empty value is equivalent to `None`, and a write of `None` deletes the key.
     ///
     /// # Errors
-    /// If the operation ends before it starts, or writes an empty or repeated value.
+    /// If the operation ends before it starts.
     pub fn push(&mut self, operation: Operation<&str>) -> Result<(), InputError> {
+        self.push_typed(operation.map(Value::string), None)
+    }
+
+    /// Adds a compare-and-set: a write that succeeds only if the key holds `expected`, or is absent if that is `None`.
+    ///
+    /// # Errors
+    /// If the operation ends before it starts.
+    pub fn push_cas(&mut self, write: Operation<&str>, expected: Option<&str>) -> Result<(), InputError> {
+        let write = Operation { op: Kind::Write, ..write };
+        self.push_typed(write.map(Value::string), Some(Value::string(expected.unwrap_or_default())))
+    }
+
+    pub(crate) fn push_typed(
+        &mut self,
+        operation: Operation<Value<'_>>,
+        expected: Option<Value<'_>>,
+    ) -> Result<(), InputError> {
         let Operation { line, op: kind, start, outcome, .. } = operation;
-        if self.history.entries.len() == MAX_OPERATIONS {
+        let History { entries, sessions, keys, values, .. } = &mut self.history;
+        if entries.len() == MAX_OPERATIONS {
             return Err(InputError::new(
                 line,
                 format!("the history exceeds {MAX_OPERATIONS} operations; split it by key"),
             ));
         }
         let end = validated_end(&operation).map_err(|message| InputError::new(line, message))?;
-        let text = operation.value.unwrap_or_default();
-        let session = self.history.sessions.intern(operation.session);
-        let key = self.history.keys.intern(operation.key);
-        let value = self.history.values.intern_in(key, text);
-        if kind == Kind::Write {
-            self.claim_value(value, operation.key, text).map_err(|message| InputError::new(line, message))?;
-        }
-        let is_absent = text.is_empty();
-        self.history.entries.push(Entry { line, start, end, session, key, value, is_absent, kind, outcome });
-        Ok(())
-    }
-
-    /// Registers the next entry as the only writer of `value`.
-    fn claim_value(&mut self, value: u32, key: &str, text: &str) -> Result<(), String> {
-        if text.is_empty() {
-            return Err("this write has no value; deletes are not supported, so write a unique tombstone value".into());
-        }
-        self.writers.resize(self.history.values.len(), None);
-        if let Some(first) = self.writers[value as usize] {
-            return Err(format!(
-                "value {} is written twice to key {} (also on line {}); values must be unique per key, so that each \
-                 read identifies one write",
-                quoted(text),
-                name(key),
-                self.history.entries[first as usize].line
-            ));
-        }
-        self.writers[value as usize] = Some(self.history.entries.len() as u32);
+        let session = sessions.intern(&operation.session.text);
+        let key = keys.intern_in(scope(0, &operation.key), &operation.key.text);
+        let value = operation.value.unwrap_or_default();
+        let is_initial = value.is_absent();
+        let value = values.intern_in(scope(key, &value), &value.text);
+        let expected = expected.map(|expected| values.intern_in(scope(key, &expected), &expected.text));
+        entries.push(Entry { line, start, end, session, key, value, expected, is_initial, kind, outcome });
         Ok(())
     }
 
@@ -156,24 +254,19 @@ impl HistoryBuilder {
     /// If two operations of one session overlap.
     pub fn finish(self) -> Result<History, InputError> {
         let mut history = self.history;
+        let mut entries = std::mem::take(&mut history.entries);
+        entries.sort_unstable_by_key(Entry::interval);
         // Break ties by content, so that results do not depend on the order of the input.
-        let content = |entry: &Entry| {
-            (
-                history.sessions.get(entry.session),
-                history.keys.get(entry.key),
-                entry.kind,
-                history.values.get(entry.value),
-            )
-        };
-        history
-            .entries
-            .sort_unstable_by(|a, b| a.interval().cmp(&b.interval()).then_with(|| content(a).cmp(&content(b))));
+        for tied in entries.chunk_by_mut(|a, b| a.interval() == b.interval()) {
+            tied.sort_by_key(|entry| history.content(entry));
+        }
+        history.entries = entries;
         history.check_sessions()?;
         Ok(history)
     }
 }
 
-fn validated_end(operation: &Operation<&str>) -> Result<i64, String> {
+fn validated_end(operation: &Operation<Value<'_>>) -> Result<i64, String> {
     let start = operation.start;
     match (operation.outcome, operation.end) {
         // The checker reserves this time for the initial state.

@@ -1,10 +1,11 @@
 //! Checks a history of reads and writes against consistency guarantees.
 //!
-//! Each key is a register that starts absent, and every write to a key has a unique value. A read therefore identifies
-//! the write that it observed, so no search is needed: [`check()`] takes O(n log n) time at any concurrency, and a
-//! [`Counterexample`] has at most six operations.
+//! Each key is a register that starts absent. If every write to a key has a unique value, a read identifies the write
+//! that it observed: [`check()`] then takes O(n log n) time at any concurrency, and a [`Counterexample`] has at most six
+//! operations. A key with compare-and-set, deletes or repeated values needs a search, which decides only
+//! linearizability and has the limits in [`Options`].
 //!
-//! Build a [`History`] with a [`HistoryBuilder`], from table rows with [`Columns`], or from EDN with [`jepsen::parse`].
+//! Build a [`History`] with a [`HistoryBuilder`], from table rows with [`Columns`], or with [`jepsen::parse`].
 //! The algorithms are in `check/`. This crate depends on no other part of labctl.
 //!
 //! ```
@@ -24,7 +25,9 @@
 
 mod check;
 mod columns;
+mod context;
 mod counterexample;
+mod edn;
 mod error;
 mod guarantee;
 mod history;
@@ -32,11 +35,12 @@ mod interner;
 pub mod jepsen;
 mod operation;
 mod timeline;
+mod value;
 
-pub use check::{Analysis, GuaranteeResult, KeyResult, check};
+pub use check::{Analysis, Example, GuaranteeResult, KeyResult, Limit, Options, check, check_with};
 pub use columns::Columns;
 pub use counterexample::Counterexample;
-pub use error::InputError;
+pub use error::{InputError, InvalidValue};
 pub use guarantee::Guarantee;
 pub use history::{History, HistoryBuilder};
 pub use operation::{Kind, Operation, Outcome, TimeUnit};

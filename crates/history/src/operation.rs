@@ -11,6 +11,44 @@ pub enum Kind {
     Write,
 }
 
+/// The name of an operation in a file. A delete and a compare-and-set are both of the kind [`Kind::Write`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Function {
+    Read,
+    Write,
+    Delete,
+    Cas,
+}
+
+impl Function {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let all = [Self::Read, Self::Write, Self::Cas, Self::Delete];
+        all.into_iter().find(|function| text.eq_ignore_ascii_case(function.name()))
+    }
+
+    pub(crate) fn of(kind: Kind, has_expected: bool, has_value: bool) -> Self {
+        match kind {
+            Kind::Read => Self::Read,
+            Kind::Write if has_expected => Self::Cas,
+            Kind::Write if has_value => Self::Write,
+            Kind::Write => Self::Delete,
+        }
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Read => "read",
+            Self::Write => "write",
+            Self::Delete => "delete",
+            Self::Cas => "cas",
+        }
+    }
+
+    pub(crate) fn kind(self) -> Kind {
+        if self == Self::Read { Kind::Read } else { Kind::Write }
+    }
+}
+
 /// The result of an operation, as known to its client.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "OperationOutcome"))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,10 +92,10 @@ pub struct Operation<Text> {
     pub outcome: Outcome,
 }
 
-impl Operation<&str> {
-    pub(crate) fn into_owned(self) -> Operation<String> {
+impl<Text> Operation<Text> {
+    pub(crate) fn map<Other>(self, convert: impl Fn(Text) -> Other) -> Operation<Other> {
         let Self { line, session, op, key, value, start, end, outcome } = self;
-        let (session, key, value) = (session.to_owned(), key.to_owned(), value.map(str::to_owned));
+        let (session, key, value) = (convert(session), convert(key), value.map(&convert));
         Operation { line, session, op, key, value, start, end, outcome }
     }
 }

@@ -46,7 +46,7 @@ impl ClientHistory {
     /// Converts the rows that satisfy `include` for the checker, with their line numbers in `history.csv`.
     ///
     /// # Errors
-    /// If the rows are not a valid history.
+    /// If the rows are not a valid history with unique values.
     pub fn select(&self, include: impl Fn(&HistoryRow) -> bool) -> Result<History, InputError> {
         let mut builder = HistoryBuilder::default();
         for (line, row) in (2..).zip(&self.rows).filter(|(_, row)| include(row)) {
@@ -61,6 +61,8 @@ impl ClientHistory {
                 outcome: row.outcome,
             })?;
         }
-        builder.finish()
+        let history = builder.finish()?;
+        history.require_unique_values()?;
+        Ok(history)
     }
 }

@@ -1,9 +1,17 @@
 //! The evidence for a violation, and its explanation in words.
 
 use crate::counterexample::Counterexample;
-use crate::error::quoted;
 use crate::history::{Entry, History};
 use crate::operation::Outcome;
+
+/// Which of several violations becomes the counterexample.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Example {
+    /// One with few operations, which illustrates the guarantee.
+    Shortest,
+    /// The one whose violating operation ends first, which shows where the trouble starts.
+    Earliest,
+}
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Anomaly<'a> {
@@ -13,7 +21,7 @@ pub(super) enum Anomaly<'a> {
     OldValue {
         read: &'a Entry,
         newer: &'a Entry,
-        /// An operation on the old value, followed by one on the newer value. `None` if the read found the key absent.
+        /// An operation on the old value, followed by one on the newer value. `None` for the initial value.
         order: Option<[&'a Entry; 2]>,
         /// The writes of the two values.
         writes: [Option<&'a Entry>; 2],
@@ -21,7 +29,7 @@ pub(super) enum Anomaly<'a> {
 }
 
 impl<'a> Anomaly<'a> {
-    fn read(self) -> &'a Entry {
+    pub(super) fn read(self) -> &'a Entry {
         let (Self::InvalidRead { read, .. } | Self::OldValue { read, .. }) = self;
         read
     }
@@ -37,28 +45,25 @@ impl<'a> Anomaly<'a> {
         (0..all.len()).filter(move |index| !all[..*index].contains(&all[*index])).filter_map(move |index| all[index])
     }
 
-    /// The best example has the lowest rank: the fewest operations, then the earliest read.
+    /// The shortest example has the lowest rank: the fewest operations, then the earliest read.
     pub(super) fn rank(&self) -> (usize, i64) {
         (self.entries().count(), self.read().start)
     }
 
     pub(super) fn explain(self, history: &History) -> Counterexample {
-        let mut entries: Vec<&Entry> = self.entries().collect();
-        entries.sort_by_key(|entry| entry.interval());
-        let number = |entry: &Entry| 1 + entries.iter().take_while(|other| **other != entry).count();
-        Counterexample {
-            key: history.keys.get(self.read().key).to_owned(),
-            time_unit: history.time_unit,
-            operations: entries.iter().map(|entry| history.resolve(entry).into_owned()).collect(),
-            violating_operation: number(self.read()),
-            explanation: self.sentences(history, number),
-        }
+        let entries: Vec<&Entry> = self.entries().collect();
+        let mut example = Counterexample::new(history, entries.clone(), self.read());
+        example.explanation = self.sentences(history, |entry| Counterexample::number(&entries, entry));
+        example
     }
 
     fn sentences(self, history: &History, number: impl Fn(&Entry) -> usize) -> Vec<String> {
-        let value = |entry: &Entry| quoted(history.values.get(entry.value));
-        let (read, returned) = (number(self.read()), value(self.read()));
+        let (read, returned) = (number(self.read()), history.value(self.read().value));
         match self {
+            Self::InvalidRead { .. } if returned.is_absent() => {
+                let initial = &history.initial;
+                vec![format!("Read {read} found the key absent, but it starts with {initial} and was never deleted.")]
+            }
             Self::InvalidRead { write: None, .. } => {
                 vec![format!("Read {read} returned {returned}, but no operation wrote that value to this key.")]
             }
@@ -70,12 +75,15 @@ impl<'a> Anomaly<'a> {
                 vec![format!("Read {read} returned {returned} before the write of that value started.")]
             }
             Self::OldValue { newer, order, .. } => {
-                let (witness, expected) = (number(newer), value(newer));
+                let (witness, expected) = (number(newer), history.value(newer.value));
                 let rule = format!(
                     "Read {read} started after operation {witness} ended, so it must return {expected} or a newer value."
                 );
                 let Some([first, second]) = order.map(|pair| pair.map(&number)) else {
-                    return vec![rule, "Instead, it found the key absent.".to_owned()];
+                    if returned.is_absent() {
+                        return vec![rule, "Instead, it found the key absent.".to_owned()];
+                    }
+                    return vec![rule, format!("Instead, it returned the initial value {returned}.")];
                 };
                 let reason = format!("operation {first} ended before operation {second} started");
                 vec![rule, format!("Instead, it returned {returned}, which is older because {reason}.")]
@@ -84,25 +92,40 @@ impl<'a> Anomaly<'a> {
     }
 }
 
-/// Counts the violations of one guarantee and keeps the best example.
+/// Counts the violations of one guarantee and keeps the best examples.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Tally<'a> {
     pub(super) violations: usize,
     pub(super) eligible_reads: usize,
-    pub(super) example: Option<Anomaly<'a>>,
+    pub(super) shortest: Option<Anomaly<'a>>,
+    pub(super) earliest: Option<Anomaly<'a>>,
 }
 
 impl<'a> Tally<'a> {
-    /// Counts a read that could have shown a violation.
+    /// The tally of one read that could have shown a violation.
+    pub(super) fn of(example: Option<Anomaly<'a>>) -> Self {
+        Self { violations: usize::from(example.is_some()), eligible_reads: 1, shortest: example, earliest: example }
+    }
+
     pub(super) fn record(&mut self, example: Option<Anomaly<'a>>) {
-        self.merge(Self { violations: usize::from(example.is_some()), eligible_reads: 1, example });
+        if example.is_some() { self.merge(Self::of(example)) } else { self.eligible_reads += 1 }
     }
 
     pub(super) fn merge(&mut self, other: Self) {
         self.violations += other.violations;
         self.eligible_reads += other.eligible_reads;
-        if other.example.is_some_and(|new| self.example.is_none_or(|best| new.rank() < best.rank())) {
-            self.example = other.example;
+        if other.shortest.is_some_and(|new| self.shortest.is_none_or(|best| new.rank() < best.rank())) {
+            self.shortest = other.shortest;
+        }
+        if other.earliest.is_some_and(|new| self.earliest.is_none_or(|best| new.read().end < best.read().end)) {
+            self.earliest = other.earliest;
+        }
+    }
+
+    pub(super) fn example(&self, choice: Example) -> Option<Anomaly<'a>> {
+        match choice {
+            Example::Shortest => self.shortest,
+            Example::Earliest => self.earliest,
         }
     }
 }

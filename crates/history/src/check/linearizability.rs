@@ -10,17 +10,17 @@
 use super::anomaly::{Anomaly, Tally};
 use super::zones::{Zone, Zones};
 use crate::history::Entry;
-use crate::operation::{Kind, Outcome};
+use crate::operation::Kind;
 
 pub(super) fn check<'a>(entries: &[&'a Entry], zones: &Zones<'a>) -> Tally<'a> {
     let reads = || entries.iter().filter(|entry| entry.is_ok(Kind::Read));
     let example = reads().find_map(|read| zones.invalid_read(read)).or_else(|| {
-        let initial = reads().find(|read| read.is_absent);
-        let writes = entries.iter().filter(|entry| entry.kind == Kind::Write && entry.outcome != Outcome::Fail);
+        let initial = reads().find(|read| read.is_initial);
+        let writes = entries.iter().filter(|entry| entry.may_write());
         let [old, new] = find_conflict(initial.into_iter().chain(writes).filter_map(|entry| zones.get(entry)))?;
         old_value(old, new)
     });
-    Tally { violations: usize::from(example.is_some()), eligible_reads: reads().count(), example }
+    Tally { eligible_reads: reads().count(), ..Tally::of(example) }
 }
 
 /// Finds two values that must each come before the other. The first has a forward zone and the earlier `min_end`.
@@ -41,7 +41,7 @@ fn find_conflict<'z, 'a>(zones: impl Iterator<Item = &'z Zone<'a>>) -> Option<[&
 /// Expresses a conflict as a late read of the value of `old`, using as few of the zones' operations as possible.
 ///
 /// Such a read always exists, because the last operation to start in a forward zone is a read.
-fn old_value<'a>(old: &Zone<'a>, new: &Zone<'a>) -> Option<Anomaly<'a>> {
+pub(super) fn old_value<'a>(old: &Zone<'a>, new: &Zone<'a>) -> Option<Anomaly<'a>> {
     let writes = [old.write, Some(new.write?)];
     let orders = match old.write {
         Some(_) => ordered_pairs(old, new).map(Some).collect(),

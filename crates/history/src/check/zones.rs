@@ -14,11 +14,11 @@ pub(super) struct Zone<'a> {
 }
 
 impl<'a> Zone<'a> {
-    fn new(entry: &'a Entry) -> Self {
+    pub(super) fn new(entry: &'a Entry) -> Self {
         Self { write: (entry.kind == Kind::Write).then_some(entry), first_to_end: entry, last_to_start: entry }
     }
 
-    fn add(&mut self, read: &'a Entry) {
+    pub(super) fn add(&mut self, read: &'a Entry) {
         if read.end < self.first_to_end.deadline() {
             self.first_to_end = read;
         }
@@ -43,26 +43,43 @@ impl<'a> Zone<'a> {
     }
 }
 
-/// The zones of all keys, indexed by value ID.
-pub(super) struct Zones<'a>(Vec<Option<Zone<'a>>>);
+/// The zones of the keys with unique values.
+pub(super) struct Zones<'a> {
+    by_value: Vec<Option<Zone<'a>>>,
+    /// For each key, whether every write that may have taken effect is unconditional and stores a new value.
+    is_unique: Vec<bool>,
+}
 
 impl<'a> Zones<'a> {
     pub(super) fn new(history: &'a History) -> Self {
-        let mut zones = Self(vec![None; history.values.len()]);
+        let mut zones = Self { by_value: vec![None; history.values.len()], is_unique: vec![true; history.keys.len()] };
         for write in history.entries.iter().filter(|entry| entry.kind == Kind::Write) {
-            zones.0[write.value as usize] = Some(Zone::new(write));
+            if !zones.has_unique_values(write.key) {
+                continue;
+            }
+            let is_repeated = write.is_initial || zones.write(write).is_some_and(Entry::may_write);
+            let is_new_value = !is_repeated && !history.value(write.value).is_absent();
+            if is_new_value {
+                // A failed write explains a read of its value, unless a retry replaces it.
+                zones.by_value[write.value as usize] = Some(Zone::new(write));
+            }
+            zones.is_unique[write.key as usize] = !write.may_write() || is_new_value && write.expected.is_none();
         }
         for read in history.entries.iter().filter(|entry| entry.is_ok(Kind::Read)) {
-            if zones.invalid_read(read).is_none() {
-                zones.0[read.value as usize].get_or_insert_with(|| Zone::new(read)).add(read);
+            if zones.has_unique_values(read.key) && zones.invalid_read(read).is_none() {
+                zones.by_value[read.value as usize].get_or_insert_with(|| Zone::new(read)).add(read);
             }
         }
         zones
     }
 
+    pub(super) fn has_unique_values(&self, key: u32) -> bool {
+        self.is_unique[key as usize]
+    }
+
     /// The zone of the value that `entry` wrote or returned.
     pub(super) fn get(&self, entry: &Entry) -> Option<&Zone<'a>> {
-        self.0[entry.value as usize].as_ref()
+        self.by_value[entry.value as usize].as_ref()
     }
 
     /// The write of the value that `entry` wrote or returned.
@@ -74,7 +91,7 @@ impl<'a> Zones<'a> {
     pub(super) fn invalid_read(&self, read: &'a Entry) -> Option<Anomaly<'a>> {
         let write = self.write(read);
         let is_valid =
-            read.is_absent || write.is_some_and(|write| write.outcome != Outcome::Fail && !read.precedes(write));
+            read.is_initial || write.is_some_and(|write| write.outcome != Outcome::Fail && !read.precedes(write));
         (!is_valid).then_some(Anomaly::InvalidRead { read, write })
     }
 

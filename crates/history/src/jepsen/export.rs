@@ -2,9 +2,9 @@
 
 use std::io::{self, Write};
 
-use super::edn::string_literal;
+use crate::edn::to_edn;
 use crate::history::{Entry, History};
-use crate::operation::{Kind, Outcome, TimeUnit};
+use crate::operation::{Function, Outcome, TimeUnit};
 
 /// At equal timestamps, invocations come first, so that the operations remain concurrent.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,18 +25,21 @@ pub fn write(history: &History, out: &mut dyn Write) -> io::Result<()> {
     }
     events.sort_unstable();
     for (index, (time, phase, position)) in events.into_iter().enumerate() {
-        let operation = history.resolve(&history.entries[position]);
-        let event_type = match (phase, operation.outcome) {
+        let entry = &history.entries[position];
+        let event_type = match (phase, entry.outcome) {
             (Phase::Invocation, _) => "invoke",
             (_, Outcome::Ok) => "ok",
             (_, Outcome::Fail) => "fail",
             (_, Outcome::Unknown) => "info",
         };
-        let (function, value) = match operation.op {
-            Kind::Read => ("read", operation.value.filter(|_| phase == Phase::Completion)),
-            Kind::Write => ("write", operation.value),
+        let (key, value) = (to_edn(&history.key(entry.key)), history.value(entry.value));
+        let function = Function::of(entry.kind, entry.expected.is_some(), !value.is_absent());
+        let value = match entry.expected {
+            Some(expected) => format!("[{} {}]", to_edn(&history.value(expected)), to_edn(&value)),
+            None if function == Function::Read && phase == Phase::Invocation => "nil".to_owned(),
+            None => to_edn(&value),
         };
-        let (key, value) = (string_literal(operation.key), value.map_or_else(|| "nil".to_owned(), string_literal));
+        let function = function.name();
         write!(out, "{{:index {index}, ")?;
         if history.time_unit == TimeUnit::Microseconds {
             write!(out, ":time {}, ", i128::from(time) * 1_000)?;

@@ -1,15 +1,20 @@
 //! Hand-written histories with known results.
 
-use labctl_history::{Analysis, Columns, Guarantee, HistoryBuilder, InputError, Timeline, check};
+use labctl_history::{Analysis, Columns, Guarantee, History, HistoryBuilder, InputError, Timeline, check};
 
-/// Checks CSV rows that are separated by spaces. The first row is line 2.
-fn analyse(rows: &str) -> Result<Analysis, InputError> {
-    let columns = Columns::from_header(1, &Columns::NAMES.map(str::to_owned))?;
+/// Reads CSV rows that are separated by spaces. The first row is line 2, and an optional last cell is `expected`.
+pub(crate) fn read(rows: &str) -> Result<History, InputError> {
+    let header: Vec<String> = Columns::NAMES.into_iter().chain(["expected"]).map(str::to_owned).collect();
+    let columns = Columns::from_header(1, &header)?;
     let mut builder = HistoryBuilder::default();
     for (line, row) in (2..).zip(rows.split(' ')) {
-        builder.push(columns.parse(line, |index| row.split(',').nth(index).unwrap())?)?;
+        columns.add_row(&mut builder, line, |index| row.split(',').nth(index).unwrap_or_default())?;
     }
-    Ok(check(&builder.finish()?))
+    builder.finish()
+}
+
+fn analyse(rows: &str) -> Result<Analysis, InputError> {
+    Ok(check(&read(rows)?))
 }
 
 /// The violations of linearizability, no-stale-reads, read-your-writes and monotonic reads.
@@ -85,13 +90,39 @@ fn counterexample_is_explained_and_drawn_with_escaped_text() {
 }
 
 #[test]
+fn retry_of_a_failed_write_is_checked_for_every_guarantee() {
+    for attempts in ["1,write,k,a,0,1,fail 1,write,k,a,2,3,ok", "1,write,k,a,0,1,ok 1,write,k,a,2,3,fail"] {
+        assert_eq!(violations(&format!("{attempts} 1,delete,k,,4,5,fail 1,read,k,a,6,7,ok")), [0; 4]);
+        assert_eq!(violations(&format!("{attempts} 1,cas,k,b,4,5,fail,a 1,read,k,,6,7,ok")), [1, 1, 1, 0]);
+        let error = read(attempts).unwrap().require_unique_values().unwrap_err();
+        assert_eq!(error.to_string(), "line 3: value \"a\" is written twice to key k (also on line 2)");
+    }
+}
+
+#[test]
+fn initial_value_is_suggested_and_replaces_absence() {
+    for (rows, suggested, expected) in [
+        ("1,read,k,0,0,1,ok 1,write,k,1,2,3,ok 2,read,k,1,4,5,ok", Some("0"), [0; 4]),
+        ("1,read,k,0,0,1,ok 1,write,k,1,2,3,ok 1,write,k,0,4,5,ok 2,read,k,0,6,7,ok", Some("0"), [0; 4]),
+        ("1,cas,k,1,0,1,ok,0", Some("0"), [0; 4]),
+        ("1,write,k,1,0,1,ok 1,read,k,0,2,3,ok", None, [1, 1, 1, 0]),
+        ("1,write,k,0,0,1,fail 1,read,k,0,2,3,ok", None, [0; 4]),
+        ("1,read,k,,0,1,ok", None, [1, 0, 0, 0]),
+    ] {
+        let mut history = read(rows).unwrap();
+        assert_eq!(check(&history).suggested_initial.as_deref(), suggested, "{rows}");
+        history.set_initial("0").unwrap();
+        assert_eq!(check(&history).guarantees.map(|result| result.violations), expected, "{rows}");
+    }
+}
+
+#[test]
 fn bad_input_names_the_line_and_the_cause() {
     for (row, cause) in [
-        ("2,write,k,a,20,30,ok", "written twice to key k (also on line 2)"),
         ("2,read,k,a,30,20,ok", "ends at 20, before its start at 30"),
         ("1,read,other,,5,20,ok", "on line 2 runs until 10"),
-        ("2,write,k,,20,30,ok", "deletes are not supported"),
-        ("2,cas,k,b,20,30,ok", "compare-and-set"),
+        ("2,write,k,,20,30,ok", "use the operation `delete`"),
+        ("2,append,k,b,20,30,ok", "must be `read`, `write`, `cas` or `delete`"),
         ("2,read,k,a,20,,ok", "end time is missing"),
         ("2,read,k,a,1.7E+15,30,ok", "`start_us` must be an integer"),
         ("2,write,k,b,20,30,failed", "`outcome` must be"),

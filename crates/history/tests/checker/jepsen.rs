@@ -1,6 +1,6 @@
-//! Reading Jepsen's EDN format.
+//! Reading Jepsen's formats.
 
-use labctl_history::{Outcome, check, jepsen};
+use labctl_history::{Guarantee, Outcome, Timeline, check, jepsen};
 
 const HISTORY: &str = r#"; é
 [#jepsen.history.Op{:index 0, :type :invoke, :process 0, :f :write, :value 1}
@@ -46,9 +46,15 @@ fn strings_survive_a_round_trip() {
 #[test]
 fn unsupported_histories_are_refused_with_the_reason() {
     for (event, cause) in [
-        ("{:process 1 :type :invoke :f :cas :value [1 2]}", "compare-and-set"),
-        ("{:process 1 :type :invoke :f :write :value 1}", "written twice"),
-        ("{:process 1 :type :invoke :f :txn :value []}", "`read` or `write`"),
+        ("{:process 1 :type :invoke :f :cas :value 1}", "must be [expected new]"),
+        ("{:process 1 :type :invoke :f :write}", "has no :value"),
+        ("{:process 1 :type :invoke :f :read :value [1 nil]}", "has a key, but the operation on line 1 has none"),
+        ("{:process 1 :type :invoke :f :txn :value []}", "a history of transactions"),
+        ("{:process 1 :type :invoke :f :read :value [[:r 1 nil]]}", "a history of transactions"),
+        ("{:process 1 :type :invoke :f :transfer}", "a history of a bank"),
+        ("{:process 1 :type :invoke :f :read} {:process 1 :type :ok :f :read :value {0 5}}", "a history of a bank"),
+        ("{:process 1 :type :invoke :f :read} {:process 1 :type :ok :f :read :value #{1}}", "a history of a set"),
+        ("{:process 1 :type :invoke :f :scan}", ":f must be"),
         ("{:process 1 :type :ok :f :read}", "never invoked"),
         ("{:process 0 :type :invoke :f :read}", "overlaps"),
         ("{:process 0 :type :ok :f :write :value 2}", "different operation"),
@@ -57,5 +63,110 @@ fn unsupported_histories_are_refused_with_the_reason() {
     ] {
         let error = jepsen::parse(&format!("{{:process 0 :type :invoke :f :write :value 1}}\n{event}")).unwrap_err();
         assert!(error.line == 2 && error.message.contains(cause), "{event}: {error}");
+    }
+}
+
+/// The lines of `history.txt` for successful operations that follow each other, such as `write 1`.
+fn sequential(operations: &[&str]) -> String {
+    let mut text = String::new();
+    for operation in operations {
+        let (invoked, completed) = operation.split_once(" => ").unwrap_or((operation, operation));
+        text += &format!("0\t:invoke\t:{invoked}\n0\t:ok\t:{completed}\n");
+    }
+    text
+}
+
+fn is_linearizable(text: &str) -> bool {
+    check(&jepsen::parse(text).unwrap()).result(Guarantee::Linearizable).is_met()
+}
+
+#[test]
+fn values_are_compared_after_parsing() {
+    for (written, read, is_equal) in [
+        ("7", "\"7\"", false),
+        ("7", "7.0", false),
+        (":a", "\":a\"", false),
+        ("\"\"", "nil", false),
+        ("\"nil\"", "nil", false),
+        ("#{1 2}", "{1 2}", false),
+        ("#uuid \"a\"", "\"a\"", false),
+        ("[1 2 3]", "[3 2 1]", false),
+        ("9007199254740993", "9007199254740992", false),
+        ("-7", "7", false),
+        ("7", "+7N", true),
+        ("1.50", "15e-1", true),
+        ("{:a 1, :b #{2 3}}", "{:b #{3 2} :a 1}", true),
+        ("[1 2 3]", "(1, 2, 3)", true),
+        (r#""é😀""#, r#""\u00e9\ud83d\ude00""#, true),
+    ] {
+        let text = sequential(&[&format!("write {written}"), &format!("read nil => read {read}")]);
+        assert_eq!(is_linearizable(&text), is_equal, "{written} and {read}");
+        let mut exported = Vec::new();
+        jepsen::write(&jepsen::parse(&text).unwrap(), &mut exported).unwrap();
+        assert_eq!(is_linearizable(str::from_utf8(&exported).unwrap()), is_equal, "exported {written} and {read}");
+    }
+    let deep = sequential(&[&format!("write {}{}", "[".repeat(5_000), "]".repeat(5_000))]);
+    assert!(jepsen::parse(&deep).unwrap_err().message.contains("nested"));
+}
+
+#[test]
+fn every_format_gives_the_same_operations() {
+    let edn = "{:process 0 :type :invoke :f :cas :value [:k [nil 2]]}\n{:process :nemesis :type :info :f :kill}\n\
+        {:process 0 :type :info :f :cas :value :timeout}\n{:process 1 :type :invoke :f :read :value [:k nil]}\n\
+        {:process 1 :type :ok :f :read :value [:k 2]}";
+    let json = r#"[{"process":0,"type":"invoke","f":"cas","value":[":k",[null,2]]},
+        {"process": "nemesis", "type": "info", "f": "kill"}, {"process":0,"type":"info","f":"cas","value":"timeout"},
+        {"process":1,"type":"invoke","f":"read","value":[":k",null]},{"process":1,"type":"ok","f":"read","value":[":k",2]}]"#;
+    let txt = "0\t:invoke\t:cas\t[:k [nil 2]]\n:nemesis\t:info\t:kill\t#<Object (\n0\t:info\t:cas\t:timeout\tno reply (\n\
+        at Client.java\n1   :invoke :read   [:k nil]\n1\t:ok\t:read\t[:k 2]\n";
+    let log: String = txt.lines().map(|line| format!("[12:00] INFO jepsen.util - {line}\nINFO other text\n")).collect();
+    let analysis = check(&jepsen::parse(edn).unwrap());
+    assert_eq!((analysis.operations, analysis.unknown_writes, analysis.keys[0].linearizable), (2, 1, true));
+    for text in [json, json.trim_matches(['[', ']']), txt, &log] {
+        assert!(jepsen::is_history(text), "{text}");
+        assert_eq!(check(&jepsen::parse(text).unwrap()), analysis, "{text}");
+    }
+    assert!(!jepsen::is_history("time,latency\n1,2\n"));
+    for damaged in ["0 :ok :write", "0 :ok", "0 :okay :write 1"] {
+        assert_eq!(jepsen::parse(&format!("0 :invoke :write 1\n{damaged}")).unwrap_err().line, 2, "{damaged}");
+    }
+}
+
+#[test]
+fn keys_are_decided_once_per_file() {
+    let keys = |operations: &[&str]| {
+        let analysis = check(&jepsen::parse(&sequential(operations))?);
+        Ok::<_, labctl_history::InputError>(analysis.keys.into_iter().map(|key| key.key).collect::<Vec<_>>().join(" "))
+    };
+    assert_eq!(keys(&["cas [1 2]", "read nil => read 2"]).unwrap(), "register");
+    assert_eq!(keys(&["write [1 2]", "write 3", "read nil => read 3"]).unwrap(), "register");
+    assert_eq!(keys(&["cas [1 [nil 2]]", "delete [3 nil]", "write [4 [5 6]]"]).unwrap(), "1 3 4");
+    for ambiguous in ["read nil => read [1 2]", "read nil", "read [1 nil] => read 2"] {
+        assert!(keys(&["write [1 2]", ambiguous]).unwrap_err().message.contains("has no key"), "{ambiguous}");
+    }
+}
+
+#[test]
+fn missing_key_error_is_a_read_that_found_nothing() {
+    let written = sequential(&["write [1 7]", "read [1 nil] => read [1 7]"]);
+    for (failure, expected) in [
+        (":read [1 nil] [:key-does-not-exist \"no such key\"]", false),
+        (":read [1 nil] :net-timeout", true),
+        (":cas [1 [7 8]] [:precondition-failed \"expected 7\"]", true),
+    ] {
+        assert_eq!(is_linearizable(&format!("{written}1 :invoke {failure}\n1 :fail {failure}")), expected, "{failure}");
+    }
+}
+
+#[test]
+fn picture_has_lanes_neighbours_and_nemesis_events() {
+    let text = format!(
+        "9 :invoke :read nil\n9 :ok :read nil\n:nemesis :info :<partition> nil\n{}",
+        sequential(&["write 1", "cas [1 2]", "cas [1 3]"])
+    );
+    let analysis = check(&jepsen::parse(&text).unwrap());
+    let svg = Timeline::new(analysis.guarantees[0].counterexample.as_ref().unwrap()).to_svg("title");
+    for label in [">session 0<", ">session 9<", ">read (absent)<", ">3. cas 1 → 3<", ">&lt;partition&gt;<"] {
+        assert_eq!(svg.matches(label).count(), 1, "{label}: {svg}");
     }
 }

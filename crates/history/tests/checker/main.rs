@@ -4,3 +4,4 @@
 mod examples;
 mod jepsen;
 mod properties;
+mod search;

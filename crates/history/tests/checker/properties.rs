@@ -1,6 +1,7 @@
 //! Compares the checker with direct implementations of the definitions, on seeded random histories.
 
-use labctl_history::{Guarantee, History, HistoryBuilder, Kind, Operation, Outcome, check, jepsen};
+use labctl_history::{Example, Guarantee, History, HistoryBuilder, Kind, Operation, Options, Outcome};
+use labctl_history::{check, check_with, jepsen};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{RngExt, SeedableRng};
@@ -112,6 +113,23 @@ fn counterexamples_stand_alone_and_need_every_read() {
                 assert!(!violates(build(subset.iter().filter(|other| *other != read))), "seed {seed}: {example:#?}");
             }
         }
+    }
+}
+
+#[test]
+fn earliest_counterexample_ends_the_shortest_violating_prefix() {
+    let mut options = Options::default();
+    options.example = Example::Earliest;
+    for seed in 0..10_000 {
+        let all = random_history(seed);
+        let [result, ..] = check_with(&build(&all), options).guarantees;
+        assert_eq!(result.counterexample.is_some(), result.violations > 0, "seed {seed}");
+        let Some(example) = result.counterexample else { continue };
+        let subset: Vec<Op> = example.operations.iter().map(|operation| all[operation.line]).collect();
+        let end = subset[example.violating_operation - 1].end;
+        let prefix: Vec<Op> = all.iter().copied().filter(|op| op.op == Kind::Write || op.end < end).collect();
+        assert!(!can_linearize(&subset, None) && can_linearize(&prefix, None), "seed {seed}: {example:#?}");
+        assert!(subset.iter().all(|op| op.op == Kind::Write || op.end <= end), "seed {seed}: {example:#?}");
     }
 }
 
