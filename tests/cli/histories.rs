@@ -25,7 +25,79 @@ fn required_guarantees_decide_the_exit_code() {
     assert_eq!((&result["keys"][0]["key"], &result["keys"][0]["linearizable"]), (&"k".into(), &false.into()));
     assert_eq!(result["guarantees"][0]["counterexample"]["operations"][2]["line"], 4);
     assert!(lab.read("pictures/linearizable.svg").contains("session 3: read (absent)"));
+    let lab = lab_with(&format!("{HEADER}{NEW_THEN_OLD}1,read,k,a,101,110,ok\n1,read,k,a,111,120,ok\n"));
     lab.ok(&["check-history", "history", "--require", "read-your-writes,monotonic-reads"]);
+}
+
+#[test]
+fn a_required_guarantee_needs_evidence() {
+    let no_reads = format!("{HEADER}1,write,k,a,0,1,ok\n2,read,k,,2,3,unknown\n");
+    let deleted = format!("{HEADER}1,write,k,a,0,1,ok\n1,delete,k,,2,3,ok\n1,read,k,,4,5,ok\n");
+    for (history, guarantee, reason) in
+        [(&no_reads, "linearizable", "no successful read"), (&deleted, "read-your-writes", "not be checked on 1 key")]
+    {
+        let lab = lab_with(history);
+        lab.ok(&["check-history", "history"]);
+        let ended = lab.run(&["check-history", "history", "--require", guarantee]);
+        assert!(ended.code == Some(4) && ended.stderr.contains(reason), "{}", ended.stderr);
+    }
+    assert!(lab_with(&no_reads).ok(&["check-history", "history"]).contains("1 unsuccessful read (ignored)"));
+    lab_with(&deleted).ok(&["check-history", "history", "--require", "linearizable"]);
+}
+
+#[test]
+fn an_undecided_key_exits_with_4_unless_another_is_violated() {
+    let crowd: String = (0..1_100).map(|session| format!("{session},write,busy,a,0,9,ok\n")).collect();
+    let lab = lab_with(&format!("{HEADER}{crowd}r,read,busy,a,10,11,ok\nr,read,k,b,12,13,ok\n"));
+    assert_eq!(lab.run(&["check-history", "history"]).code, Some(1));
+    assert_eq!(lab.run(&["check-history", "history", "--key", "other"]).code, Some(2));
+    let ended = lab.run(&["check-history", "history", "--key", "busy", "--format", "json"]);
+    let key = &serde_json::from_str::<Value>(&ended.stdout).unwrap()["keys"][0];
+    assert_eq!((ended.code, &key["linearizable"], &key["limit"]), (Some(4), &Value::Null, &"concurrency".into()));
+}
+
+#[test]
+fn hints_explain_initial_values_and_equal_timestamps() {
+    let lab = lab_with("0 :invoke :cas [\"a\" 1]\n0 :ok :cas [\"a\" 1]\n");
+    assert!(lab.run(&["check-history", "history"]).stdout.contains("pass --initial '\"a\"'"));
+    lab.ok(&["check-history", "history", "--initial", "\"a\"", "--require", "linearizable"]);
+    let ended = lab.run(&["check-history", "history", "--initial", "-1", "--format", "json"]);
+    let example = &serde_json::from_str::<Value>(&ended.stdout).unwrap()["guarantees"][0]["counterexample"];
+    assert_eq!([&example["operations"][0]["op"], &example["operations"][0]["expected"]], ["cas", "a"]);
+    assert_eq!(example["possible_values"][0], "-1");
+    for (rows, hint) in
+        [("1,read,k,None,0,1,ok", "leave the cell empty"), ("1,write,k,a,0,1,ok\n1,read,k,,1,2,ok", "same timestamp")]
+    {
+        let ended = lab_with(&format!("{HEADER}{rows}")).run(&["check-history", "history"]);
+        assert!(ended.code == Some(1) && ended.stdout.contains(hint), "{}", ended.stdout);
+    }
+}
+
+#[test]
+fn spaces_count_only_inside_quotes() {
+    for (written, code) in [("\"a \"", 1), (" a ", 0), ("\"a\"", 0)] {
+        let lab = lab_with(&format!("{HEADER}\n\"1,\"\",\",write,k,{written},0,1,ok\n2,read,k,a,2,3,ok\n"));
+        assert_eq!(lab.run(&["check-history", "history"]).code, Some(code), "{written}");
+    }
+}
+
+#[test]
+fn reads_standard_input_directories_and_several_files() {
+    let lab = lab_with(&format!("{HEADER}{NEW_THEN_OLD}"));
+    let input = fs::File::open(lab.path("history")).unwrap();
+    assert_eq!(lab.command(&["check-history", "-"]).stdin(input).output().unwrap().status.code(), Some(1));
+
+    fs::create_dir_all(lab.path("store/run")).unwrap();
+    assert_eq!(lab.run(&["check-history", "store"]).code, Some(2));
+    fs::write(lab.path("store/run/history.txt"), "0 :invoke :read nil\n0 :ok :read nil\n").unwrap();
+    assert_eq!(lab.ok(&["check-history", "store/run"]), lab.ok(&["check-history", "store"]));
+
+    assert_eq!(lab.run(&["check-history", "store", "history", "--timelines", "pictures"]).code, Some(1));
+    assert!(lab.path("pictures/2/linearizable.svg").is_file());
+    let ended = lab.run(&["check-history", "missing", "history", "--format", "json"]);
+    let results: Value = serde_json::from_str(&ended.stdout).unwrap();
+    assert!(ended.code == Some(2) && results[0]["error"].is_string(), "{}", ended.stdout);
+    assert_eq!((&results[1]["file"], &results[1]["operations"]), (&"history".into(), &3.into()));
 }
 
 #[test]
@@ -53,7 +125,8 @@ fn malformed_files_exit_with_status_2() {
         (HEADER.to_owned(), "no operations"),
         (HEADER.replace("end_us,", ""), "line 1: column `end_us` is missing"),
         (format!("{HEADER}{NEW_THEN_OLD}4,read,k,a,5"), "line 5: expected 7 cells but found 5"),
-        (format!("{HEADER}{NEW_THEN_OLD}4,write,k,a,5,6,ok"), "line 5: value \"a\" is written twice"),
+        (format!("{HEADER}{NEW_THEN_OLD}4,cas,k,a,5,6,ok"), "line 5: a compare-and-set needs one column named"),
+        ("0 :invoke :transfer {:from 1}".to_owned(), "line 1: this is a history of a bank"),
     ] {
         let ended = lab_with(&history).run(&["check-history", "history"]);
         assert!(ended.code == Some(2) && ended.stderr.contains(message), "{message}: {}", ended.stderr);

@@ -1,4 +1,4 @@
-//! Reads a history from a CSV table or from Jepsen's EDN.
+//! Reads a history from a CSV table or from one of Jepsen's formats.
 
 use std::io::{self, Read};
 use std::path::Path;
@@ -7,11 +7,13 @@ use labctl_history::{Columns, History, HistoryBuilder, InputError, jepsen};
 
 use super::decoder::Decoder;
 use super::file::{MIB, open};
-use super::table::{Row, Table, TableError};
+use super::table::{Header, Row, Table, TableError};
 
 const MAX_BYTES: u64 = 2_048 * MIB;
-/// The format is detected from this many leading bytes.
-const PREVIEW_BYTES: u64 = 16_384;
+/// The header of a table must be within this many leading bytes.
+const PREVIEW_BYTES: u64 = MIB / 8;
+/// The first bytes of a compressed file, and the program that reads it.
+const COMPRESSORS: [(&[u8], &str); 3] = [(b"\x1f\x8b", "gzip"), (b"\xfd7zXZ", "xz"), (b"\x28\xb5\x2f\xfd", "zstd")];
 
 /// The reason that a history file cannot be checked. The caller adds the file name.
 #[derive(Debug, thiserror::Error)]
@@ -22,44 +24,52 @@ pub enum HistoryFileError {
     Table(#[from] TableError),
     #[error(transparent)]
     Invalid(#[from] InputError),
-    #[error("line 1: expected the CSV header {}, or a Jepsen history in EDN", Columns::NAMES.join(","))]
+    #[error(
+        "line 1: expected the CSV header {}, or Jepsen's events as EDN, JSON, history.txt or a log",
+        Columns::NAMES.join(",")
+    )]
     UnknownFormat,
     #[error("the history contains no operations")]
     Empty,
 }
 
-/// Reads a history, detecting the format from the file's contents.
+/// Reads a history, detecting the format from the file's contents. The path `-` is standard input.
 ///
 /// # Errors
 /// If the file is unreadable, too large, empty or not a valid history.
 pub fn read_history(path: &Path) -> Result<History, HistoryFileError> {
-    let (mut file, mut preview) = (open(path, MAX_BYTES)?, Vec::new());
+    let mut file: Box<dyn Read> =
+        if path == Path::new("-") { Box::new(io::stdin()) } else { Box::new(open(path, MAX_BYTES)?) };
+    let mut preview = Vec::new();
     file.by_ref().take(PREVIEW_BYTES).read_to_end(&mut preview)?;
+    if let Some((_, program)) = COMPRESSORS.iter().find(|(magic, _)| preview.starts_with(magic)) {
+        let message = format!("the file is compressed; use `{program} -dc FILE | labctl check-history -`");
+        return Err(io::Error::new(io::ErrorKind::InvalidData, message).into());
+    }
     let source = preview.as_slice().chain(file);
-    let history = if is_edn(&preview) {
-        jepsen::parse(&io::read_to_string(Decoder::new(source, MAX_BYTES))?)?
-    } else {
+    let history = if find_header(&mut Table::from_reader(preview.as_slice(), MAX_BYTES)?).is_some() {
         read_table(Table::from_reader(source, MAX_BYTES)?)?
+    } else {
+        read_events(&io::read_to_string(Decoder::new(source, MAX_BYTES))?)?
     };
     if history.operations().len() == 0 { Err(HistoryFileError::Empty) } else { Ok(history) }
 }
 
-/// Whether the first line after any comments opens a collection or a tagged map. Only ASCII characters are examined, so
-/// that the test works in every supported encoding.
-fn is_edn(preview: &[u8]) -> bool {
-    let text: String = preview.iter().filter(|byte| (1..128).contains(*byte)).map(|byte| char::from(*byte)).collect();
-    let first = text.split(['\n', '\r']).map(str::trim).find(|line| !line.is_empty() && !line.starts_with(';'));
-    first.is_some_and(|line| line.starts_with(['{', '[', '(']) || line.starts_with('#') && line.contains("{:"))
+fn read_events(text: &str) -> Result<History, HistoryFileError> {
+    if jepsen::is_history(text) { Ok(jepsen::parse(text)?) } else { Err(HistoryFileError::UnknownFormat) }
+}
+
+fn find_header(table: &mut Table<'_>) -> Option<Header<()>> {
+    table.find_header(|cells| Columns::is_header(cells).then_some(()))
 }
 
 fn read_table(mut table: Table<'_>) -> Result<History, HistoryFileError> {
-    let header =
-        table.find_header(|cells| Columns::is_header(cells).then_some(())).ok_or(HistoryFileError::UnknownFormat)?;
+    let header = find_header(&mut table).ok_or(HistoryFileError::UnknownFormat)?;
     let columns = Columns::from_header(header.line, &header.names)?;
     let (mut rows, mut builder) = (table.rows(), HistoryBuilder::default());
     while let Some(row) = rows.next_row()? {
         check_width(row, header.names.len())?;
-        builder.push(columns.parse(row.line, |column| row.cell(column))?)?;
+        columns.add_row(&mut builder, row.line, |column| row.exact_cell(column))?;
     }
     Ok(builder.finish()?)
 }

@@ -1,5 +1,6 @@
 //! Streams the rows of a delimited table.
 
+use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::Path;
 
@@ -96,8 +97,14 @@ impl<'a> Table<'a> {
         let lines = &self.preview[self.skipped..];
         let separator = self.separator.unwrap_or_else(|| most_common_separator(lines));
         let source: Box<dyn Read + 'a> = Box::new(Cursor::new(lines.concat()).chain(self.rest));
-        let source = RowSource { bytes: source.take(MAX_ROW_BYTES), exhausted: false };
-        Rows { reader: csv_reader(source, separator), skipped: self.skipped, row: Row::default(), failed: false }
+        let source = RowSource { bytes: source.take(MAX_ROW_BYTES), exhausted: false, unparsed: VecDeque::new() };
+        Rows {
+            reader: csv_reader(source, separator),
+            separator,
+            skipped: self.skipped,
+            row: Row::default(),
+            failed: false,
+        }
     }
 }
 
@@ -125,7 +132,7 @@ fn csv_reader<R: Read>(source: R, separator: u8) -> csv::Reader<R> {
 
 fn split(line: &str, separator: u8) -> Row {
     let record = csv_reader(line.as_bytes(), separator).into_records().find_map(Result::ok);
-    Row { line: 0, record: record.unwrap_or_default() }
+    Row { line: 0, record: record.unwrap_or_default(), quoted: Vec::new() }
 }
 
 /// The preferred separator among those that occur outside quotes.
@@ -147,17 +154,23 @@ fn most_common_separator(lines: &[String]) -> u8 {
 struct RowSource<'a> {
     bytes: io::Take<Box<dyn Read + 'a>>,
     exhausted: bool,
+    /// The bytes that the parser has buffered, from the start of the current row. They show which cells are quoted.
+    unparsed: VecDeque<u8>,
 }
 
 impl Read for RowSource<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.bytes.read(buffer).inspect(|count| self.exhausted = *count == 0)
+        let count = self.bytes.read(buffer)?;
+        self.exhausted = count == 0;
+        self.unparsed.extend(&buffer[..count]);
+        Ok(count)
     }
 }
 
 /// The rows of a [`Table`]. Empty rows are skipped, and rows may differ in length. Iteration ends after the first error.
 pub struct Rows<'a> {
     reader: csv::Reader<RowSource<'a>>,
+    separator: u8,
     skipped: usize,
     row: Row,
     failed: bool,
@@ -179,8 +192,13 @@ impl Rows<'_> {
 
     fn advance(&mut self) -> Result<bool, TableError> {
         self.reader.get_mut().bytes.set_limit(MAX_ROW_BYTES);
-        let previous_end = self.reader.position().line();
+        let (previous_end, first_byte) = (self.reader.position().line(), self.reader.position().byte());
         let found = self.reader.read_record(&mut self.row.record);
+        let length = (self.reader.position().byte() - first_byte) as usize;
+        let unparsed = &mut self.reader.get_mut().unparsed;
+        let bytes = &unparsed.make_contiguous()[..length];
+        find_quoted_cells(bytes, self.separator, &mut self.row.quoted);
+        unparsed.drain(..length);
         let (end, source) = (self.reader.position().line(), self.reader.get_ref());
 
         // The parser's start position precedes any blank lines, so count backwards from the end of the row.
@@ -203,6 +221,28 @@ impl Rows<'_> {
     }
 }
 
+/// Collects the columns whose cell starts with a quote. `row` may start with blank lines.
+fn find_quoted_cells(row: &[u8], separator: u8, columns: &mut Vec<usize>) {
+    columns.clear();
+    if !row.contains(&b'"') {
+        return;
+    }
+    let (mut column, mut is_inside, mut previous) = (0, false, separator);
+    for &byte in row.iter().skip_while(|byte| **byte == b'\n') {
+        match byte {
+            b'"' if is_inside => is_inside = false,
+            b'"' if previous == separator => {
+                columns.push(column);
+                is_inside = true;
+            }
+            // Two quotes inside a quoted cell stand for one.
+            b'"' => is_inside = previous == b'"' && columns.last() == Some(&column),
+            _ => column += usize::from(byte == separator && !is_inside),
+        }
+        previous = byte;
+    }
+}
+
 impl Iterator for Rows<'_> {
     type Item = Result<Row, TableError>;
 
@@ -217,6 +257,8 @@ pub struct Row {
     /// The line on which the row starts, counted from 1.
     pub line: usize,
     record: StringRecord,
+    /// The columns whose cell was quoted.
+    quoted: Vec<usize>,
 }
 
 impl Row {
@@ -228,6 +270,11 @@ impl Row {
     /// Like [`Row::cell`], for values in which surrounding whitespace is significant.
     pub fn untrimmed_cell(&self, column: usize) -> &str {
         self.record.get(column).unwrap_or_default()
+    }
+
+    /// Like [`Row::cell`], but keeps whitespace that is inside quotes.
+    pub(super) fn exact_cell(&self, column: usize) -> &str {
+        if self.quoted.contains(&column) { self.untrimmed_cell(column) } else { self.cell(column) }
     }
 
     pub fn cells(&self) -> impl Iterator<Item = &str> {
