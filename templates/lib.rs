@@ -17,6 +17,7 @@ pub const BUILT_IN: &[(&str, &str)] = embed![
     "sections/findings.md",
     "sections/summary.md",
     "sections/setup.md",
+    "sections/tests.md",
     "sections/files.md",
     "sections/faults.md",
     "sections/reads.md",

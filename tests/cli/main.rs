@@ -15,6 +15,7 @@ mod faults;
 mod hardship;
 mod histories;
 mod installed;
+mod integration;
 #[cfg(target_os = "linux")]
 mod interruption;
 mod measuring;

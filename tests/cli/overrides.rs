@@ -113,9 +113,9 @@ fn delays_that_sometimes_exceed_a_timeout_cause_a_warning() {
         assert!(ended.stderr.contains(expected.unwrap_or_default()), "{flags}: {ended:?}");
     }
     let heavy_tail =
-        Lab::new("default = 'a'\n[experiment.a.network]\ndelay = { kind = 'pareto', min_ms = 200, shape = 1 }");
+        Lab::new("default = 'a'\n[experiment.a.network]\ndelay = { kind = 'pareto', min_ms = 1000, shape = 2 }");
     let ended = heavy_tail.run(&["validate"]);
-    assert!(ended.stderr.contains("about 10% of the delays exceed replication_timeout_s"), "{ended:?}");
+    assert!(ended.stderr.contains("about 25% of the delays exceed replication_timeout_s"), "{ended:?}");
 }
 
 #[test]

@@ -43,7 +43,7 @@ fn lab(bad: &str, more: &str) -> Lab {
 }
 
 fn run(lab: &Lab, code: i32) -> Ended {
-    let ended = lab.run(&["run", "all"]);
+    let ended = lab.run(&["run", "1"]);
     assert_eq!(ended.code, Some(code), "{}{}", ended.stdout, ended.stderr);
     ended
 }

@@ -44,7 +44,7 @@ impl Shape {
 
     /// Runs the experiment at three values of W and asserts that all writes succeed and are reported.
     fn measure(&self) {
-        let ended = self.labctl(&["run", "all", "--backend", "process"]);
+        let ended = self.labctl(&["run", "1,2,3", "--backend", "process"]);
         assert_eq!(ended.code, Some(0), "{}", ended.stderr);
         for quorum in 1..=3 {
             let writes = self.read(&format!("data/W{quorum}/writes.csv"));
@@ -102,6 +102,8 @@ fn every_shape_has_a_test() {
 fn capped_quorum() {
     let shape = measured("01-capped-quorum");
     FOLLOWERS.iter().for_each(|follower| assert_eq!(shape.entries(3, follower), 5, "{follower}"));
+    let tested = shape.labctl(&["run", "all", "--resume", "--backend", "process", "--no-report"]);
+    assert!(tested.stdout.contains("FAILED: A write fails if the quorum is impossible"), "{tested:?}");
     // The node silently caps W=4 at its three followers. Only the command line accepts such a quorum.
     let capped = shape.labctl(&["run", "4", "--backend", "process"]);
     assert_eq!(capped.code, Some(0), "{}", capped.stderr);

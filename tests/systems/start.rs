@@ -112,6 +112,7 @@ fn compose_services_are_measured_through_proxies() {
     assert!(latencies_ms(&lab).iter().all(|ms| *ms >= 20.0));
     let manifest = json(&lab, "data/W2/manifest.json");
     assert_eq!(manifest["backend"]["name"], "compose");
+    assert!(ended.stdout.contains("integration tests: 6 of 6 passed"), "{}", ended.stdout);
     assert_eq!(manifest["backend"]["reason"], "the system is not configured to run as local processes");
     for log in ["leader", "f1", "f2", "link-f1", "link-f2"] {
         assert!(lab.path(&format!("data/W2/logs/{log}.log")).is_file(), "{log}");
@@ -128,7 +129,7 @@ fn restarted_service_is_found_on_its_new_port() {
     let fault = "[[experiment.mine.fault]]\nkind = \"kill\"\nnode = \"f1\"\nat = 2\nuntil = 4\n";
     let lab = lab(&format!("[system.mine.start]\n{SERVICES}{fault}"), COMPOSE);
     lab.edit("theirs/experiments.toml", |text| text.replace("ms = 20 }", "ms = 1500 }"));
-    let ended = run(&lab, &["run", "all", "--no-report"]);
+    let ended = run(&lab, &["run", "2", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert_eq!(column(&lab.read("data/W2/faults.csv"), "kind"), ["kill", "restart"]);
     // The restarted container has a new published port. Its dump contains the writes since the restart.

@@ -1,6 +1,7 @@
 //! The assignment's five integration tests, which `labctl run all` runs after its measurements. They use the rules of the
 //! conformance checks, but each runs at only one W, so that they need few clusters.
 
+use std::hash::{BuildHasher as _, RandomState};
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use futures_util::FutureExt as _;
@@ -30,6 +31,9 @@ const SHORT_DELAY_MS: u32 = 200;
 /// Cancelled replication shows only if delays exceed the time that a follower takes to respond, so the tests of
 /// replication use the experiment's longest delay, up to this limit.
 const LONG_DELAY_MS: u32 = 2_000;
+
+/// A mapping may pass the seed to a node that reads it as a 32-bit integer.
+const MAX_RANDOM_SEED: u64 = 1_000_000_000;
 
 struct Test {
     name: IntegrationTest,
@@ -62,7 +66,7 @@ const TESTS: [Test; 6] = [
     },
     Test {
         name: IntegrationTest::NotLate,
-        at: CheckedQuorum::One,
+        at: CheckedQuorum::AllButOne,
         rule: |cluster| Box::pin(quorum::not_late(cluster)),
     },
 ];
@@ -73,6 +77,7 @@ pub struct IntegrationRun<'a> {
     experiment: &'a Experiment,
     backend: &'a dyn Backend,
     cancel: &'a CancellationToken,
+    seed: u64,
     /// The running nodes and their settings. They are reused while tests pass.
     cluster: Option<(Experiment, LiveCluster)>,
 }
@@ -92,7 +97,10 @@ impl<'a> IntegrationRun<'a> {
             && matches!(system.hosting(experiment), Hosting::Started { .. })
             && system.capabilities().quorum != QuorumControl::Majority
             && !experiment.backend.spans_machines();
-        applies.then_some(Self { name, experiment, backend, cancel, cluster: None })
+        // The seed determines the keys. A user's node may still have those of an earlier run on its disk.
+        let starts_empty = experiment.system.kind.as_str() == SystemName::LABNODE;
+        let seed = if starts_empty { experiment.seed } else { RandomState::new().hash_one(()) % MAX_RANDOM_SEED };
+        applies.then_some(Self { name, experiment, backend, cancel, seed, cluster: None })
     }
 
     /// Runs the tests, and stops their nodes.
@@ -166,7 +174,7 @@ impl<'a> IntegrationRun<'a> {
             system: self.experiment.system.clone(),
             quorums: vec![quorum],
             followers: self.experiment.followers,
-            seed: self.experiment.seed,
+            seed: self.seed,
             backend: self.experiment.backend,
             network: Network { delay, order: network.order, link: network.link, ..defaults },
             ..Experiment::default()

@@ -23,6 +23,7 @@ mod method;
 mod metric_files;
 mod metrics;
 mod model;
+mod node_warnings;
 pub mod number;
 mod options;
 mod outline;

@@ -70,7 +70,7 @@ fn add_line(blocks: &mut Vec<Block>, line: &str, is_open: bool) -> TeraResult<()
             _ => blocks.push(Block::List { items: vec![item.to_owned()] }),
         }
     } else if line.starts_with('|') {
-        let cells: Vec<String> = line.trim_matches('|').split('|').map(|cell| cell.trim().to_owned()).collect();
+        let cells = split_row(line);
         match blocks.last_mut().filter(|_| is_open) {
             Some(Block::Table(table)) => add_row(table, cells)?,
             _ => blocks.push(Block::Table(Table::new("").text(&cells))),
@@ -87,6 +87,13 @@ fn add_line(blocks: &mut Vec<Block>, line: &str, is_open: bool) -> TeraResult<()
         }
     }
     Ok(())
+}
+
+/// Splits a table row into cells. `\|` is a pipe within a cell.
+fn split_row(line: &str) -> Vec<String> {
+    // A line contains no line break, so one can stand for an escaped pipe.
+    let line = line.replace("\\|", "\n");
+    line.trim_matches('|').split('|').map(|cell| cell.trim().replace('\n', "|")).collect()
 }
 
 fn add_row(table: &mut Table, cells: Vec<String>) -> TeraResult<()> {

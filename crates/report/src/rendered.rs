@@ -14,6 +14,7 @@ use super::facts::Facts;
 use super::figures::Figures;
 use super::metric_files::{metrics_csv, summary_csv};
 use super::model::{Report, ReportedRuns};
+use super::node_warnings::node_warnings;
 use super::options::Presentation;
 use super::recipe::{RECIPE, recipe};
 use super::summary::{SummaryRow, SummaryTable, answer_csv, check_limits, summarize, terminal_reads, terminal_text};
@@ -136,6 +137,8 @@ pub fn render_with(
     let appendices = document.split_off_details();
     let templates = &presentation.templates;
 
+    let defects = node_warnings(&report).into_iter().map(|warning| format!("Warning: {warning}"));
+    let terminal_findings: Vec<String> = prose.findings.into_iter().chain(defects).collect();
     let table = SummaryTable::new(&report, &summary);
     Ok(Rendered {
         html: page::render(templates, HTML, &document, Some(link("Details", "details.html")))?,
@@ -146,7 +149,7 @@ pub fn render_with(
         json: summary_json::json(&digest, &report, &reads)?,
         metrics: metrics_csv(&report),
         recipe: report.runs.first().and_then(|run| recipe(&run.manifest).ok()).map(|text| text + "\n"),
-        terminal: terminal_text(&prose.headline, terminal_reads(&reads), &table, &prose.findings),
+        terminal: terminal_text(&prose.headline, terminal_reads(&reads), &table, &terminal_findings),
         answer: Answer {
             sentence: prose.headline,
             columns: table.headings,

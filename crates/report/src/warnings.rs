@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::model::{Report, RunReport};
+use super::node_warnings::node_warnings;
 use super::number::{count, grouped, listed, ms, percent};
 use super::several_runs::group_quorums;
 use labctl_core::data::{GapKind, Manifest, RunFile, Unreadable};
@@ -12,16 +13,15 @@ use labctl_metrics::{CLIENT_BOUND, LATE_MS, MACHINE_SATURATED};
 /// Maximum number of contradictions listed per run.
 const MAX_CONTRADICTIONS: usize = 3;
 
-/// Returns warnings about CPU saturation, quorum violations, leader defects, incomplete data and mixed conditions.
+/// Returns warnings about CPU saturation, quorum violations, defects of the nodes, incomplete data and mixed conditions.
 #[must_use]
 pub fn warnings(report: &Report) -> Vec<String> {
-    let (runs, diagnoses) = (&report.runs, &report.diagnoses);
+    let runs = &report.runs;
     let breaches = runs.iter().filter_map(|run| run.durability()?.breach).map(|breach| format!("{breach}."));
-    let faults = diagnoses.iter().map(|diagnosis| diagnosis.sentence.clone());
     let busy = merge_by_quorum(runs, |run| saturated(run).into_iter().collect());
     busy.into_iter()
         .chain(breaches)
-        .chain(faults)
+        .chain(node_warnings(report))
         .chain(merge_by_quorum(runs, run_warnings))
         .chain(mixed(runs))
         .collect()

@@ -82,7 +82,7 @@ impl Lab {
 fn follower_is_killed_and_restarted() {
     let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f3\"\nkind = \"kill\"\nuntil = 100";
     let lab = Lab::new("[3]", fault);
-    lab.run(&["run", "all", "--no-report"]);
+    lab.run(&["run", "3", "--no-report"]);
     assert_eq!(lab.fault_events(), ["kill f3", "restart f3"]);
     let latencies = lab.latencies();
     assert!(latencies["failed"].len() >= 10 && latencies["ok"].len() >= 20, "{latencies:?}");
@@ -97,7 +97,7 @@ fn follower_is_killed_and_restarted() {
 fn follower_is_paused_and_resumed() {
     let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f1\"\nkind = \"pause\"\nuntil = \"6s\"";
     let lab = Lab::new("[3]", fault);
-    lab.run(&["run", "all", "--no-report"]);
+    lab.run(&["run", "3", "--no-report"]);
     assert_eq!(lab.fault_events(), ["pause f1", "resume f1"]);
     // A paused follower does not refuse connections, so writes that need it wait for the replication timeout.
     let latencies = lab.latencies();
@@ -112,7 +112,7 @@ fn follower_is_isolated_and_healed() {
     let fault =
         "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"partition\"\nfrom = \"all\"\nuntil = \"6s\"";
     let lab = Lab::new("[3]", fault);
-    lab.run(&["run", "all", "--no-report"]);
+    lab.run(&["run", "3", "--no-report"]);
     assert_eq!(lab.fault_events(), ["partition f2", "heal f2"]);
     assert!(lab.count_messages("f2", "timeout") > 0 && lab.count_messages("f2", "acked") >= 15);
     // After healing, the follower was dumped through its new port.
@@ -125,7 +125,7 @@ fn follower_is_isolated_and_healed() {
 fn follower_is_muted_and_healed() {
     let fault = "[[experiment.broken.fault]]\nat = 20\nnode = \"f2\"\nkind = \"mute\"\nuntil = \"6s\"";
     let lab = Lab::new("[3]", fault);
-    lab.run(&["run", "all", "--no-report"]);
+    lab.run(&["run", "3", "--no-report"]);
     assert_eq!(lab.fault_events(), ["mute f2", "heal f2"]);
     assert!(lab.count_messages("f2", "timeout") > 0 && lab.count_messages("f2", "acked") >= 15);
     let arrivals = lab.rows("data/W3/arrivals.csv");
@@ -138,7 +138,7 @@ fn follower_is_muted_and_healed() {
 fn killed_leader_leaves_unknown_outcomes() {
     let fault = "[[experiment.broken.fault]]\nat = 30\nnode = \"leader\"\nkind = \"kill\"";
     let lab = Lab::new("[3]", fault);
-    lab.run(&["run", "all", "--no-report"]);
+    lab.run(&["run", "3", "--no-report"]);
     assert_eq!(lab.fault_events(), ["kill leader"]);
     let latencies = lab.latencies();
     assert!(latencies["unknown"].len() >= 10 && !latencies.contains_key("failed"), "{latencies:?}");
@@ -164,7 +164,7 @@ fn resume_cleans_up_after_a_kill_and_keeps_finished_runs() {
     child.kill().unwrap();
     child.wait().unwrap();
     assert!(!lab.path("data/W3").exists());
-    lab.run(&["run", "all", "--resume", "--no-report"]);
+    lab.run(&["run", "1,3", "--resume", "--no-report"]);
     assert_nothing_left(&lab.label());
     assert_eq!(fs::read(lab.path("data/W1/writes.csv")).unwrap(), before, "W1 was run again");
     assert!(lab.path("data/W3/manifest.json").exists());

@@ -44,7 +44,7 @@ pub struct LeaderEvidence {
     pub missing: Option<f64>,
     /// The predicted latency.
     pub predicted: Option<PredictedFigures>,
-    /// Whether an integration test saved with this run found that the leader waits for paused followers beyond W.
+    /// Whether an integration test saved with this run found that the leader waits for a paused follower at W = N - 1.
     pub failed_not_late: bool,
     /// Whether an integration test saved with this run found writes that never reached a follower.
     pub failed_replication: bool,

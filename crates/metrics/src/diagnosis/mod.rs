@@ -168,7 +168,7 @@ fn waits_for_all(experiment: &ExperimentEvidence<'_>) -> Option<Diagnosis> {
     let proof = if below.iter().all(|run| run.follows_last) {
         "every follower already has the write when it is acknowledged"
     } else if experiment.evidence.iter().any(|run| run.failed_not_late) {
-        "paused followers beyond the quorum delay a write"
+        "one paused follower delays a write at W = N - 1"
     } else {
         return None;
     };

@@ -5,11 +5,15 @@
 
 mod checks;
 mod consistency;
+mod deployment;
 mod durability;
+mod integration;
 mod latency;
 mod lists;
 mod reads;
 mod setup;
+mod user_text;
+mod variables;
 
 use std::collections::BTreeMap;
 
@@ -33,6 +37,9 @@ pub(crate) struct Facts<'a> {
     durability: durability::Durability,
     reads: Option<reads::Reads>,
     checks: checks::Checks,
+    deployment: deployment::Deployment,
+    /// `None` if the integration tests were not run.
+    tests: Option<integration::Tests>,
     /// The recommended W, if the experiment has limits.
     recommendation: Option<String>,
     /// Each topic's detailed results for the first round, by topic ID.
@@ -57,6 +64,8 @@ impl<'a> Facts<'a> {
             durability: durability::Durability::new(rows),
             reads: reads::Reads::new(report, reads),
             checks: checks::Checks::new(report),
+            deployment: deployment::Deployment::new(report, &report.runs.first()?.manifest),
+            tests: integration::Tests::new(report),
             recommendation: limits_sentence(&report.limits),
             details: TOPICS.iter().map(|topic| (topic.id, topic.main_results(report).unwrap_or_default())).collect(),
             method: &digest.method,

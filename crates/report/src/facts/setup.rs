@@ -34,7 +34,10 @@ pub(super) struct Setup {
     arrivals: String,
     /// The injected delay, if any.
     delay: Option<String>,
-    /// The expected latency per acknowledgement, if all messages have independent delays from one uniform distribution.
+    /// Whether a user's node injects the delay itself, so that labctl knows only the setting.
+    injects_own_delays: bool,
+    /// The expected latency per acknowledgement, if all messages have independent delays from one uniform distribution
+    /// and none times out.
     uniform_step_ms: Option<String>,
     ordered_links: bool,
     checks_versions: bool,
@@ -74,6 +77,7 @@ impl Setup {
             pacing: config.workload.pacing,
             arrivals: labels::arrivals(&config.workload),
             delay: run.has_delays().then(|| config.network.delays_in_words(config.followers)),
+            injects_own_delays: kind != SystemName::LABNODE && manifest.capabilities().own_delays,
             uniform_step_ms: uniform_step_ms(run).map(compact_ms),
             ordered_links: config.link_order() == LinkOrder::Ordered,
             checks_versions: config.network.order == ReplicationOrder::Version,
@@ -89,7 +93,9 @@ impl Setup {
 fn uniform_step_ms(run: &RunReport) -> Option<f64> {
     let (config, followers) = (&run.manifest.config, run.followers());
     let (min, max) = as_uniform_ms(&config.network.delay)?;
+    let timeout_s = config.network.replication_timeout_s.secs().min(config.network.global_request_timeout_s.secs());
     let applies = min < max
+        && f64::from(max) < timeout_s * 1_000.0
         && run.latency.predicted.is_some()
         && config.link_order() != LinkOrder::Ordered
         && config.network.has_instant_acks(followers)

@@ -1,0 +1,113 @@
+//! Template variables that describe the measured nodes: their services, endpoints, environment and source files.
+
+use labctl_core::data::Manifest;
+use labctl_core::model::SystemName;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::user_text::code;
+use super::variables::{Variable, of_labnode, of_mapping};
+use crate::model::Report;
+use crate::number::listed;
+
+/// The report names this many source files, and counts the rest.
+const MAX_SOURCES: usize = 30;
+
+/// The tables of an HTTP mapping that define a request, with the nodes that serve it and its purpose.
+const REQUESTS: [(&str, &str, &str); 6] = [
+    ("write", "leader", "Writes a value."),
+    ("read", "all", "Returns the node's value for a key."),
+    ("dump", "all", "Returns all of the node's data."),
+    ("ready", "all", "Shows that the node has started."),
+    ("set_quorum", "leader", "Sets W before a run."),
+    ("reset", "all", "Empties the node before a run."),
+];
+
+/// Text that comes from a user's mapping is already formatted as code.
+#[derive(Serialize)]
+pub(super) struct Deployment {
+    /// Empty unless the system is a user's HTTP node.
+    endpoints: Vec<Endpoint>,
+    /// Empty if labctl does not configure the nodes through their environment.
+    variables: Vec<Variable>,
+    /// `None` unless the nodes ran from a user's Compose file.
+    compose: Option<Compose>,
+    /// The source files of a user's node.
+    sources: String,
+}
+
+#[derive(Serialize)]
+struct Endpoint {
+    request: String,
+    served_by: &'static str,
+    purpose: String,
+}
+
+#[derive(Serialize)]
+struct Compose {
+    file: String,
+    leader: String,
+    followers: String,
+}
+
+impl Deployment {
+    pub(super) fn new(report: &Report, manifest: &Manifest) -> Self {
+        let settings: Value = manifest.config.system.settings.parse().unwrap_or_default();
+        let is_http = manifest.config.system.kind.as_str() == "http";
+        let variables = if manifest.system_name() == SystemName::LABNODE {
+            of_labnode(report, manifest)
+        } else if settings["start"]["urls"].is_null() {
+            of_mapping(report, manifest, &settings["environment"])
+        } else {
+            Vec::new()
+        };
+        Self {
+            endpoints: if is_http { endpoints(&settings) } else { Vec::new() },
+            variables,
+            compose: compose(&settings["start"]["compose"], manifest).filter(|_| manifest.backend.name == "compose"),
+            sources: sources(&manifest.sources),
+        }
+    }
+}
+
+fn endpoints(settings: &Value) -> Vec<Endpoint> {
+    let mut endpoints = Vec::new();
+    for (name, usual_nodes, purpose) in REQUESTS {
+        let table = &settings[name];
+        let Some(request) = table["request"].as_str() else { continue };
+        let served_by = match table["to"].as_str().or_else(|| table["of"].as_str()) {
+            Some("all") => "all",
+            Some("leader") => "leader",
+            Some("followers") => "followers",
+            _ => usual_nodes,
+        };
+        let body = table.get("json").map(|json| format!(" The body is {}.", code(&json.to_string())));
+        endpoints.push(Endpoint {
+            request: code(request),
+            served_by,
+            purpose: format!("{purpose}{}", body.unwrap_or_default()),
+        });
+    }
+    endpoints
+}
+
+fn compose(table: &Value, manifest: &Manifest) -> Option<Compose> {
+    let count = manifest.config.followers.get();
+    let followers: Vec<String> = match &table["followers"] {
+        Value::String(pattern) => (1..=count).map(|index| service(pattern, index)).collect(),
+        names => names.as_array()?.iter().filter_map(Value::as_str).take(count as usize).map(code).collect(),
+    };
+    // The directory could be an absolute path on the author's disk.
+    let file = table["file"].as_str()?.rsplit('/').next()?;
+    Some(Compose { file: code(file), leader: code(table["leader"].as_str()?), followers: listed(followers) })
+}
+
+fn service(pattern: &str, index: u32) -> String {
+    code(&pattern.replace("{index}", &index.to_string()).replace("{name}", &format!("f{index}")))
+}
+
+fn sources(files: &[String]) -> String {
+    let more = files.len().saturating_sub(MAX_SOURCES);
+    let named = files.iter().take(MAX_SOURCES).map(|file| code(file).replace("\\|", "|"));
+    listed(named.chain((more > 0).then(|| format!("{more} more"))))
+}

@@ -1,0 +1,57 @@
+//! The results of the integration tests.
+
+use labctl_core::data::{IntegrationTest, Manifest, TestOutcome, TestResult};
+use serde::Serialize;
+
+use crate::model::Report;
+
+#[derive(Serialize)]
+pub(super) struct Tests {
+    rows: Vec<Row>,
+    /// Whether every test ran and passed.
+    all_passed: bool,
+    /// One sentence per test that did not pass.
+    details: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct Row {
+    requirement: &'static str,
+    method: &'static str,
+    quorum: u32,
+    result: &'static str,
+}
+
+impl Tests {
+    /// Returns `None` if the tests were not run.
+    pub(super) fn new(report: &Report) -> Option<Self> {
+        let results = &Manifest::newest_tests(report.runs.iter().map(|run| &run.manifest))?.0;
+        (!results.is_empty()).then(|| Self {
+            rows: results.iter().map(row).collect(),
+            all_passed: results.iter().all(|result| result.outcome == TestOutcome::Passed),
+            details: results.iter().filter_map(detail).collect(),
+        })
+    }
+}
+
+const fn row(result: &TestResult) -> Row {
+    let method = match result.test {
+        IntegrationTest::Healthy => "Every node responds.",
+        IntegrationTest::AcceptsWrite => "A write succeeds and can be read back.",
+        IntegrationTest::FollowersApply => "Every follower returns the new value.",
+        IntegrationTest::ImpossibleQuorum => "No write succeeds at W = N + 1.",
+        IntegrationTest::FollowersMatch => "Writes to different keys reach every follower.",
+        IntegrationTest::NotLate => "A write succeeds in time with one follower paused.",
+    };
+    let outcome = match result.outcome {
+        TestOutcome::Passed => "passed",
+        TestOutcome::Failed => "FAILED",
+        TestOutcome::Inconclusive => "inconclusive",
+        TestOutcome::NotApplicable => "does not apply",
+    };
+    Row { requirement: result.test.requirement(), method, quorum: result.quorum.get(), result: outcome }
+}
+
+fn detail(result: &TestResult) -> Option<String> {
+    Some(format!("{}: {}.", result.test.requirement(), result.detail.as_deref()?.trim_end_matches('.')))
+}

@@ -1,0 +1,111 @@
+//! The integration tests of `labctl run all`, and the report's description of the nodes.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::lab::{Lab, SMALL};
+use crate::program;
+
+/// The outcome of each test, as saved with the run at `quorum`.
+fn outcomes(lab: &Lab, quorum: u32) -> Vec<String> {
+    let manifest: Value = serde_json::from_str(&lab.read(&format!("data/W{quorum}/manifest.json"))).unwrap();
+    let results = manifest["integration_tests"].as_array().into_iter().flatten();
+    results.map(|result| result["outcome"].as_str().unwrap().to_owned()).collect()
+}
+
+/// labnode as a user's HTTP node with two followers. `setup` is a shell command that alters its environment.
+fn users_node(setup: &str) -> Lab {
+    let lab = Lab::new(
+        "default = 'mine'
+         [experiment.mine]
+         system = 'mine'
+         backend = 'process'
+         followers = 2
+         quorums = [1]
+         network.max_delay_ms = 20
+         workload.writes = 10
+         [system.mine]
+         kind = 'http'
+         preset = 'lab'
+         environment = { SEPARATOR = 'a|`b', API_TOKEN = 'hunter2hunter2' }
+         start.command = ['sh', 'node.sh']",
+    );
+    fs::write(lab.path("node.sh"), format!("{setup}\nexec '{}' node\n", program::labctl())).unwrap();
+    lab
+}
+
+#[test]
+fn run_all_tests_the_nodes_and_the_report_shows_the_results() {
+    for backend in ["sim", "process"] {
+        let lab = Lab::new(SMALL);
+        let printed = lab.ok(&["run", "--backend", backend, "--no-report"]);
+        assert!(printed.ends_with("\nintegration tests: 5 of 5 passed\n"), "{printed}");
+        assert_eq!(outcomes(&lab, 3), ["passed"; 5]);
+        let resumed = lab.run(&["run", "all", "--backend", backend, "--resume"]);
+        assert!(!resumed.stderr.contains("running the integration tests"), "{resumed:?}");
+        let report = lab.read("report/report.md");
+        for expected in [
+            "| A write fails if the quorum is impossible | No write succeeds at W = N + 1. | 4 | passed |",
+            "| `WRITE_QUORUM` | 1 or 3 |",
+            "| `MAX_DELAY_MS` | `20` |",
+            "| `REPLICATION_TIMEOUT_S` | `2` |",
+            "| `GLOBAL_REQUEST_TIMEOUT_S` | `5` |",
+        ] {
+            assert!(report.contains(expected), "{expected}: {report}");
+        }
+    }
+}
+
+#[test]
+fn a_list_of_quorums_runs_no_tests_and_the_report_says_so() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "1,3", "--backend", "sim"]);
+    let report = lab.read("report/report.md");
+    assert!(report.contains("The integration tests were not run.") && !report.contains("no defect"), "{report}");
+
+    let sources = report.split('`').filter(|code| code.contains("/src/") || code.contains("ocker"));
+    let sources: Vec<&str> = sources.collect();
+    assert!(sources.contains(&"docker-compose.yml") && sources.contains(&"node/src/leader.rs"), "{sources:?}");
+    for file in sources {
+        assert!(Path::new(env!("CARGO_MANIFEST_DIR")).join(file).exists(), "{file}");
+    }
+
+    lab.ok(&["run", "all", "--backend", "sim", "--resume", "--no-report"]);
+    assert_eq!(outcomes(&lab, 3), ["passed"; 5]);
+}
+
+#[test]
+fn settings_that_make_writes_fail_do_not_fail_the_tests() {
+    let lab = Lab::new(SMALL);
+    let ended = lab.run(&["run", "--backend", "sim", "--no-report", "--replication-timeout-s", "1ms"]);
+    assert_eq!(outcomes(&lab, 3), ["passed"; 5], "{ended:?}");
+}
+
+#[test]
+fn a_failed_test_is_prominent_but_does_not_change_the_exit_code() {
+    let lab = users_node("export WRITE_QUORUM=1");
+    let printed = lab.ok(&["run", "all"]);
+    assert_eq!(outcomes(&lab, 1), ["passed", "passed", "passed", "failed", "passed", "passed"], "{printed}");
+    let warning = "1 of 6 integration tests failed: \"A write fails if the quorum is impossible\".";
+    assert!(printed.contains(warning), "{printed}");
+
+    let report = lab.read("report/report.md");
+    assert!(report.split("\n## ").next().unwrap().contains(warning), "{report}");
+    for expected in ["| `GET /debug/store` | all |", "| `MAX_DELAY_MS` | `20` |", "| `a\\|'b` |", "`node.sh`"] {
+        assert!(report.contains(expected), "{expected}: {report}");
+    }
+    for absent in ["no defect", "node/src", "/debug/trace"] {
+        assert!(!report.contains(absent), "{absent}: {report}");
+    }
+}
+
+#[test]
+#[ignore = "slow: waits four times for writes that never arrive"]
+fn a_follower_that_receives_nothing_fails_the_tests_of_replication() {
+    let lab = users_node("export FOLLOWERS=\"${FOLLOWERS#*,}\"");
+    let printed = lab.ok(&["run", "all", "--no-report"]);
+    assert_eq!(outcomes(&lab, 1), ["passed", "passed", "failed", "passed", "failed", "passed"], "{printed}");
+    assert!(printed.contains("the value never appeared on f1"), "{printed}");
+}
