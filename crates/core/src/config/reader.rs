@@ -80,6 +80,10 @@ impl<'i> Problems<'i> {
     }
 
     pub(super) fn warn_at(&mut self, path: &str, experiment: &ExperimentName, message: String) {
+        // Locating a warning takes time in proportion to the size of the file.
+        if self.warnings.iter().rev().take_while(|warning| warning.experiment == *experiment).count() >= MAX_PROBLEMS {
+            return;
+        }
         let problem = Problem::at(self.input, self.place(path), message);
         self.warnings.push(Warning { experiment: experiment.clone(), problem });
     }

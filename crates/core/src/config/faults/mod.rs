@@ -6,6 +6,7 @@
 mod event;
 mod kinds;
 mod moment;
+mod overlaps;
 mod read;
 
 use std::fmt;

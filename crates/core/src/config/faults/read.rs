@@ -1,5 +1,7 @@
 //! Reads and validates `[[experiment.NAME.fault]]`.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IntoDeserializer};
 use toml::Spanned;
@@ -8,6 +10,7 @@ use toml::de::DeValue;
 use super::event::FaultEvent;
 use super::kinds::{CutFrom, FaultKind};
 use super::moment::{Elapsed, Trigger};
+use super::overlaps::Schedule;
 use super::{Fault, Slow};
 use crate::config::reader::{Fields, Located, Problems, Size};
 use crate::config::setting::Setting;
@@ -186,44 +189,23 @@ fn may_follow(at: Trigger, until: Trigger) -> bool {
 
 /// Reports faults that may overlap: one must end before the other begins.
 fn check_overlaps(faults: &[Located<Fault>], path: &str, problems: &mut Problems<'_>) {
-    for (index, fault) in faults.iter().enumerate() {
-        let (later, span) = (&fault.value, &fault.span);
-        for earlier in faults[..index].iter().map(|fault| &fault.value) {
-            if let (FaultKind::Slow(Slow { delay_ms: first_ms }), FaultKind::Slow(other)) = (earlier.kind, later.kind)
-                && earlier.node == later.node
-                && first_ms != other.delay_ms
-            {
+    let mut schedule = Schedule::default();
+    let mut added_delays = BTreeMap::new();
+    for Located { value: fault, span, .. } in faults {
+        if let FaultKind::Slow(Slow { delay_ms }) = fault.kind {
+            let first_ms = *added_delays.entry(fault.node).or_insert(delay_ms);
+            if first_ms != delay_ms {
                 let message =
-                    format!("{path}.delay_ms must be the same ({first_ms}) in every slow fault of {}", later.node);
-                problems.add(span.clone(), message);
-            }
-            if share_target(earlier, later) && !are_disjoint(earlier, later) {
-                let message = format!(
-                    "{path}: `{later}` may overlap `{earlier}`. One fault must end before the other begins, and that \
-                     end and beginning must both be write numbers or both be times"
-                );
+                    format!("{path}.delay_ms must be the same ({first_ms}) in every slow fault of {}", fault.node);
                 problems.add(span.clone(), message);
             }
         }
+        if let Err(earlier) = schedule.add(fault) {
+            let message = format!(
+                "{path}: `{fault}` may overlap `{earlier}`. One fault must end before the other begins, and that \
+                 end and beginning must both be write numbers or both be times"
+            );
+            problems.add(span.clone(), message);
+        }
     }
-}
-
-/// Whether both faults affect the same node or the same link.
-fn share_target(a: &Fault, b: &Fault) -> bool {
-    let on_node = |fault: &Fault| fault.kind.hides_the_node();
-    let on_link = |fault: &Fault| fault.kind.works_on_links();
-    let same_node = a.node == b.node;
-    let all_links = |fault: &Fault| fault.node.is_leader() && fault.kind.works_on_links();
-    (same_node && on_node(a) && on_node(b)) || (on_link(a) && on_link(b) && (same_node || all_links(a) || all_links(b)))
-}
-
-fn are_disjoint(a: &Fault, b: &Fault) -> bool {
-    let before = |first: &Fault, second: &Fault| {
-        first.until.is_some_and(|until| match (until, second.at) {
-            (Trigger::Write(until), Trigger::Write(at)) => until <= at,
-            (Trigger::After(until), Trigger::After(at)) => until <= at,
-            _ => false,
-        })
-    };
-    before(a, b) || before(b, a)
 }
