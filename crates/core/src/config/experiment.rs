@@ -12,6 +12,7 @@ use super::faults::Fault;
 use super::network::Network;
 use super::reader::{Fields, Problems, Size};
 use super::reads::{ProbeInterval, Reads};
+use super::secrets::VariableError;
 use super::setting::{Setting, choice, is_default, settings};
 use super::system::SystemConfig;
 use super::workload::Workload;
@@ -68,6 +69,23 @@ impl Experiment {
             run.followers = FollowersByQuorum::of(quorum).unwrap_or(self.followers);
         }
         run
+    }
+
+    /// The experiment as it may be saved or shown, with `{env:NAME}` in place of each credential.
+    pub fn masked(&self) -> Self {
+        let mut masked = self.clone();
+        masked.system.settings = self.system.settings.masked();
+        masked
+    }
+
+    /// The experiment with the value of each `{env:NAME}`. It must never be saved or shown.
+    ///
+    /// # Errors
+    /// As [`SystemSettings::resolved`](super::SystemSettings::resolved).
+    pub fn resolved(&self) -> Result<Self, VariableError> {
+        let mut resolved = self.clone();
+        resolved.system.settings = self.system.settings.resolved()?;
+        Ok(resolved)
     }
 
     pub(super) fn size(&self) -> Size {

@@ -104,7 +104,10 @@ impl Problem {
 
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let message = excerpt(&without_passwords(&self.message), 0, MAX_MESSAGE_CHARS);
+        // In `environment.TOKEN: unknown placeholder`, the text after the key is not the key's value.
+        let key_length = self.message.find(": ").filter(|end| !self.message[..*end].contains(' ')).unwrap_or(0);
+        let (key, rest) = self.message.split_at(key_length);
+        let message = excerpt(&format!("{key}{}", without_passwords(rest)), 0, MAX_MESSAGE_CHARS);
         writeln!(f, "{}:{}: {message}", self.line, self.column)?;
         let skipped = if self.column > MAX_LINE_CHARS { self.column - MAX_LINE_CHARS / 2 } else { 0 };
         let line = excerpt(&without_passwords(&self.text), skipped, MAX_LINE_CHARS);

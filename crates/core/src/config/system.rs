@@ -1,14 +1,15 @@
 //! The system under test, as recorded in `experiments.toml` and in manifests.
 
-use std::collections::BTreeMap;
-use std::fmt;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::{env, fmt};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::reader::{Fields, Problems};
+use super::secrets::{self, Secrets, VariableError};
 use super::setting::Setting;
 use crate::model::SystemName;
 
@@ -36,7 +37,8 @@ impl fmt::Display for SystemConfig {
 impl SystemConfig {
     /// A one-line description, such as `system mine (redis): image = "redis:7"`. Nested tables are omitted for brevity.
     pub fn in_words(&self) -> String {
-        let short = self.settings.settings.iter().filter(|(_, value)| !value.is_object());
+        let masked = self.settings.masked();
+        let short = masked.settings.iter().filter(|(_, value)| !value.is_object());
         let settings: Vec<String> = short.map(|(key, value)| format!("{key} = {value}")).collect();
         let colon = if settings.is_empty() { "" } else { ": " };
         format!("system {self}{colon}{}", settings.join(", "))
@@ -62,6 +64,9 @@ pub struct SystemSettings {
     /// The source location of each key, such as `experiments.toml:12:8`. Manifests omit it.
     #[serde(skip)]
     places: BTreeMap<String, String>,
+    /// Whether `{env:NAME}` has a value. Only the user's own configuration file may read the environment.
+    #[serde(skip)]
+    reads_environment: bool,
 }
 
 /// Equality ignores the location of the configuration file.
@@ -101,14 +106,20 @@ impl SystemSettings {
         &self.folder
     }
 
+    /// Whether the settings start programs whose paths are relative to [`Self::folder`].
+    pub fn has_paths(&self) -> bool {
+        ["start", "session"].iter().any(|key| self.settings.contains_key(*key))
+    }
+
     /// Changes the base directory for relative paths.
     pub fn set_folder(&mut self, folder: PathBuf) {
         self.folder = folder;
     }
 
-    /// Records the source file, whose directory becomes the base for relative paths.
+    /// Records the source file. Its directory is the base for relative paths, including `relative_to`.
     pub(super) fn set_file(&mut self, path: &Path) {
-        self.folder = path.parent().unwrap_or(Path::new("")).to_owned();
+        let folder = path.parent().unwrap_or(Path::new(""));
+        self.folder = if self.folder == Path::new("") { folder.to_owned() } else { folder.join(&self.folder) };
         for place in self.places.values_mut() {
             *place = format!("{}:{place}", path.display());
         }
@@ -122,6 +133,45 @@ impl SystemSettings {
     /// The source location of a key, such as `experiments.toml:12:8`, or `None` if the key was omitted.
     pub fn place(&self, key: &str) -> Option<&str> {
         self.places.get(key).map(String::as_str)
+    }
+
+    /// The settings with `{env:NAME}` in place of each credential.
+    pub fn masked(&self) -> Self {
+        let mut masked = self.clone();
+        secrets::mask(&mut masked.settings);
+        masked
+    }
+
+    /// The settings with the value of each `{env:NAME}`.
+    ///
+    /// # Errors
+    /// If a variable is not set, or the settings were not loaded by [`Config::read`](super::Config::read).
+    pub fn resolved(&self) -> Result<Self, VariableError> {
+        let mut resolved = self.clone();
+        secrets::expand(&mut resolved.settings, |name| self.variable(name))?;
+        Ok(resolved)
+    }
+
+    /// The environment variables that the settings refer to.
+    pub fn variables(&self) -> BTreeSet<String> {
+        secrets::references(&self.settings)
+    }
+
+    fn variable(&self, name: &str) -> Result<String, VariableError> {
+        if !self.reads_environment {
+            return Err(VariableError::NotAllowed(name.to_owned()));
+        }
+        env::var(name).map_err(|_| VariableError::NotSet(name.to_owned()))
+    }
+
+    pub(super) fn allow_environment(&mut self) {
+        self.reads_environment = true;
+    }
+
+    /// The credentials that are written in the settings, and the values that the settings take from the environment.
+    pub fn secrets(&self) -> Secrets {
+        let written = secrets::mask(&mut self.settings.clone()).into_keys();
+        written.chain(self.variables().iter().filter_map(|name| self.variable(name).ok())).collect()
     }
 
     /// Whether the kind has no settings.

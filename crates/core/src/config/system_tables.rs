@@ -4,12 +4,14 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
+use std::path::PathBuf;
 
 use serde::de::DeserializeOwned;
 use toml::de::DeTable;
 
 use super::experiment::Experiment;
 use super::reader::{Fields, Problems, without_indexes};
+use super::setting::Setting as _;
 use super::system::{SystemConfig, SystemSettings};
 use crate::model::{Capabilities, SystemName, one_of};
 
@@ -200,7 +202,10 @@ fn read_system(
     // The kind determines which other keys are valid.
     let kind = kind_of(&name, &mut table, &kinds.names(), problems)?;
     let mut settings = if_valid(problems, |problems| {
-        let settings = kinds.read_settings(kind.as_str(), &mut table, problems);
+        let mut settings = kinds.read_settings(kind.as_str(), &mut table, problems);
+        if settings.has_paths() || table.has("start") {
+            settings.set_folder(PathBuf::read(&mut table, "relative_to", PathBuf::new(), problems));
+        }
         table.finish(problems);
         settings
     })?;

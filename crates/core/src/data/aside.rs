@@ -2,16 +2,16 @@
 //! `aside.2` and so on.
 
 use std::fs;
-use std::io::{self, ErrorKind};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::staging::sync_folder;
+use super::own_files::{foreign_in_run, is_file_manager_metadata};
 use super::{DataError, entries, read};
 use crate::config::ExperimentName;
-use crate::model::NodeId;
+use crate::output::sync_folder;
 
 /// The prefix of archive names. It cannot occur in an experiment name.
 pub(super) const PREFIX: &str = "aside.";
@@ -46,12 +46,22 @@ pub struct ArchiveRequest<'a> {
 impl ArchiveRequest<'_> {
     /// Moves the files into a new archive and returns its path. If a move fails, the earlier moves are rolled back.
     pub fn set_aside(self) -> Result<PathBuf, DataError> {
+        self.set_aside_except(&[])
+    }
+
+    /// Like [`Self::set_aside`], but records the names in `edited` as the user's files.
+    pub fn set_aside_except(self, edited: &[PathBuf]) -> Result<PathBuf, DataError> {
         const ACTION: &str = "archive";
         let to = next_archive_path(self.folder);
         let metadata = Metadata {
             set_aside: Timestamp::now().strftime("%FT%TZ").to_string(),
             what: self.what.to_owned(),
-            written_by_labctl: if self.is_own { self.names.to_vec() } else { Vec::new() },
+            written_by_labctl: self
+                .names
+                .iter()
+                .filter(|name| self.is_own && !edited.contains(name))
+                .cloned()
+                .collect(),
         };
         fs::create_dir(&to).map_err(DataError::io(&to, ACTION))?;
         let text = serde_json::to_vec_pretty(&metadata).map_err(io::Error::from);
@@ -140,7 +150,9 @@ impl Archive {
         let mut foreign_files = Vec::new();
         for entry in fs::read_dir(path).map_err(io)? {
             let name = entry.map_err(io)?.file_name();
-            let is_own = name == METADATA_FILE || metadata.written_by_labctl.iter().any(|own| own.starts_with(&name));
+            let is_own = name == METADATA_FILE
+                || is_file_manager_metadata(&name.to_string_lossy())
+                || metadata.written_by_labctl.iter().any(|own| own.starts_with(&name));
             foreign_files.extend((!is_own).then(|| name.to_string_lossy().into_owned()));
         }
         for name in &metadata.written_by_labctl {
@@ -202,77 +214,4 @@ fn size(folder: &Path) -> io::Result<u64> {
         bytes += if found.is_dir() { size(&entry.path())? } else { found.len() };
     }
     Ok(bytes)
-}
-
-/// The files and folders of a run that labctl writes, besides the nodes' dumps.
-const OWN_NAMES: [&str; 12] = [
-    "manifest.json",
-    "writes.csv",
-    "reads.csv",
-    "history.csv",
-    "guarantees.json",
-    "replication.csv",
-    "arrivals.csv",
-    "faults.csv",
-    "failover.json",
-    "forecast.csv",
-    "at-last-ack",
-    "logs",
-];
-
-/// Lists the files in a run directory that labctl did not write, or returns `None` if the path does not exist. Fails if
-/// the path is not a run directory.
-pub(super) fn foreign_in_run(path: &Path) -> Result<Option<Vec<String>>, DataError> {
-    let io = DataError::io(path, "inspect");
-    let occupied = |what| DataError::Occupied { path: path.to_owned(), what };
-    match fs::symlink_metadata(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(io(error)),
-        Ok(found) if !found.is_dir() => return Err(occupied("the path is not a folder")),
-        Ok(_) => {}
-    }
-    let mut names = Vec::new();
-    let mut is_empty = true;
-    for (folder, is_own) in [("", is_own as fn(&str) -> bool), ("at-last-ack", is_dump), ("logs", is_log)] {
-        let inner = path.join(folder);
-        // Skip paths that cannot be listed as a directory.
-        let Ok(entries) = fs::read_dir(&inner) else { continue };
-        for entry in entries {
-            is_empty = false;
-            let name = entry.map_err(io)?.file_name().to_string_lossy().into_owned();
-            if !is_own(&name) {
-                names.push(Path::new(folder).join(name).display().to_string());
-            }
-        }
-    }
-    // A damaged run is still recognized if either its writes or its manifest remain.
-    if !is_empty && !path.join("writes.csv").is_file() && read::manifest(path).is_err() {
-        return Err(occupied("the folder contains unrelated files"));
-    }
-    names.sort();
-    Ok(Some(names))
-}
-
-/// The reason to archive the run at `path` instead of replacing it. Returns `None` if the run does not exist, or is
-/// intact and contains only labctl's files.
-pub(super) fn archive_reason(path: &Path) -> Result<Option<String>, DataError> {
-    let Some(foreign) = foreign_in_run(path)? else { return Ok(None) };
-    if !foreign.is_empty() {
-        return Ok(Some(format!("contains {}, which labctl did not write", foreign.join(", "))));
-    }
-    let is_damaged = path.join("writes.csv").exists() && read::manifest(path).is_err();
-    Ok(is_damaged.then(|| "is damaged: its manifest.json cannot be read".to_owned()))
-}
-
-fn is_own(name: &str) -> bool {
-    OWN_NAMES.contains(&name) || is_dump(name)
-}
-
-fn is_dump(name: &str) -> bool {
-    name.strip_suffix(".json").is_some_and(|node| node.parse::<NodeId>().is_ok())
-}
-
-/// Matches the logs of nodes and proxies, and a system's final status output.
-fn is_log(name: &str) -> bool {
-    Path::new(name).extension().is_some_and(|extension| extension == "log")
 }

@@ -1,6 +1,5 @@
 //! Parses the JSON and CSV files of a run, also after an editor or a spreadsheet has saved them again.
 
-use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _};
 use std::path::{Path, PathBuf};
@@ -9,13 +8,18 @@ use serde::de::DeserializeOwned;
 
 use super::DataError;
 use crate::config::refuse_pointer;
-use crate::model::{Columns, Keys, Quorum};
+use crate::input::MIB;
+use crate::model::{Columns, Keys};
 
 /// The separators that spreadsheets use. No column name contains one.
 const SEPARATORS: [u8; 3] = *b",;\t";
 
 /// The number of bytes needed to recognize a pointer file, such as those of Git LFS.
 const POINTER_BYTES: u64 = 64;
+
+/// The limits on a JSON file and on one row of a CSV file. labctl writes far less, so a larger file is damaged.
+const MAX_JSON_BYTES: u64 = 2048 * MIB;
+const MAX_ROW_BYTES: u64 = 16 * MIB;
 
 /// Error messages are truncated to this length because they may quote the file.
 const MAX_MESSAGE_CHARS: usize = 300;
@@ -38,10 +42,7 @@ fn open(path: &Path) -> Result<File, DataError> {
                 );
                 return DataError::Missing { path: path.to_owned(), what };
             }
-            let folder = path.parent().and_then(Path::file_name).and_then(OsStr::to_str);
-            let quorum = folder.and_then(|name| name.strip_prefix('W')?.parse::<Quorum>().ok());
-            let command = quorum.map_or_else(String::new, |quorum| format!(": `labctl run {quorum}`"));
-            DataError::Missing { path: path.to_owned(), what: format!("missing; repeat the run at this W{command}") }
+            DataError::Missing { path: path.to_owned(), what: "missing; repeat the run at this W".to_owned() }
         }
         _ => io(source),
     })?;
@@ -62,14 +63,32 @@ fn nested(path: &Path) -> Option<PathBuf> {
 }
 
 pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, DataError> {
-    let mut bytes = Vec::new();
-    open(path)?.read_to_end(&mut bytes).map_err(DataError::io(path, "read"))?;
+    let (mut file, mut bytes) = (open(path)?, Vec::new());
+    if file.metadata().is_ok_and(|file| file.len() > MAX_JSON_BYTES) {
+        return Err(invalid(path, 1, "the file is larger than the limit of 2 GiB"));
+    }
+    file.read_to_end(&mut bytes).map_err(DataError::io(path, "read"))?;
     let text = str::from_utf8(&bytes).map_err(|error| {
         let line = bytes[..error.valid_up_to()].iter().filter(|byte| **byte == b'\n').count() + 1;
         invalid(path, line as u64, "not UTF-8")
     })?;
     serde_json::from_str(text.trim_start_matches('\u{feff}'))
         .map_err(|error| invalid(path, error.line().max(1) as u64, &error.to_string()))
+}
+
+/// Stops the CSV reader before it buffers an endless row. The caller resets `remaining` after each row.
+struct RowLimit {
+    file: File,
+    remaining: u64,
+}
+
+impl io::Read for RowLimit {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = self.file.read(buffer)?;
+        let remaining = self.remaining.checked_sub(length as u64);
+        self.remaining = remaining.ok_or_else(|| io::Error::other("the row is longer than the limit of 16 MiB"))?;
+        Ok(length)
+    }
 }
 
 /// Reads a CSV file and validates each row with `problem`. Also returns the line on which the last row starts, since
@@ -79,7 +98,7 @@ pub(super) fn read_csv<T: DeserializeOwned + Columns, Rows: Default + Extend<T>>
     mut problem: impl FnMut(&T) -> Option<String>,
 ) -> Result<(Rows, u64), DataError> {
     let error_at = |line: u64, message: String| invalid(path, line, &message);
-    let mut file = BufReader::new(open(path)?);
+    let mut file = BufReader::new(RowLimit { file: open(path)?, remaining: MAX_ROW_BYTES });
     let beginning = file.fill_buf().map_err(DataError::io(path, "read"))?;
     if beginning.starts_with(b"sep=") {
         return Err(invalid(path, 1, "the first line must name the columns; remove the `sep=` line"));
@@ -98,15 +117,14 @@ pub(super) fn read_csv<T: DeserializeOwned + Columns, Rows: Default + Extend<T>>
     let is_in_order = headers.iter().eq(T::COLUMNS.iter().copied()) || headers.iter().eq(needed.copied());
     let (mut rows, mut line) = (Rows::default(), 1);
     let (mut record, mut keys) = (csv::StringRecord::new(), Keys::default());
-    let line_of = |position: Option<&csv::Position>| position.map_or(1, csv::Position::line);
-    while csv
-        .read_record(&mut record)
-        .map_err(|error| error_at(line_of(error.position()), describe(&error, Some(&headers))))?
-    {
+    while csv.read_record(&mut record).map_err(|error| {
+        error_at(error.position().map_or(line + 1, csv::Position::line), describe(&error, Some(&headers)))
+    })? {
+        csv.get_mut().get_mut().remaining = MAX_ROW_BYTES;
         if record.as_slice().is_empty() {
             continue;
         }
-        line = line_of(record.position());
+        line = record.position().map_or(1, csv::Position::line);
         let plain = is_in_order.then(|| T::from_plain(&record, &mut keys)).flatten();
         let row = plain.map_or_else(|| record.deserialize(Some(&headers)), Ok).map_err(|error| {
             error_at(

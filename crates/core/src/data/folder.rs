@@ -4,9 +4,11 @@ use std::ffi::OsStr;
 use std::fs::{self, DirEntry};
 use std::path::{Path, PathBuf};
 
+use super::own_files::is_file_manager_metadata;
 use super::{DataError, Lock, Manifest, aside, entries, read, staging};
 use crate::config::ExperimentName;
 use crate::model::Quorum;
+use crate::programs::shell_word;
 
 /// The directory for additional rounds, which has one numbered subdirectory per round.
 const ROUNDS: &str = "rounds";
@@ -140,7 +142,7 @@ impl DataFolder {
             let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
             return Some(format!(
                 "this folder contains a single run; pass its parent folder instead: `--data {}`",
-                parent.display()
+                shell_word(&parent.to_string_lossy())
             ));
         }
         if let Some(misnamed) = self.misnamed().first() {
@@ -148,7 +150,11 @@ impl DataFolder {
         }
         let (name, folder) = find_runs_below(path, SEARCH_DEPTH)?;
         let is_experiment = folder.parent() == Some(path) && folder.file_name().is_some_and(|last| *last == *name);
-        let option = if is_experiment { format!("-e {name}") } else { format!("--data {}", folder.display()) };
+        let option = if is_experiment {
+            format!("-e {name}")
+        } else {
+            format!("--data {}", shell_word(&folder.to_string_lossy()))
+        };
         Some(format!("the runs are in the subfolder {}; pass `{option}` to read them", folder.display()))
     }
 
@@ -159,7 +165,9 @@ impl DataFolder {
         let mut names: Vec<String> = entries
             .filter(|entry| !is_empty(&entry.path()))
             .map(|entry| entry.file_name().to_string_lossy().into_owned())
-            .filter(|name| !name.starts_with('.') && !name.starts_with(aside::PREFIX))
+            .filter(|name| {
+                !name.starts_with('.') && !name.starts_with(aside::PREFIX) && !is_file_manager_metadata(name)
+            })
             .collect();
         names.sort();
         if names.is_empty()

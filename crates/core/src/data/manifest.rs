@@ -32,6 +32,7 @@ pub struct Manifest {
     /// The write quorum of this run.
     pub quorum: Quorum,
     /// The experiment after merging the file, the defaults and the command line.
+    #[serde(serialize_with = "serialize_masked")]
     pub config: Experiment,
     /// SHA-256 of `config` as canonical JSON, hexadecimal.
     pub config_sha256: String,
@@ -108,6 +109,10 @@ pub struct Manifest {
     /// The results of the integration tests. `labctl run all` saves them with the last run of its first round.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub integration_tests: Option<IntegrationTests>,
+}
+
+fn serialize_masked<S: serde::Serializer>(config: &Experiment, serializer: S) -> Result<S::Ok, S::Error> {
+    config.masked().serialize(serializer)
 }
 
 impl Manifest {

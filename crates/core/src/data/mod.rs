@@ -1,6 +1,7 @@
 //! Reads and writes run directories (`data/W<n>`). No other module accesses their files.
 
 mod aside;
+mod conditions;
 mod cross_check;
 mod files;
 mod folder;
@@ -8,6 +9,7 @@ mod history;
 mod integration;
 mod lock;
 mod manifest;
+mod own_files;
 mod placement;
 mod read;
 mod row_order;
@@ -28,6 +30,7 @@ use std::thread;
 pub use without_trace::without_trace;
 
 pub use aside::{Archive, ArchiveRequest};
+pub use conditions::{Conditions, seed_of_round};
 pub use cross_check::{Contradiction, RunFile};
 pub use folder::DataFolder;
 pub use history::{ClientHistory, DocumentedGuarantees, HistoryRow};
@@ -37,15 +40,15 @@ pub use manifest::{
     GapFacts, GapKind, GitFacts, HostFacts, LeaderChangeFacts, LoadCost, Manifest, ReadingCost, SCHEMA, Unreadable,
     config_sha256,
 };
-pub use placement::{Conditions, Placement};
+pub use placement::Placement;
 pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};
-pub use staging::sync_folder;
 pub use write::{StagedRun, save_integration_tests};
 
 pub use crate::config::FaultEvent;
 pub use crate::model::{
     ArrivalRow, BackendFacts, ReadOutcome, ReplicationOutcome, ReplicationRow, StoreDump, WriteOutcome,
 };
+pub use crate::output::sync_folder;
 
 // Former names, kept for compatibility.
 #[doc(hidden)]
@@ -89,6 +92,22 @@ pub struct RunData {
 }
 
 impl RunData {
+    /// Masks the credentials in the manifest, and removes their values from error messages and logs.
+    fn remove_credentials(&mut self) {
+        let secrets = self.manifest.config.system.settings.secrets();
+        self.manifest.config = self.manifest.config.masked();
+        if secrets.is_empty() {
+            return;
+        }
+        let errors = self.writes.iter_mut().map(|row| &mut row.error);
+        for error in errors.chain(self.reads.iter_mut().map(|row| &mut row.error)).flatten() {
+            *error = secrets.redact(error);
+        }
+        for log in self.logs.values_mut() {
+            *log = secrets.redact_bytes(log);
+        }
+    }
+
     /// Indexes `writes` by write ID.
     pub fn writes_by_number(&self) -> RowIndex {
         RowIndex::new(self.writes.len(), self.writes.iter().map(|row| row.write.get()))

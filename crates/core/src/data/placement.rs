@@ -5,69 +5,12 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
 
-use super::aside::{ArchiveRequest, archive_reason, foreign_in_run, next_archive_path};
-use super::{DataError, DataFolder, Manifest, read};
-use crate::config::{BackendChoice, Experiment, ExperimentName};
+use super::aside::{ArchiveRequest, next_archive_path};
+use super::conditions::Conditions;
+use super::own_files::{archive_reason, foreign_in_run};
+use super::{DataError, DataFolder, read};
+use crate::config::ExperimentName;
 use crate::model::Quorum;
-
-/// The inputs that affect a run's results: seed, configuration, backend and node binary. The list of quorums, the
-/// expectations and the read analysis settings are excluded.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Conditions {
-    seed: u64,
-    config: String,
-    backend: String,
-    node_sha256: Option<String>,
-}
-
-impl Conditions {
-    /// The conditions of planned runs.
-    pub fn new(experiment: &Experiment, backend: &str, node_sha256: Option<String>) -> Self {
-        let defaults = Experiment::default();
-        let relevant = Experiment {
-            quorums: Vec::new(),
-            seed: 0,
-            backend: BackendChoice::Auto,
-            expect: defaults.expect,
-            reads: defaults.reads,
-            ..experiment.common_config()
-        };
-        Self {
-            seed: experiment.seed,
-            // Serialization cannot fail, because the configuration was parsed from TOML or JSON.
-            config: serde_json::to_string(&relevant).unwrap_or_default(),
-            backend: backend.to_owned(),
-            node_sha256,
-        }
-    }
-
-    /// The conditions of a saved run.
-    pub fn of(manifest: &Manifest) -> Self {
-        Self::new(&manifest.config, &manifest.backend.name, manifest.node_sha256.clone())
-    }
-
-    /// Whether the conditions are equal apart from the seed, which differs between rounds.
-    pub fn are_of_one_experiment(&self, other: &Self) -> bool {
-        Self { seed: other.seed, ..self.clone() } == *other
-    }
-
-    /// Describes the differences, e.g. `seed 42 instead of 8, another configuration`.
-    pub fn difference(&self, other: &Self) -> String {
-        let mut differences = Vec::new();
-        if self.seed != other.seed {
-            differences.push(format!("seed {} instead of {}", self.seed, other.seed));
-        }
-        if self.config != other.config {
-            differences.push("another configuration".to_owned());
-        }
-        if self.backend != other.backend {
-            differences.push(format!("backend {} instead of {}", self.backend, other.backend));
-        } else if self.node_sha256 != other.node_sha256 {
-            differences.push("another node binary".to_owned());
-        }
-        differences.join(", ")
-    }
-}
 
 /// The plan for existing runs in the output directory.
 #[derive(Debug, PartialEq, Eq)]
@@ -93,19 +36,11 @@ impl Placement {
     ) -> Result<Self, DataError> {
         let mut found =
             Self { folder: folder.path().to_owned(), replaced: Vec::new(), kept: Vec::new(), incompatible: Vec::new() };
-        // A run that cannot be read is reported by the commands that read it.
-        let difference = |path: &Path| {
-            let manifest = read::manifest(path).ok()?;
-            if manifest.experiment != *name {
-                return Some(format!("experiment {} instead of {name}", manifest.experiment));
-            }
-            Some(Conditions::of(&manifest).difference(conditions)).filter(|difference| !difference.is_empty())
-        };
         for path in quorums.iter().map(|quorum| folder.run(*quorum)) {
             if foreign_in_run(&path)?.is_none() || resume {
                 continue;
             }
-            if let Some(difference) = difference(&path) {
+            if let Some(difference) = difference(&path, 1, name, conditions) {
                 found.incompatible.push((path, difference));
             } else if let Some(why) = archive_reason(&path)? {
                 found.kept.push((path, why));
@@ -115,17 +50,27 @@ impl Placement {
         }
         let mut others = folder.runs()?;
         others.retain(|(quorum, _)| !quorums.contains(quorum));
+        found.add_incompatible(others, 1, name, conditions);
         for round in folder.rounds()? {
-            others.extend(round.runs()?);
-        }
-        for (_, path) in others {
-            if let Some(difference) = difference(&path) {
-                found.incompatible.push((path, difference));
-            }
+            found.add_incompatible(round.runs()?, round.round_number(), name, conditions);
         }
         found.incompatible.sort();
         found.check_permissions()?;
         Ok(found)
+    }
+
+    fn add_incompatible(
+        &mut self,
+        runs: Vec<(Quorum, PathBuf)>,
+        round: u32,
+        name: &ExperimentName,
+        conditions: &Conditions,
+    ) {
+        for (_, path) in runs {
+            if let Some(difference) = difference(&path, round, name, conditions) {
+                self.incompatible.push((path, difference));
+            }
+        }
     }
 
     /// Fails early, before anything is measured, if an existing run cannot be moved or removed.
@@ -185,6 +130,17 @@ impl Placement {
         self.incompatible.clear();
         Ok(Some((list(&paths), to)))
     }
+}
+
+/// How the saved run at `path` differs from the new runs, which are in round 1 if `round` is a later one. An unreadable
+/// run has no difference, because the commands that read it report it.
+fn difference(path: &Path, round: u32, name: &ExperimentName, conditions: &Conditions) -> Option<String> {
+    let manifest = read::manifest(path).ok()?;
+    if manifest.experiment != *name {
+        return Some(format!("experiment {} instead of {name}", manifest.experiment));
+    }
+    Some(Conditions::of(&manifest).in_first_round(round, conditions).difference(conditions))
+        .filter(|difference| !difference.is_empty())
 }
 
 fn list(paths: &[PathBuf]) -> String {

@@ -41,11 +41,21 @@ impl RunData {
             contradictions: Vec::new(),
         };
         run.sort_rows();
+        // Earlier releases saved credentials.
+        run.remove_credentials();
         Ok(run)
     }
 }
 
-/// Reads only a run's manifest.
+impl Manifest {
+    /// Loads only the manifest of the run in `folder`.
+    pub fn load(folder: &Path) -> Result<Self, DataError> {
+        let manifest = manifest(folder)?;
+        Ok(Self { config: manifest.config.masked(), ..manifest })
+    }
+}
+
+/// Reads a run's manifest, including any credentials that an earlier release saved in it.
 pub(super) fn manifest(folder: &Path) -> Result<Manifest, DataError> {
     let path = folder.join("manifest.json");
     // Check the schema first, because a newer manifest may not parse.

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
 use super::{DataError, entries};
-pub use crate::output::sync_folder;
 
 /// Follows the run's name in the name of a staging directory. It distinguishes labctl's directories from a user's
 /// hidden copies, such as `.W3-backup`.

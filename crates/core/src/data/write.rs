@@ -1,6 +1,6 @@
 //! Writes a run directory atomically.
 
-use std::borrow::Borrow;
+use std::borrow::{Borrow, Cow};
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -8,13 +8,15 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use tempfile::TempDir;
 
-use super::aside::{ArchiveRequest, archive_reason};
-use super::staging::{self, sync_folder};
+use super::aside::ArchiveRequest;
+use super::own_files::{LOG_INDEX, archive_reason};
+use super::staging;
 use super::{
     ArrivalRow, DataError, FaultRow, HistoryRow, IntegrationTests, Manifest, ReadRow, ReplicationRow, RunData,
     Snapshot, WriteRow, at_once, read,
 };
 use crate::model::Columns;
+use crate::output::sync_folder;
 use crate::platform::exchange;
 
 impl RunData {
@@ -29,7 +31,11 @@ impl RunData {
     pub fn stage(&self, path: &Path) -> Result<StagedRun, DataError> {
         fs::create_dir_all(parent(path)).map_err(DataError::io(path, "create its parent folder"))?;
         let folder = staging::create_next_to(path).map_err(DataError::io(path, "create a staging folder"))?;
-        self.write_files(folder.path())?;
+        let mut run = Cow::Borrowed(self);
+        if !self.manifest.config.system.settings.secrets().is_empty() {
+            run.to_mut().remove_credentials();
+        }
+        run.write_files(folder.path())?;
         Ok(StagedRun { folder, path: path.to_owned() })
     }
 
@@ -63,6 +69,7 @@ impl RunData {
         for (node, log) in &self.logs {
             write_with(&logs.join(format!("{node}.log")), |file| file.write_all(log))?;
         }
+        write_with(&logs.join(LOG_INDEX), |file| self.logs.keys().try_for_each(|node| writeln!(file, "{node}.log")))?;
         [logs.as_path(), folder].into_iter().try_for_each(sync)
     }
 }

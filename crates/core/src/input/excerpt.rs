@@ -35,11 +35,55 @@ pub fn without_passwords(line: &str) -> String {
 }
 
 fn password_start(line: &str) -> Option<usize> {
-    let lower = line.to_ascii_lowercase();
-    let keys = ["password", "passwd", "pwd", "_auth", "secret", "token"].into_iter();
-    let starts = keys.flat_map(|key| lower.match_indices(key)).filter_map(|(index, key)| {
-        let value = lower[index + key.len()..].trim_start_matches([' ', '"']).strip_prefix(['=', ':'])?;
-        Some(line.len() - value.trim_start().len())
-    });
-    starts.min()
+    line.match_indices(['=', ':']).find_map(|(index, _)| {
+        let before = line[..index].trim_end_matches([' ', '"']);
+        let name = before.rsplit(|c: char| !c.is_ascii_alphanumeric() && !"_-".contains(c)).next()?;
+        let is_secret = is_secret_name(name) || name.eq_ignore_ascii_case("pwd");
+        is_secret.then(|| line.len() - line[index + 1..].trim_start().len())
+    })
+}
+
+/// Whether the name of a header, variable or option suggests that its value is a credential.
+///
+/// The end of the name decides, so `API_TOKEN` is a credential and `TOKEN_FILE` is not. A plain `key` is a key of the
+/// store.
+pub fn is_secret_name(name: &str) -> bool {
+    const ENDINGS: [&str; 13] = [
+        "password",
+        "passwd",
+        "passphrase",
+        "requirepass",
+        "secret",
+        "secrets",
+        "token",
+        "auth",
+        "authorization",
+        "cookie",
+        "credential",
+        "credentials",
+        "signature",
+    ];
+    const KINDS_OF_KEY: [&str; 15] = [
+        "api",
+        "access",
+        "private",
+        "secret",
+        "signing",
+        "encryption",
+        "license",
+        "auth",
+        "master",
+        "admin",
+        "app",
+        "service",
+        "subscription",
+        "shared",
+        "session",
+    ];
+    let name = name.to_ascii_lowercase().replace('-', "_");
+    let name = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '_');
+    let key_kind = name.strip_suffix("key").map(|kind| kind.trim_end_matches('_'));
+    name == "pass"
+        || ["_pass", "_pwd", "_pw", "secret_key_base"].iter().chain(&ENDINGS).any(|ending| name.ends_with(ending))
+        || key_kind.is_some_and(|kind| KINDS_OF_KEY.iter().any(|known| kind.ends_with(known)))
 }

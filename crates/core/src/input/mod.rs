@@ -14,7 +14,7 @@ mod table;
 mod tests;
 
 pub use decoder::decode_text;
-pub use excerpt::{excerpt, without_passwords};
+pub use excerpt::{excerpt, is_secret_name, without_passwords};
 pub use file::{MIB, read_file, read_limited};
 pub use history::{HistoryFileError, read_history};
 pub use number::{NumberError, NumberFormat};

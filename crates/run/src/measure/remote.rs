@@ -83,8 +83,11 @@ async fn serve_driver(
         BufReader::new(output).lines().map_while(Result::ok).try_for_each(|line| sender.blocking_send(line))
     })?;
     let lost = |how: &str| ClusterError::Setup(format!("the container that generates the workload {how}"));
+    // The driver does not inherit labctl's environment.
+    let (name, endpoints) = (run.name.clone(), run.endpoints.clone());
+    let run = MeasuredRun { name, experiment: run.experiment.resolved()?, quorum: run.quorum, endpoints };
     // If the driver has exited, the loop below reports the end of its output.
-    let _ = writeln!(input, "{}", serde_json::to_string(&(run, controls))?);
+    let _ = writeln!(input, "{}", serde_json::to_string(&(&run, controls))?);
     let (mut replication, mut arrivals) = (Packed::default(), Packed::default());
     let serve = async {
         loop {

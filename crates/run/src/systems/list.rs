@@ -91,7 +91,7 @@ pub enum SystemError {
 /// The system that an experiment measures.
 ///
 /// # Errors
-/// Fails if the system is unknown or does not support the experiment's settings.
+/// Fails if the system is unknown, does not support the experiment's settings, or lacks the value of an `{env:NAME}`.
 pub fn system_of(experiment: &Experiment) -> Result<Arc<dyn System>, SystemError> {
     system_among(KINDS, experiment)
 }
@@ -116,7 +116,8 @@ fn system_among(kinds: &[&dyn SystemKind], experiment: &Experiment) -> Result<Ar
         return Err(SystemError::Unknown(experiment.system.to_string(), (&kinds).names().join(", ")));
     };
     let mut unsupported = UnsupportedSettings::default();
-    let system = configure(kind, experiment, &mut unsupported);
+    let resolved = experiment.resolved().map_err(|error| unsupported.add("system", error.to_string()));
+    let system = resolved.ok().and_then(|experiment| configure(kind, &experiment, &mut unsupported));
     let unsupported = unsupported.into_vec();
     match system {
         Some(system) if unsupported.is_empty() => Ok(system),

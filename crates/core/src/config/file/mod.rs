@@ -57,10 +57,14 @@ impl Config {
     pub fn read(path: &Path, kinds: &dyn SystemKinds) -> Result<Self, ConfigError> {
         let bytes = input::read_file(path, MAX_CONFIG_BYTES)
             .map_err(|source| ConfigError::Read { path: path.into(), source })?;
-        Self::from_bytes(bytes, path, kinds)
+        let mut config = Self::from_bytes(bytes, path, kinds)?;
+        let measured = config.experiments.values_mut().map(|experiment| &mut experiment.system);
+        config.systems.values_mut().chain(measured).for_each(|system| system.settings.allow_environment());
+        Ok(config)
     }
 
-    /// Like [`Self::read`], for content that is already in memory. Relative file names are resolved against `path`.
+    /// Like [`Self::read`], for content that is already in memory. Relative file names are resolved against `path`. The
+    /// content may be another person's, so its systems cannot read the environment.
     ///
     /// # Errors
     /// As [`Self::read`].

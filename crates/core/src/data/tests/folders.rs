@@ -6,6 +6,9 @@ use super::*;
 fn saving_again_replaces_the_run_without_leftovers() {
     let (folder, path) = saved();
     fs::remove_file(path.join("logs/leader.log")).unwrap();
+    for clutter in [".DS_Store", "logs/.DS_Store", "._writes.csv", "at-last-ack/Thumbs.db"] {
+        fs::write(path.join(clutter), "").unwrap();
+    }
     assert_eq!(run().save(&path).unwrap(), None);
     assert!(path.join("logs/leader.log").exists());
     assert_eq!(names_in(&folder.path().join("data")), ["W3"]);
@@ -15,7 +18,7 @@ fn saving_again_replaces_the_run_without_leftovers() {
 fn a_run_with_user_files_is_archived() {
     let (folder, path) = saved();
     let data = folder.path().join("data");
-    for (note, kept) in [("note.txt", "aside.1"), ("logs/mine.txt", "aside.2"), ("at-last-ack/a", "aside.3")] {
+    for (note, kept) in [("note.txt", "aside.1"), ("logs/notes.log", "aside.2"), ("at-last-ack/a", "aside.3")] {
         fs::write(path.join(note), "mine").unwrap();
         assert_eq!(run().save(&path).unwrap(), Some(data.join(kept).join("W3")));
         assert!(!path.join(note).exists());
@@ -88,7 +91,9 @@ fn runs_with_different_conditions_are_archived() {
         ("W5", |manifest| manifest.node_sha256 = Some("ab".to_owned())),
         // The list of quorums does not affect a run's results.
         ("W6", |manifest| manifest.config.quorums.clear()),
-        ("rounds/2/W1", |manifest| manifest.config.seed = 7),
+        ("rounds/2/W1", |manifest| manifest.config.seed = 8),
+        // Each round has its own seed.
+        ("rounds/3/W1", |manifest| manifest.config.seed = 44),
     ] {
         let mut run = run();
         change(&mut run.manifest);
@@ -104,6 +109,7 @@ fn runs_with_different_conditions_are_archived() {
     let (_, to) = placement.set_unlike_aside().unwrap().unwrap();
     assert_eq!(to, folder.path().join("aside.1"));
     assert_eq!(names_in(folder.path()), ["W1", "W6", "aside.1", "rounds"]);
+    assert!(at("rounds/3/W1").is_dir());
     assert!(placement.set_unlike_aside().unwrap().is_none(), "once");
     assert!(survey(&[quorum(1)]).set_unlike_aside().unwrap().is_none(), "nothing is left that differs");
     // The archive is an ordinary data directory, and removing it leaves nothing behind.

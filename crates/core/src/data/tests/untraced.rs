@@ -40,7 +40,7 @@ fn trace_files_must_match_the_manifest() {
     assert!(message.ends_with(expected), "{message}");
     let (_folder, path) = saved();
     fs::remove_file(path.join("replication.csv")).unwrap();
-    assert!(load_error(&path).ends_with("replication.csv: missing; repeat the run at this W: `labctl run 3`"));
+    assert!(load_error(&path).ends_with("replication.csv: missing; repeat the run at this W"));
 }
 
 #[test]

@@ -14,7 +14,8 @@ use crate::systems::Clock;
 use crate::systems::delays::Quiet;
 use crate::systems::explained::{Explained, Rule};
 use crate::systems::session::{Found, PlannedWrite, SessionError, WriteAnswer};
-use labctl_core::config::{Experiment, SystemSettings};
+use labctl_core::config::{Experiment, Secrets, SystemSettings};
+use labctl_core::input::is_secret_name;
 use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, WriteOutcome, ignore_poison};
 
 /// The limits for reads and preparation requests.
@@ -33,6 +34,8 @@ pub(super) struct HttpSession {
     pub(super) settings: HttpSettings,
     /// Provides the file location of each rule.
     table: SystemSettings,
+    /// A node may repeat a credential in its response, and the HTTP library quotes the URL in its errors.
+    secrets: Secrets,
     filters: FilterPool,
     pub(super) followers: Followers,
     /// The quorum that the system is configured with: W, or W + 1 if the system counts the leader.
@@ -74,6 +77,7 @@ impl HttpSession {
             client: HttpClient::new(endpoints, clock).map_err(setup_error)?,
             settings: settings.clone(),
             table: experiment.system.settings.clone(),
+            secrets: experiment.system.settings.secrets(),
             filters: FilterPool::new(labctl),
             followers: experiment.followers,
             quorum: quorum.as_counted(settings.counts_leader),
@@ -99,13 +103,14 @@ impl HttpSession {
         judge: impl FnOnce(&HttpResponse, Vec<Outputs>) -> Judged<Result<T, String>>,
         describe: impl FnOnce(&T) -> String,
     ) -> Done<T> {
-        let sent = match self.broken.get() {
+        let mut sent = match self.broken.get() {
             Some(broken) => {
                 let now = self.client.now();
                 ExchangeResult { status: None, response: Err(broken.reason.clone()), sent_us: now, ended_us: now }
             }
             None => self.client.send(node, &request, limits).await,
         };
+        let request = self.redact(request, &mut sent);
         let (rules, result) = match &sent.response {
             Err(reason) => (Vec::new(), Err(reason.clone())),
             Ok(response) => {
@@ -124,6 +129,24 @@ impl HttpSession {
         };
         let description = result.as_ref().map(describe).map_err(Clone::clone);
         Done { explained: explained(node, request, &sent, rules, description), sent, result }
+    }
+
+    /// Removes credentials from a completed exchange, before any message can quote or truncate them.
+    fn redact(&self, mut request: FilledRequest, sent: &mut ExchangeResult) -> FilledRequest {
+        if !self.secrets.is_empty() {
+            match &mut sent.response {
+                Ok(response) => response.body = self.secrets.redact_bytes(&response.body),
+                Err(reason) => *reason = self.secrets.redact(reason),
+            }
+            let headers = request.headers.iter_mut().map(|(_, value)| value);
+            for text in headers.chain([&mut request.path]).chain(&mut request.body) {
+                *text = self.secrets.redact(text);
+            }
+        }
+        for (_, value) in request.headers.iter_mut().filter(|(name, _)| is_secret_name(name)) {
+            "***".clone_into(value);
+        }
+        request
     }
 
     /// Sends a request and checks only its status. `key` is the configuration key of the successful statuses.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use toml::Spanned;
 use toml::de::DeValue;
 
-use labctl_core::config::Problems;
+use labctl_core::config::{Problems, variable_name};
 use labctl_core::model::{Accepted as _, Text};
 
 /// Text with `{placeholders}`. Literal braces are written `{{` and `}}`.
@@ -100,6 +100,7 @@ pub(in crate::systems) fn read_text<'v>(
     text
 }
 
+const VARIABLE_NAME: &str = "the name of a variable must consist of capital letters, digits and underscores";
 const BRACES: &str = "write {{ and }} for braces";
 
 /// The error for an unknown placeholder, with a suggestion if a known name is similar.
@@ -137,6 +138,13 @@ impl TryFrom<String> for Template {
             } else {
                 let (name, after) =
                     after.split_once('}').ok_or_else(|| format!("a {{ without a }} after it; {BRACES}"))?;
+                if name.starts_with("env:") {
+                    variable_name(name).ok_or_else(|| format!("{{{name}}}: {VARIABLE_NAME}"))?;
+                    // `system_of` substitutes variables. A template itself never reads the environment.
+                    literal.push_str(&format!("{{{name}}}"));
+                    rest = after;
+                    continue;
+                }
                 if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
                     return Err(format!("{{{name}}} is not a placeholder; {BRACES}"));
                 }

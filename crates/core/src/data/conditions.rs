@@ -1,0 +1,119 @@
+//! Decides whether two runs are comparable, and describes how they differ.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::Manifest;
+use crate::config::{BackendChoice, Experiment, MAX_SEED};
+
+/// The number of differing settings that a message names.
+const MAX_NAMED_SETTINGS: usize = 3;
+
+/// A message omits longer values.
+const MAX_VALUE_BYTES: usize = 40;
+
+/// The seed of a round, given the seed of round 1. The seeds differ so that the rounds show the variation between runs.
+pub fn seed_of_round(seed: u64, round: u32) -> u64 {
+    let offset = u64::from(round.saturating_sub(1));
+    // Wrap around after the largest seed.
+    if seed > MAX_SEED - offset { offset } else { seed + offset }
+}
+
+/// The inputs that affect a run's results: seed, configuration, backend and node binary. The list of quorums, the
+/// expectations, the read analysis settings and the values of credentials are excluded.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Conditions {
+    seed: u64,
+    config: String,
+    backend: String,
+    node_sha256: Option<String>,
+}
+
+impl Conditions {
+    /// The conditions of planned runs.
+    pub fn new(experiment: &Experiment, backend: &str, node_sha256: Option<String>) -> Self {
+        let defaults = Experiment::default();
+        let relevant = Experiment {
+            quorums: Vec::new(),
+            seed: 0,
+            backend: BackendChoice::Auto,
+            expect: defaults.expect,
+            reads: defaults.reads,
+            ..experiment.common_config().masked()
+        };
+        Self {
+            seed: experiment.seed,
+            // Serialization cannot fail, because the configuration was parsed from TOML or JSON.
+            config: serde_json::to_string(&relevant).unwrap_or_default(),
+            backend: backend.to_owned(),
+            node_sha256,
+        }
+    }
+
+    /// The conditions of a saved run.
+    pub fn of(manifest: &Manifest) -> Self {
+        Self::new(&manifest.config, &manifest.backend.name, manifest.node_sha256.clone())
+    }
+
+    /// Whether the conditions are equal apart from the seed, which differs between rounds.
+    pub fn are_of_one_experiment(&self, other: &Self) -> bool {
+        Self { seed: other.seed, ..self.clone() } == *other
+    }
+
+    /// Describes the differences, e.g. `seed 42 instead of 8, workload.writes = 10 instead of 100`.
+    pub fn difference(&self, other: &Self) -> String {
+        let mut differences = Vec::new();
+        if self.seed != other.seed {
+            differences.push(format!("seed {} instead of {}", self.seed, other.seed));
+        }
+        if self.config != other.config {
+            differences.push(self.config_difference(other));
+        }
+        if self.backend != other.backend {
+            differences.push(format!("backend {} instead of {}", self.backend, other.backend));
+        } else if self.node_sha256 != other.node_sha256 {
+            differences.push("another node binary".to_owned());
+        }
+        differences.join(", ")
+    }
+
+    fn config_difference(&self, other: &Self) -> String {
+        let [ours, theirs] = [self, other].map(|side| serde_json::from_str(&side.config).unwrap_or_default());
+        let mut settings = Vec::new();
+        differing_settings("", &ours, &theirs, &mut settings);
+        if settings.len() > MAX_NAMED_SETTINGS {
+            settings.truncate(MAX_NAMED_SETTINGS);
+            settings.push("and other settings".to_owned());
+        }
+        settings.join(", ")
+    }
+
+    /// The conditions that round 1 had, if these are the conditions of `round`. `expected` resolves a wrapped seed.
+    pub(super) fn in_first_round(self, round: u32, expected: &Self) -> Self {
+        let is_expected = self.seed == seed_of_round(expected.seed, round);
+        Self { seed: if is_expected { expected.seed } else { self.seed.wrapping_sub(u64::from(round - 1)) }, ..self }
+    }
+}
+
+/// Describes each setting at or below `key` whose values differ.
+fn differing_settings(key: &str, ours: &Value, theirs: &Value, found: &mut Vec<String>) {
+    if ours == theirs {
+        return;
+    }
+    if let (Value::Object(our_table), Value::Object(their_table)) = (ours, theirs) {
+        for name in our_table.keys().chain(their_table.keys()).collect::<BTreeSet<_>>() {
+            // The `system` table of a configuration file has no level for `settings`.
+            let key = if name == "settings" { key.to_owned() } else { format!("{key}.{name}") };
+            differing_settings(key.trim_start_matches('.'), &ours[name], &theirs[name], found);
+        }
+    } else if let (Some(ours), Some(theirs)) = (short_value(ours), short_value(theirs)) {
+        found.push(format!("{key} = {ours} instead of {theirs}"));
+    } else {
+        found.push(format!("another value of {key}"));
+    }
+}
+
+fn short_value(value: &Value) -> Option<String> {
+    Some(value.to_string()).filter(|text| !value.is_null() && !value.is_object() && text.len() <= MAX_VALUE_BYTES)
+}
