@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use labctl_core::suggestion::Suggestion;
 
 use super::cover::ChosenCover;
 use super::experiments;
@@ -110,7 +111,8 @@ pub(super) fn write(
     let files = rendered.write(folder)?;
     cover.remember()?;
     if let Some(aside) = &files.set_aside {
-        note!("archived the previous report in {}; `labctl aside` lists and removes archives", aside.display());
+        let list = paths.suggest(Suggestion::new("aside"));
+        note!("archived the previous report in {}; `{list}` shows the reason", aside.display());
     }
     Ok((rendered, files.paths().map(Path::to_owned).collect()))
 }

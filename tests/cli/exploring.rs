@@ -37,7 +37,7 @@ fn unrelated_report_is_archived() {
     std::fs::create_dir(lab.path("here")).unwrap();
     std::fs::write(lab.path("here/report.md"), "a thesis").unwrap();
     let ended = explore(&lab, "here", "1");
-    assert!(ended.stderr.contains("moved an unrelated report to here/aside.1"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("moved an edited or unrelated report to here/aside.1"), "{}", ended.stderr);
     assert_eq!(lab.read("here/aside.1/report.md"), "a thesis");
     assert!(!explore(&lab, "here", "1").stderr.contains("unrelated report"));
 }

@@ -99,15 +99,18 @@ fn output_is_independent_of_run_order_and_directory() {
 }
 
 #[test]
-fn a_new_report_replaces_all_previous_files() {
+fn a_new_report_replaces_all_previous_files_and_archives_the_edited_ones() {
     let folder = tempfile::tempdir().unwrap();
     let runs = runs();
     let written = report::write(&runs, &[], folder.path()).unwrap();
-    fs::write(&written.html, "an earlier report").unwrap();
-    fs::write(folder.path().join("experiments.png"), "of a report that compared experiments").unwrap();
-    report::write(&runs, &[], folder.path()).unwrap();
+    fs::write(&written.html, "an edited report").unwrap();
+    fs::write(folder.path().join("experiments.png"), "the user's figure").unwrap();
+    let archive = report::write(&runs, &[], folder.path()).unwrap().set_aside.unwrap();
     assert!(fs::read_to_string(&written.html).unwrap().starts_with("<!DOCTYPE html>"));
-    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), written.paths().count());
+    assert_eq!(fs::read_to_string(archive.join("report.html")).unwrap(), "an edited report");
+    assert_eq!(fs::read_to_string(archive.join("experiments.png")).unwrap(), "the user's figure");
+    // The other two entries are the archive and the checksums.
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), written.paths().count() + 2);
     assert!(written.figures[0].ends_with("answer.png") && written.figures[1].ends_with("quorum_vs_latency_full.png"));
     let png = fs::read(&written.figures[1]).unwrap();
     // The PNG header contains the width and the height, which are twice the logical size of 900 by 550.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::results::{PointConditions, PointRow, ResultsFile};
 use labctl_core::data::DataError;
 use labctl_core::model::{Shard, sha256};
+use labctl_core::output;
 
 /// A shard's file name, such as `points-3-of-8.csv`.
 #[must_use]
@@ -77,7 +78,7 @@ impl ShardMetadata {
             };
         }
         let text = serde_json::to_string_pretty(self).unwrap_or_default() + "\n";
-        fs::create_dir_all(folder).and_then(|()| fs::write(&path, text)).map_err(io(&path, "write"))
+        output::write(&path, text.as_bytes()).map_err(std::io::Error::from).map_err(io(&path, "write"))
     }
 }
 

@@ -11,6 +11,7 @@ use super::grid::Point;
 use labctl_core::config::{KeyOrder, Pacing, Rate};
 use labctl_core::data::DataError;
 use labctl_core::model::{LinkOrder, ReplicationOrder, as_uniform_ms};
+use labctl_core::output;
 use labctl_metrics::{PredictedLag, Prediction, predicted_visible_ms};
 
 /// The name of the results file of an unsharded exploration.
@@ -191,10 +192,7 @@ impl ResultsFile {
         for row in &rows {
             text.extend(line(row)?);
         }
-        let temporary = path.with_extension("csv.new");
-        fs::write(&temporary, &text)?;
-        File::open(&temporary)?.sync_all()?;
-        fs::rename(&temporary, &path)?;
+        output::write(&path, &text)?;
         let file = OpenOptions::new().append(true).open(&path)?;
         Ok(Self { path, file, rows })
     }

@@ -65,11 +65,6 @@ pub(crate) fn url(path: &Path) -> String {
     path.as_os_str().as_bytes().iter().map(encode).collect()
 }
 
-/// Quotes a word for a POSIX shell if necessary.
-pub(crate) fn shell(word: &str) -> String {
-    if word.bytes().all(is_plain) { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -91,6 +86,5 @@ mod tests {
     #[test]
     fn paths_stay_one_word() {
         assert_eq!(url(Path::new("../my data (2)/f1.json")), "../my%20data%20%282%29/f1.json");
-        assert_eq!(shell("it's $HOME"), r"'it'\''s $HOME'");
     }
 }

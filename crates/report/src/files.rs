@@ -1,83 +1,135 @@
-//! Writes report files atomically, and archives an earlier report instead of overwriting it.
+//! Writes the files of a report, and archives an earlier report that could not be rendered again.
 
+use std::collections::BTreeMap;
 use std::fs;
-use std::io::{self, ErrorKind, Write as _};
-use std::os::unix::fs::PermissionsExt as _;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 use serde_json::Value;
-use tempfile::NamedTempFile;
 
 use super::ReportError;
 use labctl_core::config::ExperimentName;
-use labctl_core::data::{ArchiveRequest, Conditions, DataError, Manifest, sync_folder};
+use labctl_core::data::{ArchiveRequest, Conditions, Manifest};
+use labctl_core::input::{MIB, read_file};
+use labctl_core::model::sha256;
+use labctl_core::output::{self, OutputError, StagedFile};
+
+/// Records the SHA-256 of each file as labctl wrote it, in the format of `sha256sum`.
+const CHECKSUMS: &str = ".checksums";
+
+/// labctl writes no larger file.
+const MAX_FILE_BYTES: u64 = 256 * MIB;
 
 /// Writes files to `folder`, creating it if necessary. No file is replaced until all new files have been written.
 ///
 /// # Errors
 /// Returns [`ReportError::Io`]. Each file is then either complete or unchanged.
 pub fn write_all(folder: &Path, files: &[(&str, &[u8])]) -> Result<(), ReportError> {
-    let staged = stage(folder, files)?;
-    commit(folder, staged)
+    Ok(output::write_all(files.iter().map(|(name, content)| (folder.join(name), *content)))?)
 }
 
-/// Writes a report and removes the files named in `absent`. `summary` is the new `summary.json`. Returns the archive
-/// directory if the previous report was archived.
+/// Like [`write_all`], for files that a user may edit. If a file has changed since labctl wrote it, the previous files
+/// are archived, and the archive's directory is returned.
 ///
 /// # Errors
 /// As [`write_all`], and [`ReportError::SetAside`].
+pub fn write_pages(folder: &Path, files: &[(&str, &[u8])]) -> Result<Option<PathBuf>, ReportError> {
+    replace(folder, files, &[], None)
+}
+
+/// Writes a report and removes the files named in `absent`. `summary` is the new `summary.json`. Returns the archive
+/// directory if the previous report was edited or had other conditions.
+///
+/// # Errors
+/// As [`write_pages`].
 pub(super) fn write_report(
     folder: &Path,
     files: &[(&str, &[u8])],
     absent: &[&str],
     summary: &str,
 ) -> Result<Option<PathBuf>, ReportError> {
-    let staged = stage(folder, files)?;
-    let names = files.iter().map(|(name, _)| name).chain(absent);
-    let names = names.filter(|name| fs::symlink_metadata(folder.join(name)).is_ok()).map(PathBuf::from);
-    let aside = set_aside(folder, &names.collect::<Vec<_>>(), summary)?;
-    for path in absent.iter().map(|name| folder.join(name)) {
-        match fs::remove_file(&path) {
-            Err(error) if error.kind() != ErrorKind::NotFound => {
-                return Err(io_error(&path, "remove the obsolete file")(error));
+    replace(folder, files, absent, other_conditions(folder, summary))
+}
+
+/// `archive_reason` forces an archive even if no file was edited.
+fn replace(
+    folder: &Path,
+    files: &[(&str, &[u8])],
+    absent: &[&str],
+    archive_reason: Option<String>,
+) -> Result<Option<PathBuf>, ReportError> {
+    let previous = PreviousFiles::inspect(folder, files, absent);
+    let reasons: Vec<String> = archive_reason.into_iter().chain(previous.describe_edits()).collect();
+    let checksums: String = files.iter().map(|(name, content)| format!("{}  {name}\n", sha256(content))).collect();
+    let stage = if reasons.is_empty() { StagedFile::new } else { StagedFile::after_move };
+    let all = files.iter().copied().chain([(CHECKSUMS, checksums.as_bytes())]);
+    let staged = all.map(|(name, content)| stage(&folder.join(name), content)).collect::<Result<Vec<_>, _>>()?;
+    let archive = if reasons.is_empty() {
+        absent.iter().try_for_each(|name| remove_obsolete(&folder.join(name)))?;
+        None
+    } else {
+        let request = ArchiveRequest { folder, names: &previous.names, is_own: true, what: &reasons.join("; ") };
+        Some(request.set_aside_except(&previous.edited)?)
+    };
+    staged.into_iter().try_for_each(StagedFile::commit)?;
+    Ok(archive)
+}
+
+fn remove_obsolete(path: &Path) -> Result<(), ReportError> {
+    match fs::remove_file(path) {
+        Err(source) if source.kind() != ErrorKind::NotFound => {
+            Err(ReportError::Io { path: path.to_owned(), action: "remove the obsolete file", source })
+        }
+        _ => Ok(()),
+    }
+}
+
+impl From<OutputError> for ReportError {
+    fn from(error: OutputError) -> Self {
+        let (OutputError::Io { path, .. } | OutputError::Input { path, .. }) = &error;
+        Self::Io { path: path.clone(), action: "write", source: error.into() }
+    }
+}
+
+/// The existing files that a new report would replace or remove.
+struct PreviousFiles {
+    names: Vec<PathBuf>,
+    /// The files for which there is no proof that labctl wrote their content.
+    edited: Vec<PathBuf>,
+    has_checksums: bool,
+}
+
+impl PreviousFiles {
+    fn inspect(folder: &Path, files: &[(&str, &[u8])], absent: &[&str]) -> Self {
+        let checksums = fs::read_to_string(folder.join(CHECKSUMS)).unwrap_or_default();
+        let recorded: BTreeMap<&str, &str> =
+            checksums.lines().filter_map(|line| line.split_once("  ")).map(|(sum, name)| (name, sum)).collect();
+        let mut previous = Self { names: Vec::new(), edited: Vec::new(), has_checksums: !recorded.is_empty() };
+        let replaced = files.iter().map(|(name, content)| (*name, Some(*content)));
+        for (name, new_content) in replaced.chain(absent.iter().map(|name| (*name, None))) {
+            let path = folder.join(name);
+            if !path.exists() || output::is_stream(&path) {
+                continue;
             }
-            _ => {}
+            let is_unchanged = read_file(&path, MAX_FILE_BYTES).is_ok_and(|content| {
+                new_content == Some(&content) || recorded.get(name).is_some_and(|sum| *sum == sha256(&content))
+            });
+            previous.names.push(name.into());
+            previous.edited.extend((!is_unchanged).then(|| name.into()));
+        }
+        previous.names.extend(previous.has_checksums.then(|| CHECKSUMS.into()));
+        previous
+    }
+
+    fn describe_edits(&self) -> Option<String> {
+        let names: Vec<_> = self.edited.iter().map(|name| name.to_string_lossy()).collect();
+        match (names.is_empty(), self.has_checksums) {
+            (true, _) => None,
+            (false, true) => Some(format!("edited report: {}", names.join(", "))),
+            (false, false) => Some("files from an earlier labctl version or another program".to_owned()),
         }
     }
-    commit(folder, staged)?;
-    Ok(aside)
-}
-
-fn io_error(path: &Path, action: &'static str) -> impl FnOnce(io::Error) -> ReportError {
-    let path = path.to_owned();
-    move |source| ReportError::Io { path, action, source }
-}
-
-/// Writes each file to a temporary file in the destination directory.
-fn stage(folder: &Path, files: &[(&str, &[u8])]) -> Result<Vec<(NamedTempFile, PathBuf)>, ReportError> {
-    fs::create_dir_all(folder).map_err(io_error(folder, "create the directory"))?;
-    let write = |name: &str, content: &[u8]| {
-        let mut file = tempfile::Builder::new()
-            .prefix(&format!(".{name}-"))
-            .permissions(fs::Permissions::from_mode(0o644))
-            .tempfile_in(folder)?;
-        file.write_all(content)?;
-        file.as_file().sync_all()?;
-        Ok(file)
-    };
-    let stage = |(name, content): &(&str, &[u8])| {
-        let path = folder.join(name);
-        Ok((write(name, content).map_err(io_error(&path, "write"))?, path))
-    };
-    files.iter().map(stage).collect()
-}
-
-fn commit(folder: &Path, staged: Vec<(NamedTempFile, PathBuf)>) -> Result<(), ReportError> {
-    for (file, path) in staged {
-        file.persist(&path).map_err(|error| io_error(&path, "write")(error.error))?;
-    }
-    sync_folder(folder).map_err(io_error(folder, "sync the directory"))
 }
 
 /// The parts of `summary.json` that identify a report's experiment.
@@ -112,19 +164,11 @@ impl SavedSummary {
     }
 }
 
-/// Archives the existing files in `names` and returns their new location. A report on the same experiment and
-/// conditions is not archived, because it can be rendered again. `summary` is the new `summary.json`.
-fn set_aside(folder: &Path, names: &[PathBuf], summary: &str) -> Result<Option<PathBuf>, DataError> {
-    // A file that does not parse was not written by labctl.
-    let read = |summary: &str| serde_json::from_str::<SavedSummary>(summary).ok();
-    let Some(new) = read(summary).filter(|_| !names.is_empty()) else { return Ok(None) };
-    let earlier = fs::read_to_string(folder.join("summary.json")).ok().and_then(|text| read(&text));
-    let what = match &earlier {
-        Some(earlier) => match earlier.difference(&new) {
-            Some(difference) => format!("report on {}: {difference}", earlier.experiment),
-            None => return Ok(None),
-        },
-        None => "files not written by labctl".to_owned(),
-    };
-    ArchiveRequest { folder, names, is_own: earlier.is_some(), what: &what }.set_aside().map(Some)
+/// Describes the report in `folder` if its experiment or conditions differ from those in `summary`. The data of such a
+/// report has been archived, so the report must be kept too.
+fn other_conditions(folder: &Path, summary: &str) -> Option<String> {
+    let earlier = read_file(&folder.join("summary.json"), MAX_FILE_BYTES).ok()?;
+    let earlier: SavedSummary = serde_json::from_slice(&earlier).ok()?;
+    let difference = earlier.difference(&serde_json::from_str(summary).ok()?)?;
+    Some(format!("report on {}: {difference}", earlier.experiment))
 }

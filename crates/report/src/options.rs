@@ -17,18 +17,34 @@ pub struct Presentation {
     /// The report's directory, relative to the working directory. If this is `None`, the command that reproduces the
     /// experiment must be run in the report's directory.
     pub report_dir: Option<PathBuf>,
+    /// The report's directory as it was given.
+    location: Option<PathBuf>,
 }
 
 impl Presentation {
     /// Sets both directories from the locations of the report and its data. The report never contains an absolute path.
     pub fn locate(&mut self, report: &Path, data: &Path) {
         self.report_dir = report.is_relative().then(|| report.to_owned());
-        self.data_dir = normalize(report).zip(normalize(data)).map(|(report, data)| {
-            let shared = report.iter().zip(&data).take_while(|(a, b)| a == b).count();
-            let up = report.components().skip(shared).map(|_| Component::ParentDir);
-            up.chain(data.components().skip(shared)).collect()
-        });
+        self.data_dir = normalize(report).zip(normalize(data)).map(|(report, data)| relative_path(&report, &data));
+        self.location = Some(report.to_owned());
     }
+
+    /// The path from the report's directory to `folder`, as the operating system resolves it.
+    pub(crate) fn relative_to_report(&self, folder: &Path) -> Option<PathBuf> {
+        Some(relative_path(&resolve(self.location.as_ref()?)?, &resolve(folder)?))
+    }
+}
+
+fn relative_path(from: &Path, to: &Path) -> PathBuf {
+    let shared = from.iter().zip(to).take_while(|(a, b)| a == b).count();
+    let up = from.components().skip(shared).map(|_| Component::ParentDir);
+    up.chain(to.components().skip(shared)).collect()
+}
+
+/// Makes a path absolute and follows the symbolic links in the part that exists.
+fn resolve(path: &Path) -> Option<PathBuf> {
+    let path = std::path::absolute(Path::new(".").join(path)).ok()?;
+    path.ancestors().find_map(|part| normalize(&part.canonicalize().ok()?.join(path.strip_prefix(part).ok()?)))
 }
 
 /// Makes a path absolute and resolves `..` without following symbolic links, as a browser does.

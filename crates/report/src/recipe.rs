@@ -1,11 +1,14 @@
 //! Generates `recipe.toml`, a configuration file that reproduces a saved run.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
-use labctl_core::config::{Experiment, FollowersByQuorum, SCHEMA, SystemConfig, SystemSettings};
+use labctl_core::config::{Expect, Experiment, FollowersByQuorum, SCHEMA, Successor, SystemConfig, SystemSettings};
 use labctl_core::data::Manifest;
-use labctl_core::model::SystemName;
+use labctl_core::model::{SystemName, Zones};
 use serde::Serialize;
+
+use crate::options::Presentation;
 
 pub(crate) const RECIPE: &str = "recipe.toml";
 
@@ -22,12 +25,21 @@ struct RecipeExperiment<'a> {
 #[derive(Serialize)]
 struct SystemTable<'a> {
     kind: &'a SystemName,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    relative_to: Option<String>,
     #[serde(flatten)]
     settings: &'a SystemSettings,
 }
 
 /// Serializes the fully resolved experiment, so that it depends on no other configuration.
-pub(crate) fn recipe(manifest: &Manifest) -> Result<String, toml::ser::Error> {
+///
+/// A manifest records neither limits, zones nor the directory of the system's files, so these come from `current`, the
+/// experiment's present definition.
+pub(crate) fn recipe(
+    manifest: &Manifest,
+    current: Option<&Experiment>,
+    presentation: &Presentation,
+) -> Result<String, toml::ser::Error> {
     #[derive(Serialize)]
     struct File<'a> {
         schema: i64,
@@ -36,7 +48,10 @@ pub(crate) fn recipe(manifest: &Manifest) -> Result<String, toml::ser::Error> {
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         system: BTreeMap<&'a str, SystemTable<'a>>,
     }
-    let (name, system) = (manifest.experiment.as_str(), &manifest.config.system);
+    let (name, system) = (manifest.experiment.as_str(), &manifest.config.masked().system);
+    let folder = current.map_or(Path::new(""), |current| current.system.settings.folder());
+    let relative_to = presentation.relative_to_report(folder).filter(|_| system.settings.has_paths());
+    let relative_to = relative_to.map(|path| path.display().to_string()).filter(|path| !path.is_empty());
     let table = (*system != SystemConfig::default()).then_some(system);
     let Experiment { followers, followers_by_quorum, .. } = manifest.config;
     let config = Experiment {
@@ -45,8 +60,9 @@ pub(crate) fn recipe(manifest: &Manifest) -> Result<String, toml::ser::Error> {
         ..manifest.config.clone()
     };
     let experiment = RecipeExperiment { system: table.map(|system| system.name.as_str()), config };
-    let table =
-        table.map(|system| (system.name.as_str(), SystemTable { kind: &system.kind, settings: &system.settings }));
+    let table = table.map(|system| {
+        (system.name.as_str(), SystemTable { kind: &system.kind, relative_to, settings: &system.settings })
+    });
     let file = File {
         schema: SCHEMA,
         default: name,
@@ -62,8 +78,50 @@ pub(crate) fn recipe(manifest: &Manifest) -> Result<String, toml::ser::Error> {
         // The setting has no effect on an ordered log, and would mislead readers.
         text = text.replacen("\norder = \"arrival\"", "", 1);
     }
+    if let Some(current) = current {
+        text = with_settings(&text, &format!("[experiment.{name}.expect]\n"), &limits(&current.expect));
+        if current.followers == manifest.config.common_config().followers {
+            text = with_settings(&text, &format!("[experiment.{name}.network]\n"), &zones(&current.network.zones));
+        }
+    }
     // The configuration key is `fault`, but the manifest's field is `faults`.
     Ok(text.trim_end().replace(".faults]]", ".fault]]"))
+}
+
+/// Inserts lines at the start of a table.
+fn with_settings(text: &str, header: &str, lines: &str) -> String {
+    text.replacen(header, &format!("{header}{lines}"), 1)
+}
+
+fn limits(expect: &Expect) -> String {
+    let Expect {
+        consistent_at: _,
+        guarantees: _,
+        median_ms,
+        p99_ms,
+        survive,
+        writes_may_pause,
+        successor,
+        leader_checks,
+    } = expect;
+    let lines = [
+        median_ms.map(|limit| format!("median_ms = {limit}\n")),
+        p99_ms.map(|limit| format!("p99_ms = {limit}\n")),
+        survive.map(|failures| format!("survive = {failures}\n")),
+        writes_may_pause.then(|| "writes_may_pause = true\n".to_owned()),
+        (*successor != Successor::default()).then(|| format!("successor = \"{successor}\"\n")),
+        leader_checks.map(|result| format!("leader_checks = \"{result}\"\n")),
+    ];
+    lines.into_iter().flatten().collect()
+}
+
+fn zones(zones: &Zones) -> String {
+    let mut table = toml::Table::new();
+    for name in zones.names() {
+        let nodes: Vec<String> = zones.nodes(name).unwrap_or_default().iter().map(ToString::to_string).collect();
+        table.insert(name.to_owned(), nodes.into());
+    }
+    if table.is_empty() { String::new() } else { format!("zones = {}\n", toml::Value::Table(table)) }
 }
 
 #[cfg(test)]
@@ -79,9 +137,25 @@ mod tests {
     use labctl_run::systems::KINDS;
     use labctl_run::systems::fake::FAKES;
 
+    fn recipe(manifest: &Manifest) -> Result<String, toml::ser::Error> {
+        super::recipe(manifest, Some(&manifest.config), &Presentation::default())
+    }
+
     #[test]
     fn every_experiment_round_trips_through_its_recipe() {
-        let lab = labctl_run::catalog::config().unwrap();
+        let mut lab = labctl_run::catalog::config().unwrap();
+        let limits = r#"[experiment.limits]
+            followers = 2
+            network.zones = { "us east" = ["leader", "f1"], west = ["f2"] }
+            [experiment.limits.expect]
+            median_ms = 0.25
+            p99_ms = 60
+            survive = "zone"
+            writes_may_pause = true
+            successor = "any"
+            leader_checks = "pass"
+        "#;
+        lab.import(limits, Path::new("test"), &KINDS).unwrap();
         let mut tiny = Experiment::default();
         tiny.workload.writes = 1.try_into().unwrap();
         let quorum = Quorum::try_from(1).unwrap();
@@ -93,10 +167,7 @@ mod tests {
             let manifest = Manifest { config: experiment.clone(), ..manifest.clone() };
             std::fs::write(&path, recipe(&manifest).unwrap()).unwrap();
             let read = Config::read(&path, &KINDS).unwrap();
-            // A manifest does not record zones. A fault on a zone is saved as one fault per node.
-            let mut expected = experiment.clone();
-            expected.network.zones = Default::default();
-            assert_eq!((read.default.as_str(), &read.experiments[&name]), ("mine", &expected), "{lab_name}");
+            assert_eq!((read.default.as_str(), &read.experiments[&name]), ("mine", experiment), "{lab_name}");
         }
         // The recipe for a system with an ordered log omits `order`.
         let capabilities = Capabilities { ordered_log: true, ..Capabilities::LABNODE };

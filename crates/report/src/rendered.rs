@@ -126,10 +126,11 @@ pub fn render_with(
     let facts = Facts::new(&report, &summary, &reads, &digest).ok_or(ReportError::NoRuns)?;
     let prose = Prose::render(&presentation.templates.prose()?, &facts)?;
 
+    let recipe = report.runs.first().and_then(|run| recipe(&run.manifest, extras.today, presentation).ok());
     let mut figures = Figures::default();
     let mut exhibits = Exhibits::new(
         &report,
-        Inputs { summary: &summary, details: &details, reads: &reads, presentation },
+        Inputs { summary: &summary, details: &details, reads: &reads, presentation, recipe: recipe.as_deref() },
         &mut figures,
     )?;
     let mut document = front_matter(&report, &digest, presentation);
@@ -148,7 +149,7 @@ pub fn render_with(
         csv: summary_csv(&report),
         json: summary_json::json(&digest, &report, &reads)?,
         metrics: metrics_csv(&report),
-        recipe: report.runs.first().and_then(|run| recipe(&run.manifest).ok()).map(|text| text + "\n"),
+        recipe: recipe.as_ref().map(|text| format!("{text}\n")),
         terminal: terminal_text(&prose.headline, terminal_reads(&reads), &table, &terminal_findings),
         answer: Answer {
             sentence: prose.headline,

@@ -83,6 +83,8 @@ pub(super) struct Inputs<'a> {
     /// One entry per run and read quorum. Empty if the workload has no reads.
     pub(super) reads: &'a [&'a ClientReads],
     pub(super) presentation: &'a Presentation,
+    /// The text of `recipe.toml`, if TOML can represent the configuration.
+    pub(super) recipe: Option<&'a str>,
 }
 
 impl Topic {

@@ -1,5 +1,6 @@
 //! Describes the host and the Git checkout for each run's `manifest.json`, and checks resource limits before a run.
 
+use std::fs;
 use std::path::Path;
 use std::process::Command;
 use std::sync::mpsc;
@@ -11,6 +12,7 @@ use rustix::process::{Resource, getrlimit, setrlimit};
 use crate::systems::System;
 use labctl_core::config::Experiment;
 use labctl_core::data::{GitFacts, HostFacts};
+use labctl_core::input::MIB;
 use labctl_core::model::NodeSpec;
 use labctl_core::platform;
 
@@ -78,6 +80,11 @@ const BASE: u64 = 64;
 /// File descriptors per child process: its log, two pipes, and a socket that reserves its port while it is down.
 const PER_CHILD: u64 = 4;
 
+/// The memory that a run keeps for each write, and for each of its replication messages. Together they match the growth
+/// of a simulated run with five followers, which is 350 bytes per write.
+const BYTES_PER_WRITE: u64 = 150;
+const BYTES_PER_MESSAGE: u64 = 40;
+
 /// A resource limit that a run would exceed or has hit.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LimitError {
@@ -91,6 +98,11 @@ pub enum LimitError {
          experiment's `followers`"
     )]
     TooLittleMemory { nodes: usize, needed_mib: u64, free_mib: u64 },
+    #[error(
+        "{writes} writes need about {needed_mib} MiB of memory, but only {free_mib} MiB are available; reduce `writes` \
+         or `followers`"
+    )]
+    TooManyWrites { writes: u32, needed_mib: u64, free_mib: u64 },
     #[error(
         "{who}: {what}: the run is not saved, because reaching this resource limit invalidates the measurement; raise \
          the limit or reduce the workload"
@@ -127,6 +139,27 @@ pub fn check_memory(nodes: &[NodeSpec]) -> Result<(), LimitError> {
         }
         _ => Ok(()),
     }
+}
+
+/// Rejects a workload whose records cannot fit in memory.
+pub fn check_workload(experiment: &Experiment) -> Result<(), LimitError> {
+    let (writes, needed_mib) = (experiment.workload.writes.get(), workload_mib(experiment));
+    match usable_memory_mib() {
+        Some(free_mib) if needed_mib > free_mib => Err(LimitError::TooManyWrites { writes, needed_mib, free_mib }),
+        _ => Ok(()),
+    }
+}
+
+fn workload_mib(experiment: &Experiment) -> u64 {
+    let per_write = BYTES_PER_WRITE + BYTES_PER_MESSAGE * u64::from(experiment.followers.get());
+    u64::from(experiment.workload.writes.get()) * per_write / MIB
+}
+
+/// The smallest of the machine's free memory, the process's limits and the container's limit.
+fn usable_memory_mib() -> Option<u64> {
+    let container = fs::read_to_string("/sys/fs/cgroup/memory.max").ok().and_then(|limit| limit.trim().parse().ok());
+    let limits = [getrlimit(Resource::As).current, getrlimit(Resource::Data).current, container];
+    limits.into_iter().flatten().map(|bytes| bytes / MIB).chain(available_memory_mib()).min()
 }
 
 /// The maximum number of open files for each kind of process.

@@ -3,12 +3,14 @@
 mod table;
 
 use std::num::NonZero;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow, bail, ensure};
 use indicatif::ProgressBar;
+use labctl_core::suggestion::Suggestion;
+use labctl_run::machine;
 use serde::Serialize;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -18,14 +20,17 @@ use super::output::{bar_style, note, paths_as_text, say, say_json};
 use super::signals::{self, Activity};
 use crate::commands::cli::{Exit, Explore, Format, Paths};
 use crate::config::{Experiment, ExperimentName, Network, Pacing, SystemConfig, refuse_values};
-use crate::data::{ArchiveRequest, Lock};
+use crate::data::Lock;
 use crate::explore::{
-    Grid, MergeError, NAME, Point, PointConditions, PointRow, ResultsFile, ShardMetadata, Work, explore, merged,
-    part_file, write_exploration,
+    ExplorationFiles, Grid, MergeError, NAME, Point, PointConditions, PointRow, ResultsFile, ShardMetadata, Work,
+    explore, merged, part_file, write_report,
 };
 use crate::model::{Distribution, LinkOrder, QuorumControl, Shard, SystemName, as_uniform_ms, uniform_ms};
 use crate::sim::{SimError, can_simulate};
 use crate::systems::system_of;
+
+/// The largest grid. Every shard keeps all points in memory, at a few kilobytes each.
+const MAX_POINTS: usize = 100_000;
 
 /// The output of `--format json`.
 #[derive(Serialize)]
@@ -43,12 +48,16 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     let config = experiments::read(paths)?;
     let (name, experiment) = &experiments::find(&config, args.experiment.as_ref())?;
     if !experiment.faults.is_empty() {
+        let run =
+            Suggestion::new("run").arg("all").option("-e", name).option("--backend", "sim").option("--rounds", 10);
         bail!(
-            "experiment {name}: explore does not simulate faults; choose an experiment without faults, or run \
-             `labctl run all -e {name} --backend sim --seed N` for each seed"
+            "experiment {name}: explore does not simulate faults; choose an experiment without faults, or simulate \
+             several seeds with `{}`",
+            paths.suggest(run)
         );
     }
     let experiment = in_virtual_time(name, experiment)?;
+    check_size(args, &experiment)?;
     let points = grid(name, &experiment, args)?.points();
     if points.is_empty() {
         bail!("the grid is empty: every quorum is larger than the number of followers");
@@ -57,11 +66,13 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     if let Some(limit) = points.iter().find_map(|point| refuse_values(&point.experiment.workload)) {
         bail!("experiment {name}: {limit}; reduce --writes, or reduce value_bytes in {}", paths.config.display());
     }
+    if let Some(largest) = points.iter().max_by_key(|point| point.replications()) {
+        machine::check_workload(&largest.experiment)?;
+    }
     if let Some(shard) = args.shard {
         return explore_part(args, shard, points).await;
     }
     let _lock = Lock::take(&args.out, ".lock")?;
-    archive_unrelated_report(&args.out)?;
     let activity = Activity::new("stopping the simulations");
     let cancel = signals::cancel_on_signal(activity.clone())?;
     let results = ResultsFile::open(&args.out, NAME)?;
@@ -74,6 +85,31 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
         return Err(SimError::Interrupted.into());
     }
     Ok(Exit::Success)
+}
+
+/// Refuses a grid before it is built, because the points alone could exhaust the memory.
+fn check_size(args: &Explore, experiment: &Experiment) -> anyhow::Result<()> {
+    let most_followers = args.followers.iter().max().unwrap_or(&experiment.followers).get() as usize;
+    let lengths = [
+        if args.quorums.is_empty() { most_followers } else { args.quorums.len() },
+        args.followers.len(),
+        args.min_delay_ms.len(),
+        args.max_delay_ms.len(),
+        args.delay.len(),
+        args.ack_delay.len(),
+        args.concurrency.len(),
+        args.keys.len(),
+        args.writes.len(),
+        args.order.len(),
+        args.link.len(),
+        args.pacing.len(),
+    ];
+    let points = lengths.into_iter().fold(1, |points: usize, length| points.saturating_mul(length.max(1)));
+    ensure!(
+        points <= MAX_POINTS,
+        "the grid has up to {points} points, and the limit is {MAX_POINTS}; shorten the lists"
+    );
+    Ok(())
 }
 
 fn threads(args: &Explore) -> usize {
@@ -97,7 +133,8 @@ async fn explore_part(args: &Explore, shard: Shard, points: Vec<Point>) -> anyho
     let (stop, threads) = (cancel.clone(), threads(args));
     spawn_blocking(move || simulate_missing(results, own, threads, &stop)).await.context("exploring")??;
     say!("{path}");
-    note!("when all shards are in one directory, run `labctl explore --merge --out {}`", args.out.display());
+    let merge = Suggestion::new("explore").flag("--merge").path("--out", &args.out);
+    note!("when all shards are in one directory, run `{merge}`");
     Ok(Exit::Success)
 }
 
@@ -111,7 +148,6 @@ async fn merge(args: &Explore) -> anyhow::Result<Exit> {
         }
         merged => merged?,
     };
-    archive_unrelated_report(&args.out)?;
     let mut results = ResultsFile::open(&args.out, NAME)?;
     for row in &rows {
         if results.find(&row.conditions).is_none() {
@@ -125,8 +161,11 @@ async fn merge(args: &Explore) -> anyhow::Result<Exit> {
 /// Writes the report on these points, and prints them.
 async fn report(args: &Explore, rows: Vec<PointRow>) -> anyhow::Result<()> {
     let out = args.out.clone();
-    let report = spawn_blocking(move || write_exploration(&rows, &out).map(|written| (rows, written)));
-    let (rows, written) = report.await.context("rendering the report")??;
+    let report = spawn_blocking(move || write_report(&rows, &out).map(|files| (rows, files)));
+    let (rows, ExplorationFiles { written, archive }) = report.await.context("rendering the report")??;
+    if let Some(archive) = archive {
+        note!("moved an edited or unrelated report to {}", archive.display());
+    }
     let written: Vec<PathBuf> = [args.out.join("points.csv")].into_iter().chain(written).collect();
     match args.format {
         Format::Json => say_json(&Finished { points: &rows, written })?,
@@ -215,19 +254,6 @@ fn distinct<T: PartialEq>(values: Vec<T>) -> Vec<T> {
         }
     }
     kept
-}
-
-/// Archives any report in `folder` that `explore` did not write, to avoid overwriting it.
-fn archive_unrelated_report(folder: &Path) -> anyhow::Result<()> {
-    let names = ["report.html", "report.md"].map(PathBuf::from);
-    let names: Vec<PathBuf> = names.into_iter().filter(|name| folder.join(name).exists()).collect();
-    if names.is_empty() || folder.join("points.csv").exists() {
-        return Ok(());
-    }
-    let aside =
-        ArchiveRequest { folder, names: &names, is_own: false, what: "a report not written by explore" }.set_aside()?;
-    note!("moved an unrelated report to {}", aside.display());
-    Ok(())
 }
 
 /// Simulates the missing points and returns the rows of all points, in the grid's order.

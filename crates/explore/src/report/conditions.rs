@@ -2,6 +2,7 @@
 
 use crate::{PointConditions, PointRow};
 use labctl_core::config::KeyOrder;
+use labctl_core::suggestion::Suggestion;
 use labctl_report::number::{count, grouped, list};
 
 /// Describes each setting except N and W. The points of one panel share these settings.
@@ -101,43 +102,36 @@ pub(super) fn command(points: &[PointRow]) -> String {
     let Some(first) = points.first().map(|point| &point.conditions) else {
         return String::new();
     };
-    let axis = |field: fn(&PointConditions) -> String| distinct(points, field).join(",");
-    let is_range = points.iter().all(|point| point.conditions.min_delay_ms.is_some());
-    let delays = if is_range {
-        let bound = |field: fn(&PointConditions) -> Option<u32>| {
-            let all = distinct(points, |conditions| field(conditions).map_or_else(String::new, |ms| ms.to_string()));
-            all.join(",")
-        };
-        format!("--min-delay-ms {} --max-delay-ms {}", bound(|c| c.min_delay_ms), bound(|c| c.max_delay_ms))
+    let mut command = Suggestion::new("explore")
+        .option("-e", &first.experiment)
+        .option("--quorums", comma_separated(points, |c| c.quorum.to_string()))
+        .option("--followers", comma_separated(points, |c| c.followers.to_string()));
+    if points.iter().all(|point| point.conditions.min_delay_ms.is_some()) {
+        command = command
+            .option("--min-delay-ms", comma_separated(points, |c| c.min_delay_ms.unwrap_or_default().to_string()))
+            .option("--max-delay-ms", comma_separated(points, |c| c.max_delay_ms.unwrap_or_default().to_string()));
     } else {
-        repeated("--delay", distinct(points, |conditions| conditions.delay.clone()))
-    };
-    let acks = distinct(points, |conditions| conditions.ack_delay.clone().unwrap_or_default());
-    let delays = match acks.as_slice() {
-        [none] if none.is_empty() => delays,
-        _ => format!("{delays} {}", repeated("--ack-delay", acks)),
-    };
-    format!(
-        "labctl explore -e {} --quorums {} --followers {} {delays} --order {} --link {} \
-         --writes {} --keys {} --concurrency {} --pacing {} --seed {} --seeds {}",
-        first.experiment,
-        axis(|c| c.quorum.to_string()),
-        axis(|c| c.followers.to_string()),
-        axis(|c| c.order.to_string()),
-        axis(|c| c.link.to_string()),
-        axis(|c| c.writes.to_string()),
-        axis(|c| c.keys.to_string()),
-        axis(|c| c.concurrency.to_string()),
-        axis(|c| c.pacing.to_string()),
-        first.seed,
-        first.seeds,
-    )
+        for delay in distinct(points, |c| c.delay.clone()) {
+            command = command.option("--delay", delay);
+        }
+    }
+    for delay in distinct(points, |c| c.ack_delay.clone().unwrap_or_default()) {
+        command = command.optional("--ack-delay", Some(delay).filter(|delay| !delay.is_empty()));
+    }
+    command
+        .option("--order", comma_separated(points, |c| c.order.to_string()))
+        .option("--link", comma_separated(points, |c| c.link.to_string()))
+        .option("--writes", comma_separated(points, |c| c.writes.to_string()))
+        .option("--keys", comma_separated(points, |c| c.keys.to_string()))
+        .option("--concurrency", comma_separated(points, |c| c.concurrency.to_string()))
+        .option("--pacing", comma_separated(points, |c| c.pacing.to_string()))
+        .option("--seed", first.seed)
+        .option("--seeds", first.seeds)
+        .to_string()
 }
 
-/// An option, repeated for each value, quoted for a shell.
-fn repeated(option: &str, values: Vec<String>) -> String {
-    let options: Vec<String> = values.iter().map(|value| format!("{option} '{value}'")).collect();
-    options.join(" ")
+fn comma_separated(points: &[PointRow], field: fn(&PointConditions) -> String) -> String {
+    distinct(points, field).join(",")
 }
 
 /// The distinct values of one condition, in order of appearance.

@@ -31,11 +31,28 @@ const MAX_PANELS: usize = 24;
 const METHOD: &str = "Intervals are 95% confidence intervals over runs with different seeds. Times are virtual and exact to \
      the microsecond.";
 
-/// Writes the report on these points into `folder`. Returns the files, the report first.
+/// The files of an exploration's report.
+#[derive(Debug)]
+pub struct ExplorationFiles {
+    /// The new files, the report first.
+    pub written: Vec<PathBuf>,
+    /// Where the previous files were archived, if labctl could not prove that it wrote them.
+    pub archive: Option<PathBuf>,
+}
+
+/// Like [`write_report`], but returns only the new files.
+///
+/// # Errors
+/// As [`write_report`].
+pub fn write_exploration(points: &[PointRow], folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
+    Ok(write_report(points, folder)?.written)
+}
+
+/// Writes the report on these points into `folder`.
 ///
 /// # Errors
 /// If rendering or writing fails. Each file is then either complete or unchanged.
-pub fn write_exploration(points: &[PointRow], folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
+pub fn write_report(points: &[PointRow], folder: &Path) -> Result<ExplorationFiles, ReportError> {
     let mut figures = Figures::default();
     let document = document(points, &mut figures)?;
     let (html, markdown) = (page::html(&document)?, page::markdown(&document)?);
@@ -43,8 +60,8 @@ pub fn write_exploration(points: &[PointRow], folder: &Path) -> Result<Vec<PathB
     let texts = [("report.html", html.as_bytes()), ("report.md", markdown.as_bytes())];
     let pictures = pictures.iter().map(|(name, png)| (*name, png.as_slice()));
     let all: Vec<_> = texts.into_iter().chain(pictures).collect();
-    files::write_all(folder, &all)?;
-    Ok(all.iter().map(|(name, _)| folder.join(name)).collect())
+    let archive = files::write_pages(folder, &all)?;
+    Ok(ExplorationFiles { written: all.iter().map(|(name, _)| folder.join(name)).collect(), archive })
 }
 
 /// Builds the document, and adds its plots to `figures`.

@@ -3,14 +3,16 @@
 use std::path::Path;
 
 use crate::document::{Block, Table};
-use crate::escape;
 use crate::labels;
 use crate::model::{Report, RunReport};
 use crate::number::{count, fixed, grouped, listed, maybe};
-use crate::recipe::{RECIPE, recipe};
+use crate::recipe::RECIPE;
 use crate::topic::{Blocks, Chapter, Page, Topic};
+use labctl_core::config::BackendChoice;
 use labctl_core::data::{HostFacts, Manifest};
 use labctl_core::model::TimeSpan;
+use labctl_core::programs::shell_word;
+use labctl_core::suggestion::Suggestion;
 use labctl_metrics::Need;
 
 pub(super) const TOPIC: Topic = Topic::new("reproduce", "Reproduction", Chapter::Reproduction, blocks);
@@ -19,12 +21,13 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let Some(RunReport { manifest, .. }) = report.runs.first() else { return Ok(Vec::new()) };
     let mut blocks = Vec::new();
     // If TOML cannot represent the configuration, the SHA-256 in the table of conditions still identifies it.
-    if let Ok(text) = recipe(manifest) {
+    if let Some(text) = page.inputs.recipe.map(str::to_owned) {
         let report_dir = page.inputs.presentation.report_dir.as_deref();
         let place = if report_dir.is_some() { "where labctl was run" } else { "that contains this report" };
         blocks.extend([
             Block::paragraph(format!(
-                "Run this command in the directory {place}. The command saves its results in `rerun/`."
+                "Run this command in the directory {place}. The command saves its results in `rerun/`.{}",
+                variables_to_set(manifest)
             )),
             Block::Code { language: "sh", text: command(report, manifest, report_dir.unwrap_or(Path::new(""))) },
             Block::paragraph(format!("`{RECIPE}` is saved with this report and contains the complete configuration:")),
@@ -42,11 +45,28 @@ fn command(report: &Report, manifest: &Manifest, report_dir: &Path) -> String {
     planned.sort_unstable();
     let quorums =
         if run == planned { "all".to_owned() } else { run.iter().map(u32::to_string).collect::<Vec<_>>().join(",") };
-    let config = escape::shell(&report_dir.join(RECIPE).to_string_lossy());
-    let (name, backend, seed) = (&manifest.experiment, escape::shell(&manifest.backend.name), manifest.seed);
-    let rounds = if report.rounds.is_empty() { String::new() } else { format!(" --rounds {}", report.round_count()) };
-    let output = "--data rerun/data --report rerun/report";
-    format!("labctl run {quorums} -e {name} --config {config} --backend {backend} --seed {seed}{rounds} {output}")
+    // Nodes that were already running have no backend that the option could select.
+    let backend = serde_json::from_value::<BackendChoice>(manifest.backend.name.as_str().into()).ok();
+    Suggestion::new("run")
+        .arg(quorums)
+        .option("-e", &manifest.experiment)
+        .path("--config", &report_dir.join(RECIPE))
+        .optional("--backend", backend)
+        .option("--seed", manifest.seed)
+        .optional("--rounds", (!report.rounds.is_empty()).then(|| report.round_count()))
+        .option("--data", "rerun/data")
+        .option("--report", "rerun/report")
+        .to_string()
+}
+
+/// A sentence about the environment variables that replace the credentials, if there are any.
+fn variables_to_set(manifest: &Manifest) -> String {
+    let names = manifest.config.system.settings.masked().variables();
+    if names.is_empty() {
+        return String::new();
+    }
+    let names = listed(names.iter().map(|name| format!("`{name}`")));
+    format!(" The report contains no credentials, so first set {names} in the environment.")
 }
 
 /// States which results are reproducible and which are not.
@@ -125,11 +145,25 @@ fn conditions(manifest: &Manifest) -> Table {
         ("commit", git.map(|git| format!("{}{}", git.commit, if git.dirty { ", with local changes" } else { "" }))),
         ("host", manifest.host.as_ref().map(host)),
         ("parallel runs", manifest.jobs.map(|jobs| jobs.to_string())),
-        ("command line", Some(manifest.argv.join(" ")).filter(|argv| !argv.is_empty())),
+        ("command line", Some(command_line(&manifest.argv)).filter(|argv| !argv.is_empty())),
     ];
     Table::new("The conditions of the first run.")
         .text(&["condition", "value"])
         .rows(rows.into_iter().filter_map(|(name, value)| Some(vec![name.to_owned(), value?])))
+}
+
+/// Shortens absolute paths, which may identify the user.
+fn command_line(argv: &[String]) -> String {
+    let mut words = Vec::new();
+    for word in argv {
+        let value = word.split_once('=').map_or(word.as_str(), |(_, value)| value);
+        let option = &word[..word.len() - value.len()];
+        words.push(match Path::new(value).file_name().filter(|_| value.starts_with('/')) {
+            Some(name) => shell_word(&format!("{option}.../{}", name.display())),
+            None => shell_word(word),
+        });
+    }
+    words.join(" ")
 }
 
 fn host(host: &HostFacts) -> String {
