@@ -4,19 +4,22 @@ use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::path::Path;
 
+use labctl_core::suggestion::Suggestion;
 use labctl_run::machine;
 
 use super::experiments;
 use super::output::say;
-use crate::clusters::{BACKENDS, DoctorLine, predict_backend};
+use crate::clusters::{BACKENDS, DoctorLine, predict_backend, up_port};
 use crate::commands::cli::{Exit, Paths};
 use crate::config::{BackendChoice, Config, SystemConfig, default_settings};
 use crate::model::SystemName;
 use crate::report::number::count;
 use crate::systems::{KINDS, Presence, system_of};
 
-/// The ports of docker-compose.yml and of `labctl up`.
-const PORTS: std::ops::RangeInclusive<u16> = 8080..=8085;
+/// The leader and five followers of `labctl up`.
+const PORT_COUNT: u16 = 6;
+/// With less free space, in MiB, not even the lab's data and report can be saved.
+const FULL_DISK_MIB: u64 = 10;
 /// The disk space needed for the lab's data, report and container image, in MiB.
 const DISK_MIB: u64 = 500;
 
@@ -27,7 +30,7 @@ pub(super) fn doctor(paths: &Paths) -> anyhow::Result<Exit> {
     found("machine", &format!("{}, {} CPUs{memory}", facts.os, facts.cpus));
     let available = backends()?;
     ports();
-    disk(paths.data.parent().unwrap_or(Path::new(".")));
+    let exit = disk(&paths.data);
     let config = experiments::read(paths);
     match &config {
         Ok(config) if !paths.config.exists() => {
@@ -37,21 +40,24 @@ pub(super) fn doctor(paths: &Paths) -> anyhow::Result<Exit> {
             let experiments = count(config.experiments.len() as u64, "experiment");
             found("config", &format!("{}: {experiments}", paths.config.display()));
         }
-        Err(error) => missing("config", &error.to_string(), "fix the file, then check it with `labctl validate`"),
+        Err(error) => {
+            let advice = format!("fix the file, then check it with `{}`", paths.suggest(Suggestion::new("validate")));
+            missing("config", &error.to_string(), &advice);
+        }
     }
     systems(config.as_ref().map(|config| &config.systems).unwrap_or(&BTreeMap::new()));
-    if let Some(backend_forecast) = config.ok().and_then(|config| backend_forecast(&config, &available)) {
+    if let Some(backend_forecast) = config.ok().and_then(|config| backend_forecast(paths, &config, &available)) {
         say!("{backend_forecast}");
     }
-    Ok(Exit::Success)
+    Ok(exit)
 }
 
 /// Predicts which backend the default experiment will use. Returns `None` if its system cannot be configured.
-fn backend_forecast(config: &Config, available: &[BackendChoice]) -> Option<String> {
+fn backend_forecast(paths: &Paths, config: &Config, available: &[BackendChoice]) -> Option<String> {
     let experiment = config.experiments.get(&config.default)?;
     let hosting = system_of(experiment).ok()?.hosting(experiment);
     Some(match predict_backend(experiment.backend, &hosting, available) {
-        Some(backend) => format!("`labctl run all` will use {backend}"),
+        Some(backend) => format!("`{}` will use {backend}", paths.suggest(Suggestion::new("run").arg("all"))),
         None => format!("no available backend can run experiment {}", config.default),
     })
 }
@@ -104,28 +110,32 @@ fn system(name: &str, presence: Presence) {
 }
 
 fn ports() {
-    let taken: Vec<String> =
-        PORTS.filter(|port| TcpListener::bind(("127.0.0.1", *port)).is_err()).map(|port| port.to_string()).collect();
+    let first = match up_port() {
+        Ok(first) => first,
+        Err(problem) => return missing("ports", &problem, "correct or unset the variable"),
+    };
+    let last = first + PORT_COUNT - 1;
+    let taken = (first..=last).filter(|port| TcpListener::bind(("127.0.0.1", *port)).is_err());
+    let taken: Vec<String> = taken.map(|port| port.to_string()).collect();
     if taken.is_empty() {
-        found("ports", "8080 to 8085 are free, for `labctl up` and `docker compose up`");
+        found("ports", &format!("{first} to {last} are free for `labctl up`"));
     } else {
-        let advice =
-            "`labctl run` chooses free ports automatically; for `docker compose up` set LEADER_PORT, F1_PORT, ...";
+        let advice = "`labctl run` chooses free ports automatically; for `labctl up`, set LABCTL_UP_PORT";
         missing("ports", &format!("{} in use", taken.join(", ")), advice);
     }
 }
 
-fn disk(folder: &Path) {
-    let folder = if folder == Path::new("") { Path::new(".") } else { folder };
-    match machine::free_disk_mib(folder) {
+/// Prints the free space for the data directory. A full disk is the only finding that prevents every run.
+fn disk(data: &Path) -> Exit {
+    let folder = data.ancestors().find(|folder| folder.exists()).unwrap_or(Path::new("."));
+    let free_mib = machine::free_disk_mib(folder);
+    match free_mib {
         Some(free) if free >= DISK_MIB => found("disk", &format!("{} GiB free", free / 1024)),
         Some(free) => {
-            missing(
-                "disk",
-                &format!("only {free} MiB free"),
-                &format!("free some space: a run needs about {DISK_MIB} MiB"),
-            );
+            let advice = format!("free some space: a run needs about {DISK_MIB} MiB");
+            missing("disk", &format!("only {free} MiB free"), &advice);
         }
         None => missing("disk", "cannot determine the free space", "check that the data directory is writable"),
     }
+    if free_mib.is_some_and(|free| free < FULL_DISK_MIB) { Exit::Machine } else { Exit::Success }
 }

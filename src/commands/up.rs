@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
+use labctl_core::suggestion::Suggestion;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -49,10 +50,11 @@ pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     cluster.start_epoch()?;
     announce(system.as_ref(), &cluster.host_endpoints().unwrap_or(endpoints));
     if outlives_labctl {
-        say!("to stop the cluster, run `labctl down`");
+        say!("to stop the cluster, run `{}`", paths.suggest(Suggestion::new("down")));
         cluster.detach();
     } else {
-        say!("to stop the cluster, press Ctrl-C here or run `labctl down` in another terminal");
+        let down = paths.suggest(Suggestion::new("down"));
+        say!("to stop the cluster, press Ctrl-C here or run `{down}` in another terminal");
         cancel.cancelled().await;
         cluster.down()?;
     }

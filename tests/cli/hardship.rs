@@ -22,7 +22,9 @@ fn full_disk_leaves_earlier_results_intact() {
     assert_eq!(ended.code, Some(5), "{}", ended.stderr);
     assert!(ended.stderr.lines().last().unwrap().contains("cannot write: File too large"), "{}", ended.stderr);
     assert_eq!(files(&lab.path("data/W1")), data);
-    assert!(!fs::read_dir(lab.path("data")).unwrap().any(|entry| entry.unwrap().path().ends_with(".W1-")));
+    assert!(
+        !fs::read_dir(lab.path("data")).unwrap().any(|entry| entry.unwrap().path().to_string_lossy().contains("/.W1-"))
+    );
 
     // Some files of the new report would fit, but none may replace the old ones.
     lab.ok(&["run", "3", "--backend", "sim", "--report", "elsewhere"]);
@@ -44,9 +46,13 @@ fn resume_refuses_runs_of_another_configuration_binary_or_backend() {
         assert!(ended.stderr.contains("run without --resume"), "{}", ended.stderr);
         assert!(!lab.path("data/W3").exists());
     };
-    refused(&["run", "all", "--resume", "--backend", "sim", "--no-report"], "another backend");
+    refused(
+        &["run", "all", "--resume", "--backend", "sim", "--no-report"],
+        "made with backend process instead of sim;",
+    );
     lab.edit("experiments.toml", |text| text.replacen("writes = 20", "writes = 30", 1));
-    refused(&["run", "all", "--resume", "--no-report"], "made with another configuration");
+    refused(&["run", "all", "--resume", "--no-report"], "made with workload.writes = 20 instead of 30;");
+    refused(&["run", "all", "--resume", "--dry-run"], "made with workload.writes = 20 instead of 30;");
     lab.edit("experiments.toml", |text| text.replacen("writes = 30", "writes = 20", 1));
     assert_eq!(files(&lab.path("data/W1")), before);
     lab.edit("data/W1/manifest.json", |text| {

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, pr
 
 use crate::lab::{Ended, Lab, SMALL, files};
 use crate::processes::{find_node, nodes_started_by, wait_for_cpu_time, wait_for_exit, wait_for_replication};
+use crate::program;
 
 /// A run that takes long enough to be interrupted.
 fn slow() -> Lab {
@@ -50,6 +51,20 @@ fn interrupt_exits_with_130_and_keeps_earlier_data() {
     assert_eq!(lab.read("data/versioned/W1/writes.csv"), before);
     let left: Vec<_> = fs::read_dir(lab.path("data")).unwrap().map(|entry| entry.unwrap().file_name()).collect();
     assert!(!left.iter().any(|name| name.to_string_lossy().contains("W3")), "{left:?}");
+}
+
+#[test]
+fn a_run_under_nohup_survives_a_hangup() {
+    let lab = Lab::new(&SMALL.replacen("max_delay_ms = 20", "min_delay_ms = 300\nmax_delay_ms = 300", 1));
+    let mut command = Command::new("nohup");
+    command.args([program::labctl(), "run", "3", "--no-report"]).current_dir(lab.path("."));
+    let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+    // labctl installs its handlers before it names the backend.
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
+    assert!(lines.any(|line| line.unwrap().contains("backend process")));
+    kill_process(Pid::from_child(&child), Signal::HUP).unwrap();
+    assert_eq!(child.wait().unwrap().code(), Some(0));
+    assert!(lab.path("data/W3").exists());
 }
 
 #[test]

@@ -109,7 +109,7 @@ fn resume_runs_only_missing_quorums() {
     assert!(lab.path("data/W3").is_dir());
     let ended = lab.run(&["run", "all", "--resume", "--seed", "1", "--no-report"]);
     assert_eq!(ended.code, Some(2));
-    assert!(ended.stderr.contains("data/W1: this run was made with another seed"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("data/W1: this run was made with seed 42 instead of"), "{}", ended.stderr);
 }
 
 /// The start and finish times in a run's manifest.

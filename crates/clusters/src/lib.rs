@@ -53,7 +53,10 @@ pub use self::{
 pub const FIRST_PLAY_PORT: u16 = 8080;
 
 /// The leader's port for `labctl up`: the value of `LABCTL_UP_PORT`, or [`FIRST_PLAY_PORT`] if that is not set.
-fn up_port() -> Result<u16, String> {
+///
+/// # Errors
+/// If the variable is not a port number.
+pub fn up_port() -> Result<u16, String> {
     let Some(value) = std::env::var_os("LABCTL_UP_PORT") else { return Ok(FIRST_PLAY_PORT) };
     // The upper bound leaves room for the followers' ports.
     let port = value.to_str().and_then(|text| text.parse().ok()).filter(|port| (1..=65_000).contains(port));

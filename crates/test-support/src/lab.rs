@@ -104,6 +104,12 @@ impl Lab {
         run_with_timeout(&mut self.command(args))
     }
 
+    /// Runs a script with `sh` in this directory. The command `labctl` is the binary under test.
+    pub fn shell(&self, script: &str) -> Ended {
+        let script = format!("labctl() {{ \"$0\" \"$@\"; }}\n{script}");
+        run_with_timeout(Command::new("sh").args(["-c", &script, program::labctl()]).current_dir(self.folder.path()))
+    }
+
     /// Runs labctl, asserts that it succeeds, and returns its standard output.
     pub fn ok(&self, args: &[&str]) -> String {
         let ended = self.run(args);

@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::thread;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
+use labctl_run::machine;
 use labctl_run::measure::Overlap;
 
 use super::sources;
@@ -15,8 +16,8 @@ use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run};
 use crate::commands::experiments::network_in_words;
 use crate::commands::nodes::SharedCluster;
 use crate::commands::output::note;
-use crate::config::{Config, Experiment, ExperimentName, MAX_SEED, SwarmSettings, SystemConfig};
-use crate::data::{DataFolder, RunData, config_sha256};
+use crate::config::{BackendChoice, Config, Experiment, ExperimentName, SwarmSettings, SystemConfig};
+use crate::data::{Conditions, DataFolder, Manifest, RunData, config_sha256, seed_of_round};
 use crate::metrics::{Prediction, Summary};
 use crate::model::{Followers, Quorum, SystemName};
 use crate::systems::{System, system_of};
@@ -46,6 +47,7 @@ pub(super) struct Job {
     /// The data directory of this round.
     pub(super) data: DataFolder,
     pub(super) report: PathBuf,
+    pub(super) paths: Paths,
     pub(super) swarm: SwarmSettings,
     /// The source files of a user's own node.
     pub(super) sources: Vec<String>,
@@ -57,13 +59,6 @@ pub(super) struct Job {
 
 /// Nodes that consecutive runs of one experiment reuse.
 pub(super) type RunningNodes = Arc<Mutex<Option<SharedCluster>>>;
-
-/// Each round uses a different seed, so that the rounds show the variation between runs.
-fn seed_of_round(seed: u64, round: u32) -> u64 {
-    let offset = u64::from(round - 1);
-    // Wrap around after the largest seed.
-    if seed > MAX_SEED - offset { offset } else { seed + offset }
-}
 
 impl Job {
     pub(super) fn new(
@@ -85,6 +80,7 @@ impl Job {
         let has_constant_delays = experiment.network.has_constant_delays(experiment.followers.get());
         let planned = Experiment { quorums: quorums.clone(), ..experiment.clone() };
         let system = system_of(&planned).with_context(|| format!("experiment {name}"))?;
+        machine::check_workload(&experiment).with_context(|| format!("experiment {name}"))?;
         let first_round = DataFolder::for_experiment(&paths.data, name, &config.default);
         let data = first_round.round(round);
         let rounds = args.rounds;
@@ -105,6 +101,7 @@ impl Job {
             first_round,
             data,
             report,
+            paths: paths.clone(),
             swarm: config.swarm.clone(),
             // Proxies keep the seed that they started with, so random delays require new nodes in each round.
             shares_rounds: running.is_some() && has_constant_delays,
@@ -242,23 +239,44 @@ impl Job {
             return Ok(false);
         }
         let earlier = RunData::load(&path)?.manifest;
-        let now = config_sha256(&self.experiment.at(quorum))?;
-        let differences: Vec<&str> = [
-            (earlier.seed != self.experiment.seed, "seed"),
-            (earlier.config_sha256 != now, "configuration"),
-            (earlier.node_sha256 != backend.node_sha256(), "node binary"),
-            (earlier.backend.name != backend.name(), "backend"),
-        ]
-        .into_iter()
-        .filter_map(|(differs, what)| differs.then_some(what))
-        .collect();
-        if !differences.is_empty() {
-            bail!(
-                "{}: this run was made with another {}; run without --resume to repeat all runs",
-                path.display(),
-                differences.join(" and another ")
-            );
-        }
+        self.check_resumable(quorum, &earlier, backend.name(), backend.node_sha256())?;
         Ok(true)
+    }
+
+    /// Fails if `--resume` would refuse a saved run. A dry run prepares no backend, so it assumes that the node binary and
+    /// the choice of `auto` are unchanged.
+    pub(super) fn check_saved_runs(&self) -> anyhow::Result<()> {
+        for quorum in self.quorums.iter().filter(|quorum| self.data.run(**quorum).exists()) {
+            let earlier = Manifest::load(&self.data.run(*quorum))?;
+            let backend = match self.experiment.backend {
+                choice if choice == BackendChoice::Auto || choice == earlier.config.backend => {
+                    earlier.backend.name.clone()
+                }
+                choice => choice.to_string(),
+            };
+            self.check_resumable(*quorum, &earlier, &backend, earlier.node_sha256.clone())?;
+        }
+        Ok(())
+    }
+
+    fn check_resumable(
+        &self,
+        quorum: Quorum,
+        earlier: &Manifest,
+        backend: &str,
+        node_sha256: Option<String>,
+    ) -> anyhow::Result<()> {
+        let mut difference =
+            Conditions::of(earlier).difference(&Conditions::new(&self.experiment, backend, node_sha256));
+        let planned = Experiment { backend: earlier.config.backend, ..self.experiment.at(quorum) };
+        if difference.is_empty() && earlier.config_sha256 != config_sha256(&planned)? {
+            "another value of `quorums`, `expect`, `reads` or a credential".clone_into(&mut difference);
+        }
+        ensure!(
+            difference.is_empty(),
+            "{}: this run was made with {difference}; run without --resume to repeat all runs",
+            self.data.run(quorum).display()
+        );
+        Ok(())
     }
 }

@@ -3,16 +3,18 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use serde_json::json;
+
 use crate::catalog;
-use crate::commands::cli::Paths;
-use crate::commands::output::say;
+use crate::commands::cli::{Format, Paths};
+use crate::commands::output::{say, say_json};
 use crate::config::{Config, Experiment, ExperimentName, Section, sections};
 
 /// Longer purposes are truncated, so that each experiment fits on one line.
 const MAX_PURPOSE_CHARS: usize = 86;
 
 /// Prints the default experiment, then the rest of the user's file, then the built-in experiments.
-pub(super) fn print(config: &Config, paths: &Paths) {
+pub(super) fn print(config: &Config, paths: &Paths, format: Format) -> serde_json::Result<()> {
     let mut rows = Vec::new();
     if paths.config.exists() {
         // A pipe cannot be read a second time.
@@ -27,12 +29,19 @@ pub(super) fn print(config: &Config, paths: &Paths) {
         rows.push((entry.name.clone(), entry.purpose().unwrap_or_default().to_owned()));
     }
     rows.sort_by_key(|(name, _)| *name != config.default);
+    if format == Format::Json {
+        let entries = rows
+            .iter()
+            .map(|(name, purpose)| json!({ "name": name, "purpose": purpose, "default": *name == config.default }));
+        return say_json(&entries.collect::<Vec<_>>());
+    }
     let label =
         |name: &ExperimentName| if *name == config.default { format!("{name} (default)") } else { name.to_string() };
     let width = rows.iter().map(|(name, _)| label(name).len()).max().unwrap_or(0);
     for (name, purpose) in &rows {
         say!("{:<width$}  {}", label(name), truncate(purpose));
     }
+    Ok(())
 }
 
 /// The comment above the experiment, or a summary of its settings if there is no comment.

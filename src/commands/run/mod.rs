@@ -15,6 +15,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
 use futures_util::{StreamExt as _, stream};
+use labctl_core::suggestion::Suggestion;
 use labctl_run::machine;
 use labctl_run::measure::Turns;
 use serde::Serialize;
@@ -77,7 +78,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
         None => (experiments::read(paths)?, None),
     };
     if args.list {
-        list::print(&config, paths);
+        list::print(&config, paths, args.format)?;
         return Ok(Exit::Success);
     }
     let selected = select(&config, paths, args)?;
@@ -92,6 +93,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     jobs.iter().filter(|job| job.round == 1).for_each(|job| job.warn_of_impossible());
     let presentation = report::presentation(&args.presentation)?;
     if args.dry_run {
+        jobs.iter().filter(|_| args.resume).try_for_each(|job| job.check_saved_runs())?;
         jobs.iter().for_each(|job| say!("{}", job.describe(!args.no_report)));
         return Ok(Exit::Success);
     }
@@ -192,7 +194,8 @@ async fn run_job(
     }
     job.explain_impossible(&finished.runs);
     if !finished.nothing_written.is_empty() {
-        note!("no write succeeded: `labctl probe {}` shows one write and how its response is interpreted", job.name);
+        let probe = paths.suggest(Suggestion::new("probe").arg(&job.name).optional("--backend", args.backend));
+        note!("no write succeeded: `{probe}` shows one write and how its response is interpreted");
     }
     // An interruption during the report takes effect only now that the report is complete.
     if cancel.is_cancelled() {
@@ -293,7 +296,8 @@ fn save(
             // Earlier results are archived only after the new run has been written completely.
             let staged = data.stage(&path)?;
             if let Some((earlier, aside)) = placement.set_unlike_aside()? {
-                note!("moved previous results to {} ({earlier}); `labctl aside` lists the archives", aside.display());
+                let list = job.paths.suggest(Suggestion::new("aside"));
+                note!("moved previous results to {} ({earlier}); `{list}` lists the archives", aside.display());
             }
             if let Some(aside) = staged.put_in_place()? {
                 note!("moved the previous {} to {}", path.display(), aside.display());
