@@ -3,14 +3,13 @@
 use std::io::Write as _;
 use std::process::ExitCode;
 
-use clap::Parser;
 use clap::error::ContextValue;
 use labctl::commands::cli::Cli;
 use labctl::commands::{self, exit};
 use labctl_core::input::without_passwords;
 
 fn main() -> ExitCode {
-    let cli = match Cli::try_parse() {
+    let cli = match Cli::from_env() {
         Ok(cli) => cli,
         Err(error) => return commands::usage(&mask_passwords(error)).into(),
     };

@@ -6,6 +6,7 @@ mod check_consistency;
 mod check_history;
 pub mod cli;
 mod compare;
+mod completions;
 mod conformance;
 mod cover;
 mod doctor;
@@ -36,12 +37,11 @@ use std::process::{self, ExitCode};
 
 use anyhow::Context;
 use clap::CommandFactory;
-use clap_complete::{Shell, generate};
 use labctl_run::measure::remote;
 use rustix::process::geteuid;
 
+use self::output::note;
 pub use self::output::usage;
-use self::output::{note, say};
 use crate::clusters::{Supervision, supervise, supervise_session};
 use crate::commands::cli::{Cli, Command, Exit};
 use crate::systems::{program, run_filters};
@@ -85,7 +85,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Explore(args) => block_on(explore::run(&cli.paths, &args))?,
         Command::Compare(args) => compare::run(&args),
         Command::Validate => experiments::validate(&cli.paths),
-        Command::Completions { shell } => completions(shell),
+        Command::Completions { shell } => Ok(completions::print(shell)),
         Command::Man { folder } => manual(&folder),
         Command::Node | Command::Proxy | Command::Health | Command::Filter | Command::Supervise { .. } => {
             Ok(Exit::Success)
@@ -121,13 +121,6 @@ fn become_folder_owner() {
     labctl.env("HOME", env::temp_dir()).gid(socket.map_or(owner, |socket| socket.gid())).uid(owner);
     let error = labctl.exec();
     tracing::warn!("output files will be owned by root: cannot switch to user {owner}: {error}");
-}
-
-fn completions(shell: Shell) -> anyhow::Result<Exit> {
-    let mut script = Vec::new();
-    generate(shell, &mut Cli::command(), "labctl", &mut script);
-    say!("{}", String::from_utf8_lossy(&script).trim_end());
-    Ok(Exit::Success)
 }
 
 /// Writes a manual page for each command.

@@ -2,6 +2,7 @@
 
 mod advise;
 mod conformance;
+mod help;
 mod history;
 mod init;
 mod measure;
@@ -18,7 +19,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::str::FromStr;
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
 pub use self::advise::Advise;
@@ -45,6 +46,16 @@ pub struct Cli {
     pub paths: Paths,
     #[command(subcommand)]
     pub command: Command,
+}
+
+impl Cli {
+    /// Parses the arguments of this process.
+    ///
+    /// # Errors
+    /// As [`Parser::try_parse`], whose help text does not group the commands.
+    pub fn from_env() -> Result<Self, clap::Error> {
+        Self::from_arg_matches_mut(&mut help::with_groups(Self::command()).try_get_matches()?)
+    }
 }
 
 /// Exit codes. They are a public interface on which scripts and CI jobs rely.
@@ -98,7 +109,7 @@ pub struct Paths {
     pub report: PathBuf,
 }
 
-/// The subcommands, in the order in which the help lists them.
+/// The subcommands. `help.rs` groups them by task.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Run an experiment at each write quorum, and write the report
@@ -125,9 +136,10 @@ pub enum Command {
     Measure(Box<Measure>),
     /// Recommend a write quorum for your network and limits, without running a cluster
     Advise(Box<Advise>),
-    /// List or remove archived runs and reports
+    /// List or remove the archives of earlier runs and reports (alias: `archives`)
+    #[command(alias = "archives")]
     Aside(Aside),
-    /// Start a cluster for manual testing on ports 8080 to 8085 (LABCTL_UP_PORT sets the first port)
+    /// Start a cluster for manual testing, on the ports from 8080 or LABCTL_UP_PORT
     Up(Up),
     /// Stop the cluster started by `labctl up`, and clean up after killed runs
     Down,
@@ -222,8 +234,18 @@ impl FromStr for QuorumSelection {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        Self::read(text, |part| part.parse::<Quorum>().map_err(|error| format!("{error}; use `all` for every quorum")))
+        Self::read(text, parse_quorum)
     }
+}
+
+fn parse_quorum(text: &str) -> Result<Quorum, String> {
+    text.parse().map_err(|error| {
+        if text.starts_with(char::is_alphabetic) && text.len() > 2 && text.parse::<ExperimentName>().is_ok() {
+            format!("expected write quorums or `all`; to select an experiment, pass `-e {text}`")
+        } else {
+            format!("{error}; use `all` for every quorum")
+        }
+    })
 }
 
 impl FromStr for ExperimentSelection {
@@ -237,8 +259,6 @@ impl FromStr for ExperimentSelection {
 #[cfg(test)]
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test may panic")]
-
-    use clap::CommandFactory;
 
     use super::*;
 

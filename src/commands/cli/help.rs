@@ -1,0 +1,44 @@
+//! Groups the commands in `labctl --help` by task.
+
+use std::fmt::Write as _;
+
+use clap::Command;
+
+/// Each heading and its commands. A command that is not listed here appears under the last heading.
+const GROUPS: [(&str, &[&str]); 5] = [
+    ("Do the lab", &["run", "check-consistency", "report", "up", "down"]),
+    ("Test or grade your own node", &["init", "probe", "conformance"]),
+    ("Choose a write quorum", &["measure", "advise", "explore"]),
+    ("Analyze results", &["compare", "staleness", "check-history"]),
+    ("Maintenance", &["validate", "doctor", "aside", "completions"]),
+];
+
+/// Replaces clap's flat list of subcommands.
+pub(super) fn with_groups(labctl: Command) -> Command {
+    let heading = *labctl.get_styles().get_header();
+    let literal = *labctl.get_styles().get_literal();
+    let visible: Vec<&Command> = labctl.get_subcommands().filter(|command| !command.is_hide_set()).collect();
+    let width = visible.iter().map(|command| command.get_name().len()).max().unwrap_or(0);
+    let mut list = String::new();
+    for (index, (title, _)) in GROUPS.iter().enumerate() {
+        let _ = writeln!(list, "{heading}{title}:{heading:#}");
+        let mut members: Vec<_> = visible.iter().filter(|command| position(command).0 == index).collect();
+        members.sort_by_key(|command| position(command));
+        for command in members {
+            let (name, about) = (command.get_name(), command.get_about().cloned().unwrap_or_default());
+            let _ = writeln!(list, "  {literal}{name:<width$}{literal:#}  {about}");
+        }
+        list.push('\n');
+    }
+    labctl.help_template(format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{list}{heading}Options:{heading:#}\n{{options}}{{after-help}}"
+    ))
+}
+
+/// The index of a command's group, and of the command within it.
+fn position(command: &Command) -> (usize, usize) {
+    let mut groups = GROUPS.iter().enumerate();
+    let listed = groups
+        .find_map(|(group, (_, names))| Some((group, names.iter().position(|name| *name == command.get_name())?)));
+    listed.unwrap_or((GROUPS.len() - 1, usize::MAX))
+}
