@@ -1,13 +1,13 @@
 //! Compatibility with earlier releases. `tests/released` contains the commands and data of 4139a31, and its
-//! subdirectory `3f7e86c0` contains the additions of that release. These files are never regenerated.
+//! subdirectories `3f7e86c0` and `ea6f5abe` contain the additions of those releases. These files are never regenerated.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use clap::Parser as _;
+use clap::{CommandFactory as _, Parser as _};
 use labctl::commands::cli::Cli;
-use labctl::config::Config;
+use labctl::config::{Config, Marking};
 use labctl::data::config_sha256;
 use labctl::systems::KINDS;
 use serde_json::Value;
@@ -105,14 +105,13 @@ fn collect_fields(value: &Value, path: &str, fields: &mut BTreeSet<String>) {
 
 /// Each paragraph of `fields` starts with a command or a file name. Its other lines give the path of a JSON object and
 /// that object's fields, or `$` and the columns of a CSV file.
-#[test]
-fn columns_and_fields_of_3f7e86c0_are_kept() {
-    let lab = Lab::new(&fs::read_to_string(released("3f7e86c0/experiments.toml")).unwrap());
+fn assert_fields_are_kept(release: &str) {
+    let lab = Lab::new(&fs::read_to_string(released(release).join("experiments.toml")).unwrap());
     let mut missing = Vec::new();
-    for paragraph in fs::read_to_string(released("3f7e86c0/fields")).unwrap().split("\n\n") {
+    for paragraph in fs::read_to_string(released(release).join("fields")).unwrap().split("\n\n") {
         let (source, expected) = paragraph.split_once('\n').unwrap();
         let output = match source.strip_prefix("labctl ") {
-            Some(args) => lab.ok(&args.split(' ').collect::<Vec<_>>()),
+            Some(args) => lab.run(&args.split(' ').collect::<Vec<_>>()).stdout,
             None => lab.read(source),
         };
         if source.ends_with(".csv") {
@@ -129,4 +128,85 @@ fn columns_and_fields_of_3f7e86c0_are_kept() {
         }
     }
     assert!(missing.is_empty(), "{missing:#?}");
+}
+
+#[test]
+fn columns_and_fields_of_3f7e86c0_are_kept() {
+    assert_fields_are_kept("3f7e86c0");
+}
+
+#[test]
+fn columns_and_fields_of_ea6f5abe_are_kept() {
+    assert_fields_are_kept("ea6f5abe");
+}
+
+/// Each line of `options` has a command, an option, and the option's short form, default and accepted values.
+#[test]
+fn options_keep_their_defaults_and_values() {
+    let mut labctl = Cli::command();
+    labctl.build();
+    for line in fs::read_to_string(released("ea6f5abe/options")).unwrap().lines() {
+        let words: Vec<&str> = line.split(' ').collect();
+        let mut options = labctl.find_subcommand(words[0]).unwrap().get_arguments();
+        let option = options.find(|option| option.get_long() == Some(words[1])).ok_or(line).unwrap();
+        let mut facts: Vec<String> = option.get_short().iter().map(|short| format!("short={short}")).collect();
+        facts.extend(option.get_default_values().iter().map(|value| format!("default={}", value.display())));
+        facts.extend(option.get_possible_values().iter().map(|value| format!("value={}", value.get_name())));
+        assert!(words[2..].iter().all(|word| facts.iter().any(|fact| fact == word)), "{line}, but now {facts:?}");
+    }
+}
+
+/// The hash covers every default of an experiment and of its system.
+#[test]
+fn settings_keep_their_defaults() {
+    let config = Config::read(&released("ea6f5abe/defaults.toml"), &KINDS).unwrap();
+    let hashes =
+        config.experiments.iter().map(|(name, settings)| format!("{name} {}\n", config_sha256(settings).unwrap()));
+    assert_eq!(hashes.collect::<String>(), fs::read_to_string(released("ea6f5abe/configurations")).unwrap());
+}
+
+#[test]
+fn checks_keep_their_default_points() {
+    for line in fs::read_to_string(released("ea6f5abe/points")).unwrap().lines() {
+        let (check, points) = line.split_once(' ').unwrap();
+        let check = serde_json::from_value(check.into()).unwrap();
+        assert_eq!(Marking::default().points(check, true).to_string(), points, "{line}");
+    }
+}
+
+/// Collects each string that the schema enumerates, as `PATH VALUE`.
+fn collect_values(schema: &Value, node: &Value, path: &str, values: &mut BTreeSet<String>) {
+    let Some(node) = node.as_object() else { return };
+    for (keyword, child) in node {
+        let items = child.as_array().map_or(std::slice::from_ref(child), Vec::as_slice);
+        match keyword.as_str() {
+            "enum" | "const" => {
+                values.extend(items.iter().filter_map(Value::as_str).map(|value| format!("{path} {value}")))
+            }
+            "$ref" => collect_values(schema, schema.pointer(&child.as_str().unwrap()[1..]).unwrap(), path, values),
+            "oneOf" | "anyOf" | "allOf" => items.iter().for_each(|item| collect_values(schema, item, path, values)),
+            "items" => collect_values(schema, child, &format!("{path}[]"), values),
+            "additionalProperties" => collect_values(schema, child, &format!("{path}.*"), values),
+            "properties" => {
+                for (name, property) in child.as_object().unwrap() {
+                    collect_values(schema, property, &format!("{path}.{name}"), values);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Each line of `values` has the path of a field in `summary.json`, and the field's values.
+#[test]
+fn enumerated_values_of_the_summary_are_kept() {
+    let schema = fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("schema/summary.schema.json")).unwrap();
+    let (schema, mut current) = (serde_json::from_slice(&schema).unwrap(), BTreeSet::new());
+    collect_values(&schema, &schema, "$", &mut current);
+    for line in fs::read_to_string(released("ea6f5abe/values")).unwrap().lines() {
+        let (path, values) = line.split_once(' ').unwrap();
+        for value in values.split(' ') {
+            assert!(current.contains(&format!("{path} {value}")), "{path} lost the value {value}");
+        }
+    }
 }
