@@ -7,6 +7,7 @@ mod catalog;
 mod checking;
 mod comparing;
 mod configuration;
+mod credentials;
 mod docker;
 mod documentation;
 mod environment;
@@ -20,7 +21,9 @@ mod integration;
 mod interruption;
 mod measuring;
 mod output;
+mod output_files;
 mod overrides;
+mod oversized;
 #[cfg(target_os = "linux")]
 mod processes;
 mod proxies;
@@ -31,7 +34,9 @@ mod simulation;
 mod spreadsheets;
 mod staleness;
 mod stored;
+mod suggestions;
 mod surroundings;
 mod untraced;
+mod usage;
 
 use labctl_test_support::{broken, fake_docker, lab, program};

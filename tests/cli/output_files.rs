@@ -1,0 +1,58 @@
+//! Output options with special destinations, and files that labctl must not destroy.
+
+use std::fs;
+
+use crate::lab::{Lab, SMALL, files};
+
+const HISTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/history.csv");
+
+#[test]
+fn an_output_option_writes_to_standard_output_and_to_descriptors() {
+    let lab = Lab::new(SMALL);
+    fs::copy(HISTORY, lab.path("h.csv")).unwrap();
+    let results = lab.run(&["check-history", "h.csv", "--export-jepsen", "file.edn"]).stdout;
+    let export = lab.read("file.edn");
+    for destination in ["-", "/dev/stdout"] {
+        let ended = lab.run(&["check-history", "h.csv", "--export-jepsen", destination]);
+        assert_eq!(ended.stdout, export, "{destination}");
+        assert!(ended.stderr.contains(&results), "{}", ended.stderr);
+    }
+    assert!(!lab.path("-").exists());
+    lab.shell("echo first >log; labctl check-history h.csv --export-jepsen /dev/fd/3 3>>log");
+    assert_eq!(lab.read("log"), format!("first\n{export}"));
+    assert_eq!(lab.run(&["check-history", "h.csv", "--export-jepsen", "/dev/null"]).stdout, results);
+}
+
+#[test]
+fn a_figure_never_replaces_saved_data() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "1", "--backend", "sim", "--no-report"]);
+    let saved = files(&lab.path("data"));
+    let ended = lab.run(&["compare", "data", "data", "--figure", "data/W1/writes.csv"]);
+    assert_eq!(ended.code, Some(2), "{ended:?}");
+    assert!(ended.stderr.contains("would overwrite the input data/W1"), "{}", ended.stderr);
+    assert_eq!(files(&lab.path("data")), saved);
+}
+
+#[test]
+fn an_edited_report_is_archived_and_survives_the_removal_of_archives() {
+    let lab = Lab::new(&SMALL.replace("quorums = [1, 3]", "quorums = [1]"));
+    lab.ok(&["run", "all", "--backend", "sim"]);
+    let generated = lab.read("report/report.md");
+    lab.edit("report/report.md", |text| text + "My conclusion.\n");
+    let ended = lab.run(&["report"]);
+    assert!(ended.stderr.contains("archived the previous report in report/aside.1"), "{ended:?}");
+    assert_eq!(lab.read("report/report.md"), generated);
+    let removal = lab.run(&["archives", "--remove", "all"]);
+    assert!(removal.stderr.contains("kept report/aside.1: it contains report.md, which"), "{removal:?}");
+    assert!(lab.read("report/aside.1/report.md").ends_with("My conclusion.\n"));
+}
+
+#[test]
+fn a_hidden_copy_of_a_run_is_kept() {
+    let lab = Lab::new(SMALL);
+    let run = "labctl run 3 --backend sim --no-report";
+    let ended = lab.shell(&format!("{run} && cp -R data/W3 data/.W3-backup && {run}"));
+    assert_eq!(ended.code, Some(0), "{ended:?}");
+    assert_eq!(files(&lab.path("data/.W3-backup")), files(&lab.path("data/W3")));
+}

@@ -1,0 +1,36 @@
+//! Requests and files that are refused before they can exhaust the memory.
+
+use std::fs::File;
+
+use crate::lab::{Lab, SMALL};
+
+#[test]
+fn an_oversized_grid_is_refused() {
+    let list = (1..=1000).map(|number| number.to_string()).collect::<Vec<_>>().join(",");
+    let ended = Lab::new(SMALL).run(&["explore", "--keys", &list, "--writes", &list, "--max-delay-ms", &list]);
+    assert_eq!(ended.code, Some(2), "{ended:?}");
+    assert!(ended.stderr.contains("the grid has up to 3000000000 points, and the limit is 100000"), "{ended:?}");
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_workload_that_exceeds_the_memory_limit_is_refused() {
+    let lab = Lab::new(SMALL);
+    for command in ["run 1 --backend sim --dry-run", "explore --quorums 1"] {
+        let ended = lab.shell(&format!("ulimit -v 16000000; labctl {command} --writes 10000000 --followers 99"));
+        assert_eq!(ended.code, Some(5), "{ended:?}");
+        assert!(ended.stderr.contains("10000000 writes need about 39196 MiB of memory"), "{ended:?}");
+    }
+}
+
+#[test]
+fn an_oversized_file_in_a_run_is_refused() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "1", "--backend", "sim", "--no-report"]);
+    for (file, expected) in [("f1.json", "larger than the limit"), ("writes.csv", "longer than the limit")] {
+        File::options().write(true).open(lab.path("data/W1").join(file)).unwrap().set_len(3 << 30).unwrap();
+        let ended = lab.run(&["check-consistency"]);
+        assert_eq!(ended.code, Some(2), "{ended:?}");
+        assert!(ended.stderr.contains(file) && ended.stderr.contains(expected), "{ended:?}");
+    }
+}
