@@ -69,7 +69,7 @@ fn redis_is_best_effort_and_its_timeout_fits_the_network() {
 fn kafka_waits_for_the_slowest_follower_and_is_marked_as_untested() {
     let advice = with_p99(cluster("kafka", [1.0, 9.0].map(steady)), 10.0);
     assert_eq!(advice.rows[0].latency.median.ms, Some(9.0));
-    assert!(advice.recommendation().contains("follows the Kafka documentation"));
+    assert!(advice.recommendation().contains("follow the Kafka documentation"));
 }
 
 #[test]

@@ -49,7 +49,7 @@ impl Advice {
             lines.push(format!("{}: {}", store.title, self.setting().unwrap_or("no safe setting can be given yet.")));
             if !store.tested {
                 lines.push(format!(
-                    "- This follows the {} documentation and was not tested on a real server.",
+                    "- The steps follow the {} documentation and were not tested on a real server.",
                     store.title
                 ));
             }

@@ -7,7 +7,8 @@ use super::rules::Rules;
 pub(super) const KAFKA: StoreModel = StoreModel {
     words: "min.insync.replicas = W + 1",
     remark: "a write waits for every in-sync replica, so the slowest one determines the latency at any W",
-    successor: "the controller chooses an in-sync replica, which has every acknowledged write",
+    successor: "the controller chooses an in-sync replica or, since Kafka 4, an eligible leader replica. Both have every \
+                acknowledged write, but the last known leader, which is the last resort, may not",
     system: None,
     ..StoreModel::new("kafka", "Kafka", Rules::InSyncSet, instructions)
 };
@@ -23,7 +24,8 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
             "Every producer must use acks=all, and unclean.leader.election.enable must be false.".to_owned(),
             "The controller quorum must survive the same failures as the brokers.".to_owned(),
             "Brokers acknowledge before they flush, so a power failure on all replicas can lose writes.".to_owned(),
-            "After a follower fails, writes stall until it leaves the in-sync set (replica.lag.time.max.ms)."
+            "Writes stall until a failed follower leaves the in-sync set: after broker.session.timeout.ms if it \
+             crashed, or after replica.lag.time.max.ms if it lags."
                 .to_owned(),
         ],
         prepare: vec![Leader.step(

@@ -19,7 +19,7 @@ use std::str::FromStr;
 #[doc(hidden)]
 pub use self::definition::StoreModel as StoreWords;
 pub use self::definition::{AskedQuorum, Instructions, SettingRequest, Step, StoreModel, Target};
-pub use self::postgres::check_standby_name;
+pub use self::postgres::{check_standby_name, quote_standby_name};
 pub use self::rules::Rules;
 use super::accepted::{Accepted, either};
 

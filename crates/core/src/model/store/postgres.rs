@@ -9,7 +9,9 @@ use super::rules::Rules;
 pub(super) const POSTGRES: StoreModel = StoreModel {
     words: "ANY W (...)",
     remark: "a commit waits until W of the named standbys have flushed it to disk",
-    successor: "promote the standby with the highest `pg_last_wal_receive_lsn()`",
+    // After a restart, the receive position falls back to the start of the WAL segment.
+    successor: "promote the standby with the highest `greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())`, \
+                after any restarted standby has replayed its WAL",
     selects_followers: true,
     needs_names: true,
     tested: true,
@@ -17,11 +19,14 @@ pub(super) const POSTGRES: StoreModel = StoreModel {
 };
 
 const LIST_STANDBYS: &str = "SELECT application_name, client_addr, state FROM pg_stat_replication;";
+const LIST_OVERRIDES: &str = "SELECT * FROM pg_db_role_setting WHERE setconfig::text LIKE '%synchronous_commit%';";
+const PRINT_UNDO: &str = "SELECT format('ALTER SYSTEM SET %s = %L;', name, setting) FROM pg_settings \
+                          WHERE name = 'synchronous_standby_names' AND sourcefile LIKE '%.auto.conf';";
 const RELOAD: &str = "SELECT pg_reload_conf();";
 
 fn instructions(request: &SettingRequest<'_>) -> Instructions {
     let Some(names) = request.names.filter(|names| are_usable(names)) else { return naming_instructions() };
-    let list = names.iter().map(|name| identifier(name)).collect::<Vec<_>>().join(", ");
+    let list = names.iter().map(|name| quote_standby_name(name)).collect::<Vec<_>>().join(", ");
     let setting = format!("synchronous_standby_names = 'ANY {} ({})'", request.quorum, list.replace('\'', "''"));
     Instructions {
         conditions: vec![
@@ -29,15 +34,18 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
                 "Commits block, with no timeout, unless at least {} of the named standbys can respond.",
                 request.quorum
             ),
-            "If Patroni or a Kubernetes operator manages this setting, change it there instead.".to_owned(),
+            "If Patroni or an operator manages the cluster, do not run these steps: ALTER SYSTEM can disable its \
+             failover. Use `labctl measure`, which detects the manager."
+                .to_owned(),
             "The setting is not replicated. Before promoting a standby, set it there with the other names.".to_owned(),
         ],
         prepare: vec![
             Leader.step("On the primary, check that each name is listed once, as streaming:", &[LIST_STANDBYS]),
             Leader.step(
-                "Note the current names, and check that synchronous_commit is on or remote_apply:",
-                &["SHOW synchronous_standby_names;", "SHOW synchronous_commit;"],
+                "Check that synchronous_commit is on or remote_apply, also for each role and database:",
+                &["SHOW synchronous_commit;", LIST_OVERRIDES],
             ),
+            Leader.step("As a superuser, run this query, and keep any statement that it prints:", &[PRINT_UNDO]),
         ],
         apply: vec![Leader.step("On the primary, as a superuser:", &[&format!("ALTER SYSTEM SET {setting};"), RELOAD])],
         verify: vec![Leader.step(
@@ -45,7 +53,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
             &["SELECT application_name, sync_state FROM pg_stat_replication;"],
         )],
         undo: vec![Leader.step(
-            "Set the names that you noted, or revert to postgresql.conf (works while commits block):",
+            "If Prepare printed a statement, run it in place of the RESET. This works while commits block:",
             &["ALTER SYSTEM RESET synchronous_standby_names;", RELOAD],
         )],
         setting: Some(setting),
@@ -57,7 +65,7 @@ fn naming_instructions() -> Instructions {
         conditions: vec!["The setting needs a distinct application_name for each standby. A wrong name blocks all commits.".to_owned()],
         prepare: vec![
             Leader.step("On the primary, look up the names:", &[LIST_STANDBYS]),
-            Followers.step("If a name is walreceiver or is not unique, add application_name=NAME to that standby's primary_conninfo and reload it.", &[]),
+            Followers.step("If a name is walreceiver or is not unique, add application_name=NAME to that standby's primary_conninfo. Then reload the standby, or restart it on PostgreSQL 12 and older.", &[]),
         ],
         ..Instructions::default()
     }
@@ -86,7 +94,8 @@ fn are_usable(names: &[String]) -> bool {
     names.iter().all(|name| check_standby_name(name).is_ok() && seen.insert(name.to_ascii_lowercase()))
 }
 
-fn identifier(name: &str) -> String {
+/// A name as it is written in `synchronous_standby_names`, quoted if necessary.
+pub fn quote_standby_name(name: &str) -> String {
     let is_plain = name.starts_with(|c: char| c.is_ascii_lowercase() || c == '_')
         && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_')
         && !matches!(name, "any" | "first");

@@ -28,7 +28,7 @@ fn instructions(request: &SettingRequest<'_>) -> Instructions {
         prepare: vec![
             Leader.step(format!("On the primary, check that connected_slaves is {followers}:"), &["INFO replication"]),
             AllNodes.step(
-                "On every node, check the persistence settings and that the priorities are equal:",
+                "On every node, check the persistence settings and that the priorities are equal and not 0:",
                 &["CONFIG GET append*", "CONFIG GET replica-priority"],
             ),
         ],
