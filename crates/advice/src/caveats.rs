@@ -5,7 +5,7 @@ use labctl_core::model::store::Rules;
 use labctl_metrics::in_three_digits;
 use labctl_report::number::{count, listed};
 
-use crate::evaluate::QuorumRow;
+use crate::evaluate::{QuorumRow, median};
 use crate::latency::Pairing;
 use crate::question::{Basis, Question};
 use crate::replica::Replica;
@@ -13,17 +13,17 @@ use crate::replica::Replica;
 /// The smallest sample whose maximum exceeds the true median with 95% confidence: 0.5^5 < 0.05.
 const MIN_SAMPLES_FOR_MEDIAN: u64 = 5;
 
-/// The conditions under which the recommended row meets the limits.
-pub(crate) fn conditions(question: &Question, row: &QuorumRow, nearest: Option<&Replica>) -> Vec<String> {
-    let voters = question.voters();
-    let selection = (voters.len() < question.replicas.len()).then(|| {
+/// The conditions under which `row`, a quorum of the `voters`, meets the limits.
+pub fn conditions(question: &Question, voters: &[&Replica], row: &QuorumRow) -> Vec<String> {
+    let nearest = voters.iter().min_by(|a, b| median(a).lower_ms.total_cmp(&median(b).lower_ms));
+    let selection = (question.voters().len() < question.replicas.len()).then(|| {
         format!(
             "Count only the followers outside the leader's zone: {}. Choose them again after a failover.",
             listed(voters.iter().map(|voter| &voter.label))
         )
     });
     let degraded = nearest.and_then(|nearest| degraded_latency(question, row, &nearest.label));
-    [selection, failover(question, row), remote_zone_outage(question, row), degraded, small_sample(question)]
+    [selection, failover(question, row), remote_zone_outage(question, voters, row), degraded, small_sample(question)]
         .into_iter()
         .flatten()
         .collect()
@@ -33,6 +33,7 @@ fn failover(question: &Question, row: &QuorumRow) -> Option<String> {
     let compared = row.followers - row.quorum + 1;
     let applies = question.limits.survive.is_some()
         && question.limits.successor == Successor::Best
+        && !question.has_manager
         && !question.rules().leader_moves();
     (applies && compared > 1).then(|| {
         format!(
@@ -43,8 +44,8 @@ fn failover(question: &Question, row: &QuorumRow) -> Option<String> {
 }
 
 /// With a fixed leader, `survive = "zone"` covers the leader's zone. Losing another zone loses no data but may stop writes.
-fn remote_zone_outage(question: &Question, row: &QuorumRow) -> Option<String> {
-    let zones = question.zones(&question.voters());
+fn remote_zone_outage(question: &Question, voters: &[&Replica], row: &QuorumRow) -> Option<String> {
+    let zones = question.zones(voters);
     let mut critical = zones.names();
     critical.retain(|zone| {
         question.leader_zone.as_deref() != Some(zone)

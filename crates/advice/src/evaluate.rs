@@ -50,7 +50,6 @@ pub(crate) struct Evaluator<'a> {
     without_nearest: Group<'a>,
     /// The labels of the followers that lost most of their probes.
     unresponsive: Vec<&'a str>,
-    pub(crate) nearest: Option<&'a Replica>,
 }
 
 struct Group<'a> {
@@ -70,9 +69,10 @@ impl<'a> Evaluator<'a> {
             .map(|(voter, _)| voter.label.as_str())
             .collect();
         let mut others = voters.to_vec();
-        let nearest =
-            medians.into_iter().enumerate().min_by(|a, b| a.1.total_cmp(&b.1)).map(|(index, _)| others.remove(index));
-        Self { question, all: group(voters.to_vec()), without_nearest: group(others), unresponsive, nearest }
+        if let Some((nearest, _)) = medians.into_iter().enumerate().min_by(|a, b| a.1.total_cmp(&b.1)) {
+            others.remove(nearest);
+        }
+        Self { question, all: group(voters.to_vec()), without_nearest: group(others), unresponsive }
     }
 
     pub(crate) fn pairing(&self) -> Pairing {
@@ -81,7 +81,7 @@ impl<'a> Evaluator<'a> {
 
     pub(crate) fn row(&self, quorum: u32) -> QuorumRow {
         let (limits, rules) = (&self.question.limits, self.question.rules());
-        let latency = self.latency(&self.all, quorum);
+        let latency = self.allow_for_polling(self.latency(&self.all, quorum), quorum);
         let rounds = self.question.rounds(quorum);
         let zones = self.question.zones(&self.all.replicas);
 
@@ -108,6 +108,31 @@ impl<'a> Evaluator<'a> {
             measured_loss,
             limits: self.check_limits(&facts, &FailureContext { rules, zones: &zones, measured_loss }),
         }
+    }
+
+    /// Widens an estimate to its lower bound if it exceeds a limit by less than the polling error.
+    fn allow_for_polling(&self, mut latency: WriteLatency, quorum: u32) -> WriteLatency {
+        let Question { earliest, limits, .. } = self.question;
+        let bounds: Vec<&Replica> =
+            earliest.iter().filter(|bound| self.all.replicas.iter().any(|voter| voter.label == bound.label)).collect();
+        if limits.median_ms.or(limits.p99_ms).is_none()
+            || bounds.len() != self.all.replicas.len()
+            || !(1..=bounds.len()).contains(&(quorum as usize))
+        {
+            return latency;
+        }
+        let lowest = Sampled::new(&bounds).latency(quorum as usize);
+        for (estimate, lowest, limit) in
+            [(&mut latency.median, lowest.median, limits.median_ms), (&mut latency.p99, lowest.p99, limits.p99_ms)]
+        {
+            if limit.is_some_and(|limit| (lowest.lower_ms..estimate.lower_ms).contains(&limit.get())) {
+                estimate.lower_ms = lowest.lower_ms;
+                estimate.uncertainty.get_or_insert_with(|| {
+                    "the limit is within the polling error; measure from a machine closer to the primary".to_owned()
+                });
+            }
+        }
+        latency
     }
 
     /// The store's rules assume healthy followers. An unresponsive follower has already used up one tolerated failure.

@@ -21,6 +21,7 @@ pub mod sources;
 #[cfg(test)]
 mod tests;
 
+pub use caveats::conditions;
 pub use evaluate::{QuorumRow, evaluate};
 pub use experiment::experiment_toml;
 pub use latency::{Estimate, WriteLatency};

@@ -20,6 +20,13 @@ pub const MAX_FOLLOWERS: usize = 25;
 #[error("{0}")]
 pub struct AdviceError(pub(crate) String);
 
+impl AdviceError {
+    /// An error for a caller that validates its own part of the input.
+    pub fn new(message: impl Into<String>) -> Self {
+        Self(message.into())
+    }
+}
+
 /// A cluster and the limits that it must meet.
 #[derive(Debug, Clone, Default)]
 pub struct Question {
@@ -32,6 +39,10 @@ pub struct Question {
     pub reorders: bool,
     /// The labels of stalled followers. They are not among the `replicas`, but a failover could still promote one.
     pub stalled: Vec<String>,
+    /// Lower bounds for round trips that were found by polling: the same followers, timed by the preceding poll.
+    pub earliest: Vec<Replica>,
+    /// Whether a cluster manager chooses the follower to promote, so that the user needs no rule for it.
+    pub has_manager: bool,
     /// Whether the round trips include the followers' disk flush.
     pub includes_disk: bool,
     /// Sentences to print directly below the recommendation.
@@ -63,7 +74,7 @@ impl Question {
                 "--work cannot be used with saved runs, whose latencies already include it".to_owned(),
             ));
         }
-        self.replicas.iter_mut().for_each(|replica| replica.delay.lengthen(work));
+        self.replicas.iter_mut().chain(&mut self.earliest).for_each(|replica| replica.delay.lengthen(work));
         self.notes.push(format!("Every round trip includes {work} ms of disk and processing time (--work)."));
         Ok(())
     }
@@ -190,7 +201,7 @@ impl Question {
     ///
     /// An acknowledgement from the leader's zone does not help to survive that zone. If the store can ignore it, a smaller W
     /// is just as durable and no slower.
-    pub(crate) fn voters(&self) -> Vec<&Replica> {
+    pub fn voters(&self) -> Vec<&Replica> {
         let is_remote = |replica: &Replica| replica.zone != self.leader_zone;
         let remote_only = self.limits.survive == Some(Survive::Zone)
             && self.store.is_some_and(|store| store.selects_followers)

@@ -10,7 +10,7 @@ use crate::question::{AdviceError, Basis, Question};
 use crate::replica::Replica;
 
 /// A recommendation and the evidence for it.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Advice {
     /// The recommended W. `None` if there are no limits, or no W is known to meet them.
     pub quorum: Option<u32>,
@@ -73,7 +73,7 @@ pub fn advise(question: &Question) -> Result<Advice, AdviceError> {
 
     let mut conditions = question.warnings.clone();
     conditions.extend(instructions.iter().flat_map(|instructions| instructions.conditions.clone()));
-    conditions.extend(chosen.into_iter().flat_map(|row| caveats::conditions(question, row, evaluator.nearest)));
+    conditions.extend(chosen.into_iter().flat_map(|row| caveats::conditions(question, &voters, row)));
     Ok(Advice {
         quorum: chosen.map(|row| row.quorum),
         is_measured: matches!(question.basis, Basis::Runs(_)),
