@@ -42,8 +42,10 @@ fn measure(
     schedule: Schedule,
     cancel: CancellationToken,
 ) -> anyhow::Result<Exit> {
-    let sampler = Sampler::connect(database, cancel).with_context(|| database.address())?;
-    Assessment::check_arguments(sampler.measurement(), &limits(args), &args.zone)?;
+    // A check can fail without any working replica. Every other result needs one.
+    let connect = if args.check { Sampler::open } else { Sampler::connect };
+    let sampler = connect(database, cancel).with_context(|| database.address())?;
+    Assessment::check_arguments_excluding(sampler.measurement(), &limits(args), &args.zone, &args.exclude)?;
     if !args.no_save {
         [&paths.data, &paths.report].into_iter().try_for_each(|root| check_writable(&root.join(DIRECTORY)))?;
     }
@@ -55,11 +57,15 @@ fn measure(
         outcome.with_context(|| database.address())?;
     }
 
-    let assessment = Assessment::new(&measurement, &limits(args), &args.zone)?;
+    let assessment = Assessment::excluding(&measurement, &limits(args), &args.zone, &args.exclude)?;
+    let verdict = assessment.current.verdict();
+    if !(args.check && matches!(verdict, Some(LimitVerdict::Fails(_)))) {
+        measurement.require_replica().with_context(|| database.address())?;
+    }
     present(&assessment, saved.as_deref(), paths, args.format)?;
-    Ok(match assessment.current.verdict() {
+    Ok(match verdict {
         _ if is_interrupted => Exit::Interrupted,
-        _ if !args.check => advise::exit_code(&assessment.advice),
+        _ if !args.check => advise::assessment_exit_code(&assessment),
         Some(LimitVerdict::Passes) => Exit::Success,
         Some(LimitVerdict::Fails(_)) => Exit::Expectation,
         Some(LimitVerdict::NotJudged(_)) | None => Exit::Incomplete,

@@ -148,3 +148,19 @@ fn saved_runs_are_checked_against_the_current_limits() {
     assert!(result.stdout.contains("No W meets your limits."), "{}", result.stdout);
     assert!(lab.read("report/answer.csv").lines().nth(1).unwrap().split(',').nth(7) == Some("fails"));
 }
+
+#[test]
+fn the_experiment_can_be_named_with_the_usual_option() {
+    let lab = Lab::new("[experiment.quorum]\nfollowers = 2\n");
+    let positional = lab.ok(&words("advise quorum --survive 1"));
+    assert_eq!(lab.ok(&words("advise -e quorum --survive 1")), positional);
+    assert_eq!(lab.run(&words("advise quorum -e quorum")).code, Some(2));
+}
+
+#[test]
+fn an_output_never_replaces_the_round_trips() {
+    let lab = Lab::new("");
+    write(&lab, "pings.txt", &pings());
+    assert_eq!(lab.run(&words("advise --ping pings.txt --figure pings.txt")).code, Some(2));
+    assert_eq!(lab.read("pings.txt"), pings());
+}

@@ -40,8 +40,12 @@ fn errors_and_dry_runs_do_not_print_the_password() {
 fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
     let (lab, site) = (Lab::new(""), Site::default());
     let primary = Redis::start(&site, "");
-    let _replicas = [primary.add_replica(0), primary.add_replica(5)];
     let url = primary.tls_url();
+    measure(&lab, &format!("{url} --no-save --survive 1"), 3);
+    let blocked = measure(&lab, &format!("{url} --no-save --survive 1 --check --wait 1 --format json"), 1);
+    assert_eq!(serde_json::from_str::<Value>(&blocked.stdout).unwrap()["current"]["blocked"], true);
+
+    let _replicas = [primary.add_replica(0), primary.add_replica(5)];
     for (arguments, code) in [
         ("--survive 1", 0),
         ("--survive 2", 1),
@@ -49,6 +53,7 @@ fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
         ("--survive 1 --check --wait 1", 0),
         ("--p99 9s --check", 4),
         ("--survive zone", 2),
+        ("--exclude db2", 2),
     ] {
         measure(&lab, &format!("{url} --duration 0.1s --no-save {arguments}"), code);
     }
@@ -57,11 +62,9 @@ fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
     primary.cli("CONFIG RESETSTAT");
     let mut command = lab.command(&["measure", &url, "--survive=1", "--format=json"]);
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    wait_until("a second write", || {
-        primary
-            .cli("INFO commandstats")
-            .split_once("cmdstat_set:calls=")
-            .is_some_and(|(_, calls)| !calls.starts_with("1,"))
+    wait_until("ten writes", || {
+        let statistics = primary.cli("INFO commandstats");
+        statistics.split_once("cmdstat_set:calls=").is_some_and(|(_, calls)| calls.find(',') > Some(1))
     });
     kill_process(Pid::from_child(&child), Signal::INT).unwrap();
     let ended = Ended::from(child.wait_with_output().unwrap());
@@ -72,6 +75,6 @@ fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
     let advised: Value = serde_json::from_str(&advised).unwrap();
     assert_eq!((&advised["quorums"], &advised["setting"]), (&measured["quorums"], &measured["setting"]));
     let page = lab.read(measured["report"].as_str().unwrap());
-    assert!(page.contains("<svg") && page.contains("stopped early: interrupted"));
+    assert!(page.contains("stopped early: interrupted"));
     assert!(files(&lab.path("")).iter().all(|(_, content)| !String::from_utf8_lossy(content).contains(PASSWORD)));
 }

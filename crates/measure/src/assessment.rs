@@ -1,20 +1,23 @@
-//! The result of a measurement: the current setting first, and then the advice.
+//! The result of a measurement: a verdict on the current setting, and the smallest change if it does not pass.
 
-use labctl_advice::{Advice, AdviceError, Estimate, Question, WriteLatency, advise};
-use labctl_core::config::Expect;
-use labctl_metrics::{JudgedLimit, LimitVerdict, in_three_digits};
-use labctl_report::number::{capitalized, count, listed};
-use serde_json::{Value, json};
+use labctl_advice::{Advice, AdviceError, Question, advise};
+use labctl_core::config::{Expect, Survive};
+use labctl_core::model::store::Instructions;
+use labctl_report::number::capitalized;
 
-use crate::current::Current;
-use crate::measurement::{Measurement, Round};
+use crate::configuration::{Advisor, Plan, Undescribed};
+use crate::current::{Audit, Current};
+use crate::measurement::{Cluster, Measurement, Round};
 
 /// A measurement, checked against a set of limits.
 #[derive(Debug, Clone)]
 pub struct Assessment<'a> {
     pub measurement: &'a Measurement,
     pub current: Current,
+    /// The estimates for every W. If the current setting passes, it is the recommendation and there are no steps.
     pub advice: Advice,
+    pub(crate) audit: Audit,
+    pub(crate) has_latency_limit: bool,
 }
 
 impl<'a> Assessment<'a> {
@@ -23,31 +26,73 @@ impl<'a> Assessment<'a> {
     /// # Errors
     /// If the zones are invalid or incomplete, or the number of working replicas is not supported.
     pub fn new(measurement: &'a Measurement, limits: &Expect, zones: &[String]) -> Result<Self, AdviceError> {
-        let mut question = Question { limits: limits.clone(), ..measurement.question() };
-        question.assign_zones(zones)?;
+        Self::excluding(measurement, limits, zones, &[])
+    }
 
-        let mut advice = advise(&question)?;
-        // In a real cluster, too few replicas are a finding and not a usage error.
-        if let Err(problem) = question.check_feasible() {
-            advice.conditions.push(format!("{}.", capitalized(problem.to_string().trim_start_matches("--survive: "))));
+    /// Like [`Self::new`], with the arguments of `--exclude`: standbys, `role=NAME` and `database=NAME`.
+    ///
+    /// # Errors
+    /// As for [`Self::new`], or if the store cannot exclude anything.
+    pub fn excluding(
+        measurement: &'a Measurement,
+        limits: &Expect,
+        zones: &[String],
+        excluded: &[String],
+    ) -> Result<Self, AdviceError> {
+        let mut question = Question { limits: limits.clone(), ..measurement.question() };
+        if !question.replicas.is_empty() {
+            question.assign_zones(zones)?;
         }
-        if let (Some(steps), Some([apply, undo])) = (&mut advice.instructions, &measurement.cluster.policy.prerequisite)
-        {
-            for (phase, command) in [(&mut steps.apply, apply), (&mut steps.undo, undo)] {
-                if let Some(step) = phase.first_mut() {
-                    step.commands.insert(0, command.clone());
-                }
-            }
+        Self::of_question(measurement, question, excluded)
+    }
+
+    /// Assesses a question that was derived from [`Measurement::question`].
+    ///
+    /// # Errors
+    /// As for [`Self::excluding`].
+    pub fn of_question(
+        measurement: &'a Measurement,
+        mut question: Question,
+        excluded: &[String],
+    ) -> Result<Self, AdviceError> {
+        let advisor: Box<dyn Advisor> = match &measurement.cluster.configuration {
+            Some(configuration) => configuration.advisor(excluded)?,
+            None if excluded.is_empty() => Box::new(Undescribed),
+            None => return Err(AdviceError::new("--exclude needs a newer measurement; measure again")),
+        };
+        advisor.narrow(measurement, &mut question);
+        let mut advice = estimates(&question)?;
+
+        let mut audit = advisor.audit(measurement, &question);
+        audit.policy.warnings.extend(question.warnings.clone());
+        let mut current = Current::new(measurement, &question, &audit);
+        let change = measurement.afterwards.as_ref().and_then(|end| describe_change(&measurement.cluster, end));
+        let instability = match &measurement.afterwards {
+            Some(_) => change.as_deref(),
+            None => Some("the settings were not read again at the end; let a new measurement finish"),
+        };
+        current.require_evidence(&audit, instability);
+        if instability.is_none() {
+            audit.verified.push("the settings were the same at the end of the run".to_owned());
         }
-        let current = Current::new(measurement, &question);
-        if current.verdict() == Some(LimitVerdict::Passes)
-            && advice.quorum.is_some_and(|quorum| quorum < current.row.quorum)
-        {
-            let note = "No change is needed, because the current setting already meets your limits. The recommended W \
-                        is lower, so a write would wait for fewer replicas.";
-            advice.conditions.insert(0, note.to_owned());
+
+        let plan = if current.passes() {
+            let setting = Some(advisor.current_setting(measurement));
+            Some(Plan { quorum: current.row.quorum, instructions: Instructions { setting, ..Instructions::default() } })
+        } else if let Some(change) = &change {
+            // Undo would restore values that are out of date.
+            advice.conditions.push(format!("{}.", capitalized(change)));
+            None
+        } else {
+            advisor.plan(measurement, &question, &advice)
+        };
+        advice.quorum = plan.as_ref().map(|plan| plan.quorum);
+        advice.instructions = plan.map(|plan| plan.instructions);
+        if let Some(instructions) = &advice.instructions {
+            advice.conditions.clone_from(&instructions.conditions);
         }
-        Ok(Self { measurement, current, advice })
+        let has_latency_limit = question.limits.median_ms.or(question.limits.p99_ms).is_some();
+        Ok(Self { measurement, current, advice, audit, has_latency_limit })
     }
 
     /// Finds the errors of [`Self::new`] before any sample is taken, so that a typo does not waste a run.
@@ -55,121 +100,51 @@ impl<'a> Assessment<'a> {
     /// # Errors
     /// As for [`Self::new`].
     pub fn check_arguments(measurement: &Measurement, limits: &Expect, zones: &[String]) -> Result<(), AdviceError> {
+        Self::check_arguments_excluding(measurement, limits, zones, &[])
+    }
+
+    /// Finds the errors of [`Self::excluding`] before any sample is taken.
+    ///
+    /// # Errors
+    /// As for [`Self::excluding`].
+    pub fn check_arguments_excluding(
+        measurement: &Measurement,
+        limits: &Expect,
+        zones: &[String],
+        excluded: &[String],
+    ) -> Result<(), AdviceError> {
         let acknowledged_ms = vec![Some(0.0); measurement.cluster.standbys.len()];
         let rounds = vec![Round { local_ms: 0.0, acknowledged_ms, resolution_ms: 0.0 }];
-        Assessment::new(&Measurement { rounds, ..measurement.clone() }, limits, zones).map(drop)
-    }
-
-    pub fn to_text(&self) -> String {
-        let (setting, advice) = (&self.measurement.cluster.policy.setting, &self.advice);
-        let sections = [
-            self.measurement.headline(),
-            format!("Current setting: {setting}\n{}\n- {}", self.sentence(), self.findings().join("\n- ")),
-            format!("Estimated write latency per W:\n{}", advice.quorum_table()),
-            advice.explanations().join("\n"),
-            advice.recommendation(),
-            advice.follower_table(),
-            advice.steps(),
-            advice.notes.join("\n"),
-        ];
-        sections.into_iter().filter(|section| !section.is_empty()).collect::<Vec<_>>().join("\n\n")
-    }
-
-    /// The JSON object of `labctl advise`, with the additional fields `current` and `measurement`.
-    pub fn to_json(&self) -> Value {
-        let Measurement { cluster, started, rounds, down, stopped_early } = self.measurement;
-        let mut current = self.current.row.to_json();
-        current["setting"] = json!(cluster.policy.setting);
-        current["awaited"] = json!(self.current.awaited);
-        current["blocked"] = json!(self.current.is_blocked);
-        current["findings"] = json!(self.findings());
-        current["verdict"] = json!(self.current.verdict().map(|verdict| match verdict {
-            LimitVerdict::Passes => "passes",
-            LimitVerdict::Fails(_) => "fails",
-            LimitVerdict::NotJudged(_) => "not judged",
-        }));
-        let mut json = self.advice.to_json();
-        json["current"] = current;
-        json["measurement"] = json!({
-            "store": cluster.store,
-            "version": cluster.version,
-            "address": cluster.address,
-            "started": started,
-            "writes": rounds.len(),
-            "resolution_ms": self.measurement.resolution_ms(),
-            "down": down,
-            "stopped_early": stopped_early,
-        });
-        json
-    }
-
-    /// The verdict on the current setting.
-    pub(crate) fn sentence(&self) -> String {
-        let verdict = match self.current.verdict() {
-            _ if self.current.is_blocked => "blocks every write, because a required replica is missing or stalled",
-            None => "was not checked, because no limit was given",
-            Some(LimitVerdict::Passes) => "meets your limits",
-            Some(LimitVerdict::Fails(_)) => "does not meet your limits",
-            Some(LimitVerdict::NotJudged(_)) => "is not known to meet your limits",
-        };
-        format!("The current setting (W={}) {verdict}.", self.current.row.quorum)
-    }
-
-    /// What the current setting guarantees and costs, and why it fails any limit.
-    pub(crate) fn findings(&self) -> Vec<String> {
-        let mut lines = Vec::new();
-        if self.current.is_blocked {
-            lines.push("Restore those replicas, or change the setting so that it does not wait for them.".to_owned());
-        } else {
-            lines.extend(self.guarantees());
-            lines.extend(self.current.row.limits.iter().filter_map(|JudgedLimit { limit, verdict }| match verdict {
-                LimitVerdict::Passes => None,
-                LimitVerdict::Fails(reason) => Some(format!("{limit} fails: {reason}.")),
-                LimitVerdict::NotJudged(reason) => Some(format!("{limit} is inconclusive: {reason}.")),
-            }));
-        }
-        let policy = &self.measurement.cluster.policy;
-        lines.extend(policy.unmeasured.iter().map(|reason| format!("Real writes can be slower: {reason}.")));
-        lines.extend(self.measurement.down.iter().map(|label| format!("{label} is stalled.")));
-        lines.extend(policy.warnings.clone());
-        lines
-    }
-
-    fn guarantees(&self) -> Vec<String> {
-        let Current { row, awaited, .. } = &self.current;
-        let latency = format!("Estimated latency: {}.", describe(&row.latency));
-        let replicas = match row.quorum as usize {
-            0 => {
-                return vec![
-                    "A write may be acknowledged before any replica has it, so a failover can lose it.".to_owned(),
-                    latency,
-                ];
-            }
-            all if all == awaited.len() => listed(awaited),
-            some => format!("any {some} of {}", listed(awaited)),
-        };
-        let durability = match row.failures_without_loss {
-            Some(nodes @ 1..) => format!("and then survives the loss of {}", count(nodes.into(), "node")),
-            _ => "but a failover may promote a replica that lacks it".to_owned(),
-        };
-        let nearest = if let [only] = &awaited[..] { only } else { "the nearest of these replicas" };
-        let degraded = match &row.nearest_down {
-            Some(latency) => format!("With {nearest} down: {}.", describe(latency)),
-            None => "Writes stop if a replica that they wait for is down.".to_owned(),
-        };
-        vec![format!("A write waits for {replicas}, {durability}."), latency, degraded]
+        Assessment::excluding(&Measurement { rounds, ..measurement.clone() }, limits, zones, excluded).map(drop)
     }
 }
 
-fn describe(latency: &WriteLatency) -> String {
-    format!("median {}, p99 {}", format_estimate(&latency.median), format_estimate(&latency.p99))
+/// The table of quorums. Its conditions are the reasons why no W can meet the limits.
+fn estimates(question: &Question) -> Result<Advice, AdviceError> {
+    let mut advice = if question.replicas.is_empty() { Advice::default() } else { advise(question)? };
+    advice.notes.clone_from(&question.notes);
+    if question.leader_zone.is_some() && question.limits.survive != Some(Survive::Zone) {
+        advice.notes.push("Zones affect the choice of W only with --survive zone.".to_owned());
+    }
+    // In a real cluster, too few replicas are a finding and not a usage error.
+    advice.conditions = match question.check_feasible() {
+        Err(_) if question.replicas.is_empty() => vec!["No replica can count towards a quorum.".to_owned()],
+        Err(problem) => vec![format!("{}.", capitalized(problem.to_string().trim_start_matches("--survive: ")))],
+        Ok(()) => Vec::new(),
+    };
+    Ok(advice)
 }
 
-pub(crate) fn format_estimate(estimate: &Estimate) -> String {
-    match (estimate.finite_ms(), estimate.lower_ms) {
-        (Some(ms), _) => in_three_digits(ms),
-        (None, f64::INFINITY) => "timed out".to_owned(),
-        (None, 0.0) => "unknown".to_owned(),
-        (None, lower_ms) => format!("at least {}", in_three_digits(lower_ms)),
-    }
+fn describe_change(start: &Cluster, end: &Cluster) -> Option<String> {
+    let configurations = start.configuration.as_ref().zip(end.configuration.as_ref());
+    let change = if start.policy.setting != end.policy.setting {
+        format!("the setting changed to {}", end.policy.setting)
+    } else if configurations.is_some_and(|(start, end)| !start.has_same_settings(end)) {
+        "the cluster's configuration changed".to_owned()
+    } else if (start.policy.quorum, &start.policy.candidates) != (end.policy.quorum, &end.policy.candidates) {
+        "the replicas that can confirm a write changed".to_owned()
+    } else {
+        return None;
+    };
+    Some(format!("{change} during the run; measure again"))
 }

@@ -16,7 +16,7 @@ pub trait Database {
     /// The address without any password, for display.
     fn address(&self) -> String;
 
-    /// Every statement that a measurement can send: at the start, for each write, and for each poll.
+    /// Every statement that a measurement can send: before and after the run, for each write, and for each poll.
     fn statements(&self) -> [Vec<String>; 3];
 
     /// Logs in, and discovers the replicas and the current setting. `cancel` interrupts this and every later request.
@@ -29,6 +29,16 @@ pub trait Client {
     fn write(&mut self) -> Result<Write, Error>;
 
     fn poll(&mut self) -> Result<Positions, Error>;
+
+    /// The position that each replication client has applied. Empty if the store applies a write before acknowledging it.
+    fn poll_applied(&mut self) -> Result<Positions, Error> {
+        Ok(Positions::new())
+    }
+
+    /// Repeats the discovery of [`Database::connect`]. Without this, a setting cannot pass.
+    fn read_cluster(&mut self) -> Result<Option<Cluster>, Error> {
+        Ok(None)
+    }
 }
 
 /// A write that the primary has committed locally.

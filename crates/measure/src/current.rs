@@ -1,10 +1,23 @@
 //! Checks whether the cluster's current replication setting meets the user's limits.
 
 use labctl_advice::{Delay, Question, QuorumRow, Replica, WriteLatency, evaluate};
-use labctl_core::config::Expect;
+use labctl_core::config::{Expect, Survive};
 use labctl_metrics::{LimitVerdict, decisive};
 
 use crate::measurement::{Measurement, Policy};
+
+/// A setting's effect on writes, and the findings that its quorum alone does not show.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Audit {
+    pub(crate) policy: Policy,
+    /// Why failures can lose or stop writes.
+    pub(crate) faults: Vec<String>,
+    /// The evidence that is missing for the `survive` limit, and how to get it.
+    pub(crate) doubts: Vec<String>,
+    pub(crate) verified: Vec<String>,
+    /// Assumptions that labctl cannot check on the primary.
+    pub(crate) unverified: Vec<String>,
+}
 
 /// The guarantees and estimated latency of the current setting.
 #[derive(Debug, Clone)]
@@ -17,8 +30,9 @@ pub struct Current {
 }
 
 impl Current {
-    pub(crate) fn new(measurement: &Measurement, question: &Question) -> Self {
-        let policy = &measurement.cluster.policy;
+    /// Evaluates a real or proposed setting, without regard to missing evidence.
+    pub(crate) fn new(measurement: &Measurement, question: &Question, audit: &Audit) -> Self {
+        let policy = &audit.policy;
         let awaited = match policy.quorum {
             // `FIRST` replaces a standby only when it disconnects, so a stalled standby keeps its place.
             quorum if policy.by_priority || quorum == 0 => {
@@ -36,8 +50,15 @@ impl Current {
         let with_limits = |limits| Question { limits, ..question.clone() };
         let speed = with_limits(Expect { survive: None, ..question.limits.clone() });
         let safety = with_limits(Expect { median_ms: None, p99_ms: None, ..question.limits.clone() });
-        let timed = latency_row(measurement, &speed, &active);
+        let timed = latency_row(measurement, policy, &speed, &active);
         let mut row = evaluate(&safety, &candidates, policy.quorum);
+        for survive in row.limits.iter_mut().filter(|_| !audit.faults.is_empty()) {
+            let mut reasons = audit.faults.clone();
+            if let LimitVerdict::Fails(reason) = &survive.verdict {
+                reasons.insert(0, reason.clone());
+            }
+            survive.verdict = LimitVerdict::Fails(reasons.join("; "));
+        }
         row.limits.splice(..0, timed.limits);
         row.latency = timed.latency;
         if policy.quorum == 0 {
@@ -46,6 +67,22 @@ impl Current {
             row.nearest_down = with_next_in_line(&speed, &candidates, policy);
         }
         Self { row, is_blocked: active.len() < policy.quorum as usize, awaited }
+    }
+
+    /// Withdraws each pass for which evidence is missing. `instability` is a doubt about the whole run.
+    pub(crate) fn require_evidence(&mut self, audit: &Audit, instability: Option<&str>) {
+        for limit in self.row.limits.iter_mut().filter(|limit| limit.verdict == LimitVerdict::Passes) {
+            let own =
+                if limit.limit.starts_with("survive") { &audit.doubts } else { audit.policy.unmeasured.as_slice() };
+            let doubts: Vec<&str> = instability.into_iter().chain(own.iter().map(String::as_str)).collect();
+            if !doubts.is_empty() {
+                limit.verdict = LimitVerdict::NotJudged(doubts.join("; "));
+            }
+        }
+    }
+
+    pub(crate) fn passes(&self) -> bool {
+        self.verdict() == Some(LimitVerdict::Passes)
     }
 
     /// The overall verdict, or `None` if there are no limits and writes are not blocked.
@@ -57,25 +94,16 @@ impl Current {
     }
 }
 
-fn working_replicas<'a>(question: &'a Question, labels: &[String]) -> Vec<&'a Replica> {
+pub(crate) fn working_replicas<'a>(question: &'a Question, labels: &[String]) -> Vec<&'a Replica> {
     labels.iter().filter_map(|label| question.replicas.iter().find(|replica| replica.label == *label)).collect()
 }
 
-fn latency_row(measurement: &Measurement, question: &Question, active: &[&Replica]) -> QuorumRow {
-    let policy = &measurement.cluster.policy;
-    let mut row = if policy.quorum == 0 {
-        let commits = Delay::from_rounds(measurement.rounds.iter().map(|round| Some(round.local_ms)));
-        evaluate(question, &[&Replica::new("the primary", commits)], 1)
-    } else {
-        evaluate(question, active, policy.quorum)
-    };
-    // A lower bound can show that a limit is exceeded, but not that it is met.
-    if let Some(reason) = &policy.unmeasured {
-        for limit in row.limits.iter_mut().filter(|limit| limit.verdict == LimitVerdict::Passes) {
-            limit.verdict = LimitVerdict::NotJudged(reason.clone());
-        }
+fn latency_row(measurement: &Measurement, policy: &Policy, question: &Question, active: &[&Replica]) -> QuorumRow {
+    if policy.quorum > 0 {
+        return evaluate(question, active, policy.quorum);
     }
-    row
+    let commits = Delay::from_rounds(measurement.rounds.iter().map(|round| Some(round.local_ms)));
+    evaluate(question, &[&Replica::new("the primary", commits)], 1)
 }
 
 /// The latency of `FIRST k` after the nearest synchronous standby has been replaced. `None` if there is no replacement.
@@ -85,4 +113,15 @@ fn with_next_in_line(question: &Question, candidates: &[&Replica], policy: &Poli
     let (nearest, _) = (0..policy.quorum as usize).map(median).min_by(|a, b| a.1.total_cmp(&b.1))?;
     replicas.remove(nearest);
     Some(evaluate(question, &replicas, policy.quorum).latency)
+}
+
+/// The number of nodes that the `survive` limit allows to fail together.
+pub(crate) fn failures(question: &Question) -> u32 {
+    match question.limits.survive {
+        None => 0,
+        Some(Survive::Nodes(nodes)) => nodes,
+        Some(Survive::Zone) => {
+            1 + question.voters().iter().filter(|voter| voter.zone == question.leader_zone).count() as u32
+        }
+    }
 }

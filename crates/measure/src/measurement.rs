@@ -8,6 +8,9 @@ use labctl_metrics::in_three_digits;
 use labctl_report::number::count;
 use serde::{Deserialize, Serialize};
 
+use crate::configuration::Configuration;
+use crate::error::Error;
+
 /// A replica that takes longer than this to acknowledge a write is considered stalled.
 pub(crate) const ACK_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -22,6 +25,15 @@ pub struct Measurement {
     pub down: Vec<String>,
     /// Why the run ended before its planned duration.
     pub stopped_early: Option<String>,
+    /// Lower bounds for each round's [`Round::acknowledged_ms`]: the time of the last poll that lacked the write.
+    #[serde(default)]
+    pub earliest_ms: Vec<Vec<Option<f64>>>,
+    /// The IDs of the replication clients that did not apply a write in time, such as delayed standbys.
+    #[serde(default)]
+    pub lagging: Vec<String>,
+    /// The cluster at the end of a complete run.
+    #[serde(default)]
+    pub afterwards: Option<Cluster>,
 }
 
 /// A primary and its replicas at the start of a run.
@@ -37,6 +49,9 @@ pub struct Cluster {
     pub policy: Policy,
     /// Measurement caveats for this store.
     pub notes: Vec<String>,
+    /// The settings from which `policy` follows. Files from earlier versions lack them.
+    #[serde(default)]
+    pub configuration: Option<Configuration>,
 }
 
 /// A replica that could replace the primary.
@@ -65,12 +80,12 @@ pub struct Policy {
     pub unmeasured: Option<String>,
     /// A sentence on why the estimates for every W may be too low, whatever the current quorum is.
     pub latency_caveat: Option<String>,
-    /// The command that enables synchronous commit, and the command that undoes it.
+    /// Set only in files from earlier versions. The steps now follow from [`Cluster::configuration`].
     pub prerequisite: Option<[String; 2]>,
     pub warnings: Vec<String>,
 }
 
-/// One write. Times are counted from the moment that it was sent.
+/// One write. Times are counted from the moment that it was sent, or was due if a stall postponed it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Round {
     pub local_ms: f64,
@@ -89,22 +104,73 @@ impl Measurement {
         format!("{title} {version} at {address}: {replicas}, {writes}")
     }
 
+    /// Checks that at least one replica works, without which there is nothing to estimate.
+    ///
+    /// # Errors
+    /// If no replica is connected, or all are stalled.
+    pub fn require_replica(&self) -> Result<(), Error> {
+        let Cluster { standbys, policy, excluded, .. } = &self.cluster;
+        let blocked = if policy.quorum > 0 { ", so the current setting blocks every write" } else { "" };
+        let problem = match standbys.len() {
+            0 => format!(
+                "the primary has no replicas connected{blocked}; start a replica, or plan a cluster with `labctl advise`"
+            ),
+            all if all == self.down.len() => format!(
+                "every replica is stalled: none acknowledged a write within {} s; check their logs and the network",
+                ACK_TIMEOUT.as_secs()
+            ),
+            _ => return Ok(()),
+        };
+        Err(Error::Unavailable([&[problem], &excluded[..]].concat().join("\n")))
+    }
+
+    pub(crate) fn is_down(&self, id: &str) -> bool {
+        self.cluster.standbys.iter().any(|standby| standby.id == id && self.down.contains(&standby.label))
+    }
+
     /// Builds a [`Question`] without limits or zones. Replicas that are down cannot protect a write and are omitted.
     pub fn question(&self) -> Question {
-        let replicas = self.cluster.standbys.iter().enumerate().map(|(index, standby)| {
-            let times = self.rounds.iter().map(|round| round.acknowledged_ms.get(index).copied().flatten());
-            Replica { server_name: standby.name.clone(), ..Replica::new(&standby.label, Delay::from_rounds(times)) }
-        });
-        let replicas: Vec<_> = replicas.filter(|replica| !self.down.contains(&replica.label)).collect();
+        let (mut replicas, mut earliest) = (Vec::new(), Vec::new());
+        for (index, standby) in self.cluster.standbys.iter().enumerate() {
+            if !self.down.contains(&standby.label) {
+                let times = self.rounds.iter().map(|round| round.acknowledged_ms.get(index).copied().flatten());
+                let replica = Replica::new(&standby.label, Delay::from_rounds(times));
+                replicas.push(Replica { server_name: standby.name.clone(), ..replica });
+                let bounds = (0..self.rounds.len()).map(|round| self.lower_bound_ms(round, index));
+                earliest.push(Replica::new(&standby.label, Delay::from_rounds(bounds)));
+            }
+        }
         Question {
-            warnings: self.warnings(&replicas),
+            warnings: self.warnings(),
             replicas,
+            earliest,
             store: StoreModel::named(&self.cluster.store),
             stalled: self.down.clone(),
             includes_disk: true,
-            notes: [&self.cluster.excluded[..], &self.method(), &self.cluster.notes].concat(),
+            notes: [&self.cluster.excluded[..], &[self.method()], &self.cluster.notes].concat(),
             ..Question::default()
         }
+    }
+
+    /// Files from earlier versions have only one resolution per round.
+    fn lower_bound_ms(&self, round: usize, standby: usize) -> Option<f64> {
+        let Round { acknowledged_ms, resolution_ms, .. } = &self.rounds[round];
+        let recorded = self.earliest_ms.get(round).and_then(|times| *times.get(standby)?);
+        recorded.or(Some(((*acknowledged_ms.get(standby)?)? - resolution_ms).max(0.0)))
+    }
+
+    /// The longest time that any write waited for `quorum` of the given replicas. Infinite if one never got them.
+    pub(crate) fn longest_wait_ms(&self, labels: &[String], quorum: u32) -> f64 {
+        let mut longest = 0.0_f64;
+        for round in &self.rounds {
+            let all = self.cluster.standbys.iter().zip(&round.acknowledged_ms);
+            let awaited = all.filter(|(standby, _)| labels.contains(&standby.label));
+            // The local commit comes first, and is the wait for a quorum of 0.
+            let mut times: Vec<f64> = awaited.filter_map(|(_, ms)| *ms).chain([round.local_ms]).collect();
+            times.sort_by(f64::total_cmp);
+            longest = longest.max(times.get(quorum as usize).copied().unwrap_or(f64::INFINITY));
+        }
+        longest
     }
 
     /// The median of the rounds' polling resolutions.
@@ -114,36 +180,29 @@ impl Measurement {
         resolutions.get(resolutions.len() / 2).copied().unwrap_or_default()
     }
 
-    fn method(&self) -> [String; 2] {
-        [
-            "The estimates are for one small write at a time, and include the round trip from labctl to the primary."
-                .to_owned(),
-            format!(
-                "The polling resolution was {}, so the estimates can be too high by about that much.",
-                in_three_digits(self.resolution_ms())
-            ),
-        ]
+    fn method(&self) -> String {
+        format!(
+            "The estimates are for small writes, and include the round trip to the primary and a polling error of up \
+             to about {}.",
+            in_three_digits(self.resolution_ms())
+        )
     }
 
-    fn warnings(&self, replicas: &[Replica]) -> Vec<String> {
-        let stopped = self.stopped_early.iter().map(|reason| format!("The measurement stopped early: {reason}."));
-        let down = self.down.iter().map(|label| {
-            format!(
-                "{label} is stalled or disconnected and is not counted. Check its log and network, and measure again."
-            )
-        });
-        let recovered = replicas.iter().filter_map(|replica| {
-            let missed = count(replica.delay.lost().filter(|lost| *lost > 0)?, "write");
-            Some(format!("{} stalled for over {} s, which affected {missed}.", replica.label, ACK_TIMEOUT.as_secs()))
-        });
-        let ineffective = self.cluster.policy.prerequisite.iter().map(|[command, _]| {
-            format!("No quorum takes effect until you remove any per-role or per-database override and run: {command}")
-        });
-        stopped
-            .chain(down)
-            .chain(recovered)
-            .chain(ineffective)
-            .chain(self.cluster.policy.latency_caveat.clone())
-            .collect()
+    fn warnings(&self) -> Vec<String> {
+        let mut lines: Vec<String> =
+            self.stopped_early.iter().map(|reason| format!("The measurement stopped early: {reason}.")).collect();
+        for Standby { label, .. } in &self.cluster.standbys {
+            let longest_ms = self.longest_wait_ms(std::slice::from_ref(label), 1);
+            if self.down.contains(label) {
+                lines.push(format!(
+                    "{label} is stalled or disconnected and is not counted. Check its log and network, and measure again."
+                ));
+            } else if longest_ms > ACK_TIMEOUT.as_secs_f64() * 1000.0 {
+                let length = Some(longest_ms).filter(|ms| ms.is_finite()).map(in_three_digits);
+                let length = length.unwrap_or_else(|| format!("over {} s", ACK_TIMEOUT.as_secs()));
+                lines.push(format!("Writes to {label} stalled for {length}, which raises its p99 and any timeout."));
+            }
+        }
+        lines
     }
 }

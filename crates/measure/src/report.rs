@@ -1,66 +1,70 @@
-//! The report of a measurement, in HTML and Markdown, with a plot.
+//! The report of a measurement, in HTML and Markdown.
 
 use std::path::Path;
 
 use labctl_advice::{Advice, FollowerRow, QuorumRow};
 use labctl_metrics::{LimitVerdict, decisive};
-use labctl_report::document::{Block, Document, Figure, Section, Table};
+use labctl_report::document::{Block, Document, Section, Table};
 use labctl_report::number::listed;
 use labctl_report::{ReportError, files, page};
 
-use crate::assessment::{Assessment, format_estimate};
-
-const PLOT_FILE: &str = "latency.png";
-const PLOT_CAPTION: &str = "Estimated write latency per W.";
+use crate::assessment::Assessment;
+use crate::output::format_estimate;
 
 impl Assessment<'_> {
-    /// Writes `report.html`, `report.md` and the plot.
+    /// Writes `report.html` and `report.md`, and the table of latencies as the plot `latency.png`.
     ///
     /// # Errors
     /// If a file cannot be rendered or written.
     pub fn write_report(&self, directory: &Path) -> Result<(), ReportError> {
-        let plot = self.advice.plot();
-        let document = self.document(Figure {
-            id: "latency".to_owned(),
-            caption: PLOT_CAPTION.to_owned(),
-            reading: "W is the number of replicas for which a write waits.".to_owned(),
-            svg: plot.svg(PLOT_CAPTION)?,
-            width: plot.width(),
-            phone_svg: None,
-            file: PLOT_FILE,
-            table: Table::default(),
-        });
-        let (html, markdown, png) = (page::html(&document)?, page::markdown(&document)?, plot.png()?);
-        files::write_all(
-            directory,
-            &[("report.html", html.as_bytes()), ("report.md", markdown.as_bytes()), (PLOT_FILE, &png)],
-        )
+        let document = self.document();
+        let (html, markdown) = (page::html(&document)?, page::markdown(&document)?);
+        let png = (!self.advice.rows.is_empty()).then(|| self.advice.plot().png()).transpose()?;
+        let mut contents = vec![("report.html", html.as_bytes()), ("report.md", markdown.as_bytes())];
+        contents.extend(png.as_deref().map(|png| ("latency.png", png)));
+        files::write_all(directory, &contents)
     }
 
-    fn document(&self, plot: Figure) -> Document {
+    fn document(&self) -> Document {
         let Self { measurement, advice, .. } = self;
-        let section = |id: &str, heading: &str, mut blocks: Vec<Block>, list: Vec<String>| {
-            blocks.extend(Block::list(list));
-            Section { id: id.to_owned(), heading: heading.to_owned(), blocks }
-        };
+        let mut answer = vec![self.sentence()];
+        let mut sections = vec![
+            section("current", "Current setting", vec![code(&measurement.cluster.policy.setting)], self.findings()),
+            section("verified", "Verified", Vec::new(), self.verified()),
+            section("unverified", "Not visible to labctl", Vec::new(), self.unverified()),
+        ];
+        if !self.current.passes() {
+            answer.push(self.recommendation());
+            sections.push(section("recommendation", "Recommendation", self.change(), Vec::new()));
+        }
+        answer.extend(limits(advice));
+        if !advice.rows.is_empty() {
+            sections.push(section("quorums", "Latency per W", vec![quorum_table(advice)], self.explanations()));
+            sections.push(section("method", "Samples and method", vec![replica_table(advice)], advice.notes.clone()));
+        }
+        sections.retain(|section| !section.blocks.is_empty());
         Document {
             title: "Replication measurement".to_owned(),
             subtitle: format!("{}, started at {}", measurement.headline(), measurement.started),
-            answer: [self.sentence(), advice.sentence()].into_iter().chain(limits(advice)).collect(),
-            sections: vec![
-                section("current", "Current setting", vec![code(&measurement.cluster.policy.setting)], self.findings()),
-                section(
-                    "quorums",
-                    "Latency per W",
-                    vec![quorum_table(advice), Block::Figure(plot)],
-                    advice.explanations(),
-                ),
-                section("recommendation", "Recommendation", recommendation(advice), Vec::new()),
-                section("method", "Samples and method", vec![replica_table(advice)], advice.notes.clone()),
-            ],
+            answer,
+            sections,
             ..Document::default()
         }
     }
+
+    fn change(&self) -> Vec<Block> {
+        let steps = self.advice.steps();
+        let mut blocks = vec![Block::paragraph(self.recommendation())];
+        blocks.extend(self.advice.setting().map(code));
+        blocks.extend(Block::list(self.advice.conditions.clone()));
+        blocks.extend((!steps.is_empty()).then(|| code(&steps)));
+        blocks
+    }
+}
+
+fn section(id: &str, heading: &str, mut blocks: Vec<Block>, list: Vec<String>) -> Section {
+    blocks.extend(Block::list(list));
+    Section { id: id.to_owned(), heading: heading.to_owned(), blocks }
 }
 
 /// Lists the limits, because the reader of a report has not seen the command line.
@@ -71,14 +75,6 @@ fn limits(advice: &Advice) -> Option<String> {
 
 fn code(text: &str) -> Block {
     Block::Code { language: "text", text: text.to_owned() }
-}
-
-fn recommendation(advice: &Advice) -> Vec<Block> {
-    let mut blocks = vec![Block::paragraph(advice.sentence())];
-    blocks.extend(advice.setting().map(code));
-    blocks.extend(Block::list(advice.conditions.clone()));
-    blocks.extend(advice.instructions.is_some().then(|| code(&advice.steps())));
-    blocks
 }
 
 fn quorum_table(advice: &Advice) -> Block {

@@ -1,8 +1,7 @@
-//! The measurement loop: write, poll until every replica has acknowledged, and wait for the next round.
+//! The measurement loop: write on a fixed schedule, and poll in between until every replica has acknowledged.
 //!
 //! The loop blocks its thread, because Tokio's timer cannot sleep for less than a millisecond.
 
-use std::collections::VecDeque;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -10,15 +9,15 @@ use tokio_util::sync::CancellationToken;
 
 use crate::client::{Client, Database, Positions};
 use crate::error::Error;
-use crate::measurement::{ACK_TIMEOUT, Measurement, Round};
+use crate::measurement::{ACK_TIMEOUT, Measurement};
+use crate::timeline::{Exchange, MIN_POLL_INTERVAL, Timeline, millis};
 
 /// The highest number of writes per second.
 pub const MAX_RATE: u32 = 100;
 pub const MAX_DURATION: Duration = Duration::from_secs(3600);
 
-const MIN_POLL_INTERVAL: Duration = Duration::from_micros(500);
-/// The polling interval grows to the write's age divided by this, which keeps the error at 2% with few polls.
-const POLL_BACKOFF: u32 = 50;
+/// A replica that replayed promptly before the run gets this long afterwards, so that a brief lag is not taken for a delay.
+const REPLAY_GRACE: Duration = Duration::from_secs(10);
 
 /// How long and how often to write.
 #[derive(Debug, Clone, Copy)]
@@ -40,16 +39,22 @@ impl Schedule {
         Ok(Self { duration, rate })
     }
 
+    fn interval(self) -> Duration {
+        Duration::from_secs(1) / self.rate
+    }
+
+    /// The number of writes that are due after `elapsed`.
+    fn writes_due(self, elapsed: Duration) -> u32 {
+        let elapsed = elapsed.min(self.duration - Duration::from_nanos(1));
+        (elapsed.as_nanos() / self.interval().as_nanos()) as u32 + 1
+    }
+
     /// Lists every statement that a run would send, and how often.
     pub fn describe(&self, database: &dyn Database) -> String {
         let headings = [
-            format!("Once, on a single connection to {}:", database.address()),
+            format!("Before and after the run, on a connection to {}:", database.address()),
             format!("For each write, at most {} per second for {} s:", self.rate, self.duration.as_secs_f64()),
-            format!(
-                "Until the replicas have the write, at most every {} ms for {} s:",
-                millis(MIN_POLL_INTERVAL),
-                ACK_TIMEOUT.as_secs()
-            ),
+            format!("Until the replicas have the write, at most every {} ms:", millis(MIN_POLL_INTERVAL)),
         ];
         let phases = headings.into_iter().zip(database.statements());
         phases.map(|(heading, lines)| format!("{heading}\n  {}", lines.join("\n  "))).collect::<Vec<_>>().join("\n")
@@ -60,10 +65,6 @@ impl Schedule {
 pub struct Sampler {
     client: Box<dyn Client>,
     measurement: Measurement,
-    /// The commit time and log position of each write that is younger than [`ACK_TIMEOUT`].
-    recent: VecDeque<(Instant, u64)>,
-    /// The position of the latest write that has timed out. A replica is stalled while it is behind this position.
-    overdue: u64,
 }
 
 impl Sampler {
@@ -72,115 +73,130 @@ impl Sampler {
     /// # Errors
     /// If the connection fails, privileges are missing, or the server is not a primary with at least one replica.
     pub fn connect(database: &dyn Database, cancel: CancellationToken) -> Result<Self, Error> {
+        let sampler = Self::open(database, cancel)?;
+        sampler.measurement.require_replica()?;
+        Ok(sampler)
+    }
+
+    /// Like [`Self::connect`], but accepts a primary without replicas, whose setting can still be checked.
+    ///
+    /// # Errors
+    /// If the connection fails, privileges are missing, or the server is not a primary.
+    pub fn open(database: &dyn Database, cancel: CancellationToken) -> Result<Self, Error> {
         let (client, cluster) = database.connect(cancel)?;
-        if cluster.standbys.is_empty() {
-            let blocked = if cluster.policy.quorum > 0 { ", so the current setting blocks every write" } else { "" };
-            let problem = format!(
-                "the primary has no replicas connected{blocked}; start a replica, or plan a cluster with `labctl advise`"
-            );
-            return Err(Error::Unavailable([vec![problem], cluster.excluded].concat().join("\n")));
-        }
         let started = format!("{:.0}", jiff::Timestamp::now());
-        let measurement = Measurement { started, cluster, ..Measurement::default() };
-        Ok(Self { client, measurement, recent: VecDeque::new(), overdue: 0 })
+        Ok(Self { client, measurement: Measurement { started, cluster, ..Measurement::default() } })
     }
 
     pub fn measurement(&self) -> &Measurement {
         &self.measurement
     }
 
-    /// Takes samples and disconnects. `progress` receives the elapsed time and the number of rounds after each round.
+    /// Takes samples, reads the cluster again and disconnects. `progress` receives the elapsed time and the number of
+    /// rounds after each round.
     ///
     /// Returns the completed rounds even if the run fails or is interrupted.
     pub fn run(
         mut self,
-        schedule: Schedule,
+        mut schedule: Schedule,
         progress: impl FnMut(Duration, usize),
     ) -> (Measurement, Result<(), Error>) {
-        let result = self.sample(schedule, progress);
+        if self.measurement.cluster.standbys.is_empty() {
+            schedule.duration = schedule.interval();
+        }
+        let result = self.observe(schedule, progress);
         self.measurement.stopped_early = result.as_ref().err().map(Error::to_string);
         (self.measurement, result)
     }
 
-    fn sample(&mut self, schedule: Schedule, mut progress: impl FnMut(Duration, usize)) -> Result<(), Error> {
-        let (started, interval) = (Instant::now(), Duration::from_secs(1) / schedule.rate);
-        let mut due = started;
-        while due < started + schedule.duration {
-            sleep(due.saturating_duration_since(Instant::now()));
-            let round = self.round()?;
-            self.measurement.rounds.push(round);
-            progress(started.elapsed(), self.measurement.rounds.len());
-            if self.measurement.down.len() == self.measurement.cluster.standbys.len() {
-                return Err(Error::Unavailable(format!(
-                    "every replica is stalled: none acknowledged a write within {} s; check their logs and the network",
-                    ACK_TIMEOUT.as_secs()
-                )));
-            }
-            // A slow round postpones the schedule, so that a struggling server never receives a burst.
-            due = (due + interval).max(Instant::now());
-        }
+    fn observe(&mut self, schedule: Schedule, progress: impl FnMut(Duration, usize)) -> Result<(), Error> {
+        self.measurement.lagging = self.find_lagging(schedule, ACK_TIMEOUT)?;
+
+        let mut timeline = Timeline::new(schedule.interval(), self.measurement.cluster.standbys.len());
+        let result = self.sample(schedule, &mut timeline, progress);
+        (self.measurement.rounds, self.measurement.earliest_ms) = timeline.rounds();
+        let standbys = self.measurement.cluster.standbys.iter().enumerate();
+        let stalled = standbys.filter(|(index, _)| timeline.is_stalled(*index));
+        self.measurement.down.extend(stalled.map(|(_, standby)| standby.label.clone()));
+        result?;
+
+        self.measurement.lagging = self.find_lagging(schedule, REPLAY_GRACE)?;
+        self.measurement.afterwards = self.client.read_cluster()?;
         Ok(())
     }
 
-    /// Times one write. It does not wait for stalled replicas, which would otherwise slow every round to the timeout.
-    fn round(&mut self) -> Result<Round, Error> {
-        let sent = Instant::now();
-        let write = self.client.write()?;
-        self.recent.push_back((write.committed_at, write.position));
-        let mut round = Round {
-            local_ms: millis(write.committed_at - sent),
-            acknowledged_ms: vec![None; self.measurement.cluster.standbys.len()],
-            resolution_ms: millis(MIN_POLL_INTERVAL),
-        };
-        let (mut response, mut polled, mut previous_age) = (write.acknowledged, sent, None);
+    fn sample(
+        &mut self,
+        schedule: Schedule,
+        timeline: &mut Timeline,
+        mut progress: impl FnMut(Duration, usize),
+    ) -> Result<(), Error> {
+        let (started, total) = (Instant::now(), schedule.writes_due(schedule.duration));
+        let (mut slot, mut completed) = (0, 0);
         loop {
-            let age = sent.elapsed();
-            let positions = self.standby_positions(&response)?;
-            for (time, position) in round.acknowledged_ms.iter_mut().zip(&positions) {
-                if time.is_none() && *position >= write.position {
-                    *time = Some(millis(age));
-                    round.resolution_ms = round.resolution_ms.max(millis(age - previous_age.unwrap_or(age)));
-                }
+            let next_write = (slot < total).then(|| schedule.interval() * slot);
+            let next_poll = timeline.next_poll().filter(|_| slot < total || !timeline.has_timed_out());
+            let Some(next) = next_write.into_iter().chain(next_poll).min() else { return Ok(()) };
+            sleep(next.saturating_sub(started.elapsed()).min(ACK_TIMEOUT / 2));
+
+            let sent = started.elapsed();
+            let due = schedule.writes_due(sent);
+            let (exchange, response) = if due > slot {
+                let write = self.client.write()?;
+                let exchange = Exchange { sent, committed: write.committed_at - started, answered: started.elapsed() };
+                timeline.add_write(write.position, exchange, slot..due);
+                slot = due;
+                (exchange, write.acknowledged)
+            } else {
+                let response = self.client.poll()?;
+                let answered = started.elapsed();
+                (Exchange { sent, committed: answered, answered }, response)
+            };
+            timeline.add_poll(exchange, &self.standby_positions(&response, timeline)?);
+            if timeline.completed() > completed {
+                completed = timeline.completed();
+                progress(started.elapsed(), completed);
             }
-            self.update_stalled(&positions, polled);
-            if !positions.iter().any(|position| (self.overdue..write.position).contains(position)) {
-                return Ok(round);
-            }
-            sleep(MIN_POLL_INTERVAL.max(age / POLL_BACKOFF).saturating_sub(polled.elapsed()));
-            (polled, previous_age) = (Instant::now(), Some(age));
-            response = self.client.poll()?;
         }
     }
 
     /// The acknowledged positions in the order of the standbys. Fails if a standby has disconnected.
-    fn standby_positions(&mut self, response: &Positions) -> Result<Vec<u64>, Error> {
-        let standbys = &self.measurement.cluster.standbys;
-        let missing = standbys.iter().filter(|standby| !response.contains_key(&standby.id));
-        let missing: Vec<String> = missing.map(|standby| standby.label.clone()).collect();
-        // The primary eventually drops a stalled replica, which is no new failure.
-        if let Some(label) = missing.iter().find(|label| !self.measurement.down.contains(label)) {
-            self.measurement.down.push(label.clone());
-            return Err(Error::Unavailable(format!(
-                "replica {label} disconnected from the primary; check the logs of both servers, and measure again"
-            )));
+    fn standby_positions(&mut self, response: &Positions, timeline: &Timeline) -> Result<Vec<u64>, Error> {
+        let mut positions = Vec::new();
+        for (index, standby) in self.measurement.cluster.standbys.iter().enumerate() {
+            // The primary eventually drops a stalled replica, which is no new failure.
+            if !response.contains_key(&standby.id) && !timeline.is_stalled(index) {
+                self.measurement.down.push(standby.label.clone());
+                return Err(Error::Unavailable(format!(
+                    "replica {} disconnected from the primary; check the logs of both servers, and measure again",
+                    standby.label
+                )));
+            }
+            positions.push(response.get(&standby.id).copied().unwrap_or(0));
         }
-        Ok(standbys.iter().map(|standby| response.get(&standby.id).copied().unwrap_or(0)).collect())
+        Ok(positions)
     }
 
-    /// Timeouts are evaluated as of the time that the poll was sent, so a delayed response cannot make a replica look stalled.
-    fn update_stalled(&mut self, positions: &[u64], polled: Instant) {
-        while let Some(&(committed_at, position)) = self.recent.front()
-            && committed_at + ACK_TIMEOUT <= polled
-        {
-            self.overdue = position;
-            self.recent.pop_front();
+    /// The IDs of the replication clients that do not apply a write in time. Those that lagged before get
+    /// [`ACK_TIMEOUT`], and the others get `timeout`.
+    fn find_lagging(&mut self, schedule: Schedule, timeout: Duration) -> Result<Vec<String>, Error> {
+        if self.client.poll_applied()?.is_empty() {
+            return Ok(Vec::new());
         }
-        let standbys = self.measurement.cluster.standbys.iter().zip(positions);
-        let stalled = standbys.filter(|(_, position)| **position < self.overdue);
-        self.measurement.down = stalled.map(|(standby, _)| standby.label.clone()).collect();
+        let pause = schedule.interval().max(Duration::from_millis(50));
+        let target = self.client.write()?;
+        loop {
+            sleep(pause);
+            let waited = target.committed_at.elapsed().saturating_sub(pause);
+            let behind = self.client.poll_applied()?.into_iter().filter(|(_, position)| *position < target.position);
+            let behind: Vec<String> = behind.map(|(id, _)| id).collect();
+            let is_known =
+                behind.iter().all(|id| self.measurement.lagging.contains(id) || self.measurement.is_down(id));
+            if behind.is_empty() || waited >= if is_known { ACK_TIMEOUT } else { timeout } {
+                return Ok(behind);
+            }
+            // A standby reports its replay position when it acknowledges the next write.
+            self.client.write()?;
+        }
     }
-}
-
-fn millis(duration: Duration) -> f64 {
-    duration.as_micros() as f64 / 1000.0
 }

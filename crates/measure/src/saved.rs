@@ -16,7 +16,7 @@ use crate::measurement::{Measurement, Round};
 pub const MEASUREMENT_FILE: &str = "measurement.json";
 const SCHEMA: u32 = 1;
 /// Enough for the longest run at the highest rate with the most replicas.
-const MAX_BYTES: u64 = 96 << 20;
+const MAX_BYTES: u64 = 192 << 20;
 
 #[derive(Serialize, Deserialize)]
 struct Versioned<T> {
@@ -62,7 +62,8 @@ impl Measurement {
             round.acknowledged_ms.len() == measurement.cluster.standbys.len()
                 && round.acknowledged_ms.iter().flatten().all(|ms| *ms >= 0.0)
         };
-        if measurement.rounds.is_empty() || !measurement.rounds.iter().all(is_valid) {
+        let has_negative_bound = measurement.earliest_ms.iter().flatten().flatten().any(|ms| *ms < 0.0);
+        if measurement.rounds.is_empty() || has_negative_bound || !measurement.rounds.iter().all(is_valid) {
             return Err(invalid(
                 "the file must contain at least one write, each with one non-negative time per replica; measure again"
                     .to_owned(),

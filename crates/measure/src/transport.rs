@@ -20,7 +20,7 @@ impl<T: AsyncRead + AsyncWrite + Unpin + Send> Duplex for T {}
 
 pub(crate) type Stream = Box<dyn Duplex>;
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) enum Endpoint {
     Tcp(String, u16),
     Unix(PathBuf),

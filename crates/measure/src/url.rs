@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use percent_encoding::percent_decode_str;
 
+use crate::conninfo;
 use crate::error::Error;
 
 pub(crate) const EXPECTED: &str =
@@ -37,11 +38,35 @@ pub(crate) struct Url {
     /// Whether the credentials contain a colon. Without one, redis-cli reads them as a password.
     pub(crate) has_password_separator: bool,
     parameters: BTreeMap<String, String>,
+    /// The parameters that a message may name. One that follows a password may be an unescaped part of it.
+    printable: Vec<String>,
 }
 
 impl Url {
     pub(crate) fn parse(text: &str, options: &ConnectOptions) -> Result<Self, Error> {
-        let malformed = || Error::Invalid(format!("the URL is malformed; {ESCAPING}"));
+        let mut url =
+            if conninfo::is_connection_string(text) { Self::parse_keywords(text) } else { Self::parse_url(text) }?;
+        url.parameters.extend(options.ca_file.clone().map(|file| ("sslrootcert".to_owned(), file)));
+        Ok(url)
+    }
+
+    fn parse_keywords(text: &str) -> Result<Self, Error> {
+        let pairs = conninfo::parse(text)
+            .filter(|pairs| !pairs.iter().any(|(name, value)| has_misplaced_password(name, value)));
+        let pairs = pairs.ok_or_else(|| {
+            Error::invalid(
+                "the connection string is malformed; write host=db1 dbname=app, and quote a value with spaces as 'a b'",
+            )
+        })?;
+        Ok(Self {
+            scheme: "postgres".to_owned(),
+            has_password_separator: false,
+            printable: printable(pairs.iter().map(|(name, _)| name.as_str())),
+            parameters: pairs.into_iter().filter(|(_, value)| !value.is_empty()).collect(),
+        })
+    }
+
+    fn parse_url(text: &str) -> Result<Self, Error> {
         let (scheme, rest) = text.trim().split_once("://").ok_or_else(|| Error::invalid(EXPECTED))?;
         let (authority, rest) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
         let (path, query) = rest.split_once('?').unwrap_or((rest, ""));
@@ -74,8 +99,16 @@ impl Url {
             }
             parameters.insert(name.to_owned(), value.into_owned());
         }
-        parameters.extend(options.ca_file.clone().map(|file| ("sslrootcert".to_owned(), file)));
-        Ok(Self { scheme: scheme.to_ascii_lowercase(), has_password_separator: credentials.contains(':'), parameters })
+        Ok(Self {
+            scheme: scheme.to_ascii_lowercase(),
+            has_password_separator: credentials.contains(':'),
+            parameters,
+            printable: printable(query.split('&').filter_map(|pair| Some(pair.split_once('=')?.0))),
+        })
+    }
+
+    pub(crate) fn remove(&mut self, name: &str) -> Option<String> {
+        self.parameters.remove(name)
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
@@ -91,10 +124,13 @@ impl Url {
 
     /// Rejects unknown parameters, because ignoring a misspelled `sslmode` would weaken the connection.
     pub(crate) fn check_parameters(&self, accepted: &[&str]) -> Result<(), Error> {
-        if self.parameters.keys().all(|name| accepted.contains(&name.as_str())) {
-            return Ok(());
-        }
-        Err(Error::Invalid(format!("the URL has an unsupported parameter; labctl accepts {}", accepted.join(", "))))
+        let unknown: Vec<&String> = self.parameters.keys().filter(|name| !accepted.contains(&name.as_str())).collect();
+        let parameter = match self.printable.iter().find(|name| unknown.contains(name)) {
+            _ if unknown.is_empty() => return Ok(()),
+            Some(name) => format!("unsupported parameter {name}"),
+            None => "unsupported parameter, which is not shown because it may be part of the password".to_owned(),
+        };
+        Err(Error::Invalid(format!("{parameter}; labctl accepts {}", accepted.join(", "))))
     }
 
     pub(crate) fn port(&self, default: u16) -> Result<u16, Error> {
@@ -104,6 +140,14 @@ impl Url {
         let port = self.get("port").map_or(Some(default), |port| port.parse().ok().filter(|port| *port > 0));
         port.ok_or_else(|| Error::Invalid(format!("the port must be a number from 1 to 65535; {ESCAPING}")))
     }
+}
+
+fn malformed() -> Error {
+    Error::Invalid(format!("the URL is malformed; {ESCAPING}"))
+}
+
+fn printable<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
+    names.take_while(|name| *name != "password" && conninfo::is_keyword(name)).map(str::to_owned).collect()
 }
 
 /// Whether a mistyped or escaped separator has left a password in a value that messages may show.

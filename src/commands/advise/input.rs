@@ -13,8 +13,21 @@ use crate::commands::{experiments, saved};
 use crate::config::{Expect, ExperimentName};
 use crate::model::Store;
 
-pub(super) fn question(paths: &Paths, args: &Advise) -> anyhow::Result<Question> {
-    let mut question = network(paths, args)?;
+/// The question, and the saved measurement of a running cluster if the question is about that cluster.
+pub(super) fn question(paths: &Paths, args: &Advise) -> anyhow::Result<(Question, Option<Measurement>)> {
+    let (mut question, measurement) = match args.experiment.as_deref().and_then(Measurement::find) {
+        Some(directory) => {
+            let measurement = Measurement::load(&directory)?;
+            let mut question = measurement.question();
+            question.notes.insert(0, format!("Read {} ({}).", directory.display(), measurement.headline()));
+            let is_same_store = args.store.is_none_or(|Store(store)| store.name == measurement.cluster.store);
+            (question, is_same_store.then_some(measurement))
+        }
+        None => (network(paths, args)?, None),
+    };
+    if args.experiment.is_some() && measurement.is_none() && !args.exclude.is_empty() {
+        bail!("--exclude applies only to a --ping file, or to a saved measurement without another --store");
+    }
     override_limits(&mut question.limits, args);
     if let Some(Store(store)) = args.store {
         let is_same = question.store.replace(store).is_some_and(|measured| measured.name == store.name);
@@ -30,7 +43,7 @@ pub(super) fn question(paths: &Paths, args: &Advise) -> anyhow::Result<Question>
     }
     question.assign_zones(&args.zone)?;
     question.assign_names(&args.standby_name)?;
-    Ok(question)
+    Ok((question, measurement))
 }
 
 fn network(paths: &Paths, args: &Advise) -> anyhow::Result<Question> {
@@ -39,18 +52,12 @@ fn network(paths: &Paths, args: &Advise) -> anyhow::Result<Question> {
             "`labctl advise` does not connect to a database; use `labctl measure`, or pass a file of round trips with --ping"
         );
     }
-    if let Some(directory) = args.experiment.as_deref().and_then(Measurement::find) {
-        let measurement = Measurement::load(&directory)?;
-        let mut question = measurement.question();
-        question.notes.insert(0, format!("Read {} ({}).", directory.display(), measurement.headline()));
-        return Ok(question);
+    if let Some(name) = &args.named_experiment {
+        return experiment(paths, name);
     }
     Ok(match &args.experiment {
         Some(directory) if directory.is_dir() => saved_runs(paths, directory)?,
-        Some(name) => {
-            let name: ExperimentName = name.to_string_lossy().parse().map_err(anyhow::Error::msg)?;
-            sources::from_experiment(&experiments::find(&experiments::read(paths)?, Some(&name))?.1)
-        }
+        Some(name) => experiment(paths, &name.to_string_lossy().parse().map_err(anyhow::Error::msg)?)?,
         None if !args.ping.is_empty() => {
             let files = args.ping.iter().map(|path| ProbeFile::read(path).with_context(|| path.display().to_string()));
             let leader_zone = args.zone.iter().find_map(|zone| zone.strip_prefix("leader="));
@@ -59,6 +66,10 @@ fn network(paths: &Paths, args: &Advise) -> anyhow::Result<Question> {
         None if !args.regions.is_empty() => sources::from_regions(&args.regions)?,
         None => sources::from_delays(&args.delay, args.followers)?,
     })
+}
+
+fn experiment(paths: &Paths, name: &ExperimentName) -> anyhow::Result<Question> {
+    Ok(sources::from_experiment(&experiments::find(&experiments::read(paths)?, Some(name))?.1))
 }
 
 /// A connection string may contain a password, so it must not reach an error message that quotes a path.

@@ -9,18 +9,32 @@ use std::path::Path;
 
 use anyhow::{Context, bail};
 use labctl_advice::{Advice, Question, advise, experiment_toml};
+use labctl_measure::Assessment;
 
-use super::output::{note, say, say_json, write_figure, write_file};
+use super::output::{check_output, note, say, say_json, write_figure, write_file};
 use crate::commands::cli::{Advise, Exit, Format, Paths};
 use crate::config::Config;
-use crate::metrics::{LEAST_ROUNDS, QuorumChoice};
+use crate::metrics::{LEAST_ROUNDS, LimitVerdict, QuorumChoice};
 use crate::programs::shell_word;
 use crate::systems::KINDS;
 
 pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
-    let question = input::question(paths, args)?;
-    // The notes may explain why there are fewer followers than the user expects.
-    question.check_feasible().inspect_err(|_| question.notes.iter().for_each(|line| note!("{line}")))?;
+    let inputs = args.ping.iter().chain(&args.experiment).chain([&paths.config]);
+    if let Some(file) = &args.figure {
+        check_output(file, inputs.chain(&args.write_experiment)).context("--figure")?;
+    }
+    if let Some(file) = &args.write_experiment {
+        check_output(file, &args.ping).context("--write-experiment")?;
+    }
+    let (question, measurement) = input::question(paths, args)?;
+    // A measured cluster without a working replica still gets a verdict.
+    if measurement.is_none() || !question.replicas.is_empty() {
+        // The notes may explain why there are fewer followers than the user expects.
+        question.check_feasible().inspect_err(|_| question.notes.iter().for_each(|line| note!("{line}")))?;
+    }
+    if let Some(measurement) = &measurement {
+        return reassess(paths, args, Assessment::of_question(measurement, question, &args.exclude)?);
+    }
     let mut advice = advise(&question)?;
     add_hints(&mut advice, &question, args);
     advice.notes.extend(unused_paths(paths, args));
@@ -47,7 +61,32 @@ pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
     Ok(exit_code(&advice))
 }
 
-pub(super) fn exit_code(advice: &Advice) -> Exit {
+/// Advice on a measured cluster starts from its configuration, as in `labctl measure`.
+fn reassess(paths: &Paths, args: &Advise, mut assessment: Assessment<'_>) -> anyhow::Result<Exit> {
+    assessment.advice.notes.extend(unused_paths(paths, args));
+    if let Some(file) = &args.figure {
+        write_figure(file, &assessment.advice.plot())?;
+    }
+    match args.format {
+        Format::Text => say!("{}", assessment.to_text()),
+        Format::Json => {
+            let mut json = assessment.to_json();
+            json["command"] = serde_json::Value::Null;
+            say_json(&json)?;
+        }
+    }
+    Ok(assessment_exit_code(&assessment))
+}
+
+pub(super) fn assessment_exit_code(assessment: &Assessment<'_>) -> Exit {
+    match assessment.current.verdict() {
+        Some(LimitVerdict::Passes) => Exit::Success,
+        Some(LimitVerdict::Fails(_)) if assessment.advice.rows.is_empty() => Exit::Expectation,
+        _ => exit_code(&assessment.advice),
+    }
+}
+
+fn exit_code(advice: &Advice) -> Exit {
     match advice.choice() {
         None | Some(QuorumChoice::Passing { .. }) => Exit::Success,
         Some(QuorumChoice::AllFail) => Exit::Expectation,
@@ -71,7 +110,7 @@ fn add_hints(advice: &mut Advice, question: &Question, args: &Advise) {
         let missing = if question.includes_disk { "the leader" } else { "the leader and the followers" };
         advice.notes.push(format!("Disk and processing time on {missing} is not included; add it with --work."));
     }
-    if args.write_experiment.is_none() && args.experiment.is_none() {
+    if args.write_experiment.is_none() && args.experiment.is_none() && args.named_experiment.is_none() {
         advice
             .notes
             .push("To measure these estimates on a local cluster, add --write-experiment advised.toml.".to_owned());
@@ -86,7 +125,12 @@ fn add_hints(advice: &mut Advice, question: &Question, args: &Advise) {
 /// Every command accepts the path options, so the argument parser cannot refuse them.
 fn unused_paths(paths: &Paths, args: &Advise) -> impl Iterator<Item = String> {
     let options = [
-        ("--config", args.experiment.is_none() && paths.config != Path::new("experiments.toml")),
+        (
+            "--config",
+            args.experiment.is_none()
+                && args.named_experiment.is_none()
+                && paths.config != Path::new("experiments.toml"),
+        ),
         ("--data", paths.data != Path::new("data")),
         ("--report", paths.report != Path::new("report")),
     ];

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{ArgGroup, Args};
 
 use super::Format;
-use crate::config::{Successor, Survive};
+use crate::config::{ExperimentName, Successor, Survive};
 use crate::model::{Accepted as _, Distribution, Followers, Millis, Store};
 
 /// `labctl advise`.
@@ -15,6 +15,9 @@ pub struct Advise {
     /// An experiment whose delays and limits to use, or a data directory whose measured latencies to use
     #[arg(value_name = "EXPERIMENT|DIR", group = "network")]
     pub experiment: Option<PathBuf>,
+    /// An experiment whose delays and limits to use, as in the other commands
+    #[arg(short = 'e', long = "experiment", value_name = "NAME", group = "network", conflicts_with_all = ["followers", "exclude", "write_experiment"])]
+    pub named_experiment: Option<ExperimentName>,
     /// File of round trips from ping, fping, pg_stat_replication, Prometheus or a similar tool; repeatable
     #[arg(long, value_name = "FILE", group = "network", num_args = 1)]
     pub ping: Vec<PathBuf>,
@@ -54,8 +57,8 @@ pub struct Advise {
     /// PostgreSQL application_name of a follower, such as db2=standby_a; repeatable
     #[arg(long, value_name = "FOLLOWER=NAME")]
     pub standby_name: Vec<String>,
-    /// Host in a --ping file that is not a follower; repeatable
-    #[arg(long, value_name = "HOST", conflicts_with_all = ["experiment", "delay", "regions"])]
+    /// Host in a --ping file that is not a follower, or an exclusion for a saved measurement; repeatable
+    #[arg(long, value_name = "HOST", conflicts_with_all = ["delay", "regions"])]
     pub exclude: Vec<String>,
     /// Write a configuration file that measures the recommendation, and print the command that runs it
     #[arg(long, value_name = "FILE", conflicts_with = "experiment")]

@@ -16,7 +16,7 @@ use crate::model::Millis;
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("limit").multiple(true))]
 pub struct Measure {
-    /// URL of the primary, such as postgres://user@host/database, redis://host or rediss://host
+    /// URL of the primary, such as postgres://user@host/database, redis://host or rediss://host; or "host=... dbname=..."
     pub url: DatabaseUrl,
     /// Maximum median write latency, such as 20ms
     #[arg(long, value_name = "TIME", value_parser = time, group = "limit")]
@@ -36,6 +36,9 @@ pub struct Measure {
     /// Zone of a node, such as leader=east for the primary or db2=west; repeat it for every node
     #[arg(long, value_name = "NODE=ZONE")]
     pub zone: Vec<String>,
+    /// PostgreSQL standby that must not count, or role=NAME or database=NAME whose writes may be lost; repeatable
+    #[arg(long, value_name = "NAME")]
+    pub exclude: Vec<String>,
     /// Exit with 0 only if the current setting meets the limits
     #[arg(long, requires = "limit")]
     pub check: bool,

@@ -1,9 +1,12 @@
-//! Decides which of the primary's replication clients are standbys that could be promoted.
+//! Reads the primary's catalog into a description, and decides which replication clients could be promoted.
 
 use labctl_core::model::store::check_standby_name;
 use tokio_postgres::SimpleQueryRow;
 
-use super::policy::{Sender, policy};
+use super::description::{Description, Override, Sender, ServerSettings, Setting, Source};
+use super::manager::Manager;
+use super::policy::policy;
+use crate::configuration::{Configuration, Store};
 use crate::error::Error;
 use crate::measurement::{Cluster, Standby};
 
@@ -12,28 +15,39 @@ pub(super) fn cell<'a>(row: &'a SimpleQueryRow, column: &str) -> &'a str {
     row.try_get(column).ok().flatten().unwrap_or_default()
 }
 
-/// Interprets the results of the `SETTINGS` and `SENDERS` statements.
-pub(super) fn cluster(address: String, settings: &SimpleQueryRow, rows: &[SimpleQueryRow]) -> Result<Cluster, Error> {
-    if cell(settings, "in_recovery") == "t" {
+/// The results of the statements that describe a primary.
+pub(super) struct Catalog {
+    pub(super) server: SimpleQueryRow,
+    pub(super) settings: Vec<SimpleQueryRow>,
+    pub(super) overrides: Vec<SimpleQueryRow>,
+    pub(super) manager_signs: Vec<SimpleQueryRow>,
+    pub(super) senders: Vec<SimpleQueryRow>,
+}
+
+/// `commit` is the server's `synchronous_commit`, as far as it can be seen.
+pub(super) fn cluster(address: String, catalog: &Catalog, commit: Setting) -> Result<Cluster, Error> {
+    let Catalog { server, senders: rows, .. } = catalog;
+    if cell(server, "in_recovery") == "t" {
         return Err(Error::invalid("this server is a standby; give the URL of the primary (see its primary_conninfo)"));
     }
     // Without the privilege, the server returns NULL instead of an error.
     if rows.iter().any(|row| cell(row, "state").is_empty()) {
-        let role = cell(settings, "role");
         return Err(Error::Invalid(format!(
-            "role {role} cannot see the standbys' progress; ask an administrator to run: GRANT pg_read_all_stats TO {role};"
+            "role {} cannot see the standbys' progress; ask an administrator to run: {}",
+            cell(server, "role"),
+            statistics_grant(server)
         )));
     }
 
     let (mut standbys, mut excluded, mut senders) = (Vec::new(), Vec::new(), Vec::new());
     for row in rows {
         let (standby, exclusion) = (identify(row, rows), exclusion(row));
-        let priority = cell(row, "sync_priority").parse().unwrap_or(0);
         senders.push(Sender {
+            id: standby.id.clone(),
             label: standby.label.clone(),
             name: cell(row, "application_name").to_owned(),
             is_standby: exclusion.is_none(),
-            priority: (priority > 0 && cell(row, "state") == "streaming").then_some(priority),
+            can_confirm: cell(row, "state") == "streaming" && !cell(row, "flush_lsn").is_empty(),
             is_potential: cell(row, "sync_state") == "potential",
         });
         match exclusion {
@@ -41,18 +55,64 @@ pub(super) fn cluster(address: String, settings: &SimpleQueryRow, rows: &[Simple
             None => standbys.push(standby),
         }
     }
+    let description = Description { settings: server_settings(catalog, commit), senders };
     Ok(Cluster {
         store: "postgres".to_owned(),
-        version: cell(settings, "version").split(' ').next().unwrap_or_default().to_owned(),
+        version: cell(server, "version").split(' ').next().unwrap_or_default().to_owned(),
         address,
         standbys,
         excluded,
-        policy: policy(cell(settings, "standby_names"), cell(settings, "commit_level"), &senders),
+        policy: policy(&description),
         notes: vec![
             "Lock waits are not included: writers of the same row queue behind each other's commits.".to_owned(),
-            "synchronous_commit was read for this role and database; applications can override it.".to_owned(),
         ],
+        configuration: Some(Configuration(Store::Postgres(Box::new(description)))),
     })
+}
+
+fn server_settings(catalog: &Catalog, commit: Setting) -> ServerSettings {
+    let signs = catalog.manager_signs.iter().map(|row| cell(row, "sign"));
+    let signs: Vec<&str> = signs.chain(catalog.senders.iter().map(|row| cell(row, "application_name"))).collect();
+    let overrides = catalog.overrides.iter().map(|row| Override {
+        role: identifier(cell(row, "role")),
+        database: identifier(cell(row, "database")),
+        level: cell(row, "level").to_owned(),
+    });
+    ServerSettings {
+        standby_names: setting(&catalog.settings, "synchronous_standby_names"),
+        commit,
+        overrides: overrides.collect(),
+        login: identifier(cell(&catalog.server, "login")).unwrap_or_default(),
+        manager: Manager::detect(&signs),
+        allows_alter_system: setting(&catalog.settings, "allow_alter_system").value != "off",
+        sender_timeout_ms: setting(&catalog.settings, "wal_sender_timeout").value.parse().unwrap_or_default(),
+    }
+}
+
+/// One row of the `SETTINGS` statement. A setting that this version lacks is empty.
+pub(super) fn setting(rows: &[SimpleQueryRow], name: &str) -> Setting {
+    let Some(row) = rows.iter().find(|row| cell(row, "name") == name) else { return Setting::default() };
+    let source = match (cell(row, "source"), cell(row, "sourcefile")) {
+        ("default", _) => Source::Default,
+        ("configuration file", "") => Source::UnknownFile,
+        ("configuration file", file) if file.ends_with("postgresql.auto.conf") => Source::AlterSystem,
+        ("configuration file", _) => Source::File,
+        ("command line", _) => Source::CommandLine,
+        ("database", _) => Source::Database,
+        ("global" | "user" | "database user", _) => Source::Role,
+        _ => Source::Connection,
+    };
+    Setting { value: cell(row, "setting").to_owned(), source }
+}
+
+/// Escapes the control characters in a quoted identifier, so that it is safe both to print and to run.
+fn identifier(quoted: &str) -> Option<String> {
+    if !quoted.contains(char::is_control) {
+        return (!quoted.is_empty()).then(|| quoted.to_owned());
+    }
+    let escaped =
+        quoted.chars().map(|c| if c.is_control() || c == '\\' { format!("\\{:04x}", c as u32) } else { c.into() });
+    Some(format!("U&{}", escaped.collect::<String>()))
 }
 
 fn exclusion(row: &SimpleQueryRow) -> Option<&'static str> {
@@ -81,13 +141,26 @@ fn identify(row: &SimpleQueryRow, all: &[SimpleQueryRow]) -> Standby {
     Standby { label: label.map_or_else(|| format!("pid-{id}"), str::to_owned), name: name.map(str::to_owned), id }
 }
 
+fn major_version(server: &SimpleQueryRow) -> u32 {
+    let digits = cell(server, "version").split(|c: char| !c.is_ascii_digit()).next();
+    digits.and_then(|major| major.parse().ok()).unwrap_or_default()
+}
+
+/// Membership alone does not help a `NOINHERIT` role.
+fn statistics_grant(server: &SimpleQueryRow) -> String {
+    let role = cell(server, "role");
+    match (major_version(server), cell(server, "rolinherit")) {
+        (16.., _) => format!("GRANT pg_read_all_stats TO {role} WITH INHERIT TRUE;"),
+        (_, "f") => format!("GRANT pg_read_all_stats TO {role}; ALTER ROLE {role} INHERIT;"),
+        _ => format!("GRANT pg_read_all_stats TO {role};"),
+    }
+}
+
 /// The statement that allows the probe write. The function gained a fourth parameter in PostgreSQL 17.
-pub(super) fn write_grant(settings: &SimpleQueryRow) -> String {
-    let major =
-        cell(settings, "version").split(|c: char| !c.is_ascii_digit()).next().and_then(|major| major.parse().ok());
-    let flush = if major >= Some(17_u32) { ", boolean" } else { "" };
+pub(super) fn write_grant(server: &SimpleQueryRow) -> String {
+    let flush = if major_version(server) >= 17 { ", boolean" } else { "" };
     format!(
         "GRANT EXECUTE ON FUNCTION pg_logical_emit_message(boolean, text, text{flush}) TO {};",
-        cell(settings, "role")
+        cell(server, "role")
     )
 }

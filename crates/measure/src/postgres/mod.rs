@@ -1,11 +1,22 @@
 //! PostgreSQL: commits a logical message locally, and then polls each standby's `flush_lsn`.
+//!
+//! `discovery` reads the primary into a [`Description`]. `policy` and `audit` derive its guarantees, `plan` searches for
+//! the smallest change that passes the same audit, and `steps` turns the difference into commands.
 
+mod audit;
 mod connect;
+mod description;
 mod discovery;
+mod manager;
+mod names;
 mod pgpass;
+mod plan;
 mod policy;
 mod settings;
 mod statements;
+mod steps;
+#[cfg(test)]
+mod tests;
 
 use std::time::Instant;
 
@@ -13,9 +24,12 @@ use tokio_postgres::error::{DbError, Severity, SqlState};
 use tokio_postgres::{SimpleQueryMessage, SimpleQueryRow};
 use tokio_util::sync::CancellationToken;
 
-use self::discovery::cell;
+pub(crate) use self::audit::Scope;
+pub(crate) use self::description::Description;
+use self::description::Source;
+use self::discovery::{Catalog, cell};
 pub(crate) use self::settings::Settings;
-use self::statements::{POLL, SENDERS, SETTINGS, WRITE};
+use self::statements::{APPLIED, MANAGER_SIGNS, OVERRIDES, POLL, SENDERS, SERVER, SETTINGS, WRITE};
 use crate::client::{Client, Database, Positions, Write};
 use crate::error::Error;
 use crate::measurement::Cluster;
@@ -27,16 +41,15 @@ impl Database for Settings {
     }
 
     fn statements(&self) -> [Vec<String>; 3] {
-        [&[SETTINGS, SENDERS], WRITE, &[POLL]].map(|phase| phase.iter().map(|sql| format!("{sql};")).collect())
+        [&[SERVER, SETTINGS, OVERRIDES, MANAGER_SIGNS, SENDERS, APPLIED], WRITE, &[POLL]]
+            .map(|phase| phase.iter().map(|sql| format!("{sql};")).collect())
     }
 
     fn connect(&self, cancel: CancellationToken) -> Result<(Box<dyn Client>, Cluster), Error> {
-        let driver = Driver::new(cancel)?;
-        let client = driver.log_in(self.timeout, connect::log_in(self))??;
-        let mut session = Session { client, driver, grant: None };
-        let settings = session.query(&[SETTINGS])?.pop().ok_or_else(unexpected_response)?;
-        let cluster = discovery::cluster(self.address(), &settings, &session.query(&[SENDERS])?)?;
-        session.grant = Some(discovery::write_grant(&settings));
+        let mut session = Session::open(self.clone(), cancel)?;
+        let catalog = session.read_catalog()?;
+        session.grant = Some(discovery::write_grant(&catalog.server));
+        let cluster = session.describe(&catalog)?;
         Ok((Box::new(session), cluster))
     }
 }
@@ -44,11 +57,46 @@ impl Database for Settings {
 struct Session {
     client: tokio_postgres::Client,
     driver: Driver,
+    settings: Settings,
+    cancel: CancellationToken,
     /// The statement to suggest if the server refuses the write.
     grant: Option<String>,
 }
 
 impl Session {
+    fn open(settings: Settings, cancel: CancellationToken) -> Result<Self, Error> {
+        let driver = Driver::new(cancel.clone())?;
+        let client = driver.log_in(settings.timeout, connect::log_in(&settings))??;
+        Ok(Self { client, driver, settings, cancel, grant: None })
+    }
+
+    fn read_catalog(&self) -> Result<Catalog, Error> {
+        Ok(Catalog {
+            server: self.query(&[SERVER])?.pop().ok_or_else(unexpected_response)?,
+            settings: self.query(&[SETTINGS])?,
+            overrides: self.query(&[OVERRIDES])?,
+            manager_signs: self.query(&[MANAGER_SIGNS])?,
+            senders: self.query(&[SENDERS])?,
+        })
+    }
+
+    fn describe(&self, catalog: &Catalog) -> Result<Cluster, Error> {
+        let mut commit = discovery::setting(&catalog.settings, "synchronous_commit");
+        // A database's own value hides the server's, which applies to the other databases.
+        if commit.source == Source::Database
+            && let Ok(rows) = self.settings_of_maintenance_database()
+        {
+            commit = discovery::setting(&rows, "synchronous_commit");
+        }
+        discovery::cluster(self.settings.address(), catalog, commit)
+    }
+
+    fn settings_of_maintenance_database(&self) -> Result<Vec<SimpleQueryRow>, Error> {
+        let mut settings = self.settings.clone();
+        settings.login.dbname("postgres");
+        Self::open(settings, self.cancel.clone())?.query(&[SETTINGS])
+    }
+
     /// Sends the statements in one round trip, and returns the rows of all of them.
     fn query(&self, statements: &[&'static str]) -> Result<Vec<SimpleQueryRow>, Error> {
         let response = self.driver.run(self.client.simple_query(&statements.join("; ")))?;
@@ -93,10 +141,18 @@ impl Client for Session {
     fn poll(&mut self) -> Result<Positions, Error> {
         Ok(positions(&self.query(&[POLL])?))
     }
+
+    fn poll_applied(&mut self) -> Result<Positions, Error> {
+        Ok(positions(&self.query(&[APPLIED])?))
+    }
+
+    fn read_cluster(&mut self) -> Result<Option<Cluster>, Error> {
+        self.describe(&self.read_catalog()?).map(Some)
+    }
 }
 
 fn positions(rows: &[SimpleQueryRow]) -> Positions {
-    rows.iter().filter_map(|row| Some((cell(row, "pid").to_owned(), cell(row, "flushed").parse().ok()?))).collect()
+    rows.iter().filter_map(|row| Some((cell(row, "pid").to_owned(), cell(row, "position").parse().ok()?))).collect()
 }
 
 fn unexpected_response() -> Error {

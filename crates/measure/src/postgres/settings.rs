@@ -15,7 +15,7 @@ use crate::transport::{Endpoint, connect_timeout};
 use crate::url::{ConnectOptions, Url};
 
 /// Each supported parameter and its environment variable.
-const PARAMETERS: [(&str, &str); 18] = [
+const PARAMETERS: [(&str, &str); 19] = [
     ("host", "PGHOST"),
     ("hostaddr", "PGHOSTADDR"),
     ("port", "PGPORT"),
@@ -27,6 +27,7 @@ const PARAMETERS: [(&str, &str); 18] = [
     ("sslrootcert", "PGSSLROOTCERT"),
     ("sslcert", "PGSSLCERT"),
     ("sslkey", "PGSSLKEY"),
+    ("sslsni", "PGSSLSNI"),
     ("ssl_min_protocol_version", "PGSSLMINPROTOCOLVERSION"),
     ("channel_binding", "PGCHANNELBINDING"),
     ("connect_timeout", "PGCONNECT_TIMEOUT"),
@@ -35,6 +36,22 @@ const PARAMETERS: [(&str, &str); 18] = [
     ("gssencmode", "PGGSSENCMODE"),
     // This has no effect, because only a primary is ever accepted.
     ("target_session_attrs", "PGTARGETSESSIONATTRS"),
+];
+
+/// Parameters that affect neither the security of the connection nor the measurement.
+const IGNORED: [&str; 12] = [
+    "client_encoding",
+    "fallback_application_name",
+    "gssdelegation",
+    "gsslib",
+    "keepalives",
+    "keepalives_count",
+    "keepalives_idle",
+    "keepalives_interval",
+    "krbsrvname",
+    "load_balance_hosts",
+    "sslcompression",
+    "tcp_user_timeout",
 ];
 
 /// Parameters that can demand a check which labctl does not implement. Ignoring them would weaken the connection.
@@ -59,6 +76,7 @@ const HOME_FILES: [(&str, &str); 5] = [
 /// The default socket directories of Linux distributions and of upstream builds.
 const SOCKET_DIRECTORIES: [&str; 2] = ["/var/run/postgresql", "/tmp"];
 
+#[derive(Clone)]
 pub(crate) struct Settings {
     pub(super) endpoint: Endpoint,
     pub(super) login: Config,
@@ -72,7 +90,9 @@ pub(crate) struct Settings {
 
 impl Settings {
     pub(crate) fn new(mut url: Url, options: &ConnectOptions) -> Result<Self, Error> {
+        translate_aliases(&mut url)?;
         add_defaults(&mut url, options);
+        remove_unused(&mut url);
         check_supported(&url, options)?;
         let port = url.port(5432)?;
         let socket = |directory: &str| Path::new(directory).join(format!(".s.PGSQL.{port}"));
@@ -94,6 +114,37 @@ impl Settings {
             login.password(password);
         }
         Ok(Self { endpoint, login, mode, tls, timeout: connect_timeout(&url)?, passfile_problem: password.err() })
+    }
+}
+
+/// libpq reads JDBC's `ssl=true` and its own former `requiressl=1` as `sslmode=require`.
+fn translate_aliases(url: &mut Url) -> Result<(), Error> {
+    for (name, accepted) in [("ssl", "true"), ("requiressl", "1")] {
+        match url.remove(name) {
+            Some(value) if value != accepted => {
+                return Err(Error::Invalid(format!("{name} must be {accepted}; use sslmode for other modes")));
+            }
+            Some(_) if matches!(url.get("sslmode"), Some("disable" | "allow" | "prefer")) => {
+                return Err(Error::Invalid(format!("{name}={accepted} contradicts sslmode; give only sslmode")));
+            }
+            value => url.set_default("sslmode", value.map(|_| "require")),
+        }
+    }
+    Ok(())
+}
+
+fn remove_unused(url: &mut Url) {
+    let mut unused = IGNORED.to_vec();
+    let address = url.get("hostaddr").or(url.get("host"));
+    if url.get("sslmode") == Some("disable") || address.is_none_or(|address| address.starts_with('/')) {
+        unused.extend(["sslcrl", "sslcrldir"]);
+    }
+    // Like libpq, continue without a missing client certificate. The server decides whether it needs one.
+    if url.get("sslcert").is_some_and(|file| !Path::new(file).exists()) {
+        unused.push("sslcert");
+    }
+    for name in unused {
+        url.remove(name);
     }
 }
 

@@ -16,6 +16,8 @@ pub(super) enum Command<'a> {
     Select(u32),
     ServerInfo,
     ReplicationInfo,
+    /// Sent only if `INFO` shows that the option is on.
+    MinReplicas,
     Set(&'a Key),
     /// Replicas normally report their offsets once per second. A blocked `WAIT` asks all of them to report immediately,
     /// even if it waits for only one.
@@ -31,6 +33,7 @@ impl Command<'_> {
             Self::Select(database) => owned(&["SELECT", &database.to_string()]),
             Self::ServerInfo => owned(&["INFO", "server"]),
             Self::ReplicationInfo => owned(&["INFO", "replication"]),
+            Self::MinReplicas => owned(&["CONFIG", "GET", "min-replicas-to-write"]),
             Self::Set(Key(key)) => owned(&["SET", key, "1", "PX", &EXPIRY_MS.to_string()]),
             Self::Wait => owned(&["WAIT", "1", &ACK_TIMEOUT.as_millis().to_string()]),
         }

@@ -2,7 +2,9 @@
 
 use labctl_core::input::excerpt;
 
+use super::advice::Description;
 use crate::client::Positions;
+use crate::configuration::{Configuration, Store};
 use crate::error::Error;
 use crate::measurement::{Cluster, Policy, Standby};
 
@@ -32,6 +34,11 @@ impl Info {
             )),
             _ => Ok(()),
         }
+    }
+
+    /// Whether `min-replicas-to-write` is in effect. `INFO` does not give its value.
+    pub(super) fn has_min_replicas(&self) -> bool {
+        self.field("min_slaves_good_slaves").is_some()
     }
 
     pub(super) fn offset(&self) -> Result<u64, Error> {
@@ -71,8 +78,13 @@ fn parse_replica(line: &str) -> Option<ReplicaLine> {
     Some(ReplicaLine { address, offset: field("offset")?.parse().ok()?, exclusion })
 }
 
-/// Describes a cluster whose application sends `WAIT wait` after each write.
-pub(super) fn cluster(address: String, server: &Info, replication: &Info, wait: u32) -> Result<Cluster, Error> {
+pub(super) fn cluster(
+    address: String,
+    server: &Info,
+    replication: &Info,
+    description: Description,
+) -> Result<Cluster, Error> {
+    let wait = description.wait;
     if let Some((host, port)) = replication.field("master_host").zip(replication.field("master_port")) {
         let primary = excerpt(&format!("{host}:{port}"));
         return Err(Error::Invalid(format!("this server is a replica of {primary}; give the URL of the primary")));
@@ -103,6 +115,7 @@ pub(super) fn cluster(address: String, server: &Info, replication: &Info, wait: 
         excluded,
         policy: Policy { setting, quorum: wait, candidates, warnings: vec![warning.to_owned()], ..Policy::default() },
         notes: vec!["Lock waits in the application and the disk flush of WAITAOF are not included.".to_owned()],
+        configuration: Some(Configuration(Store::Redis(description))),
     })
 }
 

@@ -1,5 +1,6 @@
 //! Redis and Valkey: sets one expiring key, and then polls each replica's acknowledged offset.
 
+mod advice;
 mod commands;
 mod info;
 mod settings;
@@ -10,6 +11,7 @@ use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, RedisConnectionInfo, RedisError, RedisResult, Value};
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::advice::Description;
 use self::commands::{Command, Key};
 use self::info::Info;
 pub(crate) use self::settings::Settings;
@@ -24,7 +26,13 @@ impl Database for Settings {
     }
 
     fn statements(&self) -> [Vec<String>; 3] {
-        let start = [self.auth(), Some(Command::ServerInfo), self.select(), Some(Command::ReplicationInfo)];
+        let start = [
+            self.auth(),
+            Some(Command::ServerInfo),
+            self.select(),
+            Some(Command::ReplicationInfo),
+            Some(Command::MinReplicas),
+        ];
         let key = Key::unique();
         [start.into_iter().flatten().collect(), key.write().concat(), vec![Command::ReplicationInfo]]
             .map(|phase| phase.into_iter().map(Command::display).collect())
@@ -34,9 +42,19 @@ impl Database for Settings {
         let driver = Driver::new(cancel)?;
         let (connection, server) = driver.log_in(self.timeout, log_in(self))??;
         server.check_standalone()?;
-        let session = Session { connection, driver, key: Key::unique(), grant: grant(self) };
-        let commands: Vec<_> = self.select().into_iter().chain([Command::ReplicationInfo]).collect();
-        let cluster = info::cluster(self.address(), &server, &session.request(&commands)?, self.wait)?;
+        let session = Session {
+            connection,
+            driver,
+            key: Key::unique(),
+            grant: grant(self),
+            address: self.address(),
+            wait: self.wait,
+            server,
+        };
+        if let Some(select) = self.select() {
+            session.request(&[select])?;
+        }
+        let cluster = session.cluster()?;
         Ok((Box::new(session), cluster))
     }
 }
@@ -90,7 +108,12 @@ async fn send(connection: &MultiplexedConnection, commands: &[Command<'_>]) -> R
     }
     let mut text = String::new();
     for response in connection.clone().send_packed_commands(&pipeline, 0, commands.len()).await? {
-        if let Value::BulkString(bytes) = response.extract_error()? {
+        // CONFIG GET returns a name and a value.
+        let value = match response.extract_error()? {
+            Value::Array(mut items) => items.pop(),
+            value => Some(value),
+        };
+        if let Some(Value::BulkString(bytes)) = value {
             text = String::from_utf8_lossy(&bytes).into_owned();
         }
     }
@@ -112,6 +135,10 @@ fn explain(error: &RedisError, grant: &str) -> Error {
         Some("READONLY" | "UNBLOCKED") => {
             Error::Unavailable("the primary has become a replica; measure the new primary".to_owned())
         }
+        Some("NOREPLICAS") => Error::Unavailable(
+            "the primary refuses every write, because fewer than min-replicas-to-write replicas are in sync; restore them"
+                .to_owned(),
+        ),
         Some(code) => {
             Error::Unavailable(format!("the server responded with {code} {detail}; resolve this and try again"))
         }
@@ -124,9 +151,28 @@ struct Session {
     driver: Driver,
     key: Key,
     grant: String,
+    address: String,
+    wait: u32,
+    /// The output of `INFO server`.
+    server: Info,
 }
 
 impl Session {
+    fn cluster(&self) -> Result<Cluster, Error> {
+        let replication = self.request(&[Command::ReplicationInfo])?;
+        let min_replicas = if replication.has_min_replicas() { self.min_replicas()? } else { Some(0) };
+        info::cluster(self.address.clone(), &self.server, &replication, Description { wait: self.wait, min_replicas })
+    }
+
+    /// `None` if the user may not run `CONFIG GET`, or the server has disabled it.
+    fn min_replicas(&self) -> Result<Option<u32>, Error> {
+        match self.driver.run(send(&self.connection, &[Command::MinReplicas]))? {
+            Ok(Info(value)) => Ok(value.parse().ok()),
+            Err(error) if error.code().is_some() => Ok(None),
+            Err(error) => Err(Error::disconnected(error)),
+        }
+    }
+
     fn request(&self, commands: &[Command<'_>]) -> Result<Info, Error> {
         self.driver.run(send(&self.connection, commands))?.map_err(|error| explain(&error, &self.grant))
     }
@@ -144,5 +190,9 @@ impl Client for Session {
 
     fn poll(&mut self) -> Result<Positions, Error> {
         Ok(self.request(&[Command::ReplicationInfo])?.positions())
+    }
+
+    fn read_cluster(&mut self) -> Result<Option<Cluster>, Error> {
+        self.cluster().map(Some)
     }
 }

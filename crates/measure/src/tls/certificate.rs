@@ -4,12 +4,25 @@ use sha2::{Digest, Sha256, Sha384, Sha512};
 
 const VERSION_TAG: u8 = 0xa0;
 const EXTENSIONS_TAG: u8 = 0xa3;
+const BOOLEAN_TAG: u8 = 0x01;
+const INTEGER_TAG: u8 = 0x02;
+const DNS_NAME_TAG: u8 = 0x82;
+const IP_ADDRESS_TAG: u8 = 0x87;
+/// The `keyCertSign` bit in the first byte of a key usage.
+const CERTIFICATE_SIGNING: u8 = 0x04;
 const COMMON_NAME: &[u8] = &[0x55, 0x04, 0x03];
-pub(super) const SUBJECT_ALT_NAME: &[u8] = &[0x55, 0x1d, 0x11];
+const KEY_USAGE: &[u8] = &[0x55, 0x1d, 0x0f];
+const BASIC_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 0x13];
+const SUBJECT_ALT_NAME: &[u8] = &[0x55, 0x1d, 0x11];
 pub(super) const NAME_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 0x1e];
 /// The object identifiers under which the RSA and ECDSA signature algorithms are numbered.
 const RSA: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01];
 const ECDSA: &[u8] = &[0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03];
+
+pub(super) enum AlternativeName<'a> {
+    Dns(&'a [u8]),
+    Ip(&'a [u8]),
+}
 
 /// Slices of a DER-encoded certificate.
 pub(super) struct Certificate<'a> {
@@ -48,8 +61,38 @@ impl<'a> Certificate<'a> {
         })
     }
 
-    pub(super) fn has_extension(&self, id: &[u8]) -> bool {
-        elements(self.extensions).any(|extension| first_content(extension.content) == Some(id))
+    /// The content of the element that an extension wraps. It is empty if the extension is malformed.
+    pub(super) fn extension(&self, id: &[u8]) -> Option<&'a [u8]> {
+        let extension = elements(self.extensions).find(|extension| first_content(extension.content) == Some(id))?;
+        Some(elements(extension.content).last().and_then(|value| first_content(value.content)).unwrap_or_default())
+    }
+
+    pub(super) fn is_self_issued(&self) -> bool {
+        self.subject == self.issuer
+    }
+
+    /// Whether this certificate may issue others. Like OpenSSL, this accepts roots that predate basic constraints.
+    pub(super) fn is_ca(&self) -> bool {
+        let may_sign =
+            self.extension(KEY_USAGE).map(|bits| bits.get(1).is_some_and(|byte| byte & CERTIFICATE_SIGNING != 0));
+        let Some(constraints) = self.extension(BASIC_CONSTRAINTS) else {
+            return self.is_self_issued() && may_sign.unwrap_or(self.is_version_1);
+        };
+        may_sign != Some(false) && elements(constraints).any(|field| field.tag == BOOLEAN_TAG && field.content != [0])
+    }
+
+    /// The number of intermediate CAs that may follow this one, if it is limited.
+    pub(super) fn path_length(&self) -> Option<usize> {
+        let limit = elements(self.extension(BASIC_CONSTRAINTS)?).find(|field| field.tag == INTEGER_TAG)?;
+        Some(limit.content.iter().fold(0, |value: usize, byte| value.saturating_mul(256) | usize::from(*byte)))
+    }
+
+    pub(super) fn alternative_names(&self) -> impl Iterator<Item = AlternativeName<'a>> {
+        elements(self.extension(SUBJECT_ALT_NAME).unwrap_or_default()).filter_map(|name| match name.tag {
+            DNS_NAME_TAG => Some(AlternativeName::Dns(name.content)),
+            IP_ADDRESS_TAG => Some(AlternativeName::Ip(name.content)),
+            _ => None,
+        })
     }
 
     pub(super) fn common_name(&self) -> Option<&'a str> {

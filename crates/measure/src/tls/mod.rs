@@ -3,9 +3,10 @@
 //! See <https://www.postgresql.org/docs/current/libpq-ssl.html>.
 
 mod certificate;
+mod names;
+mod refusal;
 mod verifier;
 
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -15,9 +16,10 @@ use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
-use tokio_rustls::rustls::{self, CertificateError, ClientConfig, version};
+use tokio_rustls::rustls::{self, ClientConfig, version};
 
 use self::certificate::Certificate;
+use self::refusal::explain;
 use self::verifier::Verifier;
 use crate::error::Error;
 use crate::transport::Stream;
@@ -63,6 +65,7 @@ impl SslMode {
 }
 
 /// The TLS configuration for one server.
+#[derive(Clone)]
 pub(crate) struct Tls {
     connector: TlsConnector,
     host: ServerName<'static>,
@@ -88,13 +91,14 @@ impl Tls {
             .map_err(|error| Error::Invalid(format!("cannot configure TLS: {error}")))?
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(verifier));
-        let config = match url.get("sslcert") {
+        let mut config = match url.get("sslcert") {
             Some(file) => {
                 let identity = client_identity(file, url.get("sslkey").unwrap_or(file), &provider)?;
                 builder.with_client_cert_resolver(Arc::new(identity))
             }
             None => builder.with_no_client_auth(),
         };
+        config.enable_sni = url.get("sslsni") != Some("0");
         let host = ServerName::try_from(host.to_owned())
             .map_err(|_| Error::invalid("the host must be a host name or an IP address"))?;
         Ok(Self { connector: Arc::new(config).into(), host })
@@ -153,39 +157,4 @@ fn read(file: &str) -> Result<Vec<u8>, Error> {
     let content = read_file(Path::new(file), MAX_PEM_BYTES);
     let content = content.map_err(|error| Error::Invalid(format!("cannot read {file}: {error}")))?;
     Ok(content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&content).to_vec())
-}
-
-fn explain(error: &io::Error) -> Error {
-    let Some(rustls::Error::InvalidCertificate(problem)) = error.get_ref().and_then(|inner| inner.downcast_ref())
-    else {
-        return Error::Unavailable(format!(
-            "the TLS handshake failed ({error}); check that the server offers TLS 1.2 or later on this port"
-        ));
-    };
-    let explanation = match problem {
-        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
-            "does not match the host name; connect with a name that the certificate lists".to_owned()
-        }
-        CertificateError::Expired
-        | CertificateError::ExpiredContext { .. }
-        | CertificateError::NotValidYet
-        | CertificateError::NotValidYetContext { .. } => {
-            "has expired or is not yet valid; renew it, or correct this machine's clock".to_owned()
-        }
-        _ if has_unknown_issuer(problem) => {
-            "is not trusted, because no known CA signed it; pass the certificate of its issuer with --cacert FILE"
-                .to_owned()
-        }
-        _ => format!("is not trusted ({problem}); pass the certificate of its issuer with --cacert FILE"),
-    };
-    Error::Invalid(format!("the server's certificate {explanation}"))
-}
-
-fn has_unknown_issuer(problem: &CertificateError) -> bool {
-    match problem {
-        CertificateError::UnknownIssuer | CertificateError::BadSignature => true,
-        // This is how webpki reports a self-signed certificate that is not in the CA file.
-        CertificateError::Other(other) => matches!(other.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity)),
-        _ => false,
-    }
 }

@@ -1,25 +1,26 @@
 //! Verifies a server's certificate.
 //!
-//! rustls validates ordinary chains. The `openssl` recipes in the PostgreSQL manual also produce three kinds of
-//! certificate that psql accepts and rustls does not, and each has a narrow rule here:
+//! webpki validates ordinary chains, but trusts everything in the CA file without limits, so `Anchors` checks those
+//! certificates. The `openssl` recipes in the PostgreSQL manual also produce certificates that psql accepts and webpki
+//! does not, and each kind has a narrow rule here:
 //!
 //! - A self-signed CA certificate that the server uses as its own must itself be in the CA file.
 //! - A version 1 certificate must be signed directly by a certificate in the CA file.
-//! - A certificate without subject alternative names is matched by its common name.
+//! - Host names are matched as in libpq.
 //!
 //! The last two rules cannot enforce name constraints, so they do not apply to an issuer that has any.
 
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use tokio_rustls::rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
 use tokio_rustls::rustls::pki_types::{
     CertificateDer, ServerName, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer, UnixTime,
 };
-use tokio_rustls::rustls::server::ParsedCertificate;
-use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
-use webpki::RawPublicKeyEntity;
+use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
+use webpki::{EndEntityCert, KeyUsage, RawPublicKeyEntity, VerifiedPath, anchor_from_trusted_cert};
 
-use super::certificate::{Certificate, NAME_CONSTRAINTS, SUBJECT_ALT_NAME};
+use super::certificate::{Certificate, NAME_CONSTRAINTS};
+use super::names::matches_host;
+use super::refusal::Refusal;
 
 #[derive(Debug)]
 pub(super) struct Verifier {
@@ -38,39 +39,111 @@ impl Verifier {
         Self { trusted, checks_name, algorithms }
     }
 
+    /// Returns whether any issuer has name constraints.
     fn verify_chain(
         &self,
         der: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         trusted: &[CertificateDer<'_>],
         now: UnixTime,
-    ) -> Result<(), Error> {
+    ) -> Result<bool, Refusal> {
         let certificate = parse(der)?;
-        let time = jiff::Timestamp::from_second(now.as_secs() as i64).map_err(|_| Error::FailedToGetCurrentTime)?;
-        require(certificate.is_valid_at(time), CertificateError::Expired)?;
+        let time = jiff::Timestamp::from_second(now.as_secs() as i64).map_err(|_| Refusal::Expired)?;
+        if !certificate.is_valid_at(time) {
+            return Err(Refusal::Expired);
+        }
         if trusted.iter().any(|root| root.as_ref() == der.as_ref()) {
-            return Ok(());
+            return Ok(false);
         }
-        // rustls ignores the dates of a trust anchor, whereas libpq rejects an expired one.
-        let valid_roots = trusted.iter().filter(|root| parse(root).is_ok_and(|root| root.is_valid_at(time)));
+        let anchors = Anchors { certificates: trusted.iter().flat_map(|root| parse(root)).collect(), time };
         if certificate.is_version_1 {
-            let is_trusted = valid_roots.flat_map(|root| parse(root)).any(|root| self.is_issuer(&root, &certificate));
-            return require(is_trusted, CertificateError::UnknownIssuer);
+            return self.verify_version_1(&certificate, &anchors).map(|()| false);
         }
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(valid_roots.cloned());
-        let parsed = ParsedCertificate::try_from(der)?;
-        verify_server_cert_signed_by_trust_anchor(&parsed, &roots, intermediates, now, self.algorithms.all)
+        let roots: Vec<_> = trusted.iter().flat_map(anchor_from_trusted_cert).collect();
+        let (leaf, usage) = (EndEntityCert::try_from(der)?, KeyUsage::server_auth());
+        let path = leaf.verify_for_usage(
+            self.algorithms.all,
+            &roots,
+            intermediates,
+            now,
+            usage,
+            None,
+            Some(&|path| anchors.check_path(path)),
+        );
+        match path {
+            Ok(path) => {
+                let is_constrained = path.intermediate_certificates().any(|issuer| {
+                    parse(&issuer.der()).is_ok_and(|issuer| issuer.extension(NAME_CONSTRAINTS).is_some())
+                });
+                Ok(is_constrained || path.anchor().name_constraints.is_some())
+            }
+            Err(webpki::Error::CaUsedAsEndEntity) if certificate.is_self_issued() => Err(Refusal::UnknownIssuer),
+            Err(error) => Err(error.into()),
+        }
     }
 
-    fn is_issuer(&self, root: &Certificate<'_>, certificate: &Certificate<'_>) -> bool {
+    fn verify_version_1(&self, certificate: &Certificate<'_>, anchors: &Anchors<'_>) -> Result<(), Refusal> {
         let Certificate { signature_algorithm, signed_data, signature, .. } = *certificate;
-        root.subject == certificate.issuer
-            && !root.has_extension(NAME_CONSTRAINTS)
-            && self.algorithms.all.iter().any(|algorithm| {
-                algorithm.signature_alg_id().as_ref() == signature_algorithm
-                    && has_signed(root, *algorithm, signed_data, signature)
-            })
+        let algorithms =
+            self.algorithms.all.iter().filter(|known| known.signature_alg_id().as_ref() == signature_algorithm);
+        if algorithms.clone().next().is_none() {
+            return Err(Refusal::UnsupportedSignature);
+        }
+        let mut result = Err(Refusal::UnknownIssuer);
+        for root in anchors.certificates.iter().filter(|root| root.subject == certificate.issuer) {
+            if result.is_err()
+                && algorithms.clone().any(|algorithm| has_signed(root, *algorithm, signed_data, signature))
+            {
+                result = match root.extension(NAME_CONSTRAINTS) {
+                    Some(_) => Err(Refusal::NameConstraints),
+                    None => anchors.check(root, 0).map_err(Refusal::from),
+                };
+            }
+        }
+        result
+    }
+}
+
+/// The certificates in the CA file.
+struct Anchors<'a> {
+    certificates: Vec<Certificate<'a>>,
+    time: jiff::Timestamp,
+}
+
+impl Anchors<'_> {
+    fn check_path(&self, path: &VerifiedPath<'_>) -> Result<(), webpki::Error> {
+        let mut depth = 0;
+        for issuer in path.intermediate_certificates() {
+            // webpki ignores the key usage.
+            if !parse(&issuer.der()).is_ok_and(|issuer| issuer.is_ca()) {
+                return Err(webpki::Error::EndEntityUsedAsCa);
+            }
+            depth += usize::from(issuer.subject() != issuer.issuer());
+        }
+        let (subject, key) = (path.anchor().subject.as_ref(), path.anchor().subject_public_key_info.as_ref());
+        let versions =
+            self.certificates.iter().filter(|root| root.subject == subject && root.public_key.ends_with(key));
+        versions.map(|root| self.check(root, depth)).reduce(Result::or).unwrap_or(Err(webpki::Error::UnknownIssuer))
+    }
+
+    /// Checks that a certificate, and its own issuers in the file, may head a chain of `depth` intermediate CAs.
+    fn check(&self, anchor: &Certificate<'_>, depth: usize) -> Result<(), webpki::Error> {
+        /// Ends a cycle of CAs that have signed each other.
+        const MAX_DEPTH: usize = 8;
+        if !anchor.is_valid_at(self.time) {
+            return Err(webpki::Error::InvalidCertValidity);
+        }
+        if !anchor.is_ca() {
+            return Err(webpki::Error::EndEntityUsedAsCa);
+        }
+        if anchor.path_length().is_some_and(|limit| depth > limit) {
+            return Err(webpki::Error::PathLenConstraintViolated);
+        }
+        if anchor.is_self_issued() || depth >= MAX_DEPTH {
+            return Ok(());
+        }
+        let issuers = self.certificates.iter().filter(|issuer| issuer.subject == anchor.issuer);
+        issuers.map(|issuer| self.check(issuer, depth + 1)).reduce(Result::or).unwrap_or(Ok(()))
     }
 }
 
@@ -84,9 +157,9 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         if let Some(trusted) = &self.trusted {
-            self.verify_chain(der, intermediates, trusted, now)?;
+            let is_constrained = self.verify_chain(der, intermediates, trusted, now)?;
             if self.checks_name {
-                verify_name(der, &[intermediates, trusted].concat(), host)?;
+                verify_name(der, is_constrained, host)?;
             }
         }
         Ok(ServerCertVerified::assertion())
@@ -103,7 +176,7 @@ impl ServerCertVerifier for Verifier {
         let is_valid = schemes
             .flat_map(|(_, algorithms)| *algorithms)
             .any(|algorithm| has_signed(&certificate, *algorithm, message, signed.signature()));
-        require(is_valid, CertificateError::BadSignature).map(|()| HandshakeSignatureValid::assertion())
+        if is_valid { Ok(HandshakeSignatureValid::assertion()) } else { Err(CertificateError::BadSignature.into()) }
     }
 
     fn verify_tls13_signature(
@@ -120,20 +193,11 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-fn verify_name(der: &CertificateDer<'_>, issuers: &[CertificateDer<'_>], host: &ServerName<'_>) -> Result<(), Error> {
-    let certificate = parse(der)?;
-    if certificate.has_extension(SUBJECT_ALT_NAME) {
-        return verify_server_name(&ParsedCertificate::try_from(der)?, host);
+fn verify_name(der: &CertificateDer<'_>, is_constrained: bool, host: &ServerName<'_>) -> Result<(), Refusal> {
+    if is_constrained {
+        return Ok(EndEntityCert::try_from(der)?.verify_is_valid_for_subject_name(host)?);
     }
-    let is_unconstrained =
-        issuers.iter().all(|issuer| parse(issuer).is_ok_and(|issuer| !issuer.has_extension(NAME_CONSTRAINTS)));
-    let matches = certificate.common_name().is_some_and(|name| match (name.strip_prefix("*."), host) {
-        (Some(domain), ServerName::DnsName(host)) => {
-            host.as_ref().split_once('.').is_some_and(|(_, parent)| parent.eq_ignore_ascii_case(domain))
-        }
-        _ => name.eq_ignore_ascii_case(&host.to_str()),
-    });
-    require(is_unconstrained && matches, CertificateError::NotValidForName)
+    if matches_host(&parse(der)?, host) { Ok(()) } else { Err(Refusal::WrongName) }
 }
 
 fn has_signed(
@@ -146,10 +210,6 @@ fn has_signed(
     RawPublicKeyEntity::try_from(&key).and_then(|key| key.verify_signature(algorithm, message, signature)).is_ok()
 }
 
-fn parse(der: &[u8]) -> Result<Certificate<'_>, Error> {
-    Certificate::parse(der).ok_or_else(|| CertificateError::BadEncoding.into())
-}
-
-fn require(condition: bool, problem: CertificateError) -> Result<(), Error> {
-    if condition { Ok(()) } else { Err(problem.into()) }
+fn parse(der: &[u8]) -> Result<Certificate<'_>, Refusal> {
+    Certificate::parse(der).ok_or(Refusal::Malformed(webpki::Error::BadDer))
 }

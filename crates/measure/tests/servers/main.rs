@@ -1,6 +1,7 @@
 //! Measurements of real servers on loopback. `scripts/acceptance/measure` checks the accuracy of the estimates.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod configurations;
 mod postgres;
 mod redis;
 mod tls;
@@ -8,6 +9,7 @@ mod tls;
 use std::time::Duration;
 
 use labctl_core::config::{Expect, Survive};
+use labctl_core::model::store::Step;
 use labctl_measure::{Assessment, ConnectOptions, Error, MAX_RATE, Measurement, Sampler, Schedule, database};
 use tokio_util::sync::CancellationToken;
 
@@ -17,36 +19,25 @@ fn connect(url: &str, variables: &[(&str, &str)]) -> Result<Sampler, Error> {
     Sampler::connect(&*database, CancellationToken::new())
 }
 
-/// Measures until `is_done` returns true for the number of completed rounds, or until the run fails.
-fn measure_until(url: &str, mut is_done: impl FnMut(usize) -> bool) -> (Measurement, Error) {
-    let cancel = CancellationToken::new();
-    let sampler = match Sampler::connect(&*database(url, &ConnectOptions::default()).unwrap(), cancel.clone()) {
-        Ok(sampler) => sampler,
-        Err(error) => return (Measurement::default(), error),
-    };
-    let (measurement, result) = sampler.run(Schedule::new(Duration::from_secs(120), MAX_RATE).unwrap(), |_, rounds| {
-        if is_done(rounds) {
-            cancel.cancel();
-        }
-    });
-    (measurement, result.unwrap_err())
+/// Measures for `seconds`, and calls `after_round` with the number of completed rounds.
+fn measure_for(url: &str, seconds: f64, mut after_round: impl FnMut(usize)) -> Result<Measurement, Error> {
+    let schedule = Schedule::new(Duration::from_secs_f64(seconds), MAX_RATE).unwrap();
+    let (measurement, result) = connect(url, &[])?.run(schedule, |_, rounds| after_round(rounds));
+    result.map(|()| measurement)
 }
 
-/// Measures five rounds.
 #[track_caller]
 fn measure(url: &str) -> Measurement {
-    let (measurement, error) = measure_until(url, |rounds| rounds == 5);
-    assert_eq!((error, measurement.rounds.len()), (Error::Interrupted, 5));
-    measurement
+    measure_for(url, 0.05, |_| {}).unwrap()
 }
 
 /// Stops a server after the second round, and returns the error message.
 fn fail_during_run<Server>(url: &str, server: Server) -> String {
     let mut server = Some(server);
-    let (measurement, error) = measure_until(url, |rounds| {
-        drop(server.take_if(|_| rounds == 2));
-        false
-    });
+    let schedule = Schedule::new(Duration::from_secs(120), MAX_RATE).unwrap();
+    let (measurement, result) =
+        connect(url, &[]).unwrap().run(schedule, |_, rounds| drop(server.take_if(|_| rounds >= 2)));
+    let error = result.unwrap_err();
     assert!(measurement.rounds.len() >= 2 && matches!(error, Error::Unavailable(_)), "{error}");
     error.to_string()
 }
@@ -54,13 +45,24 @@ fn fail_during_run<Server>(url: &str, server: Server) -> String {
 /// Asserts that a measurement fails for the given cause, and returns the rest of the message.
 #[track_caller]
 fn assert_refused(url: &str, cause: &str) -> String {
-    let message = measure_until(url, |_| true).1.to_string();
+    let message = measure_for(url, 0.01, |_| {}).unwrap_err().to_string();
     assert!(message.contains(cause) && !message.contains("horse"), "{url}: {message}");
     message.split_once(cause).unwrap().1.to_owned()
 }
 
 fn survive_one(measurement: &Measurement) -> Assessment<'_> {
     Assessment::new(measurement, &Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() }, &[]).unwrap()
+}
+
+/// Asserts that the text for `--survive 1` contains every phrase.
+#[track_caller]
+fn assert_reports(measurement: &Measurement, phrases: &[&str]) {
+    let text = survive_one(measurement).to_text();
+    assert!(phrases.iter().all(|phrase| text.contains(phrase)), "expected {phrases:?} in:\n{text}");
+}
+
+fn commands(steps: &[Step]) -> Vec<&String> {
+    steps.iter().flat_map(|step| &step.commands).collect()
 }
 
 /// No acknowledgement can be faster than its link, however busy the machine is.

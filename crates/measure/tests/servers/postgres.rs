@@ -3,13 +3,18 @@
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
+use std::process::Stdio;
 
 use labctl_measure::{ConnectOptions, database};
 use labctl_metrics::LimitVerdict;
 use labctl_test_support::require;
 use labctl_test_support::servers::{PASSWORD, Postgres, Site, free_port};
+use labctl_test_support::wait::wait_until;
 
-use crate::{assert_at_least, assert_refused, connect, fail_during_run, measure, survive_one};
+use crate::{
+    assert_at_least, assert_refused, assert_reports, commands, connect, fail_during_run, measure, measure_for,
+    survive_one,
+};
 
 #[test]
 #[ignore = "needs postgres"]
@@ -19,14 +24,16 @@ fn settings_and_failures_are_reported() {
     let (_a, (b, link_b)) = (primary.add_standby("a", 2), primary.add_standby("b", 20));
     only_the_listed_statements_are_sent(&site, &primary);
     the_recommendation_passes_once_applied(&primary);
+    overrides_and_changes_prevent_a_pass(&primary);
+    a_paused_standby_blocks_remote_apply(&primary, &b);
+    a_manager_gets_its_own_steps(&site, &primary);
     archivers_and_subscribers_are_not_replicas(&site, &primary);
 
     let url = primary.url();
     primary.set("synchronous_standby_names", "FIRST 1 (gone, B, a)");
     primary.wait_for_sender("application_name = 'a' AND sync_priority = 3");
     primary.wait_for_sender("application_name = 'b' AND sync_priority = 2");
-    let text = survive_one(&measure(&url)).to_text();
-    assert!(text.contains("A write waits for b,") && text.contains("The setting names gone"), "{text}");
+    assert_reports(&measure(&url), &["waits for b,", "The setting names gone", "wal_sender_timeout of 60 s"]);
 
     let stall = link_b.stall();
     let stalled = measure(&url);
@@ -56,14 +63,49 @@ fn the_recommendation_passes_once_applied(primary: &Postgres<'_>) {
     let measurement = measure(&primary.url());
     let before = survive_one(&measurement);
     assert!(matches!(before.current.verdict(), Some(LimitVerdict::Fails(_))));
-    for command in before.advice.instructions.unwrap().apply.iter().flat_map(|step| &step.commands) {
-        primary.sql(command);
-    }
+    primary.script(commands(&before.advice.instructions.unwrap().apply));
     for name in ["a", "b"] {
         primary.wait_for_sender(&format!("application_name = '{name}' AND sync_state = 'quorum'"));
     }
     primary.sql("CREATE TABLE commits_still_work ()");
     assert_eq!(survive_one(&measure(&primary.url())).current.verdict(), Some(LimitVerdict::Passes));
+}
+
+fn overrides_and_changes_prevent_a_pass(primary: &Postgres<'_>) {
+    let url = primary.url();
+    primary.script(["CREATE ROLE \"a\nb\" LOGIN", "ALTER ROLE \"a\nb\" SET synchronous_commit = 'No'"]);
+    let measurement = measure(&url);
+    assert_reports(&measurement, &["does not meet", r#"No for role U&"a\000ab" bypasses"#]);
+    primary.script(commands(&survive_one(&measurement).advice.instructions.unwrap().apply));
+
+    // The server's own value is then read from another database.
+    primary.script(["CREATE DATABASE shop", "ALTER DATABASE shop SET synchronous_commit = on"]);
+    assert_reports(&measure(&url.replace("/postgres?", "/shop?")), &["Keep it."]);
+    assert_reports(&measure(&format!("{url}&options=-csynchronous_commit=on")), &["hides the server's value"]);
+
+    let mut change = Some("ALTER DATABASE shop SET synchronous_commit = off");
+    let changed = measure_for(&url, 0.05, |_| drop(change.take().map(|statement| primary.sql(statement))));
+    assert_reports(&changed.unwrap(), &["is not known to meet", "changed during the run"]);
+    primary.sql("ALTER DATABASE shop RESET ALL");
+}
+
+fn a_paused_standby_blocks_remote_apply(primary: &Postgres<'_>, standby: &Postgres<'_>) {
+    primary.set("synchronous_commit", "remote_apply");
+    standby.sql("SELECT pg_wal_replay_pause()");
+    assert_reports(&measure(&primary.url()), &["does not meet", "b did not replay"]);
+    standby.sql("SELECT pg_wal_replay_resume()");
+    primary.set("synchronous_commit", "on");
+}
+
+/// `scripts/acceptance/measure-patroni` follows the steps on a real Patroni cluster.
+fn a_manager_gets_its_own_steps(site: &Site, primary: &Postgres<'_>) {
+    let mut psql = primary.client("psql", "-X");
+    let heartbeat = site.spawn("heartbeat", psql.env("PGAPPNAME", "Patroni heartbeat").stdin(Stdio::piped()));
+    let is_connected = || !primary.sql("SELECT 1 FROM pg_stat_activity WHERE application_name ~ 'Patroni'").is_empty();
+    wait_until("the heartbeat", is_connected);
+    assert_reports(&measure(&primary.url()), &["Patroni did not write", "patronictl edit-config"]);
+    drop(heartbeat);
+    wait_until("the end of the heartbeat", || !is_connected());
 }
 
 fn archivers_and_subscribers_are_not_replicas(site: &Site, primary: &Postgres<'_>) {
@@ -94,6 +136,7 @@ fn connections_follow_libpq() {
     assert_refused(&url.replace(PASSWORD, "wrong-horse"), "password authentication failed");
     assert_refused(&url.replace(PASSWORD, ""), "set PGPASSWORD");
 
+    primary.sql("ALTER ROLE probe NOINHERIT");
     for privilege in
         ["pg_read_all_stats FROM probe", "ALL ON FUNCTION pg_logical_emit_message(boolean, text, text) FROM PUBLIC"]
     {
@@ -119,6 +162,7 @@ fn credentials_come_from_the_environment(site: &Site, primary: &Postgres<'_>) {
     let (port, directory) = (primary.port.to_string(), site.path(""));
     let variables = [("PGHOST", &*directory), ("PGPORT", &port), ("PGUSER", "probe"), ("PGPASSWORD", PASSWORD)];
     connect("postgres:///postgres", &variables).unwrap();
+    connect("host=127.0.0.1 dbname='postgres' keepalives=1 sslcert=/missing.crt", &variables).unwrap();
 
     site.write(".pgpass", &format!("localhost:{port}:*:probe:{PASSWORD}\n"));
     let with_permissions = |mode| {

@@ -1,9 +1,15 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
 
+use labctl_measure::{ConnectOptions, Sampler, Schedule, database};
 use labctl_test_support::servers::{PASSWORD, Redis, Site, free_port};
+use tokio_util::sync::CancellationToken;
 
-use crate::{assert_at_least, assert_refused, connect, fail_during_run, measure, measure_until, survive_one};
+use crate::{
+    assert_at_least, assert_refused, assert_reports, commands, connect, fail_during_run, measure, measure_for,
+    survive_one,
+};
 
 #[test]
 #[ignore = "needs redis"]
@@ -20,19 +26,43 @@ fn a_measurement_writes_one_expiring_key_and_reports_failures() {
     assert_eq!(["DBSIZE", "GET existing", "ACL LOG"].map(|command| primary.cli(command)), ["2", "value", ""]);
     assert_eq!(primary.cli("CONFIG GET *"), config);
 
-    let mut stall = Some(link.stall());
-    let (recovered, _) = measure_until(&url, |rounds| {
-        if stall.take_if(|_| rounds == 3).is_some() {
-            // This returns only when the replica has caught up.
-            measure(&url);
-        }
-        rounds == 5
-    });
-    let text = survive_one(&recovered).to_text();
-    assert!(text.contains(&format!("{} stalled for over 2 s, which affected 3 writes", far.port)), "{text}");
+    let stall = link.stall();
+    assert_reports(&measure(&url), &[&format!("{} is stalled", far.port)]);
+    drop(stall);
+    writes_that_fall_due_during_a_pause_count(&primary);
+    a_minimum_of_replicas_limits_the_failures(&primary);
 
     assert!(fail_during_run(&url, far).contains("disconnected from the primary"));
     assert!(fail_during_run(&url, primary).contains("connection to the primary was lost"));
+}
+
+fn writes_that_fall_due_during_a_pause_count(primary: &Redis<'_>) {
+    let mut pause = Some("CLIENT PAUSE 2500 WRITE");
+    let measurement = measure_for(&primary.url(), 4.0, |_| drop(pause.take().map(|command| primary.cli(command))));
+    let measurement = measurement.unwrap();
+    // On an idle machine, 150 writes wait for over a second. Without the postponed writes, only one does.
+    assert!(measurement.rounds.iter().filter(|round| round.local_ms > 1000.0).count() >= 10);
+}
+
+fn a_minimum_of_replicas_limits_the_failures(primary: &Redis<'_>) {
+    let measure_with_wait = || {
+        let database =
+            database(&primary.url(), &ConnectOptions { wait: Some(1), ..ConnectOptions::default() }).unwrap();
+        let sampler = Sampler::connect(&*database, CancellationToken::new()).unwrap();
+        sampler.run(Schedule::new(Duration::from_millis(1), 1).unwrap(), |_, _| {}).0
+    };
+    primary.cli("CONFIG SET min-replicas-to-write 2 min-replicas-max-lag 600");
+    assert_reports(&measure_with_wait(), &["is not known to meet", "CONFIG GET"]);
+    primary.cli("ACL SETUSER probe +config|get");
+    let measurement = measure_with_wait();
+    assert_reports(&measurement, &["does not meet", "with min-replicas-to-write 2"]);
+
+    let steps = survive_one(&measurement).advice.instructions.unwrap();
+    assert_eq!(commands(&steps.undo), ["CONFIG SET min-replicas-to-write 2"]);
+    for command in commands(&steps.apply) {
+        primary.cli(command);
+    }
+    assert_reports(&measure_with_wait(), &["Keep it."]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! A TCP relay that delays or withholds a replica's acknowledgements.
+//! A TCP relay that delays or withholds a replica's acknowledgements, or withholds its data.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -9,19 +9,21 @@ use std::time::Duration;
 pub struct Link {
     pub port: u16,
     gate: Arc<Mutex<()>>,
+    data_gate: Arc<Mutex<()>>,
 }
 
 impl Link {
     /// Relays connections to the `primary` port, and delays the data sent to it by at least `delay_ms`.
     pub fn new(primary: u16, delay_ms: u64) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let link = Self { port: listener.local_addr().unwrap().port(), gate: Arc::default() };
-        let gate = Arc::clone(&link.gate);
+        let link =
+            Self { port: listener.local_addr().unwrap().port(), gate: Arc::default(), data_gate: Arc::default() };
+        let (gate, data_gate) = (Arc::clone(&link.gate), Arc::clone(&link.data_gate));
         thread::spawn(move || {
             for replica in listener.incoming().flatten() {
-                let Ok(server) = TcpStream::connect(("127.0.0.1", primary)) else { return };
+                let Ok(server) = TcpStream::connect(("127.0.0.1", primary)) else { continue };
                 relay(&replica, &server, Duration::from_millis(delay_ms), Arc::clone(&gate));
-                relay(&server, &replica, Duration::ZERO, Arc::default());
+                relay(&server, &replica, Duration::ZERO, Arc::clone(&data_gate));
             }
         });
         link
@@ -30,6 +32,11 @@ impl Link {
     /// Withholds acknowledgements until the guard is dropped.
     pub fn stall(&self) -> MutexGuard<'_, ()> {
         self.gate.lock().unwrap()
+    }
+
+    /// Withholds the primary's data until the guard is dropped.
+    pub fn withhold_data(&self) -> MutexGuard<'_, ()> {
+        self.data_gate.lock().unwrap()
     }
 }
 

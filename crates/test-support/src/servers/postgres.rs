@@ -11,7 +11,9 @@ use crate::wait::wait_until;
 pub struct Postgres<'a> {
     pub port: u16,
     site: &'a Site,
-    _process: Process,
+    pub name: String,
+    conninfo: String,
+    process: Option<Process>,
 }
 
 impl<'a> Postgres<'a> {
@@ -22,10 +24,11 @@ impl<'a> Postgres<'a> {
         let config = format!(
             "listen_addresses = '127.0.0.1'\nunix_socket_directories = '{directory}'\nshared_buffers = 8MB\nfsync = off\n\
              wal_level = logical\nwal_keep_size = 64\nlog_statement = all\nlog_line_prefix = '%u '\nssl = on\n\
-             password_encryption = 'scram-sha-256'\nssl_cert_file = '../server.crt'\nssl_key_file = '../server.key'\n"
+             password_encryption = 'scram-sha-256'\nssl_cert_file = '../server.crt'\nssl_key_file = '../server.key'\n\
+             wal_retrieve_retry_interval = 100ms\ninclude_if_exists = 'extra.conf'\n"
         );
         site.write("primary/postgresql.conf", &config);
-        let rules = "host all,replication admin 127.0.0.1/32 trust\n\
+        let rules = "host all,replication admin,app 127.0.0.1/32 trust\n\
                      hostssl all probe 127.0.0.1/32 scram-sha-256\nlocal all probe scram-sha-256\n";
         site.write("primary/pg_hba.conf", rules);
         let primary = Self::start(site, "primary", "");
@@ -34,12 +37,23 @@ impl<'a> Postgres<'a> {
     }
 
     fn start(site: &'a Site, name: &str, conninfo: &str) -> Self {
-        let port = free_port();
-        let mut command = site.command(require::postgres().join("postgres"), &format!("-D {name} -p {port} -c"));
-        let server =
-            Self { port, site, _process: site.serve(name, port, command.arg(format!("primary_conninfo={conninfo}"))) };
-        wait_until(name, || server.client("pg_isready", "-q").status().unwrap().success());
+        let mut server =
+            Self { port: free_port(), site, name: name.to_owned(), conninfo: conninfo.to_owned(), process: None };
+        server.restart();
         server
+    }
+
+    /// Stops the server without a checkpoint or any wait for its clients.
+    pub fn kill(&mut self) {
+        self.process = None;
+    }
+
+    /// Starts a killed server, and waits until it accepts connections.
+    pub fn restart(&mut self) {
+        let Self { port, site, name, conninfo, .. } = &*self;
+        let mut command = site.command(require::postgres().join("postgres"), &format!("-D {name} -p {port} -c"));
+        self.process = Some(site.serve(name, *port, command.arg(format!("primary_conninfo={conninfo}"))));
+        wait_until(&self.name, || self.client("pg_isready", "-q").status().unwrap().success());
     }
 
     /// Starts a standby behind a delayed link, and waits until it is streaming.
@@ -71,6 +85,15 @@ impl<'a> Postgres<'a> {
 
     pub fn sql(&self, statement: &str) -> String {
         output(self.client("psql", "-XAtc").arg(statement))
+    }
+
+    /// Runs each statement in its own transaction, in one session.
+    pub fn script(&self, statements: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+        let mut psql = self.client("psql", "-XAtq -v ON_ERROR_STOP=1");
+        for statement in statements {
+            psql.args(["-c", statement.as_ref()]);
+        }
+        output(&mut psql)
     }
 
     /// Changes a setting, and waits until new connections see it.

@@ -31,7 +31,7 @@ impl Default for Site {
         chown(site.0.path(), geteuid().is_root().then_some(NOBODY), None).unwrap();
         site.self_sign("ca", "Test-CA");
         site.write("names.ext", "subjectAltName=DNS:localhost");
-        site.issue("server", "127.0.0.1", "-extfile names.ext");
+        site.issue("server", "server", "-extfile names.ext");
         site
     }
 }
