@@ -151,9 +151,9 @@ fn saved_runs_are_checked_against_the_current_limits() {
 
 #[test]
 fn the_experiment_can_be_named_with_the_usual_option() {
-    let lab = Lab::new("[experiment.quorum]\nfollowers = 2\n");
-    let positional = lab.ok(&words("advise quorum --survive 1"));
-    assert_eq!(lab.ok(&words("advise -e quorum --survive 1")), positional);
+    let lab = Lab::new("default = \"quorum\"\n[experiment.quorum]\nfollowers = 2\n");
+    let positional = lab.ok(&words("advise quorum --median 9s"));
+    assert_eq!(lab.ok(&words("advise -e quorum --median 9s")), positional);
     assert_eq!(lab.run(&words("advise quorum -e quorum")).code, Some(2));
 }
 
