@@ -34,7 +34,9 @@ pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
             "{FILE}: no such file, but a similar file exists: rename {similar} to {FILE}, or pass --config {similar}"
         );
     }
-    match discovery::labs_below(Path::new("."), 2).first().map(|file| file.strip_prefix(".").unwrap_or(file)) {
+    let labs = discovery::labs_below(Path::new("."), 2);
+    let unconfigured = labs.iter().find(|file| !file.with_file_name(FILE).exists());
+    match unconfigured.map(|file| file.strip_prefix(".").unwrap_or(file)) {
         Some(file) => note!(
             "using the built-in experiments, not the nodes of {}; for those, run `labctl init` next to that file",
             file.display()
