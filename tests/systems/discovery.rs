@@ -56,6 +56,14 @@ fn a_students_directory_never_falls_back_to_the_built_in_node() {
 }
 
 #[test]
+fn a_described_api_takes_its_services_and_port_from_the_compose_file() {
+    let lab = repository("");
+    lab.ok(&["init", "--compose", "compose.yaml", "--interface", "lab", "--followers", "2"]);
+    let written = lab.read("experiments.toml");
+    assert!(written.contains(r#"leader = "kv-leader", followers = "kv-follower-{index}", port = 7000"#), "{written}");
+}
+
+#[test]
 #[ignore = "needs docker and python"]
 fn an_unusual_api_is_discovered_without_changing_the_repository() {
     build_base_image();

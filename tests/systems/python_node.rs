@@ -156,7 +156,7 @@ fn interactive_init_works_for_containers() {
             ("Number [1]: ", "2"),
             ("The Compose file [docker-compose.yml]: ", "nodes.yml"),
             ("The leader's service [leader]: ", ""),
-            ("The followers' services; {index} counts from 1 [follower{index}]: ", "f{index}"),
+            ("The followers' services; {index} counts from 1 [f{index}]: ", ""),
             ("The port on which each node listens in its container [8080]: ", ""),
         ],
     );

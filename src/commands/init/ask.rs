@@ -1,6 +1,9 @@
 //! The questions that `labctl init` asks. A question is skipped if a flag answers it.
 
+use std::path::Path;
+
 use anyhow::Context;
+use labctl_run::discovery::nodes_in;
 use labctl_run::mapping::{
     self, Api, Compose, Delays, Description, Dump, FollowerServices, NODE_VARIABLES, NodeEnvironment, QuorumSetting,
     Read, Start,
@@ -123,22 +126,37 @@ fn start(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Start> {
 }
 
 fn compose(args: &Init, questions: &mut Questions<'_>) -> anyhow::Result<Compose> {
-    let mut ask =
-        |flag, given: Option<&str>, question, default| questions.text(flag, given, question, default, non_empty);
-    let file = ask("--compose", args.compose.as_deref(), "The Compose file", "docker-compose.yml")?;
-    let leader = ask("--leader-service", args.leader_service.as_deref(), "The leader's service", "leader")?;
-    let services = "The followers' services; {index} counts from 1";
-    let followers = ask("--follower-services", args.follower_services.as_deref(), services, "follower{index}")?;
+    let file =
+        questions.text("--compose", args.compose.as_deref(), "The Compose file", "docker-compose.yml", non_empty)?;
+    let found = nodes_in(Path::new(&file));
+    let default = found.as_ref().map_or("leader", |found| &found.leader);
+    let leader = questions.text(
+        "--leader-service",
+        args.leader_service.as_deref(),
+        "The leader's service",
+        default,
+        non_empty,
+    )?;
+    let question = "The followers' services; {index} counts from 1";
+    let default = found.as_ref().and_then(follower_pattern).unwrap_or_else(|| "follower{index}".to_owned());
+    let followers =
+        questions.text("--follower-services", args.follower_services.as_deref(), question, &default, non_empty)?;
     let given = args.container_port.map(|port| port.to_string());
     let port = |text: &str| text.parse().map_err(|_| "it must be a port from 1 to 65535".to_owned());
     let port = questions.text(
         "--container-port",
         given.as_deref(),
         "The port on which each node listens in its container",
-        "8080",
+        &found.map_or(8080, |found| found.port).to_string(),
         port,
     )?;
     Ok(Compose { file, leader, followers: FollowerServices::Pattern(followers), port, follower_ports: Vec::new() })
+}
+
+/// The template for services that are numbered from 1.
+fn follower_pattern(compose: &Compose) -> Option<String> {
+    let FollowerServices::Names(names) = &compose.followers else { return None };
+    Some(format!("{}{{index}}", names.first()?.strip_suffix('1')?))
 }
 
 /// Asks for the requests of a custom API.

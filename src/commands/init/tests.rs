@@ -46,7 +46,7 @@ fn a_custom_api_prompts_for_each_request() {
     let typed = [
         "mine2",
         "2",
-        "",
+        "nodes.yml",
         "node",
         "node{index}",
         "x",

@@ -5,8 +5,10 @@ use std::path::{Path, PathBuf};
 
 use super::conventions::{COMPOSE_FILES, FOLLOWERS, IGNORED_FOLDERS, LEADERS};
 use super::error::{DiscoveryError, Incomplete};
-use super::services::{Role, with_role};
+use super::hints::Hints;
+use super::services::{Nodes, Role, with_role};
 use super::variables::{Variables, text_of};
+use crate::mapping::Compose;
 use labctl_clusters::Service;
 
 /// The deepest level of subdirectories that is searched, and the most directories per level.
@@ -27,6 +29,12 @@ pub fn compose_file_in(folder: &Path) -> Option<PathBuf> {
 /// The Compose file in `folder` that runs a leader and its followers, if there is one.
 pub fn lab_in(folder: &Path) -> Option<PathBuf> {
     compose_files(folder).find(|file| is_lab(&text_of(file), folder))
+}
+
+/// The services and ports of the nodes, if the file's text is enough to identify them.
+pub fn nodes_in(file: &Path) -> Option<Compose> {
+    let services = Service::parse_all(&text_of(file))?;
+    Some(Nodes::find(&services, &Hints::default()).ok()?.compose(&file.to_string_lossy()))
 }
 
 /// Like [`lab_in`], but also searches subdirectories. The file that is closest to `folder` wins.

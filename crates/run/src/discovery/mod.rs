@@ -27,7 +27,7 @@ use tokio_util::sync::CancellationToken;
 pub use self::error::{DiscoveryError, Incomplete};
 pub use self::hints::Hints;
 use self::http::Http;
-pub use self::locate::{compose_file_in, find_lab, lab_in, labs_below};
+pub use self::locate::{compose_file_in, find_lab, lab_in, labs_below, nodes_in};
 use self::outcome::{Learner, Outcomes};
 use self::requests::Search;
 use self::services::Nodes;
