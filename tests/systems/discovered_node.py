@@ -51,7 +51,8 @@ class Node(BaseHTTPRequestHandler):
         self.wfile.write(json.dumps(body).encode())
 
     def do_POST(self) -> None:
-        body = self.rfile.read(int(self.headers.get("content-length", "0")))
+        # Like many handwritten servers, this one compares header names case-sensitively.
+        body = self.rfile.read(int(dict(self.headers).get("Content-Length", "0")))
         if self.path != "/api/set":
             return self.respond(404, {})
         write = json.loads(body)

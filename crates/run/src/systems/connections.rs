@@ -34,6 +34,8 @@ pub(crate) fn plain_client(idle: Duration) -> reqwest::Result<reqwest::Client> {
         .redirect(reqwest::redirect::Policy::none())
         .retry(reqwest::retry::never())
         .tcp_nodelay(true)
+        // Handwritten servers often recognize `Content-Length` only in the case that curl uses.
+        .http1_title_case_headers()
         .pool_max_idle_per_host(if idle.is_zero() { 0 } else { usize::MAX })
         .pool_idle_timeout(idle)
         // A server may listen on either address, and not every hosts file lists both. Port 0 means the URL's port.
