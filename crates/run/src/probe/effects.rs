@@ -114,7 +114,8 @@ fn quorum(followers: Followers, small: &AtSmallQuorum, full: &AtFullQuorum) -> O
     let unread = "the nodes do not read the quorum setting";
     Some(if !at_small.is_success {
         let observed = format!("a write failed at W = {few} with {few} of {all} followers running ({})", at_small.text);
-        (Verdict::Refuted, format!("{observed}: {unread}, or the leader waits for more than W followers"))
+        let leader = "the leader waits for more than W followers or gives up when one fails";
+        (Verdict::Refuted, format!("{observed}: {unread}, or {leader}"))
     } else if at_full.is_success {
         (Verdict::Inconclusive, "no write was seen to fail, so the effect of W is unknown".to_owned())
     } else if *running == all - 1 {
