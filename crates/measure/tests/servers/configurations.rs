@@ -1,4 +1,5 @@
-//! Checks the advice for random configurations of one real cluster. `MEASURE_CONFIGURATIONS` sets their number.
+//! Checks the advice for random configurations of one real cluster. `MEASURE_CONFIGURATIONS` sets their number,
+//! and `MEASURE_SEED` the seed of the first.
 //!
 //! - Apply followed by Undo restores every setting for every role.
 //! - If `--survive 1` passes, the failure of any one node neither stops writes nor loses an acknowledged one.
@@ -42,7 +43,8 @@ fn draw(seed: u64) -> Case {
         let (list, quorum) = (names[..rng.random_range(1..=4)].join(", "), [1, 1, 2, 3].choose(&mut rng).unwrap());
         let any = format!("ANY {quorum} ({list})");
         let value = [any.clone(), any, format!("FIRST {quorum} ({list})"), list].choose(&mut rng).unwrap().clone();
-        let level = LEVELS.choose(&mut rng).unwrap();
+        // The server reports its own level in the standard spelling, which Undo then writes.
+        let level = LEVELS.choose(&mut rng).unwrap().replace("FALSE", "off");
         for (setting, chance) in
             [(format!("synchronous_standby_names = '{value}'"), 0.6), (format!("synchronous_commit = '{level}'"), 0.2)]
         {
@@ -186,11 +188,12 @@ fn acknowledged(writes: [Child; 4]) -> Vec<(&'static str, String)> {
 #[test]
 #[ignore = "needs postgres"]
 fn a_pass_survives_any_failure_and_undo_restores_everything() {
-    let cases = std::env::var("MEASURE_CONFIGURATIONS").map_or(3, |count| count.parse().unwrap());
+    let cases: u64 = std::env::var("MEASURE_CONFIGURATIONS").map_or(3, |count| count.parse().unwrap());
+    let first = std::env::var("MEASURE_SEED").map_or(0, |seed| seed.parse().unwrap());
     let site = Site::default();
     let mut cluster = Cluster::start(&site);
     let (mut kept, mut repaired) = (0, 0);
-    for seed in 0..cases {
+    for seed in first..first + cases {
         let case = draw(seed);
         println!("seed {seed}: {case:?}");
         cluster.configure(&case);
