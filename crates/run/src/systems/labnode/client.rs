@@ -24,8 +24,8 @@ pub const ANSWER_MARGIN: Duration = Duration::from_secs(5);
 /// The timeout for a read.
 pub const READ_LIMIT: Duration = Duration::from_secs(5);
 
-/// The latency of a successful write that waits for nothing in virtual time, as at W = 0. Without it, the whole workload
-/// would happen in one instant, and no fault could start between two writes.
+/// The latency of a write that waits for no follower, in virtual time. Without it, the whole workload at W = 0 would
+/// happen in one instant, and no fault could start between two writes.
 const SHORTEST_WRITE: Duration = Duration::from_micros(1);
 
 /// A client of one cluster's nodes.
@@ -171,7 +171,7 @@ impl Client for DirectClient {
         let write = Write { key: write.key.to_string(), value: write.value.clone(), id: Some(write.id.get()) };
         match self.clock.timeout(self.write_limit, leader.put(write, started_us)).await {
             Ok(Ok(accepted)) => {
-                if self.clock.now_us() == started_us {
+                if accepted.acks == 0 && self.clock.now_us() == started_us {
                     self.clock.sleep(SHORTEST_WRITE).await;
                 }
                 acknowledged(200, &accepted)
