@@ -96,7 +96,7 @@ fn a_failed_test_is_prominent_but_does_not_change_the_exit_code() {
     for expected in ["| `GET /debug/store` | all |", "| `MAX_DELAY_MS` | `20` |", "| `a\\|'b` |", "`node.sh`"] {
         assert!(report.contains(expected), "{expected}: {report}");
     }
-    for absent in ["no defect", "node/src", "/debug/trace"] {
+    for absent in ["no defect", "hunter2", "node/src", "/debug/trace"] {
         assert!(!report.contains(absent), "{absent}: {report}");
     }
 }

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, ready};
 use labctl_clusters::{Backend, ClusterError};
-use labctl_core::config::{Experiment, ExperimentName, MAX_SEED, Network};
+use labctl_core::config::{Experiment, ExperimentName, MAX_SEED, Network, Secrets};
 use labctl_core::data::{IntegrationTest, IntegrationTests, TestOutcome, TestResult};
 use labctl_core::model::{Hosting, NodeAction, NodeId, Quorum, QuorumControl, SystemName, uniform_ms};
 use labctl_run::load::await_ready;
@@ -117,6 +117,7 @@ impl<'a> IntegrationRun<'a> {
         let mut tests: Vec<(usize, &Test)> = TESTS.iter().enumerate().collect();
         tests.retain(|(_, test)| !(test.name == IntegrationTest::NotLate && self.is_labnode()));
         tests.sort_by_key(|(_, test)| test.at);
+        let secrets = self.experiment.system.settings.secrets();
         let (mut results, mut can_write) = (Vec::new(), true);
         for (position, test) in tests {
             let Some(quorum) = test.at.of(self.experiment.followers.get()) else { continue };
@@ -128,7 +129,7 @@ impl<'a> IntegrationRun<'a> {
             if matches!(test.name, IntegrationTest::Healthy | IntegrationTest::AcceptsWrite) {
                 can_write = verdict == CheckVerdict::Passes;
             }
-            results.push((position, result(test.name, quorum, verdict)));
+            results.push((position, result(test.name, quorum, verdict, &secrets)));
         }
         results.sort_by_key(|(position, _)| *position);
         Ok(results.into_iter().map(|(_, result)| result).collect())
@@ -240,7 +241,7 @@ impl NodeControl for SimulatedNodes {
     }
 }
 
-fn result(test: IntegrationTest, quorum: Quorum, verdict: CheckVerdict) -> TestResult {
+fn result(test: IntegrationTest, quorum: Quorum, verdict: CheckVerdict, secrets: &Secrets) -> TestResult {
     let (outcome, detail, likely_cause) = match verdict {
         CheckVerdict::Passes => (TestOutcome::Passed, None, None),
         CheckVerdict::Fails(broken) => {
@@ -250,7 +251,7 @@ fn result(test: IntegrationTest, quorum: Quorum, verdict: CheckVerdict) -> TestR
         CheckVerdict::DoesNotApply { why } => (TestOutcome::NotApplicable, Some(why), None),
     };
     // Further lines quote a node's log, which does not belong in a report.
-    let detail = detail.and_then(|detail| detail.lines().next().map(str::to_owned));
+    let detail = detail.and_then(|detail| detail.lines().next().map(|line| secrets.redact(line)));
     TestResult { test, quorum, outcome, detail, likely_cause }
 }
 
