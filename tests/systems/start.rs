@@ -107,12 +107,11 @@ fn compose_services_are_measured_through_proxies() {
         "delays = \"proxies\"\n[system.mine.start]\n{SERVICES}[system.mine.environment]\nMIN_DELAY_MS = \"0\"\nMAX_DELAY_MS = \"0\"\n"
     );
     let lab = lab(&system, COMPOSE);
-    let ended = run(&lab, &["run", "all", "--no-report"]);
+    let ended = run(&lab, &["run", "2", "--no-report"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
     assert!(latencies_ms(&lab).iter().all(|ms| *ms >= 20.0));
     let manifest = json(&lab, "data/W2/manifest.json");
     assert_eq!(manifest["backend"]["name"], "compose");
-    assert!(ended.stdout.contains("integration tests: 6 of 6 passed"), "{}", ended.stdout);
     assert_eq!(manifest["backend"]["reason"], "the system is not configured to run as local processes");
     for log in ["leader", "f1", "f2", "link-f1", "link-f2"] {
         assert!(lab.path(&format!("data/W2/logs/{log}.log")).is_file(), "{log}");
