@@ -5,19 +5,25 @@ use std::path::Path;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, bail, ensure};
+use labctl_run::discovery::NAME;
 
 use super::experiments;
 use super::output::{check_output, note, say, say_json, table_of_words, write_file};
 use super::probe::find;
 use super::signals::{self, Activity};
 use crate::commands::cli::{Conformance, Exit, Format, Jobs, Paths};
-use crate::config::{Config, Marking};
+use crate::config::{BackendChoice, Config, Marking};
 use crate::conformance::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
+use crate::systems::KINDS;
 
 const SAVE_OPTIONS: &str = "--write json=class.json --write gradebook=grades.csv --write 'markdown=feedback/{node}.md'";
 
 pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Result<Exit> {
-    let config = experiments::read(paths)?;
+    let names: Vec<&str> = args.names.iter().chain(&args.experiment).map(String::as_str).collect();
+    let is_submitted = args.class.is_some() || args.folder.is_some();
+    let lab = if is_submitted { None } else { experiments::lab(paths, &names, args.backend)? };
+    let config =
+        if is_submitted || lab.is_some() { assignment_config(paths, &names)? } else { experiments::read(paths)? };
     let outputs = args.write.iter().map(|request| request.parse()).collect::<anyhow::Result<Vec<OutputFile>>>()?;
     for input in args.class.iter().chain([&paths.config]) {
         let is_overwritten = outputs.iter().any(|output| output.overwrites(input));
@@ -26,7 +32,7 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
     for output in &outputs {
         check_output(output.path(), [&paths.config]).context("--write")?;
     }
-    let assignments = assignments(&config, paths, args)?;
+    let assignments = assignments(&config, paths, &names, args.backend)?;
     let grader = Grader {
         only: &args.only,
         seed: args.seed.unwrap_or_else(seed_from_clock),
@@ -37,7 +43,7 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
     let grades = match (&args.class, &assignments[..]) {
         (Some(list), [assignment]) => grade_class(list, assignment, &grader, args, &outputs).await?,
         (Some(_), _) => bail!("--class takes exactly one experiment or system"),
-        (None, _) => check_each(&assignments, &grader, args, &outputs, &config.marking).await?,
+        (None, _) => check_each(&assignments, lab.as_deref(), &grader, args, &outputs, &config.marking).await?,
     };
     if args.format == Format::Json {
         say_json(&grades)?;
@@ -45,19 +51,32 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
     Ok(if args.exit_zero { Exit::Success } else { exit_code(&grades, &config.marking) })
 }
 
-fn assignments<'a>(config: &'a Config, paths: &'a Paths, args: &'a Conformance) -> anyhow::Result<Vec<Assignment<'a>>> {
-    // The built-in experiments would grade labctl's own node instead of the submission.
-    ensure!(
-        paths.config.is_file() || (args.class.is_none() && args.folder.is_none()),
-        "checking a submission needs an experiments.toml that describes how to start it; \
-         pass --config FILE, or create one with `labctl init`"
-    );
-    let default = (args.names.is_empty() && args.experiment.is_empty()).then(|| config.default.as_str());
-    let assignment = |label| {
+/// The configuration for checking a user's nodes. Without a file, it is the lab's experiment with no mapping.
+fn assignment_config(paths: &Paths, names: &[&str]) -> anyhow::Result<Config> {
+    if experiments::is_configured(paths) {
+        return experiments::read(paths);
+    }
+    if let Some(name) = names.iter().find(|name| **name != NAME) {
+        bail!(
+            "there is no experiments.toml that defines `{name}`; omit the name to use each submission's Compose file, \
+             pass --config FILE, or create the file with `labctl init`"
+        );
+    }
+    Ok(Config::from_bytes(format!("default = '{NAME}'\n[experiment.{NAME}]").into_bytes(), &paths.config, &KINDS)?)
+}
+
+fn assignments<'a>(
+    config: &'a Config,
+    paths: &'a Paths,
+    names: &[&'a str],
+    backend: Option<BackendChoice>,
+) -> anyhow::Result<Vec<Assignment<'a>>> {
+    let mut assignments = Vec::new();
+    for label in names.iter().copied().chain(names.is_empty().then(|| config.default.as_str())) {
         let (name, experiment) = find(config, label)?;
-        Ok(Assignment { config, config_path: &paths.config, label, name, experiment, backend: args.backend })
-    };
-    args.names.iter().chain(&args.experiment).map(String::as_str).chain(default).map(assignment).collect()
+        assignments.push(Assignment { config, config_path: &paths.config, label, name, experiment, backend });
+    }
+    Ok(assignments)
 }
 
 fn seed_from_clock() -> u64 {
@@ -66,6 +85,7 @@ fn seed_from_clock() -> u64 {
 
 async fn check_each(
     assignments: &[Assignment<'_>],
+    lab: Option<&Path>,
     grader: &Grader<'_>,
     args: &Conformance,
     outputs: &[OutputFile],
@@ -73,7 +93,11 @@ async fn check_each(
 ) -> anyhow::Result<Vec<Grade>> {
     let mut grades = Vec::new();
     for assignment in assignments {
-        let grade = grader.grade_submission(assignment, args.folder.as_deref(), args.mapping.as_deref()).await?;
+        let grade = match (lab, args.mapping.as_deref()) {
+            (Some(file), None) => grader.grade_lab(assignment, file).await?,
+            (Some(_), mapping) => grader.grade_submission(assignment, Some(Path::new(".")), mapping).await?,
+            (None, mapping) => grader.grade_submission(assignment, args.folder.as_deref(), mapping).await?,
+        };
         if args.format == Format::Text {
             print_node(&grade, marking);
         }

@@ -46,12 +46,16 @@ pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
     Ok(Config::from_bytes(catalog::text().into(), file, &KINDS)?)
 }
 
+/// Whether the user has a configuration file, or evidently meant to have one.
+pub(super) fn is_configured(paths: &Paths) -> bool {
+    paths.config != Path::new(FILE) || paths.config.exists() || similar_file(Path::new(".")).is_some()
+}
+
 /// The Compose file whose nodes a command uses instead of the built-in experiments. `names` are the experiments and
 /// `backend` is the backend that the command line selects.
 pub(super) fn lab(paths: &Paths, names: &[&str], backend: Option<BackendChoice>) -> anyhow::Result<Option<PathBuf>> {
-    let is_configured =
-        paths.config != Path::new(FILE) || paths.config.exists() || similar_file(Path::new(".")).is_some();
-    if is_configured || names.iter().any(|name| *name != discovery::NAME) || backend == Some(BackendChoice::Sim) {
+    if is_configured(paths) || names.iter().any(|name| *name != discovery::NAME) || backend == Some(BackendChoice::Sim)
+    {
         return Ok(None);
     }
     let Some(file) = discovery::lab_in(Path::new("")) else { return Ok(None) };

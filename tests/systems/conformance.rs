@@ -9,6 +9,9 @@ use labctl_test_support::lab::{Ended, Lab};
 use labctl_test_support::{program, require};
 use serde_json::Value;
 
+use crate::discovery::repository;
+use crate::python_node::build_base_image;
+
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const CONFIG: &str = r#"
 schema = 1
@@ -316,6 +319,42 @@ fn an_earlier_grade_stays_until_its_replacement_exists() {
 
     conformance(&lab, "--in class/anna --write json=class.json --write gradebook=grades.csv");
     assert_eq!(lab.read("grades.csv.1"), finished);
+}
+
+#[test]
+fn a_class_needs_no_configuration_and_a_limitation_is_never_a_zero() {
+    let lab = Lab::new("");
+    fs::remove_file(lab.path("experiments.toml")).unwrap();
+    let compose = "services: {leader: {build: ., environment: {WRITE_QUORUM: 1}}, follower1: {build: .}}";
+    for folder in ["class/no-docker/labs/4", "class/two/a", "class/two/b", "class/empty"] {
+        fs::create_dir_all(lab.path(folder)).unwrap();
+        fs::write(lab.path(folder).join("compose.yml"), if folder.ends_with("empty") { "" } else { compose }).unwrap();
+    }
+    fake_program(&lab, "docker", "exit 1");
+    let ended = shell(&lab, "labctl conformance --class class --write gradebook=grades.csv");
+    assert!(ended.code == Some(4) && ended.stdout.matches("not graded").count() == 3, "{ended:?}");
+    assert_grades(
+        &lab,
+        &[
+            "empty,not judged,,100,,cannot find a Compose file",
+            "no-docker,not judged,,",
+            "two,not judged,,100,,cannot tell which",
+        ],
+    );
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn a_submission_in_a_subdirectory_is_discovered_and_graded() {
+    build_base_image();
+    let (lab, submission) =
+        (Lab::new("default = 'lab'\n[experiment.lab]\n[conformance.points]\nunknown-key = 7"), repository(""));
+    fs::create_dir_all(lab.path("class/anna/lab4")).unwrap();
+    for file in ["node.py", "settings.env", "compose.yaml"] {
+        fs::copy(submission.path(file), lab.path("class/anna/lab4").join(file)).unwrap();
+    }
+    lab.ok(&["conformance", "--class", "class", "--only", "unknown-key", "--write", "gradebook=grades.csv"]);
+    assert_grades(&lab, &["anna,passes,7,7,100,the number of followers is 2 instead of 5"]);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::python_node::{BASE, build_base_image};
 
 /// A directory with only a node and its Compose file, which mounts the directory and a missing subdirectory.
-fn repository(fault: &str) -> Lab {
+pub(crate) fn repository(fault: &str) -> Lab {
     let lab = Lab::new("");
     fs::remove_file(lab.path("experiments.toml")).unwrap();
     fs::write(lab.path("node.py"), include_str!("discovered_node.py")).unwrap();
@@ -37,7 +37,7 @@ services:
 #[test]
 fn a_students_directory_never_falls_back_to_the_built_in_node() {
     let lab = repository("");
-    for command in [&["run", "all"][..], &["probe"], &["probe", "-e", "mine"]] {
+    for command in [&["run", "all"][..], &["conformance"], &["probe"], &["probe", "-e", "mine"]] {
         let ended = lab.run(&[command, &["--backend", "process"]].concat());
         assert_eq!(ended.code, Some(2), "{}", ended.stderr);
         assert!(ended.stderr.contains("the nodes of compose.yaml run with Docker Compose"), "{}", ended.stderr);

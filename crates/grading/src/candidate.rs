@@ -7,6 +7,7 @@ use anyhow::{Context, ensure};
 use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Network, SystemConfig};
 use labctl_core::model::{ContainerSpec, Distribution, Hosting, as_uniform_ms, uniform_ms};
 use labctl_core::suggestion::Suggestion;
+use labctl_run::discovery::find_lab;
 use labctl_run::systems::system_of;
 
 use crate::finding::Finding;
@@ -53,26 +54,28 @@ impl Assignment<'_> {
     /// # Errors
     /// If `folder` is not a directory, or the assignment would run other software instead of the code in `folder`.
     pub fn candidate(&self, folder: Option<&Path>, mapping: Option<&str>) -> anyhow::Result<Candidate> {
-        let mut experiment =
-            Experiment { faults: Vec::new(), backend: self.chosen_backend(), ..self.experiment.clone() };
-        let long_delay = shorten_delay(&mut experiment.network)?;
+        let mut candidate = self.unprepared(folder, mapping)?;
+        let root = |system: &SystemConfig| match (folder, mapping) {
+            (Some(folder), Some(name)) if self.lacks_mapping() => self.mapping_root(folder, name),
+            (Some(folder), _) => project_root(folder, system),
+            (None, _) => self.experiment.system.settings.folder().to_owned(),
+        };
+        let loaded = mapping.and_then(|mapping| self.mapping(mapping, &root(&self.experiment.system)));
         if let Some(folder) = folder {
             ensure!(folder.is_dir(), "--in {}: no such directory", folder.display());
-            self.ensure_runs_submission()?;
+            if loaded.is_none() || !self.lacks_mapping() {
+                self.ensure_runs_submission()?;
+            }
         }
-        let root = |system: &SystemConfig| match folder {
-            Some(folder) => project_root(folder, system),
-            None => self.experiment.system.settings.folder().to_owned(),
-        };
-        let (mut obstacle, mut notes) = (None, Vec::new());
-        match mapping.and_then(|mapping| self.mapping(mapping, &root(&experiment.system))) {
+        let Candidate { experiment, obstacle, notes, .. } = &mut candidate;
+        match loaded {
             Some(Ok(mapping)) => {
-                (experiment.system, experiment.backend, notes) =
-                    (mapping.system, self.backend_for_mappings(), mapping.notes);
+                (experiment.system, *notes) = (mapping.system, mapping.notes);
+                experiment.backend = self.backend_for_mappings();
             }
             Some(Err(error)) => {
                 let rule = "the submission's mapping must be valid";
-                obstacle = Some(Finding::proven(START_REQUEST, format!("{error:#}"), rule));
+                *obstacle = Some(Finding::proven(START_REQUEST, format!("{error:#}"), rule));
             }
             None => {}
         }
@@ -81,8 +84,30 @@ impl Assignment<'_> {
         }
         let root = root(&experiment.system);
         experiment.system.settings.set_folder(root);
-        let (label, command) = (self.label.to_owned(), self.command(folder, mapping).to_string());
-        Ok(Candidate { label, command, name: self.name.clone(), experiment, long_delay, obstacle, notes })
+        Ok(candidate)
+    }
+
+    /// A candidate with the assignment's settings, whose system does not refer to the submission yet.
+    pub(crate) fn unprepared(&self, folder: Option<&Path>, mapping: Option<&str>) -> anyhow::Result<Candidate> {
+        let mut experiment =
+            Experiment { faults: Vec::new(), backend: self.chosen_backend(), ..self.experiment.clone() };
+        Ok(Candidate {
+            label: self.label.to_owned(),
+            command: self.command(folder, mapping).to_string(),
+            name: self.name.clone(),
+            long_delay: shorten_delay(&mut experiment.network)?,
+            experiment,
+            obstacle: None,
+            notes: Vec::new(),
+        })
+    }
+
+    /// The directory that contains the mapping file `name`, or else the Compose file, if the assignment has no mapping.
+    pub(crate) fn mapping_root(&self, folder: &Path, name: &str) -> PathBuf {
+        let has_file = |folder: &&Path| Path::new(name).is_relative() && folder.join(name).is_file();
+        let (root, lab) = (project_root(folder, &self.experiment.system), find_lab(folder).ok());
+        let with_file = [folder, &root].into_iter().find(has_file);
+        with_file.or(lab.as_deref().and_then(Path::parent)).unwrap_or(&root).to_owned()
     }
 
     /// Rejects a built-in system, which would earn full marks for an empty submission.
@@ -95,7 +120,7 @@ impl Assignment<'_> {
         Ok(())
     }
 
-    fn chosen_backend(&self) -> BackendChoice {
+    pub(crate) fn chosen_backend(&self) -> BackendChoice {
         self.backend.unwrap_or(self.experiment.backend)
     }
 

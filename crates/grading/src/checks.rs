@@ -141,7 +141,7 @@ pub const CHECKS: &[Check] = &[
     },
     Check {
         name: CheckName::AtOnce,
-        title: "The leader replicates to all followers in parallel",
+        title: "The leader replicates in parallel, after random delays",
         is_required: true,
         at: CheckedQuorum::One,
         rule: |cluster| Box::pin(concurrency::at_once(cluster)),

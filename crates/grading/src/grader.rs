@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::candidate::{Assignment, Candidate, compose_file};
 use crate::checks::{CHECKS, Check, CheckedQuorum, PRECONDITION};
+use crate::discovered::Lab;
 use crate::dockerfile;
 use crate::finding::{Attempts, Checked, Finding};
 use crate::grade::Grade;
@@ -37,17 +38,39 @@ pub struct Grader<'a> {
 }
 
 impl Grader<'_> {
-    /// Checks one submission. [`Assignment::candidate`] describes `folder` and `mapping`.
+    /// Checks one submission. [`Assignment::candidate`] describes `folder` and `mapping`. If neither the assignment nor
+    /// `mapping` describes the submission in `folder`, its mapping is discovered.
     ///
     /// # Errors
-    /// In the cases of [`Assignment::candidate`] and [`Self::grade`].
+    /// If discovery is incomplete, and in the cases of [`Assignment::candidate`] and [`Self::grade`].
     pub async fn grade_submission(
         &self,
         assignment: &Assignment<'_>,
         folder: Option<&Path>,
         mapping: Option<&str>,
     ) -> anyhow::Result<Grade> {
-        let candidate = assignment.candidate(folder, mapping)?;
+        let candidate = match folder.map(|folder| assignment.lab_in(folder, mapping)).transpose()?.flatten() {
+            Some(file) => self.discover(assignment, Lab { file: &file, folder }).await?,
+            None => assignment.candidate(folder, mapping)?,
+        };
+        self.grade_with_notes(candidate).await
+    }
+
+    /// Discovers and checks the nodes of the user's own Compose file.
+    ///
+    /// # Errors
+    /// If the nodes do not start or discovery is incomplete, and in the cases of [`Self::grade`].
+    pub async fn grade_lab(&self, assignment: &Assignment<'_>, compose_file: &Path) -> anyhow::Result<Grade> {
+        self.grade_with_notes(self.discover(assignment, Lab { file: compose_file, folder: None }).await?).await
+    }
+
+    async fn discover(&self, assignment: &Assignment<'_>, lab: Lab<'_>) -> anyhow::Result<Candidate> {
+        let stop = self.stop_at_deadline();
+        let _ends_the_timer = stop.clone().drop_guard();
+        assignment.discover(lab, self.notify, &stop).await
+    }
+
+    async fn grade_with_notes(&self, candidate: Candidate) -> anyhow::Result<Grade> {
         let report = self.grade(&candidate).await?;
         Ok(Grade { notes: candidate.notes, ..report.into() })
     }

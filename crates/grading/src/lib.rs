@@ -8,6 +8,7 @@
 mod candidate;
 mod checks;
 mod class;
+mod discovered;
 mod dockerfile;
 mod feedback;
 mod finding;

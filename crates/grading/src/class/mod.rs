@@ -87,7 +87,7 @@ impl Class<'_> {
         save: &mut dyn FnMut(&[Grade]) -> anyhow::Result<()>,
     ) -> anyhow::Result<Vec<Grade>> {
         let Grader { notify, deadline, cancel, .. } = *self.grader;
-        self.validate_assignment()?;
+        self.validate_assignment(&roster)?;
         self.resolve_mappings(&mut roster)?;
         roster.warnings.iter().for_each(|warning| notify(&format!("warning: {warning}")));
         let sandbox = Sandbox::new(self.assignment.uses_processes(), notify).await?;
@@ -104,8 +104,15 @@ impl Class<'_> {
         if cancel.is_cancelled() { Err(ClusterError::Interrupted.into()) } else { Ok(grades) }
     }
 
-    fn validate_assignment(&self) -> anyhow::Result<()> {
+    fn validate_assignment(&self, roster: &Roster) -> anyhow::Result<()> {
         let Assignment { experiment, label, .. } = self.assignment;
+        if self.assignment.lacks_mapping() {
+            return if self.mapping.is_some() || roster.has_mappings() {
+                Ok(())
+            } else {
+                self.assignment.ensure_can_discover()
+            };
+        }
         self.assignment.ensure_runs_submission()?;
         ensure!(
             matches!(system_of(experiment)?.hosting(experiment), Hosting::Started { .. }),
@@ -199,7 +206,10 @@ impl Class<'_> {
             }
             Source::Unavailable(reason) => bail!("{reason}"),
         };
-        let compose_file = compose_file(&self.assignment.candidate(Some(folder), mapping)?.experiment);
+        let compose_file = match self.assignment.lab_in(folder, mapping)? {
+            Some(file) => Some(file),
+            None => compose_file(&self.assignment.candidate(Some(folder), mapping)?.experiment),
+        };
         let images = || block_in_place(|| compose_file.as_deref().map(images_built_from).unwrap_or_default());
         let (existing_images, time_left) = (images(), self.time_left());
         ensure!(!time_left.is_zero(), OUT_OF_TIME);

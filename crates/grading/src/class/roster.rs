@@ -71,6 +71,10 @@ impl Roster {
         Ok(roster)
     }
 
+    pub(super) fn has_mappings(&self) -> bool {
+        self.submissions.iter().any(|submission| submission.mapping.is_some())
+    }
+
     fn read_directory(&mut self, directory: &Path) -> anyhow::Result<()> {
         for entry in fs::read_dir(directory)? {
             let entry = entry?;

@@ -1,0 +1,117 @@
+//! Prepares a submission that has no mapping, by discovering one from its Compose file.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{bail, ensure};
+use labctl_clusters::ClusterError;
+use labctl_core::config::{BackendChoice, Experiment};
+use labctl_core::model::SystemName;
+use labctl_run::discovery::{DiscoveryError, Hints, discover, find_lab};
+use tokio_util::sync::CancellationToken;
+
+use crate::candidate::{Assignment, Candidate};
+use crate::finding::Finding;
+use crate::grader::OUT_OF_TIME;
+use crate::startup::{diagnose, truncate_lines};
+
+/// A Compose file, and the directory that `--in` named. Without one, the user is checking their own nodes.
+pub(crate) struct Lab<'a> {
+    pub(crate) file: &'a Path,
+    pub(crate) folder: Option<&'a Path>,
+}
+
+impl Assignment<'_> {
+    /// Whether the experiment has the built-in node in place of a mapping.
+    pub(crate) fn lacks_mapping(&self) -> bool {
+        self.experiment.system.kind.as_str() == SystemName::LABNODE
+    }
+
+    /// The Compose file of the submission in `folder`, unless a mapping describes the submission.
+    pub(crate) fn lab_in(&self, folder: &Path, mapping: Option<&str>) -> anyhow::Result<Option<PathBuf>> {
+        if !self.lacks_mapping()
+            || !folder.is_dir()
+            || self.is_configured_in(folder)
+            || mapping.is_some_and(|name| self.mapping(name, &self.mapping_root(folder, name)).is_some())
+        {
+            return Ok(None);
+        }
+        self.ensure_can_discover()?;
+        Ok(Some(find_lab(folder)?))
+    }
+
+    /// Whether the configuration file belongs to the submission. It then describes the submission, even if wrongly.
+    fn is_configured_in(&self, folder: &Path) -> bool {
+        let (Ok(config), Ok(folder)) = (self.config_path.canonicalize(), folder.canonicalize()) else { return false };
+        config.parent() == Some(&folder)
+    }
+
+    pub(crate) fn ensure_can_discover(&self) -> anyhow::Result<()> {
+        let backend = self.chosen_backend();
+        ensure!(
+            matches!(backend, BackendChoice::Auto | BackendChoice::Compose),
+            "without a mapping, a submission runs from its Compose file, not with the backend {backend}; use \
+             --backend compose, or create a mapping with `labctl init`"
+        );
+        Ok(())
+    }
+
+    /// Discovers the mapping. The delays, timeouts and checks remain those of the assignment.
+    pub(crate) async fn discover(
+        &self,
+        lab: Lab<'_>,
+        notify: fn(&str),
+        stop: &CancellationToken,
+    ) -> anyhow::Result<Candidate> {
+        let (mut candidate, file) = (self.unprepared(lab.folder, None)?, lab.file.display());
+        let found = match discover(lab.file, &Hints::default(), notify, stop).await {
+            Ok(found) => found,
+            Err(_) if stop.is_cancelled() => {
+                return Ok(Candidate { obstacle: Some(Finding::NotJudged(OUT_OF_TIME.to_owned())), ..candidate });
+            }
+            Err(DiscoveryError::Incomplete(incomplete)) => bail!("{file}: {incomplete}"),
+            Err(DiscoveryError::Start { source, .. }) if lab.folder.is_none() => {
+                return Err(source.context(file.to_string()));
+            }
+            Err(DiscoveryError::Start { source, experiment }) => {
+                return Ok(Candidate { obstacle: Some(failed_start(&source, &experiment)), ..candidate });
+            }
+        };
+        notify(&format!("found in {file}:\n  {}", found.summary.join("\n  ")));
+        let Experiment { system, followers, quorums, backend, .. } = found.experiment().clone();
+        if followers != self.experiment.followers {
+            let expected = self.experiment.followers;
+            candidate.notes.push(format!("the number of followers is {followers} instead of {expected}"));
+        }
+        candidate.experiment = Experiment { system, followers, quorums, backend, ..candidate.experiment };
+        Ok(candidate)
+    }
+}
+
+/// Only a failed build or a crash counts against the submission. Any other failure, such as a port that does not
+/// respond, may be due to a wrong guess by labctl.
+fn failed_start(error: &anyhow::Error, experiment: &Experiment) -> Finding {
+    let is_conclusive = match error.downcast_ref() {
+        Some(ClusterError::Failed { .. }) => true,
+        Some(ClusterError::Node { reason, .. }) => reason.contains("container is not running"),
+        _ => false,
+    };
+    match diagnose(error, experiment) {
+        finding if finding.is_failure() && !is_conclusive => Finding::NotJudged(truncate_lines(&format!("{error:#}"))),
+        finding => finding,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_crash_fails_but_a_node_that_labctl_cannot_reach_is_not_graded() {
+        for (reason, fails) in
+            [("its container is not running (exited)", true), ("nothing is reachable on port 80", false)]
+        {
+            let error = ClusterError::of_node("leader", reason, b"log").into();
+            assert_eq!(failed_start(&error, &Experiment::default()).is_failure(), fails, "{reason}");
+        }
+    }
+}
