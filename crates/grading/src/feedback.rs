@@ -2,6 +2,7 @@
 
 use labctl_core::config::{CheckName, Marking};
 
+use crate::rules::concurrency::DELAY_RULE;
 use crate::startup::START_REQUEST;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
@@ -41,6 +42,11 @@ const fn prerequisite(check: CheckName) -> Option<CheckName> {
     }
 }
 
+/// Whether a check failed for a reason that can make others fail. A missing delay cannot.
+fn affects_other_checks(check: &CheckReport) -> bool {
+    check.failure().is_some_and(|broken| broken.rule != DELAY_RULE)
+}
+
 fn same_reason(a: &CheckReport, b: &CheckReport) -> bool {
     a.failure().zip(b.failure()).map_or(a.verdict == b.verdict, |(a, b)| a.rule == b.rule)
 }
@@ -56,7 +62,9 @@ impl NodeReport {
         // The bound guards against two groups of checks that are each other's prerequisites.
         for _ in &self.checks {
             match prerequisite(cause.check).and_then(|name| self.check(name)) {
-                Some(earlier) if cause.failure().and(earlier.failure()).is_some() => cause = first_alike(earlier),
+                Some(earlier) if cause.failure().is_some() && affects_other_checks(earlier) => {
+                    cause = first_alike(earlier)
+                }
                 _ => break,
             }
         }

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::*;
 use crate::grade::PENDING;
+use crate::rules::concurrency::DELAY_RULE;
 use crate::{CHECKS, Check, CheckReport, CheckVerdict, NodeReport, not_judged};
 
 const STUDENT_FORMATS: [&str; 5] = ["vpl", "junit", "gradescope", "classroom50", "markdown"];
@@ -84,6 +85,9 @@ fn a_check_that_was_not_judged_is_never_an_unmarked_zero() {
 fn one_root_cause_is_explained_once() {
     let sequential = node("ada", &[CheckName::NotLate, CheckName::AtOnce, CheckName::SlowFollower]);
     assert_eq!(sequential.summary(&Marking::default()), "at-once");
+    let mut undelayed = sequential.clone();
+    undelayed.checks[CheckName::AtOnce as usize].verdict = CheckVerdict::fails("sent", "got", DELAY_RULE, None);
+    assert_eq!(undelayed.summary(&Marking::default()), "not-late, at-once");
     let mut crashed = node("bob", &[]);
     crashed.checks.iter_mut().for_each(|check| check.verdict = CheckVerdict::fails("start", "crash", "rule", None));
     for nodes in [[sequential], [crashed]] {

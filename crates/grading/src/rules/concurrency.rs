@@ -12,6 +12,8 @@ use super::waiting::without_waiting;
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{TestCluster, list};
 
+pub(crate) const DELAY_RULE: &str =
+    "the leader must wait for a random delay from the configured range before each replication request";
 /// If the same follower is the first to receive this many consecutive writes, the order is not random.
 const RACES: usize = 16;
 /// If delays vary by less than this, reads cannot show which follower received a write first.
@@ -108,7 +110,7 @@ async fn replication_is_delayed(cluster: &TestCluster<'_>) -> Checked {
             return Err(Finding::suspected(
                 format!("writes at W = {}, with the delay set to {}", cluster.quorum, network.common_delays_in_words()),
                 format!("{early} writes had reached every follower after {} ms", read_at.as_millis()),
-                "the leader must wait for a random delay from the configured range before each replication request",
+                DELAY_RULE,
             )
             .hint("the leader has no delay, ignores the delay variables, or reads them in the wrong unit"));
         }
