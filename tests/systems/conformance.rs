@@ -358,6 +358,23 @@ fn a_submission_in_a_subdirectory_is_discovered_and_graded() {
 }
 
 #[test]
+fn grade_files_contain_no_credentials() {
+    let logs_token = r#"["sh", "-c", "echo using $API_TOKEN; exit 1"]"#;
+    let config = CONFIG.replace(r#"["python3", "node.py", "{port}"]"#, logs_token);
+    let lab = Lab::new(&format!("{config}environment.API_TOKEN = '{{env:COURSE_TOKEN}}'\n"));
+    fs::create_dir_all(lab.path("class/anna")).unwrap();
+    fs::create_dir_all(lab.path("class/eve")).unwrap();
+    let mapping = format!("[system.own]\nkind = 'http'\npreset = 'lab'\nstart.command = {logs_token}\n");
+    let mapping = mapping.replace("API_TOKEN", "COPY") + "environment.COPY = '{env:COURSE_TOKEN}'";
+    fs::write(lab.path("class/eve/own.toml"), mapping).unwrap();
+    shell(&lab, "COURSE_TOKEN=k7f3a9d2c1 labctl conformance --class class --mapping own.toml --write json=class.json");
+    let grades = json(&lab, "class.json");
+    assert!(!grades.to_string().contains("k7f3a9d2c1"), "{grades}");
+    assert!(grades[0]["checks"][0]["got"].as_str().unwrap().contains("using "), "{grades}");
+    assert!(grades[1]["checks"][0]["got"].as_str().unwrap().contains("COURSE_TOKEN"), "{grades}");
+}
+
+#[test]
 fn a_class_does_not_remove_the_images_of_other_runs() {
     let compose = "start.compose = { file = 'compose.yml', leader = 'leader', followers = 'f{index}', port = 8000 }\nstart.command";
     let lab = Lab::new(&CONFIG.replace("\"process\"", "\"compose\"").replace("start.command", compose));

@@ -96,7 +96,8 @@ impl Grader<'_> {
         if self.cancel.is_cancelled() {
             return Err(ClusterError::Interrupted.into());
         }
-        let checks = checks?;
+        let (mut checks, secrets) = (checks?, candidate.experiment.system.settings.secrets());
+        checks.iter_mut().for_each(|check| check.verdict.redact(&secrets));
         stopped.map(|()| NodeReport { node: candidate.label.clone(), repeat: candidate.command.clone(), checks })
     }
 

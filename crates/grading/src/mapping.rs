@@ -36,6 +36,7 @@ impl Mapping {
     }
 }
 
+/// Unlike `Config::read`, `Config::from_bytes` does not let the settings read the teacher's environment.
 fn parse(document: &toml::Table, file: &Path) -> anyhow::Result<SystemConfig> {
     // A configuration must define an experiment.
     let text = format!("default = 'unused'\n[experiment.unused]\n{document}");

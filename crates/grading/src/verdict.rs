@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use labctl_core::config::{CheckName, Marking};
+use labctl_core::config::{CheckName, Marking, Secrets};
 
 /// The outcome of a check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +50,13 @@ impl CheckVerdict {
 
     pub fn does_not_apply(why: impl Into<String>) -> Self {
         Self::DoesNotApply { why: why.into() }
+    }
+
+    /// Removes credentials from the text that quotes a node's responses or log.
+    pub(crate) fn redact(&mut self, secrets: &Secrets) {
+        if let Self::Fails(BrokenRule { got: text, .. }) | Self::NotJudged { why: text } = self {
+            *text = secrets.redact(text);
+        }
     }
 
     /// The label used in tables and CSV files.
