@@ -73,6 +73,9 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
         Some(ClusterError::Program(_)) => script.is_some(),
         _ => error.is::<SessionError>(),
     };
+    if is_submission && matches!(error.downcast_ref(), Some(ClusterError::Failed { .. })) {
+        return failure(&format!("the image does not build\n{output}"));
+    }
     if is_submission {
         return failure(&output);
     }
