@@ -6,6 +6,7 @@ use std::io;
 use labctl_run::machine::LimitError;
 use rustix::io::Errno;
 
+use super::output::redacted;
 use crate::clusters::ClusterError;
 use crate::commands::cli::Exit;
 use crate::data::DataError;
@@ -88,7 +89,7 @@ pub fn message(error: &anyhow::Error) -> String {
             text = format!("{text}: {cause}");
         }
     }
-    text
+    redacted(text)
 }
 
 #[cfg(test)]

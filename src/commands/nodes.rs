@@ -5,13 +5,14 @@ use std::sync::Arc;
 pub(super) use labctl_run::nodes::{SharedCluster, end_processes};
 use tokio_util::sync::CancellationToken;
 
-use super::output::note;
+use super::output::{self, note};
 use crate::clusters::Backend;
 use crate::config::{Experiment, SwarmSettings};
 use crate::model::NodeSpec;
 use crate::systems::System;
 
-/// Chooses the experiment's backend, printing progress on stderr.
+/// Chooses the experiment's backend, printing progress on stderr. From now on, the terminal hides the system's
+/// credentials, because errors may quote the nodes' logs.
 pub(super) async fn choose_backend(
     system: &dyn System,
     experiment: &Experiment,
@@ -19,5 +20,6 @@ pub(super) async fn choose_backend(
     swarm: Option<SwarmSettings>,
     cancel: &CancellationToken,
 ) -> anyhow::Result<Arc<dyn Backend>> {
+    output::hide(experiment.system.settings.secrets());
     labctl_run::nodes::choose_backend(system, experiment, nodes, swarm, |text| note!("{text}"), cancel).await
 }

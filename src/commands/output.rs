@@ -3,8 +3,8 @@
 use std::fmt;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{LazyLock, Mutex};
 
 use anyhow::Context;
 use comfy_table::{CellAlignment, ContentArrangement, LineStyle, Table, TableStyle, presets};
@@ -14,7 +14,8 @@ use serde::{Serialize, Serializer};
 
 use super::wrap::{WIDTH, wrap};
 use crate::commands::cli::{CompareFormat, Exit, Paths};
-use crate::config::Warning;
+use crate::config::{Secrets, Warning};
+use crate::model::ignore_poison;
 use crate::report::charts::Scene;
 use crate::report::document;
 
@@ -28,8 +29,22 @@ pub(super) fn bar_style(template: &str) -> ProgressStyle {
     ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar()).progress_chars("━╸ ")
 }
 
+/// The credentials of the systems in use. A message may quote them from a node's log or from a command.
+static SECRETS: LazyLock<Mutex<Secrets>> = LazyLock::new(Mutex::default);
+
+/// Removes these credentials from all later output.
+pub(super) fn hide(secrets: Secrets) {
+    ignore_poison(SECRETS.lock()).merge(secrets);
+}
+
+pub(super) fn redacted(text: impl fmt::Display) -> String {
+    let text = text.to_string();
+    ignore_poison(SECRETS.lock()).redact(&text)
+}
+
 /// Prints a diagnostic. Write errors are ignored, so that a closed stderr cannot fail a command.
 pub(super) fn aside(text: fmt::Arguments<'_>) {
+    let text = redacted(text);
     let _ = bars().suspend(|| writeln!(io::stderr(), "labctl: {text}"));
 }
 
@@ -74,6 +89,7 @@ static FAILED: AtomicBool = AtomicBool::new(false);
 /// Prints a line of results. After a write error the command continues, so that its data are still saved. The error is
 /// reported once and determines the exit code.
 pub(super) fn line(text: fmt::Arguments<'_>) {
+    let text = redacted(text);
     if IS_STDOUT_TAKEN.load(Ordering::Relaxed) {
         let _ = bars().suspend(|| writeln!(io::stderr(), "{text}"));
     } else {

@@ -81,6 +81,28 @@ fn a_credential_that_a_node_repeats_is_removed_from_its_response() {
 }
 
 #[test]
+fn a_credential_in_a_log_or_an_invalid_line_is_not_printed() {
+    let lab = Lab::new(&format!(
+        r#"default = "mine"
+[experiment.mine]
+system = "mine"
+followers = 1
+[system.mine]
+kind = "http"
+preset = "lab"
+start.command = ["sh", "-c", "echo rejected $API_TOKEN; exit 1"]
+environment.API_TOKEN = "{TOKEN}"
+"#
+    ));
+    let ended = lab.run(&["run", "all", "--backend", "process", "--no-report"]);
+    assert!(ended.stderr.contains("rejected ***"), "{ended:?}");
+    lab.edit("experiments.toml", |text| text + &format!("write.headers.authorization = \"Bearer {TOKEN} {{\""));
+    let invalid = lab.run(&["validate"]);
+    assert!(invalid.stderr.contains("authorization: a { without a } after it"), "{invalid:?}");
+    assert_hidden(&lab, &invalid, &[]);
+}
+
+#[test]
 fn the_report_on_data_of_an_earlier_release_has_no_credentials() {
     let lab = Lab::new("");
     fs::remove_file(lab.path("experiments.toml")).unwrap();
