@@ -154,13 +154,14 @@ impl<'a> TracedFollower<'a> {
     }
 
     /// Whether the last incarnation's trace was collected. An empty trace counts only if the leader's trace confirms
-    /// that nothing was acknowledged.
+    /// that nothing was acknowledged, or if the follower ended with an empty store.
     fn has_trace(&self, run: &RunData, node: NodeId) -> bool {
         let is_absent = run.manifest.absent_nodes.contains(&node);
         let last_us = self.incarnations.all.last().map_or(Micros::MAX, |incarnation| incarnation.from_us);
         let was_acked = |row: ReplicationRow| row.acked_us.is_some_and(|acked_us| acked_us >= last_us);
         let mut replications = self.replications().peekable();
-        let is_confirmed = replications.peek().is_some() && !replications.any(was_acked);
+        let is_empty = run.settled.get(&node).is_some_and(|dump| dump.store.is_empty());
+        let is_confirmed = (is_empty || replications.peek().is_some()) && !replications.any(was_acked);
         !is_absent && run.manifest.trace_dropped == 0 && (self.first_us.iter().any(Option::is_some) || is_confirmed)
     }
 
