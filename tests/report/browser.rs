@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use labctl::config::Experiment;
-use labctl::report;
+use labctl::report::{self, Extras, Presentation, ReportedRuns};
 use labctl_test_support::require;
 use serde_json::Value;
 
@@ -35,7 +35,7 @@ fn look(browser: &Path, page: &str, width: u32, is_dark: bool) -> Value {
     let harness = folder.path().join("harness.html");
     let quoted = page.replace('&', "&amp;").replace('"', "&quot;");
     fs::write(&harness, HARNESS.replace("{{width}}", &width.to_string()).replace("{{page}}", &quoted)).unwrap();
-    let (dom, console) = dump(browser, folder.path(), &harness, is_dark);
+    let (dom, console) = open(browser, folder.path(), &harness, is_dark, "--dump-dom");
     let result = dom.split_once("<pre id=\"result\">").and_then(|(_, rest)| rest.split_once("</pre>"));
     let json = result.unwrap_or_else(|| panic!("no result in {dom:.400}")).0;
     let mut seen: Value =
@@ -44,12 +44,12 @@ fn look(browser: &Path, page: &str, width: u32, is_dark: bool) -> Value {
     seen
 }
 
-/// Returns the final DOM and the console messages.
-fn dump(browser: &Path, folder: &Path, page: &Path, is_dark: bool) -> (String, Vec<String>) {
+/// Performs an action on a page, such as `--dump-dom`. Returns the browser's output and the console messages.
+fn open(browser: &Path, folder: &Path, page: &Path, is_dark: bool, action: &str) -> (String, Vec<String>) {
     let scheme = if is_dark { 0 } else { 1 };
     let (out, err) = (folder.join("dom"), folder.join("log"));
     let mut child = Command::new(browser)
-        .args(["--headless=new", "--no-sandbox", "--disable-gpu", "--no-first-run", "--hide-scrollbars", "--dump-dom"])
+        .args(["--headless=new", "--no-sandbox", "--disable-gpu", "--no-first-run", "--hide-scrollbars", action])
         .args(["--enable-logging=stderr", "--virtual-time-budget=10000", "--window-size=1400,1000"])
         .arg(format!("--blink-settings=preferredColorScheme={scheme}"))
         .arg(format!("--user-data-dir={}", folder.join("profile").display()))
@@ -130,6 +130,28 @@ fn reports_of_unusual_runs_fit_the_viewport() {
         let page = rendered.html.replace("</main>", &format!("{appendices}</main>"));
         assert_eq!(faults(&look(&browser, &page, 1280, false)), Vec::<String>::new(), "{name}");
     }
+}
+
+#[test]
+#[ignore = "needs chromium and pdftotext"]
+fn the_lab_report_prints_on_at_most_ten_pages_without_local_paths() {
+    require::command("pdftotext", "-v");
+    let folder = tempfile::tempdir().unwrap();
+    let (page, pdf) = (folder.path().join("report.html"), folder.path().join("report.pdf"));
+    let mut presentation = Presentation::default();
+    presentation.locate(folder.path(), &folder.path().join("data"));
+    let runs = ReportedRuns::new(&sample::runs("quorum", &Experiment::default()), &[]);
+    let html = report::render_with(runs, Extras::default(), &presentation).unwrap().html;
+    assert!(html.contains("href=\"data/W1/f1.json\""));
+    fs::write(&page, html).unwrap();
+    open(&require_browser(), folder.path(), &page, false, &format!("--print-to-pdf={}", pdf.display()));
+
+    let text = String::from_utf8(Command::new("pdftotext").arg(&pdf).arg("-").output().unwrap().stdout).unwrap();
+    // pdftotext ends each page with a form feed.
+    let pages = text.matches('\u{c}').count();
+    assert!((5..=10).contains(&pages) && text.contains("Conclusions"), "{pages} pages: {text}");
+    // The browser's footer would be in the text, and the targets of links in the PDF's annotations.
+    assert!(!text.contains("file:") && !String::from_utf8_lossy(&fs::read(pdf).unwrap()).contains("file:"));
 }
 
 #[test]

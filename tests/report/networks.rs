@@ -19,7 +19,7 @@ pub(crate) fn rendered(name: &str) -> Rendered {
 static THREE_REGIONS: LazyLock<Rendered> = LazyLock::new(|| rendered("three-regions"));
 
 /// Simulates a built-in experiment with 60 writes per run.
-fn simulated(name: &str) -> (ExperimentName, Vec<RunData>) {
+pub(crate) fn simulated(name: &str) -> (ExperimentName, Vec<RunData>) {
     let name: ExperimentName = name.parse().unwrap();
     let config = labctl::catalog::config().unwrap();
     let mut experiment: Experiment = config.experiments[&name].clone();

@@ -31,6 +31,9 @@ pub(super) const EXPERIMENTS: Topic = Topic {
     ..Topic::new("comparison", "Other experiments", Chapter::Comparison, experiments)
 };
 
+const ROW_LOCKS: &str = "PostgreSQL holds a row lock until the quorum responds. If concurrent writes share a key, its \
+    latency and overhead include the wait for that lock.";
+
 fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
     let systems = &report.side_by_side.systems;
     let named = NamedSystems::by_version(&report.side_by_side);
@@ -48,6 +51,7 @@ fn systems(report: &Report, page: &mut Page<'_>) -> Blocks {
     let mut blocks: Vec<Block> = Block::list(named.differences()).into_iter().chain([figure]).collect();
     blocks.extend(Block::list(notes));
     blocks.extend(named.overview().into_blocks());
+    blocks.extend(systems.iter().any(|system| system.system == "postgres").then(|| Block::paragraph(ROW_LOCKS)));
     let conditions = named.conditions();
     blocks.extend(conditions.and_then(|table| Block::details("Conditions that differ between the systems", table)));
     Ok(blocks)

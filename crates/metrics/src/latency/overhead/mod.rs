@@ -154,13 +154,15 @@ pub fn write_overheads(run: &RunData) -> Vec<WriteOverhead> {
             injected[index] = drawn.get(quorum - 1).copied();
         }
     });
-    acknowledged(run)
+    let mut overheads: Vec<WriteOverhead> = acknowledged(run)
         .filter_map(|row| {
             let injected_us = injected[by_number.get(row.write.get())?]?;
             let overhead_us = Micros::from(row.latency_us) - injected_us;
             Some(WriteOverhead { write: row.write, start_us: row.start_us, injected_us, overhead_us })
         })
-        .collect()
+        .collect();
+    overheads.sort_by_key(|overhead| overhead.write);
+    overheads
 }
 
 /// The concurrency and throughput of one run. In a closed loop, latency determines throughput by Little's law: writes

@@ -1,0 +1,161 @@
+//! Random experiments, and their simulation.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use labctl::config;
+use labctl::data::RunData;
+use labctl::report::{self, AnalysedRun, Extras, ReportedRuns};
+use labctl::sim::simulate;
+use rand::rngs::ChaCha8Rng;
+use rand::{RngExt as _, SeedableRng as _};
+use tokio_util::sync::CancellationToken;
+
+const UNIFORM: &str = "{ kind = 'uniform', min_ms = 0, max_ms = 1000 }";
+const DELAYS: [&str; 9] = [
+    UNIFORM,
+    UNIFORM,
+    "{ kind = 'uniform', min_ms = 0, max_ms = 3000 }",
+    "{ kind = 'uniform', min_ms = 100, max_ms = 120 }",
+    "{ kind = 'uniform', min_ms = 0.1, max_ms = 1 }",
+    "{ kind = 'constant', ms = 200 }",
+    "{ kind = 'constant', ms = 0 }",
+    "{ kind = 'pareto', min_ms = 10, shape = 1.2 }",
+    "{ kind = 'lognormal', median_ms = 100, sigma = 1.5 }",
+];
+
+#[derive(Debug, Clone)]
+pub(super) struct Case {
+    pub(super) seed: u64,
+    pub(super) followers: u32,
+    pub(super) quorums: Vec<u32>,
+    pub(super) rounds: u32,
+    pub(super) writes: u32,
+    pub(super) keys: u32,
+    pub(super) concurrency: u32,
+    pub(super) pacing: &'static str,
+    pub(super) delay: &'static str,
+    /// Replaces `delay` with a constant 20 ms for f1, 40 ms for f2, and so on.
+    pub(super) has_graded_delays: bool,
+    pub(super) timeout_s: f64,
+    pub(super) order: &'static str,
+    pub(super) link: &'static str,
+    pub(super) fault: Option<Fault>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Fault {
+    pub(super) node: &'static str,
+    pub(super) kind: &'static str,
+    pub(super) at: u32,
+    until: Option<u32>,
+    is_promoted: bool,
+}
+
+fn pick<T: Copy>(rng: &mut ChaCha8Rng, choices: &[T]) -> T {
+    choices[rng.random_range(0..choices.len())]
+}
+
+impl Fault {
+    fn draw(rng: &mut ChaCha8Rng, writes: u32) -> Self {
+        let at = rng.random_range(writes / 4..=writes / 2);
+        if rng.random_bool(0.4) {
+            return Self { node: "leader", kind: "kill", at, until: None, is_promoted: rng.random_bool(0.5) };
+        }
+        let until = rng.random_bool(0.6).then_some(at + 1 + writes / 4).filter(|until| *until < writes);
+        Self { node: "f1", kind: pick(rng, &["kill", "pause", "partition", "slow"]), at, until, is_promoted: false }
+    }
+
+    fn toml(self) -> String {
+        let Self { node, kind, at, .. } = self;
+        let mut text = String::from(if self.is_promoted { "after_leader_death = 'promote'\n" } else { "" });
+        text += &format!("[[experiment.x.fault]]\nnode = '{node}'\nkind = '{kind}'\nat = {at}\n");
+        text.extend(self.until.map(|until| format!("until = {until}\n")));
+        text + if kind == "slow" { "delay_ms = 300\n" } else { "" }
+    }
+}
+
+impl Case {
+    pub(super) fn small_lab() -> Self {
+        Self {
+            seed: 42,
+            followers: 3,
+            quorums: vec![1, 2, 3],
+            rounds: 1,
+            writes: 40,
+            keys: 4,
+            concurrency: 8,
+            pacing: "window",
+            delay: UNIFORM,
+            has_graded_delays: false,
+            timeout_s: 2.0,
+            order: "arrival",
+            link: "independent",
+            fault: None,
+        }
+    }
+
+    pub(super) fn draw(number: u64) -> Self {
+        let rng = &mut ChaCha8Rng::seed_from_u64(number);
+        let followers = pick(rng, &[1, 2, 3, 3, 5]);
+        let mut quorums: Vec<u32> = (0..=followers).collect();
+        let kept = pick(rng, &[1, 2, 2, 3, 3, 3]);
+        while quorums.len() > kept {
+            quorums.remove(rng.random_range(0..quorums.len()));
+        }
+        let writes = pick(rng, &[1, 8, 20, 20, 20, 30, 30, 80]);
+        Self {
+            seed: number,
+            followers,
+            quorums,
+            rounds: pick(rng, &[1, 1, 1, 2, 3]),
+            writes,
+            keys: pick(rng, &[1, 4, 4, 10, writes]),
+            concurrency: pick(rng, &[1, 4, 4, 10]),
+            pacing: pick(rng, &["window", "window", "batch"]),
+            delay: pick(rng, &DELAYS),
+            has_graded_delays: rng.random_bool(0.1),
+            timeout_s: pick(rng, &[2.0, 2.0, 2.0, 0.5]),
+            order: pick(rng, &["arrival", "arrival", "version"]),
+            link: pick(rng, &["independent", "independent", "independent", "ordered"]),
+            fault: (writes > 1 && rng.random_bool(0.3)).then(|| Fault::draw(rng, writes)),
+        }
+    }
+
+    pub(super) fn toml(&self) -> String {
+        let Self { seed, followers, quorums, writes, keys, concurrency, pacing, delay, timeout_s, order, link, .. } =
+            self;
+        let mut text = format!(
+            "default = 'x'\n[experiment.x]\nseed = {seed}\nfollowers = {followers}\nquorums = {quorums:?}\n\
+             workload = {{ writes = {writes}, keys = {keys}, concurrency = {concurrency}, pacing = '{pacing}' }}\n\
+             network.delay = {delay}\nnetwork.replication_timeout_s = {timeout_s:?}\n\
+             network.order = '{order}'\nnetwork.link = '{link}'\n"
+        );
+        for number in (1..=*followers).filter(|_| self.has_graded_delays) {
+            text += &format!("network.follower.f{number}.delay = {{ kind = 'constant', ms = {} }}\n", 20 * number);
+        }
+        text + &self.fault.map(Fault::toml).unwrap_or_default()
+    }
+
+    pub(super) fn run_dir(root: &Path, round: u32, quorum: u32) -> PathBuf {
+        root.join(format!("{round}/W{quorum}"))
+    }
+
+    /// Simulates every run, saves it below `root`, and returns the report on the saved files.
+    pub(super) fn report(&self, root: &Path) -> String {
+        let config =
+            config::parse(&self.toml(), &|_| Err(io::ErrorKind::NotFound.into()), &labctl::systems::KINDS).unwrap();
+        let mut experiment = config.experiments[&config.default].clone();
+        let mut all = ReportedRuns::default();
+        for round in 1..=self.rounds {
+            for quorum in &experiment.quorums {
+                let dir = Self::run_dir(root, round, quorum.get());
+                simulate(&config.default, &experiment, *quorum, &CancellationToken::new()).unwrap().save(&dir).unwrap();
+                let run = AnalysedRun::of(&RunData { round, ..RunData::load(&dir).unwrap() });
+                if round == 1 { &mut all.runs } else { &mut all.rounds }.push(run);
+            }
+            experiment.seed += 1;
+        }
+        report::render_analysed(all, Extras::default()).unwrap().markdown
+    }
+}

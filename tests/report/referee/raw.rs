@@ -1,0 +1,278 @@
+//! Recomputes an experiment's results from its CSV and JSON files.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use super::cases::Case;
+
+#[derive(Deserialize)]
+pub(super) struct Write {
+    pub(super) key: String,
+    pub(super) version: Option<u64>,
+    start_us: i64,
+    latency_us: i64,
+    outcome: String,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Message {
+    version: u64,
+    follower: String,
+    pub(super) outcome: String,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Arrival {
+    pub(super) follower: String,
+    pub(super) version: u64,
+    pub(super) key: String,
+    pub(super) applied: bool,
+    pub(super) at_us: i64,
+}
+
+#[derive(Deserialize)]
+pub(super) struct FaultEvent {
+    begun_us: i64,
+    pub(super) node: String,
+    kind: String,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Dump {
+    store: BTreeMap<String, String>,
+    pub(super) versions: BTreeMap<String, u64>,
+}
+
+pub(super) struct Run {
+    pub(super) writes: Vec<Write>,
+    pub(super) messages: Vec<Message>,
+    pub(super) arrivals: Vec<Arrival>,
+    pub(super) faults: Vec<FaultEvent>,
+    leader: Option<Dump>,
+    /// The name and the final dump of every follower.
+    pub(super) followers: Vec<(String, Option<Dump>)>,
+    is_settled: bool,
+}
+
+/// All rounds at one W.
+pub(super) struct Level {
+    pub(super) quorum: usize,
+    pub(super) runs: Vec<Run>,
+}
+
+pub(super) struct Results {
+    pub(super) case: Case,
+    pub(super) levels: Vec<Level>,
+}
+
+fn rows<T: DeserializeOwned>(path: &Path) -> Vec<T> {
+    let text = fs::read(path).unwrap_or_default();
+    csv::Reader::from_reader(text.as_slice()).deserialize().map(Result::unwrap).collect()
+}
+
+fn json<T: DeserializeOwned>(path: &Path) -> Option<T> {
+    Some(serde_json::from_slice(&fs::read(path).ok()?).unwrap())
+}
+
+pub(super) fn mean(values: &[f64]) -> f64 {
+    values.iter().sum::<f64>() / values.len() as f64
+}
+
+impl Write {
+    pub(super) fn end_us(&self) -> i64 {
+        self.start_us + self.latency_us
+    }
+
+    pub(super) fn latency_ms(&self) -> f64 {
+        self.latency_us as f64 / 1000.0
+    }
+}
+
+impl Run {
+    fn read(dir: &Path, followers: u32) -> Self {
+        let names = (1..=followers).map(|number| format!("f{number}"));
+        Self {
+            writes: rows(&dir.join("writes.csv")),
+            messages: rows(&dir.join("replication.csv")),
+            arrivals: rows(&dir.join("arrivals.csv")),
+            faults: rows(&dir.join("faults.csv")),
+            leader: json(&dir.join("leader.json")),
+            followers: names.map(|name| (name.clone(), json(&dir.join(format!("{name}.json"))))).collect(),
+            is_settled: json::<Value>(&dir.join("manifest.json")).unwrap()["settled"] == true,
+        }
+    }
+
+    pub(super) fn acknowledged(&self) -> impl Iterator<Item = &Write> {
+        self.writes.iter().filter(|write| write.outcome == "ok")
+    }
+
+    /// Whether a write that failed was in flight when a fault began.
+    fn is_interrupted(&self) -> bool {
+        let mut starts = self.faults.iter().filter(|event| !["restart", "resume", "heal"].contains(&&*event.kind));
+        starts.any(|fault| {
+            let mut failed = self.writes.iter().filter(|write| write.outcome != "ok");
+            failed.any(|write| write.start_us < fault.begun_us && fault.begun_us <= write.end_us())
+        })
+    }
+
+    /// The cause of each compared value's mismatch, or `None` where it matches. Empty if the run cannot be compared.
+    fn comparisons(&self) -> Vec<Option<&'static str>> {
+        let Some(leader) = self.leader.as_ref().filter(|_| self.is_settled) else { return Vec::new() };
+        let mut comparisons = Vec::new();
+        for (name, dump) in self.followers.iter().filter_map(|(name, dump)| Some((name, dump.as_ref()?))) {
+            for (key, value) in &leader.store {
+                comparisons.push((dump.store.get(key) != Some(value)).then(|| self.cause(name, leader.versions[key])));
+            }
+        }
+        comparisons
+    }
+
+    fn cause(&self, follower: &str, newest: u64) -> &'static str {
+        if self.arrivals.iter().any(|row| row.follower == follower && row.version == newest) {
+            return "out-of-order arrival";
+        }
+        let message = self.messages.iter().find(|row| row.follower == follower && row.version == newest).unwrap();
+        match message.outcome.as_str() {
+            "timeout" => "replication timeouts",
+            "failed" => "failed replication requests",
+            _ => "follower restarts",
+        }
+    }
+
+    fn is_fully_compared(&self) -> bool {
+        self.is_settled && self.leader.is_some() && self.followers.iter().all(|(_, dump)| dump.is_some())
+    }
+
+    /// The number of acknowledged writes that an older write overwrote on some follower.
+    fn overwritten(&self) -> usize {
+        let (mut stored, mut overwritten) = (BTreeMap::new(), BTreeSet::new());
+        for row in self.arrivals.iter().filter(|row| row.applied) {
+            let previous = stored.insert((&row.follower, &row.key), row.version);
+            overwritten.extend(previous.filter(|previous| *previous > row.version));
+        }
+        self.acknowledged().filter(|write| overwritten.contains(&write.version.unwrap())).count()
+    }
+}
+
+impl Level {
+    pub(super) fn sum(&self, count: impl Fn(&Run) -> usize) -> usize {
+        self.runs.iter().map(count).sum()
+    }
+
+    pub(super) fn writes(&self) -> usize {
+        self.sum(|run| run.writes.len())
+    }
+
+    pub(super) fn acknowledged(&self) -> usize {
+        self.sum(|run| run.acknowledged().count())
+    }
+
+    pub(super) fn failed(&self) -> usize {
+        self.writes() - self.acknowledged()
+    }
+
+    pub(super) fn is_interrupted(&self) -> bool {
+        self.runs.iter().any(Run::is_interrupted)
+    }
+
+    /// The latencies of all rounds, in the order of the writes.
+    pub(super) fn latencies_ms(&self) -> Vec<f64> {
+        let mut latencies = Vec::new();
+        for run in &self.runs {
+            let cutoff_us =
+                run.faults.first().filter(|_| self.is_interrupted()).map_or(i64::MAX, |fault| fault.begun_us);
+            latencies.extend(run.acknowledged().filter(|write| write.end_us() <= cutoff_us).map(Write::latency_ms));
+        }
+        latencies
+    }
+
+    pub(super) fn mean_ms(&self) -> f64 {
+        mean(&self.latencies_ms())
+    }
+
+    pub(super) fn quantile_ms(&self, p: f64) -> f64 {
+        let mut sorted = self.latencies_ms();
+        sorted.sort_by(f64::total_cmp);
+        let rank = p * (sorted.len() - 1) as f64;
+        let (below, above) = (sorted[rank.floor() as usize], sorted[rank.ceil() as usize]);
+        below + (above - below) * rank.fract()
+    }
+
+    /// Why this W has a latency but may not be used for a trend.
+    pub(super) fn exclusion(&self) -> Option<&'static str> {
+        match self.latencies_ms().len() {
+            0 => None,
+            _ if self.is_interrupted() => Some("a fault interrupted writes"),
+            count if count < self.failed() => Some("most writes failed"),
+            count => (count < 10).then_some("too few writes were acknowledged"),
+        }
+    }
+
+    /// Whether every write here was slower than every write at `lower`.
+    pub(super) fn is_wholly_slower_than(&self, lower: &Self) -> bool {
+        self.quantile_ms(0.0) > lower.quantile_ms(1.0)
+    }
+
+    pub(super) fn causes(&self) -> Vec<&'static str> {
+        self.runs.iter().flat_map(Run::comparisons).flatten().collect()
+    }
+
+    /// The divergent and the compared values. `None` if none diverged but not all were compared.
+    pub(super) fn divergence(&self) -> Option<(usize, usize)> {
+        let divergent = self.causes().len();
+        (divergent > 0 || self.runs.iter().all(Run::is_fully_compared))
+            .then(|| (divergent, self.sum(|run| run.comparisons().len())))
+    }
+
+    pub(super) fn has_diverged(&self) -> bool {
+        !self.causes().is_empty()
+    }
+
+    pub(super) fn has_matched(&self) -> bool {
+        matches!(self.divergence(), Some((0, _)))
+    }
+
+    pub(super) fn overwritten(&self) -> usize {
+        self.sum(Run::overwritten)
+    }
+
+    pub(super) fn has_lost_messages(&self) -> bool {
+        self.runs.iter().flat_map(|run| &run.messages).any(|message| message.outcome != "acked")
+    }
+}
+
+impl Results {
+    pub(super) fn read(case: &Case, root: &Path) -> Self {
+        let mut levels = Vec::new();
+        for quorum in &case.quorums {
+            let runs = (1..=case.rounds).map(|round| Run::read(&Case::run_dir(root, round, *quorum), case.followers));
+            levels.push(Level { quorum: *quorum as usize, runs: runs.collect() });
+        }
+        Self { case: case.clone(), levels }
+    }
+
+    pub(super) fn at(&self, quorum: &str) -> &Level {
+        self.levels.iter().find(|level| level.quorum.to_string() == quorum).unwrap_or_else(|| panic!("no W = {quorum}"))
+    }
+
+    pub(super) fn quorums(&self, condition: impl Fn(&Level) -> bool) -> Vec<usize> {
+        self.levels.iter().filter(|level| condition(level)).map(|level| level.quorum).collect()
+    }
+
+    /// The quorums from which a trend in latency may be stated.
+    pub(super) fn comparable(&self) -> Vec<&Level> {
+        self.levels.iter().filter(|level| !level.latencies_ms().is_empty() && level.exclusion().is_none()).collect()
+    }
+
+    /// The number of divergent values with each cause.
+    pub(super) fn causes(&self) -> BTreeMap<&'static str, usize> {
+        let mut counts = BTreeMap::new();
+        self.levels.iter().flat_map(Level::causes).for_each(|cause| *counts.entry(cause).or_default() += 1);
+        counts
+    }
+}

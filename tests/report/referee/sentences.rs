@@ -1,0 +1,286 @@
+//! Checks the summary table, and the sentences of the summary and the conclusions.
+
+use super::raw::{Level, Results, Run};
+use super::text::{assert_number, fields, integers};
+
+/// The beginnings of sentences that define a term or state general knowledge.
+const GENERAL: [&str; 11] = [
+    "W is the write quorum: the number of followers",
+    "Divergent values: follower values that differ",
+    "Follower failures tolerated: derived from the quorum size",
+    "Lost writes (measured): acknowledged writes missing from",
+    "Latency there covers only the others",
+    "Other fault schedules may give other results",
+    "Version checks do not prevent this loss",
+    "In general, choosing W is a trade-off",
+    "A small W responds quickly",
+    "A large W stores each write on more followers",
+    "No W makes followers converge by itself",
+];
+
+pub(super) fn check_table(results: &Results, table: &[Vec<&str>]) {
+    assert_eq!(table.len(), results.levels.len() + 1);
+    for (level, row) in results.levels.iter().zip(&table[1..]) {
+        let context = format!("{row:?}");
+        assert_eq!([row[0], row[5]], [level.quorum.to_string(), level.failed().to_string()]);
+        if level.latencies_ms().is_empty() {
+            assert_eq!(row[1..5], ["n/a"; 4]);
+        } else {
+            assert_number(row[1], level.mean_ms(), &context);
+            for (cell, p) in row[2..5].iter().zip([0.5, 0.95, 0.99]) {
+                assert_number(cell, level.quantile_ms(p), &context);
+            }
+        }
+        let divergence = level.divergence().map_or_else(Vec::new, |(divergent, compared)| vec![divergent, compared]);
+        assert_eq!(integers(row[6]), divergence, "{context}");
+        assert!(row[7] == "n/a" || integers(row[7]) == [results.case.followers as usize - level.quorum], "{context}");
+        let loss = level.measured_loss().map_or_else(Vec::new, |lost| vec![lost, level.acknowledged()]);
+        assert_eq!(integers(row.get(8).unwrap_or(&"")), loss, "{context}");
+    }
+}
+
+/// Checks that the summary mentions each kind of bad outcome.
+pub(super) fn check_omissions(results: &Results, summary: &str) {
+    let has_lost = results.levels.iter().any(|level| level.measured_loss() > Some(0));
+    assert_eq!(summary.contains("Acknowledged writes were lost"), has_lost, "{summary}");
+    let names_cause = summary.contains("by cause: ") || summary.contains("Followers diverged because");
+    assert_eq!(names_cause, !results.causes().is_empty(), "{summary}");
+    let has_timeouts = timeouts(results)[0] > 0 && results.case.fault.is_none();
+    assert!(!has_timeouts || summary.contains("exceeded the replication timeout"), "{summary}");
+}
+
+pub(super) fn check(results: &Results, sentence: &str) {
+    let checks = [latency, availability, divergence, causes, durability, notes];
+    let is_known = checks.iter().any(|check| check(results, sentence));
+    assert!(is_known || GENERAL.iter().any(|start| sentence.starts_with(start)), "no check recognizes: {sentence}");
+}
+
+/// The numbers of a list such as `3 of 50 at W = 1 and 2 of 50 at W = 2`.
+fn shares(results: &Results, share: fn(&Level) -> Option<(usize, usize)>) -> Vec<usize> {
+    let items = results.levels.iter().filter_map(|level| share(level).map(|(part, all)| [part, all, level.quorum]));
+    items.flatten().collect()
+}
+
+/// The lowest and the highest W from which a trend may be stated.
+fn ends(results: &Results) -> Option<(&Level, &Level)> {
+    match results.comparable().as_slice() {
+        [low, .., high] => Some((low, high)),
+        _ => None,
+    }
+}
+
+fn assert_rise(results: &Results, [low, high]: [&str; 2], sentence: &str) -> f64 {
+    let (first, last) = ends(results).unwrap_or_else(|| panic!("nothing can be compared: {sentence}"));
+    assert_eq!([low, high], [first.quorum.to_string(), last.quorum.to_string()], "{sentence}");
+    assert!(last.mean_ms() > first.mean_ms(), "{sentence}");
+    last.mean_ms() - first.mean_ms()
+}
+
+fn assert_means(results: &Results, list: &str, sentence: &str) {
+    for item in list.split(" and ").flat_map(|item| item.split(" to ")) {
+        let [mean, quorum] = fields(item, "{} ms at W = {}").unwrap();
+        assert_number(mean, results.at(quorum).mean_ms(), sentence);
+    }
+}
+
+fn latency(results: &Results, sentence: &str) -> bool {
+    const INCREASED: &str =
+        "A larger write quorum increased latency: the mean was {} ms higher at W = {} than at W = {}";
+    const ADDED: &str = "On average, each additional acknowledgement added {} ms to the mean latency";
+    let is_evident = ends(results).is_some_and(|(low, high)| high.is_wholly_slower_than(low));
+    let is_evident = is_evident && results.case.fault.is_none();
+    if let Some([list]) = fields(sentence, "Mean write latency rose from {}") {
+        let [_, low, _, high] = fields(list, "{} ms at W = {} to {} ms at W = {}").unwrap();
+        assert_rise(results, [low, high], sentence);
+        assert_means(results, list, sentence);
+    } else if let Some([list]) = fields(sentence, "Mean write latency was {}") {
+        assert!(!is_evident, "{sentence}");
+        assert_means(results, list, sentence);
+    } else if let Some([change, high, low]) = fields(sentence, INCREASED) {
+        assert_number(change, assert_rise(results, [low, high], sentence), sentence);
+    } else if let Some([step]) = fields(sentence, ADDED) {
+        let (low, high) = ends(results).unwrap();
+        assert_number(step, (high.mean_ms() - low.mean_ms()) / (high.quorum - low.quorum) as f64, sentence);
+    } else if sentence == "These runs do not establish that a larger write quorum increases latency" {
+        assert!(ends(results).is_some() && !is_evident, "{sentence}");
+    } else if sentence == "Too few quorums can be compared to show how latency depends on W" {
+        assert!(ends(results).is_none(), "{sentence}");
+    } else if sentence == "A single quorum cannot show how latency depends on W" {
+        assert_eq!(results.levels.len(), 1);
+    } else {
+        return false;
+    }
+    true
+}
+
+/// The replication messages that timed out, and all replication messages.
+fn timeouts(results: &Results) -> [usize; 2] {
+    let messages = results.levels.iter().flat_map(|level| &level.runs).flat_map(|run| &run.messages);
+    [messages.clone().filter(|message| message.outcome == "timeout").count(), messages.count()]
+}
+
+fn partly_failed(level: &Level) -> Option<(usize, usize)> {
+    (level.failed() > 0 && level.acknowledged() > 0).then(|| (level.failed(), level.writes()))
+}
+
+fn availability(results: &Results, sentence: &str) -> bool {
+    if let Some([list]) = fields(sentence, "Some writes failed: {}") {
+        assert_eq!(integers(list), shares(results, partly_failed), "{sentence}");
+    } else if let Some([quorums]) = fields(sentence, "No write succeeded at W = {}") {
+        assert_eq!(integers(quorums), results.quorums(|level| level.acknowledged() == 0), "{sentence}");
+    } else if let Some([quorums]) = fields(sentence, "Every write succeeded at W = {}") {
+        assert_eq!(integers(quorums), results.quorums(|level| level.failed() == 0), "{sentence}");
+    } else if let Some([share, limit]) =
+        fields(sentence, "{} replication messages exceeded the replication timeout of {} s")
+    {
+        assert_eq!(integers(share), timeouts(results), "{sentence}");
+        assert_number(limit, results.case.timeout_s, sentence);
+    } else if let Some([description]) = fields(sentence, "Injected faults: {}") {
+        let fault = results.case.fault.unwrap();
+        assert!(description.contains(fault.kind) && description.contains(fault.node), "{sentence}");
+    } else {
+        return false;
+    }
+    true
+}
+
+fn divergence(results: &Results, sentence: &str) -> bool {
+    const MATCHED: [&str; 4] = [
+        "Every follower matched the leader at W = {}",
+        "The followers converged to the leader's values at W = {}",
+        "Version checks prevented divergence: every follower matched the leader at W = {}",
+        "With ordered replication, every follower matched the leader at W = {}",
+    ];
+    if let Some([list]) = fields(sentence, "Divergent values fell from {}") {
+        let known: Vec<[usize; 2]> =
+            results.levels.iter().filter_map(|level| Some([level.divergence()?.0, level.quorum])).collect();
+        let (first, last) = (known[0], known[known.len() - 1]);
+        assert_eq!(integers(list), [first, last].concat(), "{sentence}");
+        assert!(first[0] > last[0] && known.is_sorted_by(|a, b| a[0] >= b[0]), "{sentence}");
+    } else if let Some([list]) = fields(sentence, "Follower values diverged from the leader's: {}") {
+        let expected = shares(results, |level| level.divergence().filter(|_| level.has_diverged()));
+        assert_eq!(integers(list), expected, "{sentence}");
+    } else if let Some([quorums]) = MATCHED.iter().find_map(|pattern| fields(sentence, pattern)) {
+        assert_eq!(integers(quorums), results.quorums(Level::has_matched), "{sentence}");
+        assert!(results.causes().is_empty(), "{sentence}");
+        assert!(!sentence.starts_with("Version") || results.case.order == "version", "{sentence}");
+        assert!(!sentence.starts_with("With ordered") || results.case.link == "ordered", "{sentence}");
+    } else if let Some([quorum, _]) =
+        fields(sentence, "W = {} is no guarantee of consistency: {} simulated runs diverged")
+    {
+        assert!(results.at(quorum).has_matched() && results.case.fault.is_none(), "{sentence}");
+    } else if sentence == "The write quorum did not keep the followers consistent" {
+        assert!(!results.causes().is_empty(), "{sentence}");
+    } else {
+        return false;
+    }
+    true
+}
+
+fn causes(results: &Results, sentence: &str) -> bool {
+    const ONLY_REORDERING: [&str; 2] = [
+        "Followers diverged because concurrent writes to a key arrived out of order",
+        "The cause was out-of-order arrival, which version checks or ordered replication prevent",
+    ];
+    let counts = results.causes();
+    if ONLY_REORDERING.contains(&sentence) {
+        assert_eq!(counts.into_keys().collect::<Vec<_>>(), ["out-of-order arrival"], "{sentence}");
+    } else if let Some([list]) = fields(sentence, "Divergent values by cause: {}") {
+        assert!(
+            counts.iter().all(|(cause, count)| list.contains(&format!("{cause} ({count})"))),
+            "{counts:?}: {sentence}"
+        );
+        let printed = integers(list);
+        assert!(printed.len() == counts.len() && printed.is_sorted_by(|a, b| a >= b), "{counts:?}: {sentence}");
+    } else if let Some([cause, _]) = fields(sentence, "The most frequent cause was {}, which {}") {
+        let count = counts.iter().find(|(name, _)| name.starts_with(cause.trim_start_matches("a ")));
+        assert_eq!(count.map(|(_, count)| count), counts.values().max(), "{counts:?}: {sentence}");
+    } else {
+        return false;
+    }
+    true
+}
+
+fn has_leader_failed(level: &Level) -> bool {
+    level.runs.iter().any(Run::has_leader_failed)
+}
+
+fn assert_estimate(level: &Level, printed: &str, sentence: &str) {
+    assert!(level.failed() <= level.acknowledged(), "{sentence}");
+    match level.estimated_loss() {
+        Some(loss) => assert_number(printed, loss, sentence),
+        None => assert!(integers(printed)[0] <= level.acknowledged(), "{sentence}"),
+    }
+}
+
+fn durability(results: &Results, sentence: &str) -> bool {
+    const LOST: [&str; 2] = ["Acknowledged writes were lost when the leader failed: {}", "The measured loss was {}"];
+    const NONE_LOST: [&str; 2] = [
+        "No acknowledged write was lost at W = {}",
+        "One acknowledgement was enough: no acknowledged write was lost at W = {}",
+    ];
+    const DOCUMENTED: &str = "Documented, but not tested here: at W = {}, a leader failure loses no acknowledged write \
+        if the most up-to-date follower is promoted";
+    let lost = shares(results, |level| Some((level.measured_loss().filter(|lost| *lost > 0)?, level.acknowledged())));
+    if let Some([list]) = LOST.iter().find_map(|pattern| fields(sentence, pattern)) {
+        assert_eq!(integers(list), lost, "{sentence}");
+    } else if let Some([quorums]) = NONE_LOST.iter().find_map(|pattern| fields(sentence, pattern)) {
+        assert_eq!(integers(quorums), results.quorums(|level| level.measured_loss() == Some(0)), "{sentence}");
+        assert!(!sentence.starts_with("One") || results.at("1").acknowledged() > 0, "{sentence}");
+    } else if let Some([list]) =
+        fields(sentence, "The estimated number of acknowledged writes that it would lose is {}")
+    {
+        for [loss, quorum] in list.split(" and ").map(|item| fields(item, "{} at W = {}").unwrap()) {
+            assert_estimate(results.at(quorum), loss, sentence);
+        }
+    } else if let Some([quorums]) = fields(sentence, DOCUMENTED) {
+        assert!(
+            integers(quorums).iter().all(|w| results.at(&w.to_string()).estimated_loss() == Some(0.0)),
+            "{sentence}"
+        );
+    } else if sentence
+        == "According to the estimates, a leader failure would lose fewer acknowledged writes at a larger W"
+    {
+        let usable = results.levels.iter().filter(|level| level.failed() <= level.acknowledged());
+        let losses: Vec<f64> = usable.filter_map(Level::estimated_loss).collect();
+        assert!(results.case.fault.is_some() || losses[0] > losses[losses.len() - 1], "{losses:?}: {sentence}");
+    } else if sentence == "An acknowledgement did not guarantee durability" {
+        assert!(!lost.is_empty(), "{sentence}");
+    } else if ["The leader failed during the workload", "A leader failure was not tested"].contains(&sentence) {
+        assert_eq!(results.levels.iter().any(has_leader_failed), sentence.starts_with("The"), "{sentence}");
+    } else {
+        return false;
+    }
+    true
+}
+
+/// Checks the notes below the summary table.
+fn notes(results: &Results, sentence: &str) -> bool {
+    if let Some([rounds]) = fields(sentence, "Each row combines all writes of {} rounds") {
+        assert_eq!(rounds, results.case.rounds.to_string());
+    } else if let Some([range]) = fields(sentence, "p99 is approximate with a sample size of {}") {
+        let sizes = results.levels.iter().map(|level| level.latencies_ms().len()).filter(|size| *size > 0);
+        let mut expected = vec![sizes.clone().min().unwrap(), sizes.max().unwrap()];
+        expected.dedup();
+        assert_eq!(integers(range), expected, "{sentence}");
+    } else if let Some([quorums]) = fields(sentence, "Most writes failed at W = {}") {
+        assert_eq!(integers(quorums), results.quorums(|level| level.exclusion() == Some("most writes failed")));
+    } else if let Some([quorums, _]) =
+        fields(sentence, "Latency at W = {} covers only the writes acknowledged before {}")
+    {
+        assert_eq!(integers(quorums), results.quorums(|level| level.is_interrupted() && level.exclusion().is_some()));
+    } else if let Some([subject, quorums, _]) = fields(sentence, "{} is unknown at W = {}: {}") {
+        for level in integers(quorums).iter().map(|w| results.at(&w.to_string())) {
+            let is_unknown = match subject {
+                "Latency" => level.latencies_ms().is_empty(),
+                "Divergence" => level.divergence().is_none(),
+                "Failure tolerance" => level.failed() > 0,
+                _ => subject == "Loss" && level.measured_loss().is_none(),
+            };
+            assert!(is_unknown, "{sentence}");
+        }
+    } else {
+        return false;
+    }
+    true
+}

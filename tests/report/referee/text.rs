@@ -1,0 +1,52 @@
+//! Takes a report's Markdown apart.
+
+/// The text of the section with this title.
+pub(super) fn section<'a>(markdown: &'a str, title: &str) -> &'a str {
+    let (_, rest) = markdown.split_once(&format!(". {title}\n")).unwrap_or_else(|| panic!("no section {title}"));
+    rest.split("\n## ").next().unwrap()
+}
+
+/// The cells of a section's table, starting with its header.
+pub(super) fn table(section: &str) -> Vec<Vec<&str>> {
+    let rows = section.lines().filter(|line| line.starts_with("| ") && !line.starts_with("| ---"));
+    rows.map(|line| line.trim_matches(['|', ' ']).split(" | ").collect()).collect()
+}
+
+/// The sentences of the paragraphs and lists, without their full stops.
+pub(super) fn sentences(text: &str) -> Vec<&str> {
+    let prose = text.lines().filter(|line| !line.is_empty() && !line.starts_with(['|', '!', '*']));
+    prose.flat_map(|line| line.trim_start_matches("- ").trim_end_matches('.').split(". ")).collect()
+}
+
+/// Matches a whole sentence against a pattern, and returns the text in place of each `{}`.
+pub(super) fn fields<'a, const N: usize>(sentence: &'a str, pattern: &str) -> Option<[&'a str; N]> {
+    let literals: Vec<&str> = pattern.split("{}").collect();
+    assert_eq!(literals.len(), N + 1, "{pattern}");
+    let mut rest = sentence.strip_prefix(literals[0])?.strip_suffix(literals[N])?;
+    let mut found = Vec::new();
+    for literal in &literals[1..N] {
+        let (field, after) = rest.split_once(literal)?;
+        found.push(field);
+        rest = after;
+    }
+    found.push(rest);
+    found.try_into().ok()
+}
+
+/// The integers in a text, such as `[1, 1200, 3]` for `1 of 1,200 at W = 3`.
+pub(super) fn integers(text: &str) -> Vec<usize> {
+    let text = text.replace(',', "");
+    text.split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse().ok()).collect()
+}
+
+/// Whether `value` rounds to the printed number.
+pub(super) fn rounds_to(value: f64, printed: &str) -> bool {
+    let decimals = printed.split_once('.').map_or(0, |(_, decimals)| decimals.len());
+    let number: f64 = printed.replace(',', "").parse().unwrap_or_else(|_| panic!("`{printed}` is not a number"));
+    (number - value).abs() <= 0.5 / 10_f64.powi(decimals as i32) + 1e-6
+}
+
+#[track_caller]
+pub(super) fn assert_number(printed: &str, value: f64, sentence: &str) {
+    assert!(rounds_to(value, printed), "{printed} should be {value} in: {sentence}");
+}
