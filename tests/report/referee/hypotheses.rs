@@ -38,7 +38,7 @@ fn check_rises(results: &Results, row: &[&str], steps: &[(&Level, &Level)]) {
     let is_right = match row[1] {
         "confirmed" => all_rose,
         "refuted" => !steps.is_empty() && (!all_rose || row[2].contains("whereas the injected delays predict")),
-        "observed but inconclusive" => all_rose && !(is_evident && results.case.fault.is_none()),
+        "observed but inconclusive" => all_rose && !(is_evident && results.is_separation_conclusive()),
         "inconclusive" => !all_rose,
         _ => false,
     };
@@ -242,6 +242,9 @@ fn is_explanation(results: &Results, sentence: &str) -> bool {
         | "These runs contain no counterexample, but other conditions may produce one" => true,
         _ if sentence.ends_with("so percentiles have no confidence interval") => sentence.contains("correlated"),
         _ if sentence.ends_with("requires independent rounds (`--rounds`)") => case.rounds == 1,
+        _ if sentence.ends_with("these rounds do not give a confidence interval") => {
+            results.levels.iter().flat_map(|level| &level.runs).any(|run| run.acknowledged().next().is_none())
+        }
         _ if sentence.starts_with("With ordering, the model predicts a mean latency of") => case.link == "ordered",
         _ if sentence.ends_with("followers check versions") || sentence.ends_with("followers use version checks") => {
             case.order == "version" || case.fault.is_some() || results.levels.iter().any(Level::has_lost_messages)

@@ -269,6 +269,13 @@ impl Results {
         self.levels.iter().filter(|level| !level.latencies_ms().is_empty() && level.exclusion().is_none()).collect()
     }
 
+    /// Whether a complete separation of two runs' latencies must be reported as a rise. A run on ordered links with
+    /// random delays may contain only a few independent samples, and a run with a fault has no prediction.
+    pub(super) fn is_separation_conclusive(&self) -> bool {
+        let case = &self.case;
+        case.fault.is_none() && (case.link != "ordered" || case.has_graded_delays || case.delay.contains("constant"))
+    }
+
     /// The number of divergent values with each cause.
     pub(super) fn causes(&self) -> BTreeMap<&'static str, usize> {
         let mut counts = BTreeMap::new();

@@ -88,7 +88,7 @@ fn latency(results: &Results, sentence: &str) -> bool {
         "A larger write quorum increased latency: the mean was {} ms higher at W = {} than at W = {}";
     const ADDED: &str = "On average, each additional acknowledgement added {} ms to the mean latency";
     let is_evident = ends(results).is_some_and(|(low, high)| high.is_wholly_slower_than(low));
-    let is_evident = is_evident && results.case.fault.is_none();
+    let is_evident = is_evident && results.is_separation_conclusive();
     if let Some([list]) = fields(sentence, "Mean write latency rose from {}") {
         let [_, low, _, high] = fields(list, "{} ms at W = {} to {} ms at W = {}").unwrap();
         assert_rise(results, [low, high], sentence);
