@@ -49,7 +49,11 @@ fn describe(change: &LatencyChange) -> String {
         },
         Direction::Unknown => {
             let reason = change.correlation.unwrap_or(Correlation::Consecutive).reason();
-            format!("{changed}. {reason}, so a confidence interval requires independent rounds (`--rounds`).")
+            if change.has_several_rounds {
+                format!("{changed}. {reason}, and these rounds do not give a confidence interval.")
+            } else {
+                format!("{changed}. {reason}, so a confidence interval requires independent rounds (`--rounds`).")
+            }
         }
     }
 }

@@ -29,6 +29,7 @@ pub struct LatencyChange {
     pub predicted_rise_ms: Option<f64>,
     pub direction: Direction,
     pub(crate) means_ms: [f64; 2],
+    pub(crate) has_several_rounds: bool,
     pub(crate) is_paired: bool,
     pub(crate) correlation: Option<Correlation>,
 }
@@ -58,6 +59,7 @@ impl LatencyChange {
             predicted_rise_ms,
             direction: if is_separated { Direction::Rise } else { direction(rise.interval_ms, predicted_rise_ms) },
             means_ms: [low.mean.value_ms, high.mean.value_ms],
+            has_several_rounds: low.rounds > 1 && high.rounds > 1,
             is_paired: paired.is_some(),
             correlation,
         }

@@ -35,6 +35,8 @@ pub(super) struct Durability {
     stale: String,
     /// Why some results are unavailable.
     reasons: Vec<String>,
+    /// Whether `table` has any loss or share of stale reads.
+    has_results: bool,
     table: Vec<DurabilityRow>,
 }
 
@@ -62,6 +64,7 @@ impl Durability {
             let too_wide = has_wide_estimate(row).then_some(TOO_WIDE);
             [row.lost_writes.reason(), row.lost_with_random_successor.reason(), row.stale_reads.reason(), too_wide]
         });
+        let table: Vec<DurabilityRow> = rows.iter().map(DurabilityRow::new).collect();
         Self {
             leader_failed: rows.iter().any(|row| row.leader_failed),
             lost: measured(|lost| lost.writes.lower > 0.0),
@@ -76,7 +79,8 @@ impl Durability {
             documented_at: quorums(rows, |row| matches!(row.lost_writes, Sourced::Documented(_))),
             stale: extremes(&per_quorum(rows, stale_reads), "and"),
             reasons: reasons.flatten().map(str::to_owned).collect(),
-            table: rows.iter().map(DurabilityRow::new).collect(),
+            has_results: table.iter().any(|row| [&row.lost, &row.lost_at_random, &row.stale] != [NONE; 3]),
+            table,
         }
     }
 }
