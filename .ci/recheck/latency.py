@@ -29,7 +29,8 @@ def overheads_us(run: Run) -> dict[int, int]:
     copies, found = copies_of(run), {}
     for write in run.acknowledged:
         of_write = copies.get(write.number, [])
-        if len(of_write) == len(run.followers) and not is_disturbed(run, write):
+        # At W = 0 a write waits for no delay, so it needs no trace.
+        if (run.quorum == 0 or len(of_write) == len(run.followers)) and not is_disturbed(run, write):
             injected = sorted(copy.delay_us + copy.ack_delay_us for copy in of_write)
             found[write.number] = write.latency_us - (injected[run.quorum - 1] if run.quorum else 0)
     return found

@@ -164,7 +164,9 @@ impl Topic {
 /// Names the runs that lack evidence which the system normally provides.
 fn missing_evidence(need: Need, runs: &[RunReport]) -> Option<Block> {
     let (is_present, evidence): (fn(&RunReport) -> bool, _) = match need {
-        Need::Trace | Need::Delays => (|run| run.has_trace, "usable trace"),
+        Need::Trace => (|run| run.has_trace, "usable trace"),
+        // At W = 0 a write waits for no delay, so its overhead needs no trace.
+        Need::Delays => (|run| run.has_trace || run.overhead.figures.n > 0, "usable trace"),
         Need::Arrivals => (|run| run.has_arrivals, "usable trace"),
         Need::Stores => (|run| run.has_stores, "final node dump"),
         // These are properties of the system, so an individual run cannot lack them.

@@ -115,6 +115,12 @@ pub struct FaultReport {
     pub writes: Vec<PlottedWrite>,
 }
 
+/// Returns whether the followers' traces were collected. If every follower ended empty, an empty trace is complete.
+fn has_follower_traces(run: &RunData) -> bool {
+    let mut dumps = run.settled.iter().filter(|(node, _)| !node.is_leader()).peekable();
+    !run.arrivals.is_empty() || (dumps.peek().is_some() && dumps.all(|(_, dump)| dump.store.is_empty()))
+}
+
 impl RunReport {
     fn from_run(run: &RunData, account: &ReplicationHistory<'_>, figures: &RunFigures) -> Self {
         let withheld = figures.withheld.clone();
@@ -158,7 +164,7 @@ impl RunReport {
             has_trace,
             is_outside: !keeps_trace && keeps_arrivals && polling.is_some(),
             // The followers' traces record arrivals even if the leader's trace was lost.
-            has_arrivals: if keeps_trace { has_trace || !run.arrivals.is_empty() } else { polling.is_some() },
+            has_arrivals: if keeps_trace { has_trace || has_follower_traces(run) } else { polling.is_some() },
             outside: polling,
             has_stores: !run.settled.is_empty(),
             overtaking: Overtaking::of(run, figures.consistency.settled.differing()),
