@@ -27,10 +27,11 @@ fn server() -> String {
 
 fn respond(mut stream: TcpStream) {
     let mut reader = BufReader::new(&stream);
-    let head: Vec<String> = reader.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty()).collect();
+    let lines = reader.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty());
+    let head: Vec<String> = lines.map(|line| line.to_lowercase()).collect();
     let length = head.iter().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
     let _ = reader.read_exact(&mut vec![0; length.unwrap_or(0)]);
-    let token = head.iter().find_map(|line| line.strip_prefix("authorization: Bearer ")).unwrap_or_default();
+    let token = head.iter().find_map(|line| line.strip_prefix("authorization: bearer ")).unwrap_or_default();
     let (status, body) = if token == TOKEN { (200, "ok".to_owned()) } else { (401, format!("unknown: {token}")) };
     let _ = write!(stream, "HTTP/1.1 {status} X\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len());
 }
