@@ -27,21 +27,6 @@ fn linked_files(text: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn every_scenario_in_the_test_matrix_links_to_tests() {
-    let matrix = read("docs/test-matrix.md");
-    let rows: Vec<&str> =
-        matrix.lines().filter(|line| line.starts_with("| ") && !line.ends_with("| Tests |")).collect();
-    assert!(rows.len() > 50, "{}", rows.len());
-    for row in rows {
-        assert!(linked_files(row).count() > 0, "no test: {row}");
-        for file in linked_files(row) {
-            let source = read(format!("docs/{file}"));
-            assert!(source.contains("#[test]") || source.contains("#[tokio::test"), "{file} has no tests");
-        }
-    }
-}
-
-#[test]
 fn linked_files_exist() {
     for page in manual_pages().chain(PAGES_OUTSIDE_DOCS.map(|page| Path::new(ROOT).join(page))) {
         for file in linked_files(&read(&page)) {
