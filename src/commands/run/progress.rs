@@ -7,6 +7,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use indicatif::ProgressBar;
+use labctl_run::measure::RunObserver;
 
 use crate::commands::output::{bar_style, bars};
 use crate::data::{RunData, Unreadable, WriteOutcome, WriteRow};
@@ -90,13 +91,8 @@ impl Bar {
         Self { state, running: Mutex::new(thread.ok().map(|thread| (running, thread))) }
     }
 
-    /// Sets the label next to the bar.
-    pub(super) fn stage(&self, stage: &'static str) {
-        *ignore_poison(self.state.stage.lock()) = stage;
-    }
-
     /// Counts a write that has ended.
-    pub(super) fn count(&self, outcome: WriteOutcome, latency_us: TimeSpan) {
+    fn count(&self, outcome: WriteOutcome, latency_us: TimeSpan) {
         self.state.done.fetch_add(1, Ordering::Relaxed);
         if outcome == WriteOutcome::Ok {
             let ms = usize::try_from(latency_us.get() / 1_000).unwrap_or(MAX_LATENCY_MS).min(MAX_LATENCY_MS);
@@ -112,6 +108,16 @@ impl Bar {
             // A panic in the drawing thread must not discard the run.
             let _ = thread.join();
         }
+    }
+}
+
+impl RunObserver for Bar {
+    fn stage(&self, label: &'static str) {
+        *ignore_poison(self.state.stage.lock()) = label;
+    }
+
+    fn remote_write_done(&self, outcome: WriteOutcome, latency_us: TimeSpan) {
+        self.count(outcome, latency_us);
     }
 }
 

@@ -1,0 +1,227 @@
+//! The life cycle of one run's cluster: start the nodes, record the workload, and stop the nodes.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
+use std::sync::Mutex;
+use std::time::Instant;
+
+use anyhow::Context;
+use jiff::Timestamp;
+use tokio_util::sync::CancellationToken;
+
+use super::local::{MeasuredRun, Measurement};
+use super::remote;
+use super::turns::Turn;
+use crate::load::Progress;
+use crate::machine::{self, LimitError};
+use crate::nodes::SharedCluster;
+use crate::systems::{System, limits};
+use labctl_clusters::{Backend, ClusterSpec};
+use labctl_core::config::{Experiment, ExperimentName, Fault, FaultAction};
+use labctl_core::data::{BackendFacts, FaultRow, Manifest, RunData, SCHEMA, WriteOutcome, command_line, config_sha256};
+use labctl_core::model::{Quorum, TimeSpan, ignore_poison};
+
+/// Follows a run on real nodes, for example to draw a progress bar.
+pub trait RunObserver: Progress {
+    /// Called when the run enters a stage, such as `starting the nodes`.
+    fn stage(&self, _label: &'static str) {}
+
+    /// Replaces [`Progress::write_done`] if the workload is generated on another machine.
+    fn remote_write_done(&self, _outcome: WriteOutcome, _latency_us: TimeSpan) {}
+}
+
+/// A run at one quorum on real nodes.
+#[derive(Clone, Copy)]
+pub struct ClusterRun<'a> {
+    pub name: &'a ExperimentName,
+    /// The experiment at this quorum; see [`Experiment::at`].
+    pub experiment: &'a Experiment,
+    pub quorum: Quorum,
+    pub system: &'a dyn System,
+    pub backend: &'a dyn Backend,
+    /// The source files of a user's own node, for the manifest.
+    pub sources: &'a [String],
+    /// The nodes that the previous run left running, if any.
+    pub running: &'a Mutex<Option<SharedCluster>>,
+    /// Whether to leave the nodes in `running` for the next run.
+    pub keeps_nodes: bool,
+    /// Receives warnings during the run.
+    pub warn: fn(&str),
+}
+
+impl ClusterRun<'_> {
+    /// Runs the workload and returns the data to save. The nodes are stopped even if the run fails. This needs a
+    /// multi-threaded Tokio runtime, and blocks its thread during the workload.
+    ///
+    /// # Errors
+    /// Fails if a node does not start or exits, if a resource limit is reached, or on cancellation.
+    pub async fn run(
+        &self,
+        turn: Turn,
+        observer: &dyn RunObserver,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<RunData> {
+        let (started, wall) = (Timestamp::now(), Instant::now());
+        observer.stage("starting the nodes");
+        let cluster = self.cluster()?;
+        let measurement = self.measure(&cluster, &turn, observer, cancel).await;
+        let finished = Timestamp::now();
+        let (turns, jobs) = (turn.turns(), turn.jobs());
+        drop(turn);
+        turns.may_stop().await;
+        observer.stage("stopping the nodes");
+        let (mut logs, facts) = cluster.with(|cluster| (cluster.logs(), cluster.facts())).await;
+        let released = self.release(cluster, measurement.as_ref().ok(), cancel).await;
+        // Check resource limits first, because hitting one may have caused any other error.
+        let exhausted = measurement.as_ref().ok().and_then(|measurement| measurement.recorded.exhausted.as_ref());
+        check_limits(self.system, &logs, exhausted)?;
+        let mut measurement = measurement?;
+        released?;
+        add_notes(&mut logs, std::mem::take(&mut measurement.notes));
+        let times = Times { started, finished, wall_us: TimeSpan::from(wall.elapsed()) };
+        let manifest = manifest(self, facts, &measurement, &times, jobs)?;
+        Ok(measurement.recorded.into_run(manifest, logs))
+    }
+
+    /// The nodes of the previous run, or else a new cluster that has not been started.
+    fn cluster(&self) -> anyhow::Result<SharedCluster> {
+        if let Some(cluster) = ignore_poison(self.running.lock()).take() {
+            return Ok(cluster);
+        }
+        let Self { name, experiment, quorum, system, .. } = *self;
+        let (nodes, own_delays) = (system.nodes(experiment, quorum), system.capabilities().own_delays);
+        let spec = ClusterSpec::new(name, experiment, quorum, nodes, system.dialer(), own_delays);
+        Ok(SharedCluster::new(self.backend.cluster(spec)?))
+    }
+
+    async fn measure(
+        &self,
+        cluster: &SharedCluster,
+        turn: &Turn,
+        observer: &dyn RunObserver,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<Measurement> {
+        let endpoints = cluster.up(cancel).await?;
+        let (name, experiment) = (self.name.clone(), self.experiment.clone());
+        let run = MeasuredRun { name, experiment, quorum: self.quorum, endpoints };
+        let may_measure = async {
+            observer.stage("waiting for its turn");
+            turn.may_measure().await;
+        };
+        let Some(driver) = cluster.with(|cluster| cluster.remote_driver()).await? else {
+            return run.measure(self.system, cluster, Box::pin(may_measure), cancel, observer, self.warn);
+        };
+        let begin = Box::pin(async {
+            may_measure.await;
+            observer.load_begins();
+        });
+        remote::measure(&run, driver, cluster, begin, cancel, &|outcome, us| observer.remote_write_done(outcome, us))
+            .await
+    }
+
+    /// Stops the nodes, unless the next run reuses them and they have recovered from this run's faults.
+    async fn release(
+        &self,
+        cluster: SharedCluster,
+        measurement: Option<&Measurement>,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<()> {
+        if let Some(measurement) = measurement.filter(|_| self.keeps_nodes)
+            && cluster.recover(recovery_actions(self.experiment, &measurement.recorded.faults), cancel).await.is_ok()
+        {
+            *ignore_poison(self.running.lock()) = Some(cluster);
+            return Ok(());
+        }
+        Ok(cluster.with(|cluster| cluster.down()).await?)
+    }
+}
+
+/// Actions that undo the run's permanent faults.
+fn recovery_actions(experiment: &Experiment, done: &[FaultRow]) -> Vec<FaultAction> {
+    let is_done = |fault: &&Fault| done.iter().any(|row| row.node == fault.node && row.kind == fault.kind.event());
+    let permanent = experiment.faults.iter().filter(|fault| fault.until.is_none()).filter(is_done);
+    permanent.map(Fault::ending).collect()
+}
+
+struct Times {
+    started: Timestamp,
+    finished: Timestamp,
+    wall_us: TimeSpan,
+}
+
+/// Records the conditions of a run.
+fn manifest(
+    run: &ClusterRun<'_>,
+    backend: BackendFacts,
+    measurement: &Measurement,
+    times: &Times,
+    jobs: Option<NonZeroU32>,
+) -> anyhow::Result<Manifest> {
+    let (recorded, config) = (&measurement.recorded, run.experiment.clone());
+    Ok(Manifest {
+        schema: SCHEMA,
+        experiment: run.name.clone(),
+        quorum: run.quorum,
+        config_sha256: config_sha256(&config).context("cannot write the configuration as JSON")?,
+        seed: config.seed,
+        config,
+        system: Some(run.system.facts(measurement.version.clone())),
+        backend,
+        node_sha256: run.backend.node_sha256(),
+        git: machine::git(),
+        labctl_version: env!("CARGO_PKG_VERSION").to_owned(),
+        argv: command_line(),
+        host: Some(measurement.host.clone()),
+        started: Some(times.started.to_string()),
+        finished: Some(times.finished.to_string()),
+        load_us: recorded.load_us,
+        settle_us: recorded.settle_us,
+        quiet_us: recorded.quiet_us,
+        settled: recorded.is_settled,
+        wall_us: times.wall_us,
+        trace_dropped: recorded.trace_dropped,
+        absent_nodes: recorded.absent_nodes.clone(),
+        unreadable: recorded.unreadable.clone(),
+        run_token: recorded.run_token.clone(),
+        held_before: recorded.held_before.clone(),
+        reading: recorded.reading,
+        jobs,
+        load_cost: measurement.cost,
+        gaps: measurement.gaps.clone(),
+        leader_changes: measurement.leader_changes.clone(),
+        clocks: recorded.clocks.clone(),
+        sources: run.sources.to_vec(),
+        integration_tests: None,
+    })
+}
+
+/// Fails if labctl or a node hit a resource limit. The logs cover nodes that can no longer be queried.
+fn check_limits(
+    system: &dyn System,
+    logs: &BTreeMap<String, Vec<u8>>,
+    reported: Option<&(String, String)>,
+) -> Result<(), LimitError> {
+    let local = limits::met().map(|what| ("labctl".to_owned(), what.to_owned()));
+    let logged = || logs.iter().find_map(|(node, log)| Some((node.clone(), system.limit_met(log)?)));
+    local.or_else(|| reported.cloned()).or_else(logged).map_or(Ok(()), |(who, what)| Err(LimitError::Met { who, what }))
+}
+
+/// Adds the system's diagnostics to the logs, without replacing a log of the same name.
+fn add_notes(logs: &mut BTreeMap<String, Vec<u8>>, notes: BTreeMap<String, String>) {
+    for (name, text) in notes {
+        logs.entry(name).or_insert_with(|| text.into_bytes());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn diagnostics_never_replace_a_log() {
+        let mut logs = BTreeMap::from([("leader".to_owned(), b"starts".to_vec())]);
+        let notes = [("leader", "info"), ("leader-info", "role:master")];
+        add_notes(&mut logs, notes.map(|(name, text)| (name.to_owned(), text.to_owned())).into());
+        assert_eq!((logs["leader"].as_slice(), logs["leader-info"].as_slice()), (&b"starts"[..], &b"role:master"[..]));
+    }
+}
