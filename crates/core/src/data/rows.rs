@@ -62,6 +62,7 @@ impl WriteRow {
     }
 
     /// When the write completed.
+    #[inline]
     pub fn end(&self) -> Micros {
         self.start_us + self.latency_us
     }
@@ -114,6 +115,7 @@ csv_row! {
 
 impl ReadRow {
     /// When the read completed.
+    #[inline]
     pub fn end(&self) -> Micros {
         self.start_us + self.latency_us
     }

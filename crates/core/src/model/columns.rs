@@ -1,7 +1,5 @@
 //! Declares CSV row types and provides a fast path for parsing them.
 
-use std::str::FromStr;
-
 use serde::de::Error as _;
 use serde::{Deserialize as _, Deserializer};
 
@@ -66,8 +64,14 @@ pub(crate) trait Plain: Sized {
 }
 
 /// Parses an integer that consists only of decimal digits.
-fn number<T: FromStr>(field: Option<&str>) -> Option<T> {
-    field.filter(|field| !field.is_empty() && field.bytes().all(|byte| byte.is_ascii_digit()))?.parse().ok()
+fn number<T: TryFrom<u64>>(field: Option<&str>) -> Option<T> {
+    // Nineteen digits cannot overflow.
+    let digits = field.filter(|field| (1..=19).contains(&field.len()))?;
+    let mut number = 0;
+    for digit in digits.bytes() {
+        number = number * 10 + u64::from(char::from(digit).to_digit(10)?);
+    }
+    number.try_into().ok()
 }
 
 /// Ignores case, because spreadsheets write `TRUE` and `FALSE`.

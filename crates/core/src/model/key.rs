@@ -17,6 +17,7 @@ pub struct Key(&'static String);
 static INTERNED: LazyLock<Mutex<HashSet<Key>>> = LazyLock::new(Mutex::default);
 
 impl Key {
+    #[inline]
     pub fn as_str(self) -> &'static str {
         self.0
     }
@@ -31,6 +32,7 @@ impl<'de> Deserialize<'de> for Key {
 impl Deref for Key {
     type Target = str;
 
+    #[inline]
     fn deref(&self) -> &str {
         self.0
     }
@@ -88,6 +90,7 @@ impl Keys {
         })
     }
 
+    #[inline]
     pub(super) fn by_number(&self, number: usize) -> Key {
         static EMPTY: String = String::new();
         self.by_number.get(number).copied().unwrap_or(Key(&EMPTY))

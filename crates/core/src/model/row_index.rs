@@ -29,6 +29,7 @@ impl RowIndex {
     }
 
     /// Returns the row previously stored for `number`.
+    #[inline]
     pub fn insert(&mut self, number: u64, row: usize) -> Option<usize> {
         let dense = usize::try_from(number).ok().and_then(|number| self.dense.get_mut(number));
         let slot = dense.unwrap_or_else(|| self.sparse.entry(number).or_default());
@@ -36,6 +37,7 @@ impl RowIndex {
         slot.replace(NonZeroU32::MIN.saturating_add(row as u32)).map(index)
     }
 
+    #[inline]
     pub fn get(&self, number: u64) -> Option<usize> {
         let dense = usize::try_from(number).ok().and_then(|number| self.dense.get(number));
         dense.or_else(|| self.sparse.get(&number))?.map(index)
@@ -49,6 +51,7 @@ impl RowIndex {
     }
 }
 
+#[inline]
 fn index(stored: NonZeroU32) -> usize {
     stored.get() as usize - 1
 }
