@@ -214,7 +214,7 @@ impl<'ast> Visit<'ast> for PathCollector<'_> {
     }
 }
 
-/// Whether the item is compiled only for tests, including those of other crates.
+/// Whether the item is compiled only for tests.
 fn is_test(item: &syn::Item) -> bool {
     let attributes = match item {
         syn::Item::Mod(item) => &item.attrs,
@@ -227,7 +227,7 @@ fn is_test(item: &syn::Item) -> bool {
         attribute.path().is_ident("cfg")
             && attribute.meta.require_list().is_ok_and(|list| {
                 let condition = list.tokens.to_string();
-                condition == "test" || condition.contains("test-support")
+                condition == "test" || condition.starts_with("all (test ,")
             })
     })
 }

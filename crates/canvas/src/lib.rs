@@ -129,6 +129,7 @@ impl Drawing<'_> {
             self.draw_on(&area, BITMAP_TEXT).map_err(DrawError::new)?;
         }
         png_file::encode(&png_file::halved(&pixels, width), width / SUPERSAMPLING, height / SUPERSAMPLING)
+            .map_err(DrawError::new)
     }
 
     fn device_size(&self) -> (u32, u32) {

@@ -1,7 +1,5 @@
 //! Antialiases a bitmap and encodes it as a PNG file.
 
-use crate::DrawError;
-
 /// Averages each square of two by two pixels (three bytes each) into one. The width is even.
 pub(crate) fn halved(pixels: &[u8], width: usize) -> Vec<u8> {
     /// Most of a plot is white, so rows are examined in blocks and white blocks are skipped.
@@ -26,13 +24,13 @@ pub(crate) fn halved(pixels: &[u8], width: usize) -> Vec<u8> {
 }
 
 /// Flat colours compress best unfiltered.
-pub(crate) fn encode(pixels: &[u8], width: usize, height: usize) -> Result<Vec<u8>, DrawError> {
+pub(crate) fn encode(pixels: &[u8], width: usize, height: usize) -> Result<Vec<u8>, png::EncodingError> {
     let mut file = Vec::new();
     let mut encoder = png::Encoder::new(&mut file, width as u32, height as u32);
     encoder.set_color(png::ColorType::Rgb);
     // The default setting is faster, but produces files twenty times as large.
     encoder.set_compression(png::Compression::Default);
     encoder.set_filter(png::FilterType::NoFilter);
-    encoder.write_header().and_then(|mut image| image.write_image_data(pixels)).map_err(DrawError::new)?;
+    encoder.write_header().and_then(|mut image| image.write_image_data(pixels))?;
     Ok(file)
 }
