@@ -219,6 +219,7 @@ fn manifest(name: &str, config: &Experiment, quorum: Quorum, (load_us, settle_us
         node_sha256: Some("a1".repeat(32)),
         git: Some(GitFacts { commit: "c0ffee".repeat(6) + "c0ff", dirty: false }),
         labctl_version: "0.1.0".to_owned(),
+        build_profile: None,
         argv: ["labctl", "run", "all"].map(str::to_owned).to_vec(),
         host: Some(HostFacts {
             os: "linux x86_64".to_owned(),

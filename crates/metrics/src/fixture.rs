@@ -236,6 +236,7 @@ impl RunBuilder {
             node_sha256: None,
             git: None,
             labctl_version: "0.1.0".to_owned(),
+            build_profile: None,
             argv: Vec::new(),
             host: Some(HostFacts { os: "linux x86_64".to_owned(), kernel: None, cpus: 2, memory_mib: None }),
             started: Some("2026-01-01T00:00:00Z".to_owned()),

@@ -11,7 +11,7 @@ use rustix::process::{Resource, getrlimit, setrlimit};
 
 use crate::systems::System;
 use labctl_core::config::Experiment;
-use labctl_core::data::{GitFacts, HostFacts};
+use labctl_core::data::{BuildProfile, GitFacts, HostFacts};
 use labctl_core::input::MIB;
 use labctl_core::model::NodeSpec;
 use labctl_core::platform;
@@ -30,6 +30,11 @@ pub fn facts() -> HostFacts {
 /// The memory that new programs can use without swapping, if the system reports it.
 pub fn available_memory_mib() -> Option<u64> {
     memory_mib("MemAvailable:")
+}
+
+/// How this executable was compiled.
+pub fn build_profile() -> BuildProfile {
+    if env!("LABCTL_OPTIMIZED") == "true" { BuildProfile::Release } else { BuildProfile::Quick }
 }
 
 /// A field of `/proc/meminfo` in MiB, if available.

@@ -5,6 +5,7 @@ mod integration;
 mod job;
 mod list;
 mod progress;
+mod quick_build;
 mod quorum;
 mod sources;
 
@@ -33,7 +34,7 @@ use super::{experiments, nodes, report};
 use crate::clusters::{Backend, ClusterError};
 use crate::commands::cli::{Exit, Format, Paths, QuorumSelection, Run};
 use crate::config::{Config, Experiment, ExperimentName, Overrides};
-use crate::data::{Conditions, DataError, DataFolder, IntegrationTests, Placement, RunData};
+use crate::data::{BuildProfile, Conditions, DataError, DataFolder, IntegrationTests, Placement, RunData};
 use crate::metrics::{NothingWritten, RunConsistency, Summary, UnmetGuarantee, Verdict};
 use crate::model::{Quorum, ignore_poison};
 use crate::report::{Presentation, Rendered};
@@ -230,6 +231,13 @@ async fn prepare(job: &Job, cancel: &CancellationToken) -> anyhow::Result<Arc<dy
         }
     }
     note!("experiment {}{}, backend {}", job.name, job.round_suffix(), backend.describe());
+    if machine::build_profile() == BuildProfile::Quick
+        && !backend.is_virtual_time()
+        && job.round == 1
+        && let Some(warning) = quick_build::warning(&job.experiment, &job.quorums)
+    {
+        note!("{warning}");
+    }
     Ok(backend)
 }
 

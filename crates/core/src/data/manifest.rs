@@ -49,6 +49,9 @@ pub struct Manifest {
     pub git: Option<GitFacts>,
     /// labctl's own version.
     pub labctl_version: String,
+    /// How labctl was compiled. Absent in the simulation, whose results do not depend on it, and in older data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub build_profile: Option<BuildProfile>,
     /// The command line; empty in the simulation.
     pub argv: Vec<String>,
     /// The machine; absent in the simulation.
@@ -113,6 +116,17 @@ pub struct Manifest {
 
 fn serialize_masked<S: serde::Serializer>(config: &Experiment, serializer: S) -> Result<S::Ok, S::Error> {
     config.masked().serialize(serializer)
+}
+
+/// How labctl, and with it labnode, was compiled.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BuildProfile {
+    /// Mostly unoptimized, as with `cargo run`.
+    Quick,
+    /// Optimized.
+    Release,
 }
 
 impl Manifest {

@@ -37,8 +37,8 @@ pub use history::{ClientHistory, DocumentedGuarantees, HistoryRow};
 pub use integration::{IntegrationTest, IntegrationTests, TestOutcome, TestResult};
 pub use lock::{Lock, command_line};
 pub use manifest::{
-    GapFacts, GapKind, GitFacts, HostFacts, LeaderChangeFacts, LoadCost, Manifest, ReadingCost, SCHEMA, Unreadable,
-    config_sha256,
+    BuildProfile, GapFacts, GapKind, GitFacts, HostFacts, LeaderChangeFacts, LoadCost, Manifest, ReadingCost, SCHEMA,
+    Unreadable, config_sha256,
 };
 pub use placement::Placement;
 pub use rows::{FailoverRecord, FaultRow, ReadPurpose, ReadRow, SurvivorRow, WriteRow};

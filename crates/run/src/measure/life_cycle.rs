@@ -170,6 +170,7 @@ fn manifest(
         node_sha256: run.backend.node_sha256(),
         git: machine::git(),
         labctl_version: env!("CARGO_PKG_VERSION").to_owned(),
+        build_profile: Some(machine::build_profile()),
         argv: command_line(),
         host: Some(measurement.host.clone()),
         started: Some(times.started.to_string()),

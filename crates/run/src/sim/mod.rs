@@ -138,6 +138,7 @@ fn run_data(spec: &SimSpec, recorded: RunRecord, wall_us: TimeSpan) -> Result<Ru
         node_sha256: None,
         git: None,
         labctl_version: env!("CARGO_PKG_VERSION").to_owned(),
+        build_profile: None,
         argv: Vec::new(),
         host: None,
         started: None,

@@ -64,6 +64,7 @@ fn run() -> RunData {
             node_sha256: None,
             git: Some(GitFacts { commit: "abc".to_owned(), dirty: true }),
             labctl_version: "0".to_owned(),
+            build_profile: None,
             argv: vec!["labctl".to_owned()],
             host: Some(HostFacts { os: "linux".to_owned(), kernel: None, cpus: 2, memory_mib: None }),
             started: Some("2026-01-01T00:00:00Z".to_owned()),

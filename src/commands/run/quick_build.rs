@@ -1,0 +1,50 @@
+//! Warns if an unoptimized labctl would distort an experiment.
+
+use crate::config::Experiment;
+use crate::metrics::Prediction;
+use crate::model::Quorum;
+
+/// A quick build adds up to 2 ms to a write, which is a tenth of this latency.
+const MIN_LATENCY_MS: f64 = 20.0;
+
+/// Above this many writes per second, a quick build keeps a CPU core busy.
+const MAX_RATE_PER_S: f64 = 300.0;
+
+/// The warning for the first quorum at which the build's own CPU time would matter, if there is one.
+pub(super) fn warning(experiment: &Experiment, quorums: &[Quorum]) -> Option<String> {
+    let quorum = quorums.iter().find(|quorum| is_distorted(&experiment.at(**quorum), **quorum))?;
+    Some(format!(
+        "warning: this is a quick, unoptimized build of labctl, and its CPU time will distort the latency at \
+         W = {quorum}; for accurate results, use `cargo run --release --` in place of `cargo run --`"
+    ))
+}
+
+fn is_distorted(experiment: &Experiment, quorum: Quorum) -> bool {
+    let Ok(prediction) = Prediction::new(experiment, quorum) else { return false };
+    let workload = &experiment.workload;
+    let closed_loop_rate = f64::from(workload.concurrency.get()) * 1_000.0 / prediction.mean_ms();
+    let rate = workload.rate_per_s.map_or(closed_loop_rate, |rate| f64::from(rate.get()));
+    prediction.mean_ms() < MIN_LATENCY_MS || rate > MAX_RATE_PER_S
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use super::*;
+    use crate::model::uniform_ms;
+
+    fn warns(experiment: &Experiment) -> bool {
+        warning(experiment, &experiment.quorums).is_some()
+    }
+
+    #[test]
+    fn only_short_delays_and_high_rates_cause_a_warning() {
+        let mut experiment = Experiment::default();
+        assert!(!warns(&experiment));
+        experiment.workload.concurrency = 64.try_into().unwrap();
+        assert!(warns(&experiment));
+        experiment.workload.concurrency = 1.try_into().unwrap();
+        experiment.network.delay = uniform_ms(0, 0).unwrap();
+        assert!(warns(&experiment));
+    }
+}
