@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::output::{note, say};
 use super::signals::{self, Activity};
 use super::{experiments, nodes};
-use crate::clusters::{BACKENDS, Cleared, Cluster, ClusterError, ClusterSpec, PlayCluster, REPLACE_ADVICE};
+use crate::clusters::{BACKENDS, CleanupReport, Cluster, ClusterError, ClusterSpec, REPLACE_ADVICE, UpCluster};
 use crate::commands::cli::{Exit, Paths, Up};
 use crate::config::Experiment;
 use crate::data::Lock;
@@ -41,7 +41,7 @@ pub(super) async fn up(paths: &Paths, args: &Up) -> anyhow::Result<Exit> {
     replace_processes(paths, args.replace).await?;
     let backend = nodes::choose_backend(system.as_ref(), experiment, &spec.nodes, None, &cancel).await?;
     note!("backend {}", backend.describe());
-    let PlayCluster { cluster, outlives_labctl } = backend.play(spec).map_err(anyhow::Error::msg)?;
+    let UpCluster { cluster, outlives_labctl } = backend.play(spec).map_err(anyhow::Error::msg)?;
     let _lock = if outlives_labctl { None } else { Some(Lock::take(&paths.data, UP_LOCK)?) };
     let (replace, stop) = (args.replace, cancel.clone());
     spawn_blocking(move || backend.make_room(replace, &|text| note!("{text}"), &stop)).await??;
@@ -133,7 +133,7 @@ pub(super) async fn down(paths: &Paths) -> anyhow::Result<Exit> {
     let mut has_looked = true;
     for (_, kind) in BACKENDS {
         let remove = move || kind.remove_all(&|text| note!("{text}"), &CancellationToken::new());
-        let Cleared { removed, left_alone, not_looked } =
+        let CleanupReport { removed, left_alone, not_looked } =
             spawn_blocking(remove).await.context("removing leftover resources")??;
         removed.iter().for_each(|name| say!("removed {name}"));
         left_alone.iter().for_each(|project| note!("did not remove {project}"));

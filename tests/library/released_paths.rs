@@ -1,5 +1,5 @@
 //! The public Rust items of release 3f7e86c0. This file stops compiling if one of them loses its path.
-#![expect(unused_imports, reason = "the imports are the check")]
+#![expect(unused_imports, deprecated, reason = "the imports are the check")]
 
 mod clusters {
     use labctl::clusters::{

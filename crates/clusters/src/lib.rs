@@ -43,11 +43,14 @@ use self::network::{ProxiedLink, link_between, proxied_links};
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{BackendFacts, Dialer, Endpoints, NodeAction, NodeId, NodeSpec, Quorum, Zones};
 
-#[doc(hidden)]
-pub use self::{
-    CleanupReport as Cleared, ExistingProject as ProjectLeft, Notify as Tell, OwnContainer as Inside,
-    OwnerStatus as Fate, UpCluster as PlayCluster,
-};
+labctl_core::former_names! {
+    Cleared = CleanupReport;
+    ProjectLeft = ExistingProject;
+    Tell<'a> = Notify;
+    Inside = OwnContainer;
+    Fate = OwnerStatus;
+    PlayCluster = UpCluster;
+}
 
 /// The leader's default port for `labctl up`. The followers use the next ports.
 pub const FIRST_PLAY_PORT: u16 = 8080;

@@ -10,6 +10,7 @@
 
 pub mod config;
 pub mod data;
+mod former_names;
 pub mod input;
 pub mod model;
 pub mod output;

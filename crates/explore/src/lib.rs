@@ -25,11 +25,14 @@ pub use results::{NAME, PointConditions, PointRow, ResultsFile};
 
 use tokio_util::sync::CancellationToken;
 use tracing::subscriber::{NoSubscriber, with_default};
-#[doc(hidden)]
-pub use {PointMetrics as PointFigures, ShardMetadata as PartFacts};
 
 use labctl_core::model::ignore_poison;
 use labctl_run::sim::SimError;
+
+labctl_core::former_names! {
+    PointFigures = PointMetrics;
+    PartFacts = ShardMetadata;
+}
 
 /// The points to simulate, and how.
 pub struct Work<'a> {

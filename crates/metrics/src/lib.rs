@@ -93,10 +93,15 @@ pub use statistics::bounds::Bounds;
 pub use statistics::descriptive::{Dependence, Difference, Interval, Mean, Quantile, Sample, Series, quantile_ranks};
 pub use statistics::proportion::{Probability, chance};
 
-// Former names, kept for compatibility.
-#[doc(hidden)]
-pub use self::{
-    AffectedWrites as Met, FaultPeriod as Spell, OverheadBasis as OwnCostBasis, PollingResults as Outside,
-    Probability as Chance, RecoveredFollower as Returned, ReplicationHistory as Account, Symptom as Sign,
-    SystemOverhead as OwnCost, WriteTimeline as WriteLife,
-};
+labctl_core::former_names! {
+    Met = AffectedWrites;
+    Spell = FaultPeriod;
+    OwnCostBasis = OverheadBasis;
+    Outside = PollingResults;
+    Chance = Probability;
+    Returned = RecoveredFollower;
+    Account<'a> = ReplicationHistory;
+    Sign = Symptom;
+    OwnCost = SystemOverhead;
+    WriteLife = WriteTimeline;
+}

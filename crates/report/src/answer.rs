@@ -26,6 +26,7 @@ pub struct Answer {
 impl Answer {
     /// Formats the predictions for a network on which nothing has been run.
     #[must_use]
+    #[deprecated(note = "use `labctl_advice::advise`, which also applies the rules of the store")]
     pub fn predicted(rows: &[PredictedQuorum], limits: &JudgedQuorums, network: &AskedNetwork) -> Self {
         let no_limits = "Specify a limit, such as --p99 60ms or --survive 1, to get a recommendation.";
         let mut answer = Self {

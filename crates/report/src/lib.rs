@@ -48,8 +48,6 @@ use std::path::PathBuf;
 use labctl_core::data::DataError;
 
 pub use answer::Answer;
-#[doc(hidden)]
-pub use model::WriteSeries as Course;
 pub use model::{
     AnalysedRun, ComparedExperiment, ComparedRun, ConsistencyReport, DistributionCurves, DistributionPoint,
     FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, ReportedRuns, RunReport, WriteSeries,
@@ -61,6 +59,10 @@ pub use summary_json::SCHEMA;
 pub use templates::Templates;
 pub use topics::visible_after;
 pub use warnings::warnings;
+
+labctl_core::former_names! {
+    Course = WriteSeries;
+}
 
 /// An error in rendering or writing a report.
 #[derive(Debug, thiserror::Error)]

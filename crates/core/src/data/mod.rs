@@ -50,10 +50,12 @@ pub use crate::model::{
 };
 pub use crate::output::sync_folder;
 
-// Former names, kept for compatibility.
-#[doc(hidden)]
-pub use self::{Archive as SetAside, ArchiveRequest as Earlier};
 use crate::model::{NodeId, Packed, RowIndex, WriteId};
+
+crate::former_names! {
+    SetAside = Archive;
+    Earlier<'a> = ArchiveRequest;
+}
 
 /// Every node's store at one point in time. Unreachable nodes are absent.
 pub type Snapshot = BTreeMap<NodeId, StoreDump>;

@@ -52,7 +52,9 @@ pub use replication::{
 };
 pub use row_index::RowIndex;
 pub use shard::Shard;
-pub use store::{AskedQuorum, STORES, Store, StoreWords};
+#[expect(deprecated, reason = "this path is released too")]
+pub use store::StoreWords;
+pub use store::{AskedQuorum, STORES, Store};
 pub use system::yes;
 pub use system::{
     Capabilities, Dialer, FailoverFacts, FailoverKind, QuorumControl, RestartState, Settling, SystemFacts,
@@ -62,9 +64,9 @@ pub use time::{Micros, TIME_LIMIT, TimeSpan};
 pub use trace::{ArrivalRow, ReplicationRow};
 pub use zones::Zones;
 
-// Former names, kept for compatibility.
-#[doc(hidden)]
-pub use self::NodeAction as Act;
+crate::former_names! {
+    Act = NodeAction;
+}
 
 /// SHA-256 in hexadecimal.
 pub fn sha256(bytes: &[u8]) -> String {

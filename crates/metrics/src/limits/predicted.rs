@@ -36,6 +36,7 @@ pub struct PredictedQuorum {
 
 impl AskedNetwork {
     /// Predicts the latency of each W and checks the limits.
+    #[deprecated(note = "use `labctl_advice::advise`, which also applies the rules of the store")]
     pub fn advise(&self, quorums: &[u32]) -> (Vec<PredictedQuorum>, JudgedQuorums) {
         let expect = &self.experiment.expect;
         let rows: Vec<PredictedQuorum> = quorums.iter().map(|quorum| self.predict(*quorum)).collect();

@@ -98,6 +98,7 @@ fn network(delays_ms: &[f64]) -> AskedNetwork {
 }
 
 #[test]
+#[expect(deprecated, reason = "released functions must keep working")]
 fn latency_is_that_of_the_wth_nearest_follower() {
     let mut asked = network(&[20.0, 70.0, 40.0]);
     asked.experiment.expect =
@@ -111,6 +112,7 @@ fn latency_is_that_of_the_wth_nearest_follower() {
 }
 
 #[test]
+#[expect(deprecated, reason = "released functions must keep working")]
 fn an_unknown_latency_is_inconclusive() {
     let mut asked = network(&[20.0]);
     asked.no_p99 = Some("10 pings are too few".to_owned());

@@ -16,12 +16,14 @@ mod tests;
 
 use std::str::FromStr;
 
-#[doc(hidden)]
-pub use self::definition::StoreModel as StoreWords;
 pub use self::definition::{AskedQuorum, Instructions, SettingRequest, Step, StoreModel, Target};
 pub use self::postgres::{check_standby_name, quote_standby_name};
 pub use self::rules::Rules;
 use super::accepted::{Accepted, either};
+
+crate::former_names! {
+    StoreWords = StoreModel;
+}
 
 /// All stores. To add one, define it in a new file and list it here.
 pub const STORES: &[StoreModel] = &[
