@@ -57,7 +57,9 @@ pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
 pub(super) fn presentation(options: &ReportOptions) -> anyhow::Result<Presentation> {
     let mut presentation = Presentation::default();
     presentation.title.clone_from(&options.title);
-    presentation.author = (!options.author.is_empty()).then(|| options.author.join("\n").trim().to_owned());
+    let lines = &options.author_lines;
+    presentation.author =
+        if lines.is_empty() { options.author.clone() } else { Some(lines.join("\n").trim().to_owned()) };
     if let Some(dir) = &options.templates {
         presentation.templates = Templates::load(dir).with_context(|| format!("--templates {}", dir.display()))?;
     }

@@ -1,4 +1,5 @@
 //! The flags of `labctl run` that replace settings of the experiment.
+#![allow(deprecated, reason = "the derived code initializes the released fields")]
 
 use std::time::Duration;
 
@@ -26,11 +27,11 @@ pub struct OverrideArgs {
     #[arg(long, value_name = "COUNT", help_heading = HEADING)]
     pub keys: Option<KeyCount>,
     /// Minimum replication delay, in milliseconds or with a unit, such as 0.5 or 2s
-    #[arg(long, value_name = "MS", value_parser = delay, help_heading = HEADING)]
-    pub min_delay_ms: Option<Duration>,
+    #[arg(long = "min-delay-ms", value_name = "MS", value_parser = delay, help_heading = HEADING)]
+    pub min_delay: Option<Duration>,
     /// Maximum replication delay, in milliseconds or with a unit
-    #[arg(long, value_name = "MS", value_parser = delay, help_heading = HEADING)]
-    pub max_delay_ms: Option<Duration>,
+    #[arg(long = "max-delay-ms", value_name = "MS", value_parser = delay, help_heading = HEADING)]
+    pub max_delay: Option<Duration>,
     /// Timeout for one replication message, in seconds or with a unit, such as 4 or 500ms
     #[arg(long, value_name = "S", value_parser = timeout, help_heading = HEADING)]
     pub replication_timeout_s: Option<Duration>,
@@ -43,6 +44,12 @@ pub struct OverrideArgs {
     /// Whether links delay messages independently or deliver them in order
     #[arg(long, value_name = "LINK", value_parser = link(), help_heading = HEADING)]
     pub link: Option<LinkOrder>,
+    #[arg(skip)]
+    #[deprecated(note = "use `min_delay`, which accepts fractions of a millisecond")]
+    pub min_delay_ms: Option<u32>,
+    #[arg(skip)]
+    #[deprecated(note = "use `max_delay`, which accepts fractions of a millisecond")]
+    pub max_delay_ms: Option<u32>,
 }
 
 impl From<OverrideArgs> for Overrides {
@@ -52,13 +59,14 @@ impl From<OverrideArgs> for Overrides {
             writes: args.writes,
             concurrency: args.concurrency,
             keys: args.keys,
-            min_delay: args.min_delay_ms,
-            max_delay: args.max_delay_ms,
+            min_delay: args.min_delay,
+            max_delay: args.max_delay,
             replication_timeout: args.replication_timeout_s,
             request_timeout: args.request_timeout_s,
             order: args.order,
             link: args.link,
-            ..Self::default()
+            min_delay_ms: args.min_delay_ms,
+            max_delay_ms: args.max_delay_ms,
         }
     }
 }

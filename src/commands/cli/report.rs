@@ -14,8 +14,11 @@ pub struct ReportOptions {
     pub title: Option<String>,
     /// Author shown below the title; repeat the flag for more lines, such as group and course. It is kept like the
     /// title [default: `author` in `[report]`]
-    #[arg(long, value_name = "NAME", value_parser = line_or_empty)]
-    pub author: Vec<String>,
+    #[arg(long = "author", value_name = "NAME", value_parser = line_or_empty)]
+    pub author_lines: Vec<String>,
+    /// The author of options that a program has constructed. The command line sets `author_lines` instead.
+    #[arg(skip)]
+    pub author: Option<String>,
     /// Directory of report templates that replace the built-in templates of the same name
     #[arg(long, value_name = "DIR")]
     pub templates: Option<PathBuf>,
