@@ -98,10 +98,11 @@ fn warnings_do_not_corrupt_json() {
 }
 
 #[test]
-#[cfg(target_os = "linux")] // A dynamically linked program cannot start with three descriptors.
+#[cfg(target_os = "linux")]
 fn descriptor_exhaustion_exits_with_5() {
     let lab = finished();
-    let script = format!("ulimit -n 3; exec {} check-consistency", crate::program::labctl());
+    // The dynamic loader needs one free descriptor, and a report needs several.
+    let script = format!("ulimit -n 4; exec {} report", crate::program::labctl());
     let ended: Ended =
         std::process::Command::new("sh").args(["-c", &script]).current_dir(lab.path(".")).output().unwrap().into();
     assert_eq!(ended.code, Some(5), "{}", ended.stderr);
