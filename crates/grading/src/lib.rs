@@ -32,7 +32,11 @@ pub use formats::{GradeFiles, MarkedNodes, OUTPUTS, OutputFile, OutputFormat};
 pub use grade::Grade;
 pub use grader::Grader;
 pub use integration::IntegrationRun;
-pub use test_cluster::{NodeControl, TestCluster};
 #[doc(hidden)]
-pub use test_cluster::{NodeControl as NodePower, TestCluster as Bench};
+pub use test_cluster::NodeControl as NodePower;
+pub use test_cluster::{NodeControl, TestCluster};
 pub use verdict::{BrokenRule, CheckReport, CheckVerdict, NodeReport, NodeVerdict};
+
+labctl_core::former_names! {
+    Bench<'a> = TestCluster;
+}

@@ -3,8 +3,8 @@
 mod compose_driver;
 pub(crate) mod engine;
 mod faults;
-mod foreign;
-mod start_trouble;
-mod surroundings;
+mod start_failures;
+mod third_party_image;
 mod user_project;
-mod users_own;
+mod user_resources;
+mod working_directory;

@@ -4,7 +4,7 @@
 //! the labnode adapter and the simulator need to refer to that crate.
 
 mod accepted;
-mod act;
+mod action;
 mod clock;
 mod columns;
 mod hosting;
@@ -29,7 +29,7 @@ mod zones;
 pub(crate) use accepted::ranged_number;
 pub use accepted::{Accepted, either, one_of};
 pub use accepted::{accepts, ranged_integer, refusal};
-pub use act::NodeAction;
+pub use action::NodeAction;
 pub use clock::{ClockExchange, ClockFacts, NodeClock};
 pub(crate) use columns::{Columns, Plain, csv_row};
 pub use hosting::{BackendFacts, ContainerSpec, Hosting, ImageSource, ImageSpec, ProjectSpec, RunsAs, VIRTUAL_TIME};

@@ -18,14 +18,14 @@ use hashbrown::HashMap;
 use self::clocks::CountedAcks;
 use self::events::in_order;
 pub(crate) use self::events::{AtAck, CountOverTime, Event, Tally, merged};
-pub use self::lives::is_gone;
-use self::lives::{TracedEvents, TracedFollower};
 use self::observations::ReadSemantics;
 pub(crate) use self::order::Terms;
 use self::order::{ByKey, by_any_version, by_clients, by_version, place};
+use self::polled_follower::PolledFollower;
 pub(crate) use self::replay::Replay;
-use self::seen::PolledFollower;
-use self::shown_later::VisibilityDelay;
+pub use self::traced_follower::is_gone;
+use self::traced_follower::{TracedEvents, TracedFollower};
+use self::visibility_delay::VisibilityDelay;
 pub(crate) use self::write::{Arrival, WriteCopies, WrittenValues};
 use crate::early::EarlyFollower;
 use labctl_core::data::{ArrivalRow, RunData, WriteRow};
@@ -33,15 +33,15 @@ use labctl_core::model::{Key, Micros, NodeId, Packed, ReplicationOrder, RowIndex
 
 mod clocks;
 mod events;
-mod lives;
 mod observations;
 mod order;
+mod polled_follower;
 mod replay;
-mod seen;
-mod shown_later;
 #[cfg(test)]
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests;
+mod traced_follower;
+mod visibility_delay;
 mod write;
 
 /// A run and its replication history, which is reconstructed on first use and shared between metrics.

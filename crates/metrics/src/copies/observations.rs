@@ -7,7 +7,7 @@
 
 use hashbrown::HashMap;
 
-use super::lives::Death;
+use super::traced_follower::Death;
 use super::write::Arrival;
 use labctl_core::model::{Capabilities, Micros};
 

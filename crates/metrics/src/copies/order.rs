@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::observations::Observations;
-use super::seen::PolledFollower;
+use super::polled_follower::PolledFollower;
 use super::write::{PlaceInOrder, WriteCopies};
 use labctl_core::data::{FaultEvent, RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, RowIndex, Version};

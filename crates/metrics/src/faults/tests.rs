@@ -42,7 +42,7 @@ fn a_fault_lasts_until_its_matching_recovery_event() {
         row(6, "f1", FaultEvent::Stop),
     ];
     let spells = figures(&run).spells;
-    let seen: Vec<_> = spells.iter().map(|spell| (spell.kind, spell.begun_ms, spell.ended_ms)).collect();
+    let seen: Vec<_> = spells.iter().map(|period| (period.kind, period.begun_ms, period.ended_ms)).collect();
     assert_eq!(
         seen,
         [

@@ -57,7 +57,7 @@ impl Setup {
         let version = manifest.system.as_ref().map_or("", |system| &system.version);
         let kind = config.system.kind.as_str();
         let kind = if kind == SystemName::LABNODE { manifest.system_name() } else { kind };
-        let spells =
+        let periods =
             || report.all_rounds().filter_map(|run| run.faults.as_ref()).flat_map(|faults| &faults.figures.spells);
         Self {
             system: labels::system(manifest.system_name(), version),
@@ -82,8 +82,8 @@ impl Setup {
             ordered_links: config.link_order() == LinkOrder::Ordered,
             checks_versions: config.network.order == ReplicationOrder::Version,
             is_polled: report.runs.iter().any(|run| run.is_outside),
-            faults: if spells().next().is_some() { listed(&config.faults) } else { String::new() },
-            has_follower_faults: spells().any(|spell| !spell.node.is_leader()),
+            faults: if periods().next().is_some() { listed(&config.faults) } else { String::new() },
+            has_follower_faults: periods().any(|period| !period.node.is_leader()),
             conditions: method::conditions(report),
             system_notes: method::system(&report.runs).unwrap_or_default(),
         }

@@ -212,8 +212,8 @@ impl RunReport {
 
     /// Returns whether the leader was killed or stopped.
     pub(crate) fn leader_failed(&self) -> bool {
-        let mut spells = self.faults.iter().flat_map(|faults| &faults.figures.spells);
-        self.failover.is_some() || spells.any(|spell| spell.node.is_leader() && spell.kind.ends_the_node())
+        let mut periods = self.faults.iter().flat_map(|faults| &faults.figures.spells);
+        self.failover.is_some() || periods.any(|period| period.node.is_leader() && period.kind.ends_the_node())
     }
 
     /// Returns whether the final dumps prove a loss. They cannot if the leader was alive but could not be read.

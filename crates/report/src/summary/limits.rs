@@ -30,7 +30,7 @@ pub(crate) fn check_limits(report: &Report, summary: &[SummaryRow], current: &Ex
 fn facts(report: &Report, run: &RunReport, row: &SummaryRow, current: &Experiment) -> LimitFacts {
     let lost = row.lost_writes.value().map(|lost| lost.writes);
     let mut rounds = report.all_rounds().filter(|round| round.quorum == run.quorum);
-    let mut spells = run.faults.iter().flat_map(|faults| &faults.figures.spells);
+    let mut periods = run.faults.iter().flat_map(|faults| &faults.figures.spells);
     let is_unverified = row.leader_failed && lost.is_none();
     let is_contradicted = row.has_measured_loss() || rounds.any(RunReport::has_evidence_of_loss);
     let guarantee_is_void = row.has_durability_guarantee && (is_contradicted || is_unverified);
@@ -40,7 +40,7 @@ fn facts(report: &Report, run: &RunReport, row: &SummaryRow, current: &Experimen
         median: quantile_per_round(report, run, MEDIAN, 0.5),
         p99: quantile_per_round(report, run, P99, 0.99),
         // No quorum can keep writes available while the leader itself is faulty.
-        unanswered: if spells.any(|spell| spell.node.is_leader()) {
+        unanswered: if periods.any(|period| period.node.is_leader()) {
             0.0
         } else {
             row.failed_writes as f64 / row.writes.max(1) as f64

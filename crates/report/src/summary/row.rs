@@ -169,7 +169,7 @@ fn failures_tolerated(first: &RunReport, rounds: &[&RunReport]) -> Sourced<u32> 
         return Sourced::Unavailable("no write was acknowledged".to_owned());
     }
     let is_contradicted = rounds.iter().filter_map(|run| run.faults.as_ref()).any(|faults| {
-        let faulty: BTreeSet<_> = faults.figures.spells.iter().map(|spell| spell.node).collect();
+        let faulty: BTreeSet<_> = faults.figures.spells.iter().map(|period| period.node).collect();
         faults.figures.missed > 0 && faulty.len() <= spare as usize && !faulty.iter().any(|node| node.is_leader())
     });
     if is_contradicted {

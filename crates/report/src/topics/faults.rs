@@ -21,10 +21,10 @@ pub(super) const TOPIC: Topic = Topic {
 
 fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let faults: Vec<&FaultReport> = report.runs.iter().filter_map(|run| run.faults.as_ref()).collect();
-    let shade = |spell: &FaultPeriod| Shade {
-        name: format!("{} {}", spell.node, spell.kind),
-        from: spell.begun_ms / 1000.0,
-        to: spell.ended_ms.map(|ms| ms / 1000.0),
+    let shade = |period: &FaultPeriod| Shade {
+        name: format!("{} {}", period.node, period.kind),
+        from: period.begun_ms / 1000.0,
+        to: period.ended_ms.map(|ms| ms / 1000.0),
     };
     let panel = |fault: &&FaultReport| {
         panel(fault.figures.quorum, &fault.writes, fault.figures.spells.iter().map(shade).collect())
@@ -35,7 +35,7 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let subtitle = "Dot: acknowledged. Cross: rejected. Ring: no response. Shading: fault in effect.";
     let all: Vec<(u32, &FaultPeriod)> = faults
         .iter()
-        .flat_map(|fault| fault.figures.spells.iter().map(|spell| (fault.figures.quorum, spell)))
+        .flat_map(|fault| fault.figures.spells.iter().map(|period| (fault.figures.quorum, period)))
         .collect();
     let figure = page.figure(reading, subtitle, spells(&all), |title| scatter.scene(title))?;
     let mut blocks = vec![figure, Block::Table(missed(&all))];
@@ -119,15 +119,15 @@ fn caught_up(runs: &[RunReport]) -> Option<String> {
 /// Tabulates every fault of every run.
 fn spells(all: &[(u32, &FaultPeriod)]) -> Table {
     let seconds = |ms: f64| fixed(ms / 1000.0, 2);
-    let row = |(quorum, spell): &(u32, &FaultPeriod)| {
-        let writes = spell.writes;
-        let copies = |field: fn(LostCopies) -> u64| maybe(spell.lost_copies, |lost| grouped(field(lost)));
+    let row = |(quorum, period): &(u32, &FaultPeriod)| {
+        let writes = period.writes;
+        let copies = |field: fn(LostCopies) -> u64| maybe(period.lost_copies, |lost| grouped(field(lost)));
         vec![
             quorum.to_string(),
-            format!("{} {}", spell.node, spell.kind),
-            spell.detail.clone().unwrap_or_else(|| NONE.to_owned()),
-            seconds(spell.begun_ms),
-            maybe(spell.ended_ms, seconds),
+            format!("{} {}", period.node, period.kind),
+            period.detail.clone().unwrap_or_else(|| NONE.to_owned()),
+            seconds(period.begun_ms),
+            maybe(period.ended_ms, seconds),
             grouped(writes.ok),
             grouped(writes.failed),
             grouped(writes.unknown),
@@ -150,16 +150,16 @@ fn spells(all: &[(u32, &FaultPeriod)]) -> Table {
 }
 
 fn has_copies(all: &[(u32, &FaultPeriod)]) -> bool {
-    all.iter().any(|(_, spell)| spell.lost_copies.is_some())
+    all.iter().any(|(_, period)| period.lost_copies.is_some())
 }
 
 /// Tabulates how many writes failed during each fault, and how quickly.
 fn missed(all: &[(u32, &FaultPeriod)]) -> Table {
-    let row = |(quorum, spell): &(u32, &FaultPeriod)| {
-        let writes = spell.writes;
+    let row = |(quorum, period): &(u32, &FaultPeriod)| {
+        let writes = period.writes;
         vec![
             quorum.to_string(),
-            format!("{} {}", spell.node, spell.kind),
+            format!("{} {}", period.node, period.kind),
             grouped(writes.ok + writes.failed + writes.unknown),
             grouped(writes.failed),
             maybe(writes.failed_after, spread),
@@ -228,7 +228,7 @@ fn returned(faults: &[&FaultReport]) -> Option<Table> {
 /// Explains why the loss at a leader failure is unknown.
 fn unknown_loss(runs: &[RunReport]) -> Option<Block> {
     let died = |run: &&RunReport| {
-        let spells = run.faults.as_ref().map(|faults| faults.figures.spells.as_slice()).unwrap_or_default();
+        let periods = run.faults.as_ref().map(|faults| faults.figures.spells.as_slice()).unwrap_or_default();
         spells.iter().any(|fault| fault.node.is_leader() && fault.kind.ends_the_node())
     };
     let has_failover = |run: &&RunReport| run.failover.is_some();

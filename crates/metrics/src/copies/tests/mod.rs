@@ -12,7 +12,7 @@ use labctl_core::data::{ArrivalRow, FaultEvent, FaultRow, ReplicationOutcome, Wr
 use labctl_core::model::{CatchUp, NodeId, TimeSpan, Version, WriteId};
 
 mod clocks;
-mod shown_later;
+mod visibility_delay;
 
 fn fault(node: &str, kind: FaultEvent, begun_us: i64, ended_us: i64) -> FaultRow {
     FaultRow {

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use hashbrown::HashMap;
 
 use super::events::Event;
-use super::lives::{Death, Uptime, is_gone};
 use super::observations::{Content, Observation, Observations, ReadSemantics, TargetWrite};
+use super::traced_follower::{Death, Uptime, is_gone};
 use super::write::{Arrival, WriteCopies, WrittenValues};
 use labctl_core::data::{ReadOutcome, ReadPurpose, ReadRow, RunData, StoreDump};
 use labctl_core::model::{Micros, NodeId, RestartState, WriteId};
