@@ -229,7 +229,7 @@ fn returned(faults: &[&FaultReport]) -> Option<Table> {
 fn unknown_loss(runs: &[RunReport]) -> Option<Block> {
     let died = |run: &&RunReport| {
         let periods = run.faults.as_ref().map(|faults| faults.figures.spells.as_slice()).unwrap_or_default();
-        spells.iter().any(|fault| fault.node.is_leader() && fault.kind.ends_the_node())
+        periods.iter().any(|fault| fault.node.is_leader() && fault.kind.ends_the_node())
     };
     let has_failover = |run: &&RunReport| run.failover.is_some();
     let why = runs.iter().filter(|run| died(run) && !has_failover(run)).find_map(|run| run.withheld(&[Need::Trace]))?;
