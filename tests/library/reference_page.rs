@@ -15,7 +15,7 @@ fn argument_row(argument: &Arg) -> String {
     let help = plain(argument.get_help());
     // A default that depends on other input is described at the end of the help text.
     let (help, described) = help.split_once(" [default: ").unwrap_or((&help, ""));
-    let (mut help, mut default) = (help.to_owned(), described.trim_end_matches(']').to_owned());
+    let (mut help, mut default) = (help.to_owned(), described.strip_suffix(']').unwrap_or(described).to_owned());
     if argument.get_action().takes_values() {
         let choices = argument.get_possible_values().into_iter().filter(|value| !value.is_hide_set());
         let choices: Vec<String> = choices.map(|value| format!("`{}`", value.get_name())).collect();
@@ -25,21 +25,26 @@ fn argument_row(argument: &Arg) -> String {
         let defaults = argument.get_default_values().iter().filter(|value| !value.is_empty());
         default.extend(defaults.map(|value| format!("`{}`", value.display())));
     }
-    row([&format!("`{short}{argument}`"), &help, &default])
+    if !default.is_empty() {
+        help += &format!(". Default: {default}");
+    }
+    row([&format!("`{short}{argument}`"), &help])
 }
 
 fn argument_table<'a>(arguments: impl Iterator<Item = &'a Arg>) -> String {
     let is_listed =
         |argument: &&Arg| !argument.is_hide_set() && !["help", "version"].contains(&argument.get_id().as_str());
     let rows: String = arguments.filter(is_listed).map(argument_row).collect();
-    if rows.is_empty() { rows } else { header(["Argument", "Description", "Default"]) + &rows }
+    if rows.is_empty() { rows } else { header(["Argument", "Description"]) + &rows }
 }
 
 fn command_section(command: &Command) -> String {
     let usage = command.clone().render_usage().to_string().replace("Usage: ", "");
-    let about = plain(command.get_long_about().or(command.get_about()));
+    // The table of commands already gives the purpose.
+    let about = plain(command.get_long_about());
+    let details = about.split_once("\n\n").map(|(_, details)| format!("{}.\n\n", details.trim_end_matches('.')));
     let arguments = argument_table(command.get_arguments().filter(|argument| !argument.is_global_set()));
-    format!("\n### {}\n\n{}.\n\n```text\n{usage}\n```\n{arguments}", command.get_name(), about.trim_end_matches('.'))
+    format!("\n### {}\n\n{}```text\n{usage}\n```\n{arguments}", command.get_name(), details.unwrap_or_default())
 }
 
 #[test]
