@@ -11,7 +11,7 @@ pub(super) const MONGODB: StoreModel = StoreModel {
     tested: true,
     // At most seven members vote, so "majority" never waits for more than four.
     max_voting_followers: Some(6),
-    // Measured on MongoDB 8.0; see docs/mongodb.md. "majority" takes one round trip only if there is a single writer.
+    // Measured on MongoDB 8.0; see docs/databases.md. "majority" takes one round trip only if there is a single writer.
     max_round_trips: 2,
     majority_option: Some("w = \"majority\""),
     ..StoreModel::new("mongodb", "MongoDB", Rules::Election, instructions)
