@@ -13,7 +13,10 @@ use self::sources::Sources;
 
 /// The top-level modules of a crate, lowest layer first. A module must not use one that is listed after it.
 const MODULE_ORDER: &[(&str, &[&str])] = &[
-    ("crates/core/src", &["platform", "programs", "suggestion", "output", "input", "model", "config", "data"]),
+    (
+        "crates/core/src",
+        &["former_names", "platform", "programs", "suggestion", "output", "input", "model", "config", "data"],
+    ),
     ("crates/run/src", &["systems", "load", "sim"]),
 ];
 

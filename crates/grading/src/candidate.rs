@@ -10,9 +10,8 @@ use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::find_lab;
 use labctl_run::systems::system_of;
 
-use crate::finding::Finding;
+use crate::finding::{Finding, START_REQUEST};
 use crate::mapping::{Mapping, counts_leader, setting};
-use crate::startup::START_REQUEST;
 
 /// Replaces the upper bound of a uniform delay. It is long enough to reorder writes, and keeps the checks quick.
 const SHORT_DELAY_MS: u32 = 200;

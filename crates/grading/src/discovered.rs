@@ -10,8 +10,7 @@ use labctl_run::discovery::{DiscoveryError, Hints, discover, find_lab};
 use tokio_util::sync::CancellationToken;
 
 use crate::candidate::{Assignment, Candidate};
-use crate::finding::Finding;
-use crate::grader::OUT_OF_TIME;
+use crate::finding::{Finding, OUT_OF_TIME};
 use crate::startup::{diagnose, truncate_lines};
 
 /// A Compose file, and the directory that `--in` named. Without one, the user is checking their own nodes.

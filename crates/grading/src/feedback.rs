@@ -2,8 +2,8 @@
 
 use labctl_core::config::{CheckName, Marking};
 
+use crate::finding::START_REQUEST;
 use crate::rules::concurrency::DELAY_RULE;
-use crate::startup::START_REQUEST;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
 /// A check that did not pass, and the other checks that the same cause probably affected.

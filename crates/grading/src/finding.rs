@@ -2,6 +2,12 @@
 
 use crate::verdict::{BrokenRule, CheckVerdict};
 
+/// The request of a finding about nodes that do not start.
+pub(crate) const START_REQUEST: &str = "the command that starts the nodes";
+
+/// The reason why a check was not graded before the deadline.
+pub(crate) const OUT_OF_TIME: &str = "the deadline passed before grading was complete";
+
 /// The result of a check, or of one of its steps.
 pub(crate) type Checked<T = ()> = Result<T, Finding>;
 

@@ -16,14 +16,12 @@ use crate::candidate::{Assignment, Candidate, compose_file};
 use crate::checks::{CHECKS, Check, CheckedQuorum, PRECONDITION};
 use crate::discovered::Lab;
 use crate::dockerfile;
-use crate::finding::{Attempts, Checked, Finding};
+use crate::finding::{Attempts, Checked, Finding, OUT_OF_TIME};
 use crate::grade::Grade;
 use crate::hints;
 use crate::live_cluster::LiveCluster;
 use crate::startup::diagnose;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
-
-pub(crate) const OUT_OF_TIME: &str = "the deadline passed before grading was complete";
 
 /// Runs checks on real nodes.
 pub struct Grader<'a> {

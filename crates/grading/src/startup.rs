@@ -8,10 +8,9 @@ use labctl_core::input::{MIB, read_file};
 use labctl_run::systems::SessionError;
 
 use crate::candidate::compose_file;
-use crate::finding::Finding;
+use crate::finding::{Finding, START_REQUEST};
 use crate::mapping::setting;
 
-pub(crate) const START_REQUEST: &str = "the command that starts the nodes";
 const MAX_LINE_CHARS: usize = 300;
 
 /// The text that precedes a module's name when Python or Node.js cannot import it.

@@ -5,9 +5,11 @@ use labctl_core::config::{Expect, Survive};
 use labctl_core::model::store::Instructions;
 use labctl_report::number::capitalized;
 
-use crate::configuration::{Advisor, Plan, Undescribed};
+use crate::advisor::{Advisor, Plan, Undescribed};
+use crate::configuration::{Configuration, Store};
 use crate::current::{Audit, Current};
 use crate::measurement::{Cluster, Measurement, Round};
+use crate::postgres::Scope;
 
 /// A measurement, checked against a set of limits.
 #[derive(Debug, Clone)]
@@ -56,7 +58,7 @@ impl<'a> Assessment<'a> {
         excluded: &[String],
     ) -> Result<Self, AdviceError> {
         let advisor: Box<dyn Advisor> = match &measurement.cluster.configuration {
-            Some(configuration) => configuration.advisor(excluded)?,
+            Some(configuration) => advisor_for(configuration, excluded)?,
             None if excluded.is_empty() => Box::new(Undescribed),
             None => return Err(AdviceError::new("--exclude needs a newer measurement; measure again")),
         };
@@ -147,4 +149,15 @@ fn describe_change(start: &Cluster, end: &Cluster) -> Option<String> {
         return None;
     };
     Some(format!("{change} during the run; measure again"))
+}
+
+/// The rules for a cluster, without the parts that `--exclude` names.
+fn advisor_for(configuration: &Configuration, excluded: &[String]) -> Result<Box<dyn Advisor>, AdviceError> {
+    match &configuration.0 {
+        Store::Postgres(description) => Ok(Box::new(Scope::new(description, excluded))),
+        Store::Redis(description) if excluded.is_empty() => Ok(Box::new(description.clone())),
+        Store::Redis(_) => {
+            Err(AdviceError::new("--exclude applies only to PostgreSQL, because WAIT counts every replica"))
+        }
+    }
 }

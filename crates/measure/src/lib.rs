@@ -10,6 +10,7 @@
 //! This crate runs against production servers, so it deliberately shares no client code with `labctl-run`, whose sessions
 //! reconfigure and promote nodes. Everything that it can send is in `postgres/statements.rs` and `redis/commands.rs`.
 
+mod advisor;
 mod assessment;
 mod client;
 mod configuration;

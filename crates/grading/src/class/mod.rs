@@ -30,9 +30,10 @@ use self::sandbox::Sandbox;
 use self::schedule::{Scheduler, Task};
 use crate::candidate::{Assignment, compose_file};
 use crate::checks::not_judged;
+use crate::finding::OUT_OF_TIME;
 use crate::formats::read_grades;
 use crate::grade::{Grade, PENDING};
-use crate::grader::{Grader, OUT_OF_TIME};
+use crate::grader::Grader;
 use crate::verdict::NodeReport;
 
 /// The time limit for one submission. It must leave time for every check to time out twice, so that a node that hangs

@@ -15,8 +15,8 @@ use tokio::process::Command;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
+use crate::finding::OUT_OF_TIME;
 use crate::grade::Grade;
-use crate::grader::OUT_OF_TIME;
 
 /// Time for the child to stop its nodes, first after its deadline and again after SIGTERM.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);

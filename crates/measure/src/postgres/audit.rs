@@ -1,15 +1,13 @@
 //! Checks everything besides the quorum that decides whether a PostgreSQL cluster survives a failure.
 
-use labctl_advice::{Advice, Question};
+use labctl_advice::Question;
 use labctl_core::config::{Successor, Survive};
 use labctl_core::input::excerpt;
 use labctl_report::number::{list_of_choices, listed};
 
 use super::description::{Description, Override, Sender, ServerSettings, Source, is_asynchronous};
-use super::manager::{PatroniMode, patroni_mode};
-use super::plan::plan;
+use super::patroni::{PatroniMode, patroni_mode};
 use super::policy::policy;
-use crate::configuration::{Advisor, Plan};
 use crate::current::{Audit, failures, working_replicas};
 use crate::measurement::{ACK_TIMEOUT, Measurement};
 
@@ -81,10 +79,8 @@ impl Scope {
             audit.faults.push(format!("writes would stop, because {} does not confirm commits promptly", client.label));
         }
     }
-}
 
-impl Advisor for Scope {
-    fn narrow(&self, measurement: &Measurement, question: &mut Question) {
+    pub(super) fn remove_unusable_replicas(&self, measurement: &Measurement, question: &mut Question) {
         let Description { settings, senders } = &self.description;
         question.warnings.extend(self.notes.clone());
         question.has_manager = settings.manager.is_some();
@@ -110,7 +106,7 @@ impl Advisor for Scope {
         }
     }
 
-    fn audit(&self, measurement: &Measurement, question: &Question) -> Audit {
+    pub(super) fn check(&self, measurement: &Measurement, question: &Question) -> Audit {
         let settings = &self.description.settings;
         let mut audit = Audit { policy: policy(&self.description), ..Audit::default() };
         let prompt = self.description.senders.iter().filter(|sender| {
@@ -126,14 +122,6 @@ impl Advisor for Scope {
             audit.unverified.extend(failover_assumption(settings, question));
         }
         audit
-    }
-
-    fn plan(&self, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {
-        plan(self, measurement, question, advice)
-    }
-
-    fn current_setting(&self, _measurement: &Measurement) -> String {
-        self.description.settings.names_setting()
     }
 }
 

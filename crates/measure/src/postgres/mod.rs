@@ -5,10 +5,11 @@
 
 mod audit;
 mod connect;
-mod description;
+pub(crate) mod description;
 mod discovery;
 mod manager;
 mod names;
+mod patroni;
 mod pgpass;
 mod plan;
 mod policy;
@@ -25,7 +26,6 @@ use tokio_postgres::{SimpleQueryMessage, SimpleQueryRow};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::audit::Scope;
-pub(crate) use self::description::Description;
 use self::description::Source;
 use self::discovery::{Catalog, cell};
 pub(crate) use self::settings::Settings;

@@ -8,14 +8,32 @@ use labctl_metrics::LimitVerdict;
 
 use super::audit::Scope;
 use super::description::{Sender, ServerSettings, is_asynchronous};
-use super::manager::{PatroniMode, patroni_mode};
 use super::names::{WILDCARD, any_of};
+use super::patroni::{PatroniMode, patroni_mode};
 use super::steps::{self, PatroniChange};
-use crate::configuration::{Advisor, Plan};
-use crate::current::{Current, failures, working_replicas};
+use crate::advisor::{Advisor, Plan};
+use crate::current::{Audit, Current, failures, working_replicas};
 use crate::measurement::Measurement;
 
-pub(super) fn plan(scope: &Scope, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {
+impl Advisor for Scope {
+    fn narrow(&self, measurement: &Measurement, question: &mut Question) {
+        self.remove_unusable_replicas(measurement, question);
+    }
+
+    fn audit(&self, measurement: &Measurement, question: &Question) -> Audit {
+        self.check(measurement, question)
+    }
+
+    fn plan(&self, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {
+        plan(self, measurement, question, advice)
+    }
+
+    fn current_setting(&self, _measurement: &Measurement) -> String {
+        self.description.settings.names_setting()
+    }
+}
+
+fn plan(scope: &Scope, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {
     let before = &scope.description.settings;
     let mode = patroni_mode(before);
     let mut wanted = scope.clone();

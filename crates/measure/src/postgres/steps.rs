@@ -5,8 +5,9 @@ use labctl_core::model::store::{Instructions, Step, Target};
 use labctl_report::number::{count, listed};
 
 use super::description::{Description, Override, ServerSettings, Setting, Source, literal};
-use super::manager::{Manager, PatroniMode};
-use crate::configuration::step;
+use super::manager::Manager;
+use super::patroni::PatroniMode;
+use crate::advisor::step;
 
 const NAMES: &str = "synchronous_standby_names";
 const COMMIT: &str = "synchronous_commit";

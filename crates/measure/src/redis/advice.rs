@@ -3,19 +3,11 @@
 use labctl_advice::{Advice, Question, conditions};
 use labctl_core::model::store::{Instructions, SettingRequest, StoreModel, Target};
 use labctl_report::number::count;
-use serde::{Deserialize, Serialize};
 
-use crate::configuration::{Advisor, Plan, step};
+use super::description::Description;
+use crate::advisor::{Advisor, Plan, step};
 use crate::current::{Audit, Current, failures};
 use crate::measurement::Measurement;
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Description {
-    /// The number that the application passes to `WAIT`, as declared by the user.
-    pub(crate) wait: u32,
-    /// `min-replicas-to-write`, or `None` if it is in effect but cannot be read.
-    pub(crate) min_replicas: Option<u32>,
-}
 
 /// The highest `min-replicas-to-write` that allows writes after the failures. `None` if writes may stop.
 fn allowed_minimum(question: &Question) -> Option<u32> {

@@ -2,7 +2,7 @@
 
 use labctl_core::input::excerpt;
 
-use super::advice::Description;
+use super::description::Description;
 use crate::client::Positions;
 use crate::configuration::{Configuration, Store};
 use crate::error::Error;

@@ -2,6 +2,7 @@
 
 mod advice;
 mod commands;
+pub(crate) mod description;
 mod info;
 mod settings;
 
@@ -11,8 +12,8 @@ use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, RedisConnectionInfo, RedisError, RedisResult, Value};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::advice::Description;
 use self::commands::{Command, Key};
+use self::description::Description;
 use self::info::Info;
 pub(crate) use self::settings::Settings;
 use crate::client::{Client, Database, Positions, Write};

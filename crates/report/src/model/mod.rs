@@ -6,8 +6,8 @@ use labctl_core::config::{ExperimentName, Pacing};
 use labctl_core::data::RunData;
 use labctl_core::model::{LinkOrder, ReplicationOrder, SystemName, as_uniform_ms};
 use labctl_metrics::{
-    AllRounds, Claim, CostPerAck, Diagnosis, ExperimentFigures, JudgedQuorums, LatencyChange, Mechanism, Need, Paired,
-    PooledLatency, RunFigures, SideBySide, SteadyLoad, Verdict, diagnose,
+    AllRounds, Cause, Claim, CostPerAck, Diagnosis, ExperimentFigures, JudgedQuorums, LatencyChange, Mechanism, Need,
+    Paired, PooledLatency, RunFigures, SideBySide, SteadyLoad, Verdict, diagnose,
 };
 
 mod details;
@@ -187,6 +187,18 @@ impl Report {
             limits: JudgedQuorums::default(),
         };
         Some((report.with_guarantee(None), details))
+    }
+
+    /// Returns whether an older write was observed to overwrite a newer one in a final value.
+    pub(crate) fn has_observed_reordering(&self) -> bool {
+        let mut divergent = self.all_rounds().flat_map(|run| &run.consistency.settled.differing);
+        divergent.any(|cell| matches!(cell.cause, Some(Cause::Overtaken { .. })))
+    }
+
+    /// Returns the order in which the followers apply writes.
+    pub(crate) fn ordering(&self) -> FollowerOrder {
+        let Some(run) = self.runs.first() else { return FollowerOrder::Unknown };
+        FollowerOrder::of(&run.manifest, self.has_observed_reordering())
     }
 
     /// Returns the runs of the first round, followed by those of later rounds.
