@@ -48,7 +48,7 @@ fn init_appends_experiments_and_keeps_the_users_text() {
 #[test]
 fn help_lists_the_commands_of_the_lab_first() {
     let help = Lab::new(LAB).ok(&["help"]);
-    let lines = help.split_once("Commands:\n").unwrap().1.lines().filter(|line| !line.starts_with("   "));
+    let lines = help.split_once("Do the lab:\n").unwrap().1.lines().filter(|line| !line.starts_with("   "));
     let commands: Vec<_> = lines.filter_map(|line| line.split_whitespace().next()).take(3).collect();
     assert_eq!(commands, ["run", "check-consistency", "report"]);
 }

@@ -59,7 +59,7 @@ fn three_directories_are_compared_as_systems() {
     lab.ok(&["run", "all", "--backend", "sim", "--data", "b", "--seed", "9", "--no-report"]);
     lab.ok(&["run", "1", "-e", "versioned", "--backend", "sim", "--no-report"]);
     let text = lab.ok(&["compare", "data", "b", "data/versioned", "--figure", "figures/three.png"]);
-    assert!(text.contains("B labnode = b (0.1.0, experiment small)"), "{text}");
+    assert!(text.contains(concat!("B labnode = b (", env!("CARGO_PKG_VERSION"), ", experiment small)")), "{text}");
     assert!(text.contains("The seed differs from that of A labnode for B labnode."), "{text}");
     assert!(text.contains("The network differs from that of A labnode for C labnode."), "{text}");
     assert!(text.contains("[*] not comparable with A labnode"), "{text}");

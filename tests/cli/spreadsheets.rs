@@ -44,7 +44,7 @@ fn row_order_case_separators_and_byte_order_marks_do_not_matter() {
     for (network, separator) in [("order = 'version'", b';'), ("min_delay_ms = 50, max_delay_ms = 50", b'\t')] {
         let (lab, original) = saved_run(network);
         for (name, bytes) in files(&lab.path("data/W1")) {
-            let changed = match name.extension().unwrap().to_str() {
+            let changed = match name.extension().and_then(|extension| extension.to_str()) {
                 Some("csv") => resave(&bytes, separator),
                 _ => ["\u{feff}".as_bytes(), &bytes].concat(),
             };

@@ -27,6 +27,9 @@ impl Run {
     /// The mean loss over every instant of the workload.
     fn estimated_loss(&self) -> f64 {
         let end_us = self.writes.iter().map(|write| write.end_us()).max().unwrap();
+        if end_us == 0 {
+            return self.loss_at(0) as f64;
+        }
         let events = self.arrivals.iter().map(|row| row.at_us).chain(self.writes.iter().map(|write| write.end_us()));
         let instants: Vec<i64> = events.filter(|at_us| *at_us <= end_us).collect::<BTreeSet<_>>().into_iter().collect();
         let area: f64 = instants.windows(2).map(|pair| self.loss_at(pair[0]) as f64 * (pair[1] - pair[0]) as f64).sum();
