@@ -236,6 +236,9 @@ fn is_explanation(results: &Results, sentence: &str) -> bool {
         "The model predicts no latency cost from ordering, because each link's delay is constant" => {
             case.has_graded_delays || case.delay.contains("constant")
         }
+        "The median latency is zero, so it cannot be compared with the tail" => {
+            results.comparable().iter().any(|level| level.quorum > 0 && level.quantile_ms(0.5) == 0.0)
+        }
         "Too few quorums can be compared to test this hypothesis"
         | "These runs do not allow a comparison of W = 1 with W = N"
         | "The confidence intervals overlap"
