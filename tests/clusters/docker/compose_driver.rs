@@ -49,7 +49,8 @@ fn health(address: &str) -> serde_json::Value {
 fn cluster_starts_responds_and_is_removed() {
     let deployment = deployment();
     let size: u64 = docker(&["image", "inspect", "--format", "{{.Size}}", &deployment.image]).parse().unwrap();
-    assert_eq!(size, std::fs::metadata(program::labctl()).unwrap().len(), "the image holds more than labctl");
+    let libraries = size - std::fs::metadata(program::labctl()).unwrap().len();
+    assert!(libraries < 8_000_000, "the image contains more than labctl and the C runtime: {libraries} bytes");
 
     let started = Instant::now();
     let mut cluster = cluster(deployment, 5);
