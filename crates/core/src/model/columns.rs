@@ -1,7 +1,9 @@
 //! Declares CSV row types and provides a fast path for parsing them.
 
-use serde::de::Error as _;
-use serde::{Deserialize as _, Deserializer};
+use std::fmt;
+
+use serde::Deserializer;
+use serde::de::{Error, Visitor};
 
 use super::{Key, Keys, Micros, NodeId, ReadOutcome, ReplicationOutcome, TimeSpan, Version, WriteId, WriteOutcome};
 
@@ -80,10 +82,27 @@ fn parse_boolean(field: &str) -> Option<bool> {
     (is_true || field.eq_ignore_ascii_case("false")).then_some(is_true)
 }
 
-/// Deserializes a Boolean CSV field as the fast path does.
+/// Deserializes a Boolean from CSV as the fast path does, or from the JSON that a remote load generator sends.
 pub(super) fn boolean<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
-    let field = String::deserialize(deserializer)?;
-    parse_boolean(&field).ok_or_else(|| D::Error::custom(format!("expected `true` or `false`, not `{field}`")))
+    deserializer.deserialize_any(BooleanVisitor)
+}
+
+struct BooleanVisitor;
+
+impl Visitor<'_> for BooleanVisitor {
+    type Value = bool;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("`true` or `false`")
+    }
+
+    fn visit_bool<E: Error>(self, value: bool) -> Result<bool, E> {
+        Ok(value)
+    }
+
+    fn visit_str<E: Error>(self, field: &str) -> Result<bool, E> {
+        parse_boolean(field).ok_or_else(|| E::custom(format!("expected `true` or `false`, not `{field}`")))
+    }
 }
 
 macro_rules! plain {

@@ -44,3 +44,16 @@ csv_row! {
         catch_up: bool,
     }
 }
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_arrival_is_read_back_from_json() {
+        let (follower, version, key) = (NodeId::Follower(0), Version::new(1), Key::from("k0"));
+        let row = ArrivalRow { follower, version, key, applied: true, at_us: Micros::new(5), catch_up: false };
+        assert_eq!(serde_json::from_str::<ArrivalRow>(&serde_json::to_string(&row).unwrap()).unwrap(), row);
+    }
+}
