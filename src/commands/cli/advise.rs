@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use clap::{ArgGroup, Args};
 
 use super::Format;
+use super::time::positive_millis;
 use crate::config::{ExperimentName, Successor, Survive};
-use crate::model::{Accepted as _, Distribution, Followers, Millis, Store};
+use crate::model::{Distribution, Followers, Millis, Store};
 
 /// `labctl advise`.
 #[derive(Debug, Args)]
@@ -31,13 +32,13 @@ pub struct Advise {
     #[arg(long, value_name = "N", conflicts_with_all = ["experiment", "ping", "regions"])]
     pub followers: Option<Followers>,
     /// Disk and processing time per write, added to every round trip
-    #[arg(long, value_name = "TIME", value_parser = time)]
+    #[arg(long, value_name = "TIME", value_parser = positive_millis)]
     pub work: Option<Millis>,
     /// Maximum median write latency, such as 20ms
-    #[arg(long, value_name = "TIME", value_parser = time)]
+    #[arg(long, value_name = "TIME", value_parser = positive_millis)]
     pub median: Option<Millis>,
     /// Maximum p99 write latency, such as 60ms
-    #[arg(long, value_name = "TIME", value_parser = time)]
+    #[arg(long, value_name = "TIME", value_parser = positive_millis)]
     pub p99: Option<Millis>,
     /// Simultaneous node failures, including the leader, that must not lose an acknowledged write; or a whole zone
     #[arg(long, value_name = "N|zone")]
@@ -69,34 +70,4 @@ pub struct Advise {
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
-}
-
-/// Parses a duration. The default unit is milliseconds.
-pub(super) fn time(text: &str) -> Result<Millis, String> {
-    let number = text.trim_end_matches(|c: char| !c.is_ascii_digit());
-    let factor = match text[number.len()..].trim() {
-        "" | "ms" => 1.0,
-        "s" => 1_000.0,
-        "us" | "\u{b5}s" | "\u{3bc}s" => 0.001,
-        _ => f64::NAN,
-    };
-    let millis = number.trim().parse::<f64>().ok().and_then(|number| Millis::try_from(number * factor).ok());
-    let accepted = || format!("a time must be {}, or have a unit, such as 60ms or 0.06s", Millis::accepted());
-    millis.filter(|millis| !millis.is_zero()).ok_or_else(accepted)
-}
-
-#[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "a test may panic")]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_time_has_a_unit_or_is_in_milliseconds() {
-        for (text, ms) in [("60ms", 60.0), ("60", 60.0), ("0.06s", 60.0), ("1.5 ms", 1.5), ("250us", 0.25)] {
-            assert_eq!(time(text).unwrap().get(), ms, "{text}");
-        }
-        for wrong in ["", "ms", "0ms", "-1ms", "60m", "1,5ms", "NaN"] {
-            assert!(time(wrong).is_err(), "{wrong}");
-        }
-    }
 }

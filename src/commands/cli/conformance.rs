@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 
+use super::time::seconds;
 use super::{Format, Jobs};
 use crate::config::{BackendChoice, CheckName, MAX_SEED};
 
@@ -42,7 +43,7 @@ pub struct Conformance {
     #[arg(long, value_parser = clap::value_parser!(u64).range(..=MAX_SEED))]
     pub seed: Option<u64>,
     /// Stop and write the results after this time, such as 8m or 90s
-    #[arg(long, value_name = "TIME", value_parser = duration)]
+    #[arg(long, value_name = "TIME", value_parser = seconds)]
     pub deadline: Option<Duration>,
     /// Also write a file (repeatable); FORMAT is json, csv, markdown, junit, gradescope, classroom50, vpl or gradebook
     #[arg(long, value_name = "FORMAT=FILE")]
@@ -53,15 +54,4 @@ pub struct Conformance {
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
-}
-
-/// Parses a duration in minutes or seconds.
-fn duration(text: &str) -> Result<Duration, String> {
-    let accepted = || format!("must be a time such as 8m or 90s, not {text}");
-    let (number, seconds) = match text.strip_suffix('m') {
-        Some(minutes) => (minutes, 60),
-        None => (text.strip_suffix('s').ok_or_else(accepted)?, 1),
-    };
-    let number: u32 = number.trim().parse().map_err(|_| accepted())?;
-    Ok(Duration::from_secs(u64::from(number) * seconds))
 }

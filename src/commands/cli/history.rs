@@ -7,6 +7,7 @@ use clap::{Args, value_parser};
 use labctl_core::config::Guarantee;
 
 use super::Format;
+use super::time::whole_seconds;
 
 /// `labctl check-history`.
 #[derive(Debug, Args)]
@@ -29,7 +30,7 @@ pub struct CheckHistory {
     #[arg(long, value_name = "KEY", allow_negative_numbers = true)]
     pub key: Option<String>,
     /// The longest search of one key with compare-and-set, deletes or repeated values
-    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = whole_seconds)]
     pub time_limit: u32,
     /// The memory for the states of such a search
     #[arg(long, value_name = "MIB", default_value_t = 256, value_parser = value_parser!(u32).range(1..))]

@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::{ArgGroup, Args};
 
 use super::Format;
-use super::advise::time;
+use super::time::{positive_millis, seconds};
 use crate::config::{Successor, Survive};
 use crate::model::Millis;
 
@@ -19,10 +19,10 @@ pub struct Measure {
     /// URL of the primary, such as postgres://user@host/database, redis://host or rediss://host; or "host=... dbname=..."
     pub url: DatabaseUrl,
     /// Maximum median write latency, such as 20ms
-    #[arg(long, value_name = "TIME", value_parser = time, group = "limit")]
+    #[arg(long, value_name = "TIME", value_parser = positive_millis, group = "limit")]
     pub median: Option<Millis>,
     /// Maximum p99 write latency, such as 60ms
-    #[arg(long, value_name = "TIME", value_parser = time, group = "limit")]
+    #[arg(long, value_name = "TIME", value_parser = positive_millis, group = "limit")]
     pub p99: Option<Millis>,
     /// Simultaneous node failures, including the primary, that must not lose an acknowledged write; or a whole zone
     #[arg(long, value_name = "N|zone", group = "limit")]
@@ -46,7 +46,7 @@ pub struct Measure {
     #[arg(long, value_name = "N")]
     pub wait: Option<u32>,
     /// How long to measure, such as 30s or 5m; at most 1h
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "60s")]
+    #[arg(long, value_name = "TIME", value_parser = seconds, default_value = "60s")]
     pub duration: Duration,
     /// Maximum writes per second, from 1 to 100
     #[arg(long, value_name = "N", default_value_t = 10)]
@@ -81,11 +81,4 @@ impl fmt::Debug for DatabaseUrl {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_tuple("DatabaseUrl").finish_non_exhaustive()
     }
-}
-
-/// Parses a duration. The default unit is seconds.
-fn duration(text: &str) -> Result<Duration, &'static str> {
-    let unit = if text.ends_with(|c: char| c.is_ascii_digit()) { "s" } else { "" };
-    let duration = format!("{text}{unit}").parse::<jiff::SignedDuration>().and_then(Duration::try_from);
-    duration.map_err(|_| "expected a duration such as 30s or 5m")
 }

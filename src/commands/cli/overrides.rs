@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use clap::Args;
-use jiff::SignedDuration;
 
 use super::predict::{link, order};
+use super::time::{MILLISECOND, SECOND, time};
 use crate::config::{Concurrency, KeyCount, Overrides, Timeout, WriteCount};
 use crate::model::{Accepted as _, Followers, LinkOrder, Millis, ReplicationOrder};
 
@@ -72,22 +72,14 @@ impl From<OverrideArgs> for Overrides {
 }
 
 fn delay(text: &str) -> Result<Duration, String> {
-    let delay = time(text, Duration::from_millis(1));
+    let delay = time(text, MILLISECOND);
     let delay = delay.filter(|delay| Millis::try_from(delay.as_secs_f64() * 1_000.0).is_ok());
     delay.ok_or_else(|| format!("must be {}, or a time with a unit such as 2s", Millis::accepted()))
 }
 
 fn timeout(text: &str) -> Result<Duration, String> {
-    let timeout = time(text, Duration::from_secs(1)).filter(|time| Timeout::try_from(time.as_secs_f64()).is_ok());
+    let timeout = time(text, SECOND).filter(|time| Timeout::try_from(time.as_secs_f64()).is_ok());
     timeout.ok_or_else(|| format!("must be {}, or a time with a unit such as 500ms", Timeout::accepted()))
-}
-
-/// Parses a time with a unit, or a plain number of `unit`s.
-fn time(text: &str, unit: Duration) -> Option<Duration> {
-    match text.parse::<f64>() {
-        Ok(number) => Duration::try_from_secs_f64(number * unit.as_secs_f64()).ok(),
-        Err(_) => text.parse::<SignedDuration>().ok()?.try_into().ok(),
-    }
 }
 
 #[cfg(test)]

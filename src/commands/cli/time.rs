@@ -2,16 +2,30 @@
 
 use std::time::Duration;
 
+use jiff::SignedDuration;
+
 use crate::model::{Accepted as _, Millis};
 
-/// Each unit in milliseconds. A unit precedes the units that are its suffixes.
-const UNITS: [(&str, f64); 7] =
-    [("ms", 1.0), ("us", 0.001), ("µs", 0.001), ("s", 1e3), ("min", 6e4), ("m", 6e4), ("h", 3.6e6)];
+pub(super) const MILLISECOND: Duration = Duration::from_millis(1);
+pub(super) const SECOND: Duration = Duration::from_secs(1);
+
+/// Parses a time such as `1.5s` or `1h30m`, or a plain number of `unit`s.
+pub(super) fn time(text: &str, unit: Duration) -> Option<Duration> {
+    match text.trim().parse::<f64>() {
+        Ok(number) => Duration::try_from_secs_f64(number * unit.as_secs_f64()).ok(),
+        Err(_) => normalize(text).parse::<SignedDuration>().ok()?.try_into().ok(),
+    }
+}
+
+/// Rewrites the spellings that jiff would refuse, and spoils a decimal comma, which could be a thousands separator.
+fn normalize(text: &str) -> String {
+    let text = text.trim().replace(['\u{b5}', '\u{3bc}'], "u").replace(',', ";");
+    if text.starts_with('.') { format!("0{text}") } else { text }
+}
 
 fn in_millis(text: &str) -> Option<f64> {
-    let unit = UNITS.iter().find_map(|(unit, factor)| Some((text.strip_suffix(unit)?, *factor)));
-    let (number, factor) = unit.unwrap_or((text, 1.0));
-    number.trim().parse::<f64>().ok().map(|number| number * factor)
+    // A plain number keeps digits that a `Duration` would round.
+    text.trim().parse().ok().or_else(|| Some(time(text, MILLISECOND)?.as_nanos() as f64 / 1e6))
 }
 
 /// Parses `2.5`, `2.5ms` or `0.1s`.
@@ -20,13 +34,32 @@ pub(crate) fn millis(text: &str) -> Result<Millis, String> {
     millis.ok_or_else(|| format!("must be {}, or a time with a unit such as 1.5s", Millis::accepted()))
 }
 
+/// Like [`millis`], but refuses zero.
+pub(super) fn positive_millis(text: &str) -> Result<Millis, String> {
+    let millis = millis(text)?;
+    if millis.is_zero() { Err("must be greater than zero".to_owned()) } else { Ok(millis) }
+}
+
 /// Parses `500`, `500ms` or `0.5s`.
 pub(super) fn whole_millis(text: &str) -> Result<u32, String> {
-    // The conversion from seconds is inexact: 1.1 * 1000 is not 1100.
-    let millis = in_millis(text).filter(|number| (number - number.round()).abs() < 1e-6);
-    let time = millis.and_then(|number| Duration::try_from_secs_f64((number.round() + 0.5) / 1e3).ok());
-    let whole = time.and_then(|time| u32::try_from(time.as_millis()).ok());
-    whole.ok_or_else(|| "must be a whole number of milliseconds, such as 500, 500ms or 1.5s".to_owned())
+    whole(text, MILLISECOND)
+        .ok_or_else(|| "must be a whole number of milliseconds, such as 500, 500ms or 1.5s".to_owned())
+}
+
+/// Parses `90`, `90s` or `1.5m`.
+pub(super) fn seconds(text: &str) -> Result<Duration, String> {
+    time(text, SECOND).ok_or_else(|| "must be a time such as 90s or 8m".to_owned())
+}
+
+/// Like [`seconds`], but refuses zero and fractions of a second.
+pub(super) fn whole_seconds(text: &str) -> Result<u32, String> {
+    let seconds = whole(text, SECOND).filter(|seconds| *seconds > 0);
+    seconds.ok_or_else(|| "must be a positive whole number of seconds, such as 10, 10s or 2m".to_owned())
+}
+
+fn whole(text: &str, unit: Duration) -> Option<u32> {
+    let (nanos, unit) = (time(text, unit)?.as_nanos(), unit.as_nanos());
+    u32::try_from(nanos / unit).ok().filter(|_| nanos % unit == 0)
 }
 
 #[cfg(test)]
@@ -35,13 +68,32 @@ mod tests {
 
     #[test]
     fn a_unit_is_optional() {
-        for (text, expected) in [("0", 0), ("500", 500), ("500ms", 500), ("1.1s", 1100), ("2m", 120_000), ("2000us", 2)]
-        {
+        for (text, expected) in [
+            ("0", 0),
+            ("500", 500),
+            ("500ms", 500),
+            ("1.1s", 1100),
+            (".5 s", 500),
+            ("2m", 120_000),
+            ("1min 30s", 90_000),
+            ("2000us", 2),
+            ("2000\u{b5}s", 2),
+            ("2000\u{3bc}s", 2),
+        ] {
             assert_eq!(whole_millis(text), Ok(expected), "{text}");
-            assert_eq!(millis(text).map(|millis| millis.get().round()), Ok(f64::from(expected)), "{text}");
+            assert_eq!(millis(text).map(Millis::get), Ok(f64::from(expected)), "{text}");
         }
-        for bad in ["", "ms", "-1", "0.5", "1x", "nan", "inf", "1e30"] {
-            assert!(whole_millis(bad).is_err(), "{bad}");
+        assert_eq!(positive_millis("250us").map(Millis::get), Ok(0.25));
+        assert_eq!([whole_seconds("120"), whole_seconds("2m")], [Ok(120), Ok(120)]);
+        assert_eq!(seconds("1.5"), Ok(Duration::from_millis(1500)));
+    }
+
+    #[test]
+    fn other_text_is_refused() {
+        for bad in ["", "ms", "-1", "-1ms", "1x", "1,500ms", "nan", "inf", "1e30"] {
+            assert!(whole_millis(bad).is_err() && millis(bad).is_err() && seconds(bad).is_err(), "{bad}");
         }
+        assert!(whole_millis("0.5").is_err() && positive_millis("0ms").is_err());
+        assert!(whole_seconds("0").is_err() && whole_seconds("1500ms").is_err());
     }
 }
