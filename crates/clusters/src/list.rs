@@ -1,4 +1,4 @@
-//! Chooses a backend from the list in `config/backend.rs`.
+//! Lists the backends, and chooses one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,18 +8,17 @@ use tokio_util::sync::CancellationToken;
 use super::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
 use super::docker::set_variables;
 use super::{Cluster, ClusterError, ClusterSpec};
-use labctl_core::config::{BackendChoice, backends};
+use labctl_core::config::BackendChoice;
 use labctl_core::model::{BackendFacts, Endpoints, Hosting, NodeAction, NodeId, NodeProgram, RunsAs};
 use labctl_core::platform;
 
-macro_rules! kinds {
-    ($($(#[$help:meta])+ $name:ident runs $runs_as:ident by $module:ident::$kind:ident;)+) => {
-        /// All backends, in the order in which `auto` tries those that are eligible.
-        pub static BACKENDS: &[(BackendChoice, &dyn BackendKind)] =
-            &[$((BackendChoice::$name, &super::$module::$kind)),+];
-    };
-}
-backends!(kinds);
+/// All backends, in the order in which `auto` tries those that are eligible.
+pub static BACKENDS: &[(BackendChoice, &dyn BackendKind)] = &[
+    (BackendChoice::Compose, &super::compose::ComposeKind),
+    (BackendChoice::Process, &super::process::ProcessKind),
+    (BackendChoice::Sim, &super::sim::SimKind),
+    (BackendChoice::Swarm, &super::swarm::SwarmKind),
+];
 
 /// Prepares the selected backend. `auto` uses the first available backend that `hosting` allows. Blocks while images
 /// are built or pulled.

@@ -6,52 +6,35 @@ use serde::{Deserialize, Serialize};
 use super::setting::{choice, settings};
 use crate::model::RunsAs;
 
-/// Invokes a macro with the list of backends. Each entry has the help text, the name, how nodes run, and the
-/// implementing type in `labctl-clusters`. `auto` chooses among the available backends that run real nodes locally.
-#[macro_export]
-macro_rules! backends {
-    ($callback:ident) => {
-        $callback! {
-            /// Docker Compose: one container per node
-            Compose runs Containers by compose::ComposeKind;
-            /// One local process per node
-            Process runs Processes by process::ProcessKind;
-            /// Simulation: the same node code in virtual time
-            Sim runs VirtualTime by sim::SimKind;
-            /// Docker Swarm: containers on several machines
-            Swarm runs Containers by swarm::SwarmKind;
-        }
-    };
+/// Where the nodes run.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BackendChoice {
+    /// Docker Compose if available, otherwise local processes
+    Auto,
+    /// Docker Compose: one container per node
+    Compose,
+    /// One local process per node
+    Process,
+    /// Simulation: the same node code in virtual time
+    Sim,
+    /// Docker Swarm: containers on several machines
+    Swarm,
 }
-pub use backends;
-
-macro_rules! choices {
-    ($($(#[$help:meta])+ $name:ident runs $runs_as:ident by $module:ident::$kind:ident;)+) => {
-        /// Where the nodes run.
-        #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
-        #[serde(rename_all = "snake_case")]
-        pub enum BackendChoice {
-            /// Docker Compose if available, otherwise local processes
-            Auto,
-            $($(#[$help])+ $name,)+
-        }
-
-        impl BackendChoice {
-            /// How the nodes run, or `None` for `auto`, which depends on the machine.
-            pub const fn runs_as(self) -> Option<RunsAs> {
-                match self {
-                    Self::Auto => None,
-                    $(Self::$name => Some(RunsAs::$runs_as),)+
-                }
-            }
-        }
-    };
-}
-backends!(choices);
 choice!(BackendChoice);
 
 impl BackendChoice {
+    /// How the nodes run, or `None` for `auto`, which depends on the machine.
+    pub const fn runs_as(self) -> Option<RunsAs> {
+        match self {
+            Self::Auto => None,
+            Self::Compose | Self::Swarm => Some(RunsAs::Containers),
+            Self::Process => Some(RunsAs::Processes),
+            Self::Sim => Some(RunsAs::VirtualTime),
+        }
+    }
+
     /// Whether this is a specific backend that starts real nodes.
     pub const fn starts_nodes(self) -> bool {
         matches!(self.runs_as(), Some(RunsAs::Containers | RunsAs::Processes))
@@ -83,3 +66,23 @@ settings! {
         zone_label: String = "zone".to_owned();
     }
 }
+
+/// Invokes a macro with the list of backends.
+#[deprecated(note = "use `BackendChoice` or `labctl_clusters::BACKENDS`")]
+#[macro_export]
+macro_rules! backends {
+    ($callback:ident) => {
+        $callback! {
+            /// Docker Compose: one container per node
+            Compose runs Containers by compose::ComposeKind;
+            /// One local process per node
+            Process runs Processes by process::ProcessKind;
+            /// Simulation: the same node code in virtual time
+            Sim runs VirtualTime by sim::SimKind;
+            /// Docker Swarm: containers on several machines
+            Swarm runs Containers by swarm::SwarmKind;
+        }
+    };
+}
+#[allow(deprecated, reason = "keeps the released path")]
+pub use backends;

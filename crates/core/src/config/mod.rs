@@ -32,6 +32,7 @@ mod timeouts;
 mod workload;
 
 pub use crate::model::ExperimentName;
+#[allow(deprecated, reason = "keeps the released path")]
 pub use backend::backends;
 pub use backend::{BackendChoice, SwarmSettings};
 pub use checks::refuse_values;
