@@ -112,7 +112,7 @@ fn system(name: &str, presence: Presence) {
 fn ports() {
     let first = match up_port() {
         Ok(first) => first,
-        Err(problem) => return missing("ports", &problem, "correct or unset the variable"),
+        Err(problem) => return missing("ports", &problem.to_string(), "correct or unset the variable"),
     };
     let last = first + PORT_COUNT - 1;
     let taken = (first..=last).filter(|port| TcpListener::bind(("127.0.0.1", *port)).is_err());

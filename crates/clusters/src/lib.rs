@@ -59,12 +59,17 @@ pub const FIRST_PLAY_PORT: u16 = 8080;
 ///
 /// # Errors
 /// If the variable is not a port number.
-pub fn up_port() -> Result<u16, String> {
+pub fn up_port() -> Result<u16, InvalidUpPort> {
     let Some(value) = std::env::var_os("LABCTL_UP_PORT") else { return Ok(FIRST_PLAY_PORT) };
     // The upper bound leaves room for the followers' ports.
     let port = value.to_str().and_then(|text| text.parse().ok()).filter(|port| (1..=65_000).contains(port));
-    port.ok_or_else(|| format!("LABCTL_UP_PORT must be a port number from 1 to 65000, not {value:?}"))
+    port.ok_or(InvalidUpPort(value))
 }
+
+/// `LABCTL_UP_PORT` is not a usable port number.
+#[derive(Debug, thiserror::Error)]
+#[error("LABCTL_UP_PORT must be a port number from 1 to 65000, not {0:?}")]
+pub struct InvalidUpPort(std::ffi::OsString);
 
 /// A node's port if ports are assigned consecutively, starting with the leader at `first`.
 fn port_after(first: u16, node: NodeId) -> u16 {

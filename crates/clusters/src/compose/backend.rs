@@ -139,7 +139,8 @@ impl Backend for Deployment {
     }
 
     fn play(&self, spec: ClusterSpec) -> Result<UpCluster, String> {
-        let cluster = ComposeCluster::named(super::UP_PROJECT, self, spec, Some(crate::up_port()?));
+        let port = crate::up_port().map_err(|error| error.to_string())?;
+        let cluster = ComposeCluster::named(super::UP_PROJECT, self, spec, Some(port));
         Ok(UpCluster { cluster: Box::new(cluster), outlives_labctl: true })
     }
 

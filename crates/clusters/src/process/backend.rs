@@ -89,7 +89,8 @@ impl Backend for LocalProcesses {
     }
 
     fn play(&self, spec: ClusterSpec) -> Result<UpCluster, String> {
-        let cluster = Box::new(self.new_cluster(spec).on_ports(up_port()?));
+        let port = up_port().map_err(|error| error.to_string())?;
+        let cluster = Box::new(self.new_cluster(spec).on_ports(port));
         Ok(UpCluster { cluster, outlives_labctl: false })
     }
 
