@@ -136,11 +136,15 @@ pub(super) fn unknown<'n>(
     name: &ExperimentName,
     defined: impl IntoIterator<Item = &'n ExperimentName>,
 ) -> anyhow::Error {
+    let defined: Vec<&ExperimentName> = defined.into_iter().collect();
+    let own = defined.iter().filter(|name| catalog::find(name).is_none());
+    let own: Vec<&str> = own.map(|name| name.as_str()).collect();
+    let own = if own.is_empty() { String::new() } else { format!("your file defines {}, and ", own.join(", ")) };
     let known = defined.into_iter().cloned().chain(catalog::entries().map(|entry| entry.name));
     let distance = |other: &ExperimentName| strsim::damerau_levenshtein(name.as_str(), other.as_str());
     match known.min_by_key(distance).filter(|closest| distance(closest) <= MAX_TYPO_DISTANCE) {
         Some(closest) => anyhow!("unknown experiment `{name}`; did you mean `{closest}`?"),
-        None => anyhow!("unknown experiment `{name}`; `labctl run --list` shows the available experiments"),
+        None => anyhow!("unknown experiment `{name}`; {own}`labctl run --list` shows the built-in experiments"),
     }
 }
 

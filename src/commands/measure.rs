@@ -15,7 +15,7 @@ use super::signals::{Activity, cancel_on_signal};
 use crate::commands::cli::{Exit, Format, Measure, Paths};
 use crate::config::Expect;
 use crate::metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
-use crate::programs::shell_word;
+use labctl_core::suggestion::Suggestion;
 
 /// The subdirectory of the data and report directories that holds one directory per measurement.
 pub(super) const DIRECTORY: &str = "measure";
@@ -126,8 +126,8 @@ fn present(assessment: &Assessment<'_>, data: Option<&Path>, paths: &Paths, form
             say!("{}", assessment.to_text());
             if let Some((page, data)) = page.zip(data) {
                 say!(
-                    "\nReport: {page}\nTo try other limits, add them to this command: labctl advise {}",
-                    shell_word(&data)
+                    "\nReport: {page}\nTo try other limits, add them to this command: {}",
+                    Suggestion::new("advise").arg(data)
                 );
             }
         }

@@ -8,7 +8,7 @@ use crate::program;
 const PATHS: &str = r#"--config "my lab's.toml" --data 'my data' --report 'my $report'"#;
 
 fn lab(config: &str) -> Lab {
-    let lab = Lab::new(config);
+    let lab = Lab::with_prefix("lab 4 (copy) ", config);
     fs::rename(lab.path("experiments.toml"), lab.path("my lab's.toml")).unwrap();
     lab
 }
@@ -95,7 +95,10 @@ fn the_command_after_a_shard_merges_it() {
     let shard =
         expect_exit(&lab, &format!("labctl explore --quorums 1 --seeds 2 --shard 1/1 --out 'my grid' {PATHS}"), 0);
     expect_exit(&lab, suggested(&shard.stderr, "labctl explore"), 0);
-    assert!(lab.path("my grid/report.html").is_file());
+    let page = lab.read("my grid/report.md");
+    let repeat = page.lines().find(|line| line.starts_with("labctl explore")).unwrap();
+    expect_exit(&lab, &format!("{repeat} --out again"), 0);
+    assert_eq!(lab.read("again/points.csv"), lab.read("my grid/points.csv"));
 }
 
 /// The command with which a report can be reproduced.
@@ -135,4 +138,29 @@ environment.API_TOKEN = "example-token"
     let command = format!("{} --no-report", reproduction(&lab).replace("run all", "run 1"));
     assert!(expect_exit(&lab, &command, 2).stderr.contains("API_TOKEN is not set"));
     assert!(expect_exit(&lab, &format!("export API_TOKEN=example-token; {command}"), 0).stdout.contains("4 ok"));
+}
+
+#[test]
+fn the_commands_after_failed_writes_probe_the_same_nodes() {
+    let lab = lab(&format!(
+        r#"default = "mine"
+[experiment.mine]
+system = "mine"
+followers = 1
+backend = "process"
+workload.writes = 2
+[system.mine]
+kind = "http"
+preset = "lab"
+settle_quiet_s = 0.1
+start.command = ['{}', "node"]
+write.request = "PUT /nowhere/{{key}}"
+"#,
+        program::labctl()
+    ));
+    let failed = lab.shell(&format!("labctl run 1 {PATHS}"));
+    for text in [failed.stderr, lab.read("my $report/report.md")] {
+        let probed = lab.shell(suggested(&text, "labctl probe"));
+        assert!(probed.stdout.contains("/nowhere/"), "{probed:?}");
+    }
 }

@@ -2,9 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use labctl_core::suggestion::Suggestion;
+
 use super::method::method;
 use super::model::Report;
 use super::number::{count, listed};
+use super::options::Presentation;
+use super::recipe::RECIPE;
 use super::several_runs::group_quorums;
 use super::topic::Finding;
 use super::topics::{FORMER_TOPICS, TOPICS};
@@ -23,11 +27,11 @@ pub(super) struct Digest {
 
 impl Digest {
     /// `notes` are additional warnings, each without a full stop.
-    pub(super) fn new(report: &Report, notes: &[String]) -> Self {
+    pub(super) fn new(report: &Report, notes: &[String], presentation: &Presentation) -> Self {
         let with_finding = TOPICS.iter().filter(|topic| !matches!(topic.finding, Finding::None));
         let findings = with_finding.map(|topic| (topic.id, topic.finding(report)));
         Self {
-            answer: total_failures(report)
+            answer: total_failures(report, presentation)
                 .chain(TOPICS.iter().filter_map(|topic| topic.main_results(report)))
                 .collect(),
             method: method(&report.runs),
@@ -38,16 +42,21 @@ impl Digest {
 }
 
 /// Describes the runs in which every write failed unexpectedly.
-pub(super) fn total_failures(report: &Report) -> impl Iterator<Item = String> {
+pub(super) fn total_failures(report: &Report, presentation: &Presentation) -> impl Iterator<Item = String> {
+    // The recipe defines the experiment, whichever file it came from.
+    let (recipe, place) = match &presentation.report_dir {
+        Some(folder) => (folder.join(RECIPE), ""),
+        None => (RECIPE.into(), " in the report's directory"),
+    };
+    let probe = Suggestion::new("probe").arg(&report.experiment).path("--config", &recipe);
     let failures = report.runs.iter().filter_map(|run| Some((run.quorum, run.nothing_written.as_ref()?)));
-    group_quorums(failures).into_iter().map(|(failure, quorums)| {
+    group_quorums(failures).into_iter().map(move |(failure, quorums)| {
         format!(
-            "At W = {} none of {} succeeded. The first error was `{}`. Run `labctl probe {}` to inspect one write and \
+            "At W = {} none of {} succeeded. The first error was `{}`. Run `{probe}`{place} to inspect one write and \
              its response.",
             listed(quorums),
             count(failure.writes, "write"),
             failure.reason,
-            report.experiment
         )
     })
 }

@@ -121,7 +121,7 @@ pub fn render_with(
     if let Some(current) = extras.today {
         report.limits = check_limits(&report, &summary, current);
     }
-    let digest = Digest::new(&report, extras.notes);
+    let digest = Digest::new(&report, extras.notes, presentation);
     let reads: Vec<_> = details.iter().flat_map(|run| &run.reads).collect();
     let facts = Facts::new(&report, &summary, &reads, &digest).ok_or(ReportError::NoRuns)?;
     let prose = Prose::render(&presentation.templates.prose()?, &facts)?;
@@ -173,7 +173,7 @@ fn front_matter(report: &Report, digest: &Digest, presentation: &Presentation) -
         title: presentation.title.clone().unwrap_or_else(|| DEFAULT_TITLE.to_owned()),
         author: presentation.author.clone(),
         subtitle: method::subtitle(report),
-        warnings: total_failures(report).chain(digest.warnings.iter().cloned()).collect(),
+        warnings: total_failures(report, presentation).chain(digest.warnings.iter().cloned()).collect(),
         ..Document::default()
     }
 }

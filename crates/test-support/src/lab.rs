@@ -73,8 +73,14 @@ impl From<Output> for Ended {
 impl Lab {
     /// Creates a directory with `config` as its `experiments.toml`.
     pub fn new(config: &str) -> Self {
+        Self::with_prefix(".tmp", config)
+    }
+
+    /// Like [`Self::new`], in a directory whose name starts with `prefix`.
+    pub fn with_prefix(prefix: &str, config: &str) -> Self {
         // On macOS the temporary directory is behind a symbolic link, and labctl prints resolved paths.
-        let folder = tempfile::tempdir_in(std::env::temp_dir().canonicalize().unwrap()).unwrap();
+        let parent = std::env::temp_dir().canonicalize().unwrap();
+        let folder = tempfile::Builder::new().prefix(prefix).tempdir_in(parent).unwrap();
         fs::write(folder.path().join("experiments.toml"), config).unwrap();
         Self { folder }
     }

@@ -17,6 +17,7 @@ use crate::config::Config;
 use crate::metrics::{LEAST_ROUNDS, LimitVerdict, QuorumChoice};
 use crate::programs::shell_word;
 use crate::systems::KINDS;
+use labctl_core::suggestion::Suggestion;
 
 pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
     let inputs = args.ping.iter().chain(&args.experiment).chain([&paths.config]);
@@ -152,7 +153,11 @@ fn write_experiment(file: &Path, question: &Question, advice: &Advice) -> anyhow
     write_file(file, &content)?;
 
     let stem = file.with_extension("").display().to_string();
-    let [config, data, report] =
-        [file.display().to_string(), format!("{stem}-data"), format!("{stem}-report")].map(|path| shell_word(&path));
-    Ok(format!("labctl run all --rounds {LEAST_ROUNDS} --config={config} --data={data} --report={report}"))
+    Ok(Suggestion::new("run")
+        .arg("all")
+        .option("--rounds", LEAST_ROUNDS)
+        .path("--config", file)
+        .option("--data", format!("{stem}-data"))
+        .option("--report", format!("{stem}-report"))
+        .to_string())
 }

@@ -43,7 +43,7 @@ struct Finished<'a> {
 /// Simulates the points of the grid that have no results yet, and reports on all of them.
 pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     if args.merge {
-        return merge(args).await;
+        return merge(paths, args).await;
     }
     let config = experiments::read(paths)?;
     let (name, experiment) = &experiments::find(&config, args.experiment.as_ref())?;
@@ -70,7 +70,7 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
         machine::check_workload(&largest.experiment)?;
     }
     if let Some(shard) = args.shard {
-        return explore_part(args, shard, points).await;
+        return explore_part(paths, args, shard, points).await;
     }
     let _lock = Lock::take(&args.out, ".lock")?;
     let activity = Activity::new("stopping the simulations");
@@ -80,7 +80,7 @@ pub(super) async fn run(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     let rows =
         spawn_blocking(move || simulate_missing(results, points, threads, &stop)).await.context("exploring")??;
     activity.set("finishing the report");
-    report(args, rows).await?;
+    report(paths, args, rows).await?;
     if cancel.is_cancelled() {
         return Err(SimError::Interrupted.into());
     }
@@ -117,7 +117,7 @@ fn threads(args: &Explore) -> usize {
 }
 
 /// Simulates one shard. The report is written later, by `--merge`.
-async fn explore_part(args: &Explore, shard: Shard, points: Vec<Point>) -> anyhow::Result<Exit> {
+async fn explore_part(paths: &Paths, args: &Explore, shard: Shard, points: Vec<Point>) -> anyhow::Result<Exit> {
     // Lock only this shard, because other processes may be writing other shards to the same directory.
     let _lock = Lock::take(&args.out, &format!(".{}", part_file(shard, ".lock")))?;
     let conditions = points.iter().map(PointConditions::of).collect::<Result<Vec<_>, _>>()?;
@@ -133,13 +133,13 @@ async fn explore_part(args: &Explore, shard: Shard, points: Vec<Point>) -> anyho
     let (stop, threads) = (cancel.clone(), threads(args));
     spawn_blocking(move || simulate_missing(results, own, threads, &stop)).await.context("exploring")??;
     say!("{path}");
-    let merge = Suggestion::new("explore").flag("--merge").path("--out", &args.out);
+    let merge = paths.suggest(Suggestion::new("explore").flag("--merge").path("--out", &args.out));
     note!("when all shards are in one directory, run `{merge}`");
     Ok(Exit::Success)
 }
 
 /// Merges the shards, with the same result as an unsharded run.
-async fn merge(args: &Explore) -> anyhow::Result<Exit> {
+async fn merge(paths: &Paths, args: &Explore) -> anyhow::Result<Exit> {
     let _lock = Lock::take(&args.out, ".lock")?;
     let rows = match merged(&args.out) {
         Err(MergeError::Missing(what)) => {
@@ -154,14 +154,15 @@ async fn merge(args: &Explore) -> anyhow::Result<Exit> {
             results.append(row.clone())?;
         }
     }
-    report(args, rows).await?;
+    report(paths, args, rows).await?;
     Ok(Exit::Success)
 }
 
 /// Writes the report on these points, and prints them.
-async fn report(args: &Explore, rows: Vec<PointRow>) -> anyhow::Result<()> {
+async fn report(paths: &Paths, args: &Explore, rows: Vec<PointRow>) -> anyhow::Result<()> {
     let out = args.out.clone();
-    let report = spawn_blocking(move || write_report(&rows, &out).map(|files| (rows, files)));
+    let config = Some(paths.config.clone()).filter(|config| config.as_os_str() != experiments::FILE);
+    let report = spawn_blocking(move || write_report(&rows, &out, config.as_deref()).map(|files| (rows, files)));
     let (rows, ExplorationFiles { written, archive }) = report.await.context("rendering the report")??;
     if let Some(archive) = archive {
         note!("moved an edited or unrelated report to {}", archive.display());

@@ -21,6 +21,7 @@ use crate::data::{Conditions, DataFolder, Manifest, RunData, config_sha256, seed
 use crate::metrics::{Prediction, Summary};
 use crate::model::{Followers, Quorum, SystemName};
 use crate::systems::{System, system_of};
+use labctl_core::suggestion::Suggestion;
 
 /// A conservative estimate of the total CPU time per labnode write, in seconds. See docs/performance.md.
 const CPU_PER_WRITE_S: f64 = 0.001;
@@ -48,6 +49,8 @@ pub(super) struct Job {
     pub(super) data: DataFolder,
     pub(super) report: PathBuf,
     pub(super) paths: Paths,
+    /// The command that inspects these nodes.
+    pub(super) probe: Suggestion,
     pub(super) swarm: SwarmSettings,
     /// The source files of a user's own node.
     pub(super) sources: Vec<String>,
@@ -86,6 +89,7 @@ impl Job {
         let rounds = args.rounds;
         let report = if *name == config.default { paths.report.clone() } else { paths.report.join(name.as_str()) };
         Ok(Self {
+            probe: paths.suggest(Suggestion::new("probe").arg(&name).optional("--backend", args.backend)),
             name: name.clone(),
             sources: sources::find(system.as_ref(), &experiment),
             experiment,

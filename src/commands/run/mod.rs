@@ -195,8 +195,7 @@ async fn run_job(
     }
     job.explain_impossible(&finished.runs);
     if !finished.nothing_written.is_empty() {
-        let probe = paths.suggest(Suggestion::new("probe").arg(&job.name).optional("--backend", args.backend));
-        note!("no write succeeded: `{probe}` shows one write and how its response is interpreted");
+        note!("no write succeeded: `{}` shows one write and how its response is interpreted", job.probe);
     }
     // An interruption during the report takes effect only now that the report is complete.
     if cancel.is_cancelled() {

@@ -7,9 +7,10 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use indicatif::ProgressBar;
+use labctl_core::suggestion::Suggestion;
 use labctl_run::measure::RunObserver;
 
-use crate::commands::output::{bar_style, bars};
+use crate::commands::output::{bar_style, bars, note};
 use crate::data::{RunData, Unreadable, WriteOutcome, WriteRow};
 use crate::load::Progress;
 use crate::metrics::{NothingWritten, Summary, is_gone};
@@ -28,6 +29,8 @@ pub(super) struct Bar {
     state: Arc<State>,
     /// The drawing thread, and the sender whose drop stops it.
     running: Mutex<Option<(Sender<()>, JoinHandle<()>)>>,
+    /// The command that inspects the nodes of this run.
+    probe: Suggestion,
 }
 
 /// State shared between the workload and the drawing thread.
@@ -79,7 +82,7 @@ const WRITES: &str = "writes";
 
 impl Bar {
     /// Creates the bar for one quorum. It is hidden unless stderr is a terminal.
-    pub(super) fn new(quorum: Quorum, writes: u64) -> Self {
+    pub(super) fn new(quorum: Quorum, writes: u64, probe: Suggestion) -> Self {
         let bar = bars().add(ProgressBar::new(writes));
         bar.set_style(bar_style("{prefix} {bar:30.cyan/dim} {pos}/{len} {msg}"));
         bar.set_prefix(format!("W={quorum}"));
@@ -88,7 +91,7 @@ impl Bar {
         let watched = Arc::clone(&state);
         let thread = thread::Builder::new().name("progress".to_owned()).spawn(move || display(&bar, &watched, &ended));
         // If the thread cannot start, the run continues without a bar.
-        Self { state, running: Mutex::new(thread.ok().map(|thread| (running, thread))) }
+        Self { state, running: Mutex::new(thread.ok().map(|thread| (running, thread))), probe }
     }
 
     /// Counts a write that has ended.
@@ -128,6 +131,10 @@ impl Progress for Bar {
 
     fn write_done(&self, row: &WriteRow) {
         self.count(row.outcome, row.latency_us);
+    }
+
+    fn followers_show_nothing(&self) {
+        note!("`{}` shows the followers' responses", self.probe);
     }
 
     fn settling(&self, in_flight: u64) {
@@ -201,7 +208,7 @@ mod tests {
     use crate::model::{Micros, TimeSpan, WriteId};
 
     fn bar() -> Bar {
-        Bar::new(1.try_into().unwrap(), 100)
+        Bar::new(1.try_into().unwrap(), 100, Suggestion::new("probe"))
     }
 
     fn write(latency_ms: u64, outcome: WriteOutcome) -> WriteRow {

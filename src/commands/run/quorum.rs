@@ -28,7 +28,7 @@ pub(super) async fn run_quorum(
 ) -> anyhow::Result<RunData> {
     let experiment = &job.experiment.at(quorum);
     turn.may_start(cancel).await?;
-    let bar = Bar::new(quorum, u64::from(experiment.workload.writes.get()));
+    let bar = Bar::new(quorum, u64::from(experiment.workload.writes.get()), job.probe.clone());
     let run = match backend.is_virtual_time() {
         true => simulated(&job.name, experiment, quorum, bar, cancel).await,
         false => on_cluster(job, quorum, backend, bar, turn, cancel).await,

@@ -1,5 +1,7 @@
 //! Describes the settings of an exploration, and groups its points by the settings that vary.
 
+use std::path::Path;
+
 use crate::{PointConditions, PointRow};
 use labctl_core::config::KeyOrder;
 use labctl_core::suggestion::Suggestion;
@@ -98,7 +100,7 @@ pub(super) fn subtitle(points: &[PointRow]) -> String {
 }
 
 /// The command that reproduces these points.
-pub(super) fn command(points: &[PointRow]) -> String {
+pub(super) fn command(points: &[PointRow], config: Option<&Path>) -> String {
     let Some(first) = points.first().map(|point| &point.conditions) else {
         return String::new();
     };
@@ -127,6 +129,7 @@ pub(super) fn command(points: &[PointRow]) -> String {
         .option("--pacing", comma_separated(points, |c| c.pacing.to_string()))
         .option("--seed", first.seed)
         .option("--seeds", first.seeds)
+        .optional("--config", config.map(Path::display))
         .to_string()
 }
 

@@ -45,16 +45,21 @@ pub struct ExplorationFiles {
 /// # Errors
 /// As [`write_report`].
 pub fn write_exploration(points: &[PointRow], folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    Ok(write_report(points, folder)?.written)
+    Ok(write_report(points, folder, None)?.written)
 }
 
-/// Writes the report on these points into `folder`.
+/// Writes the report on these points into `folder`. `config` is the file that defines the experiment, unless it is the
+/// default file.
 ///
 /// # Errors
 /// If rendering or writing fails. Each file is then either complete or unchanged.
-pub fn write_report(points: &[PointRow], folder: &Path) -> Result<ExplorationFiles, ReportError> {
+pub fn write_report(
+    points: &[PointRow],
+    folder: &Path,
+    config: Option<&Path>,
+) -> Result<ExplorationFiles, ReportError> {
     let mut figures = Figures::default();
-    let document = document(points, &mut figures)?;
+    let document = document(points, config, &mut figures)?;
     let (html, markdown) = (page::html(&document)?, page::markdown(&document)?);
     let pictures = figures.draw()?;
     let texts = [("report.html", html.as_bytes()), ("report.md", markdown.as_bytes())];
@@ -65,7 +70,7 @@ pub fn write_report(points: &[PointRow], folder: &Path) -> Result<ExplorationFil
 }
 
 /// Builds the document, and adds its plots to `figures`.
-fn document(points: &[PointRow], figures: &mut Figures) -> Result<Document, ReportError> {
+fn document(points: &[PointRow], config: Option<&Path>, figures: &mut Figures) -> Result<Document, ReportError> {
     let mut draw = |measure: &Measure| figure(measure, points, figures);
     let sections = vec![
         section("latency", "Write latency", vec![draw(&LATENCY)?]),
@@ -73,11 +78,7 @@ fn document(points: &[PointRow], figures: &mut Figures) -> Result<Document, Repo
         section("staleness", "Stale reads", vec![draw(&STALENESS)?, draw(&VISIBLE)?]),
         section("crash", "Writes lost in a leader crash", vec![draw(&CRASH)?, draw(&FAILOVER)?]),
         all_points(points),
-        section(
-            "reproduce",
-            "How to reproduce it",
-            vec![Block::Code { language: "sh", text: conditions::command(points) }],
-        ),
+        section("reproduce", "How to reproduce it", reproduction(points, config)),
     ];
     let runs: u64 = points.iter().map(|point| point.conditions.seeds).sum();
     let conditions = format!("{} of {}.", count(runs, "simulated run"), count(points.len() as u64, "point"));
@@ -90,6 +91,14 @@ fn document(points: &[PointRow], figures: &mut Figures) -> Result<Document, Repo
         sections,
         ..Document::default()
     })
+}
+
+/// The command that repeats the exploration. An absolute path is shortened, because it may identify the user.
+fn reproduction(points: &[PointRow], config: Option<&Path>) -> Vec<Block> {
+    let name = config.filter(|path| path.is_absolute()).and_then(Path::file_name).map(Path::new);
+    let place = name.map(|_| Block::paragraph("Run this command in the directory of the configuration file."));
+    let command = Block::Code { language: "sh", text: conditions::command(points, name.or(config)) };
+    place.into_iter().chain([command]).collect()
 }
 
 fn section(id: &'static str, heading: &'static str, blocks: Vec<Block>) -> Section {

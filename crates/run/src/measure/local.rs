@@ -81,7 +81,7 @@ impl MeasuredRun {
         progress: &dyn Progress,
         warn: fn(&str),
     ) -> anyhow::Result<Measurement> {
-        let Self { ref name, ref experiment, quorum, ref endpoints } = *self;
+        let Self { ref experiment, quorum, ref endpoints, .. } = *self;
         let clock = Clock::monotonic();
         let session = system.connect(endpoints, experiment, quorum, clock)?;
         tokio::select! {
@@ -99,7 +99,7 @@ impl MeasuredRun {
             stop_signal: nodes.first().map_or_else(StopRequest::default, |node| node.lifecycle.stop).signal,
             restart: system.capabilities().restart,
         };
-        let (gaps, watch) = (Gaps::default(), RunWatch::new(progress, name, quorum, warn));
+        let (gaps, watch) = (Gaps::default(), RunWatch::new(progress, quorum, warn));
         let recording = async {
             match experiment.backend.spans_machines() {
                 true => record_across_machines(session.as_ref(), experiment, &injector, &clock, &watch).await,

@@ -15,7 +15,6 @@ use crate::load::Progress;
 use crate::nodes::{SharedCluster, check_nodes};
 use crate::systems::Clock;
 use labctl_clusters::ClusterError;
-use labctl_core::config::ExperimentName;
 use labctl_core::data::{GapFacts, GapKind, LoadCost, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, Quorum, TimeSpan, ignore_poison};
 use labctl_core::platform;
@@ -31,20 +30,14 @@ pub(super) struct RunWatch<'a> {
     begun: Mutex<Option<CpuTime>>,
     cost: Mutex<Option<LoadCost>>,
     writes: AtomicU64,
-    experiment: &'a ExperimentName,
     quorum: Quorum,
     warn: fn(&str),
 }
 
 impl<'a> RunWatch<'a> {
-    pub(super) fn new(
-        watched: &'a dyn Progress,
-        experiment: &'a ExperimentName,
-        quorum: Quorum,
-        warn: fn(&str),
-    ) -> Self {
+    pub(super) fn new(watched: &'a dyn Progress, quorum: Quorum, warn: fn(&str)) -> Self {
         let (write_failed, begun, cost, writes) = Default::default();
-        Self { watched, write_failed, begun, cost, writes, experiment, quorum, warn }
+        Self { watched, write_failed, begun, cost, writes, quorum, warn }
     }
 
     /// The CPU cost of the workload, or `None` until the workload has finished.
@@ -82,9 +75,10 @@ impl Progress for RunWatch<'_> {
     fn followers_show_nothing(&self) {
         (self.warn)(&format!(
             "W = {}: the leader has the written data, but no follower has returned any key; the followers may \
-             lack the read endpoint or receive no replication. `labctl probe {}` shows their responses",
-            self.quorum, self.experiment
+             lack the read endpoint or receive no replication",
+            self.quorum
         ));
+        self.watched.followers_show_nothing();
     }
 
     fn load_ended(&self) {
@@ -244,8 +238,7 @@ mod tests {
             fn write_done(&self, _: &WriteRow) {}
             fn settling(&self, _: u64) {}
         }
-        let name = "quorum".parse().unwrap();
-        let metered = RunWatch::new(&Unwatched, &name, Quorum::constant(1), |_| {});
+        let metered = RunWatch::new(&Unwatched, Quorum::constant(1), |_| {});
         assert_eq!(metered.cost(), None);
         metered.load_begins();
         let used = CpuTime::now().own;
