@@ -62,6 +62,9 @@ pub(super) fn presentation(options: &ReportOptions) -> anyhow::Result<Presentati
         if lines.is_empty() { options.author.clone() } else { Some(lines.join("\n").trim().to_owned()) };
     if let Some(dir) = &options.templates {
         presentation.templates = Templates::load(dir).with_context(|| format!("--templates {}", dir.display()))?;
+        for name in presentation.templates.unused_files(dir) {
+            note!("{} is ignored: no built-in template has this name, and none includes it", dir.join(name).display());
+        }
     }
     Ok(presentation)
 }

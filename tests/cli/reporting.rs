@@ -43,3 +43,15 @@ fn assert_cover(lab: &Lab, flags: &[&str], expected: &[&str]) {
     let report = lab.read("report/report.md");
     assert!(expected.iter().all(|text| report.contains(text)), "{flags:?}: {report:.200}");
 }
+
+#[test]
+fn a_misnamed_template_is_reported() {
+    let lab = Lab::new(SMALL);
+    std::fs::create_dir_all(lab.path("mine/sections")).unwrap();
+    for name in ["report.css", "README.md", "reprot.html", "sections/conclusion.md.txt", "sections/extra.md"] {
+        std::fs::write(lab.path("mine").join(name), "text").unwrap();
+    }
+    let ended = lab.ok(&["run", "1", "--backend", "sim", "--templates", "mine"]);
+    assert_eq!(ended.stderr.matches("is ignored").count(), 3, "{}", ended.stderr);
+    assert!(ended.stderr.contains("mine/reprot.html is ignored"), "{}", ended.stderr);
+}

@@ -58,6 +58,22 @@ impl Templates {
         Ok(templates)
     }
 
+    /// The files in `dir` that look like templates but have no effect, probably because they are misnamed.
+    pub fn unused_files(&self, dir: &Path) -> Vec<String> {
+        let mut names = file_names(dir).unwrap_or_default();
+        let sections = file_names(&dir.join("sections")).unwrap_or_default();
+        names.extend(sections.iter().map(|name| format!("sections/{name}")));
+        names.retain(|name| looks_like_template(name) && !self.uses(name));
+        names.sort();
+        names
+    }
+
+    /// Whether a file replaces a built-in template, or another template includes it.
+    fn uses(&self, name: &str) -> bool {
+        BUILT_IN.iter().any(|(built_in, _)| *built_in == name)
+            || self.0.contains_key(name) && self.0.values().any(|text| text.contains(name))
+    }
+
     pub(crate) fn style(&self) -> &str {
         &self.0[STYLE]
     }
@@ -86,6 +102,12 @@ impl Templates {
 /// Keeps an interpolated value on one line, so that text from a measured system cannot start a heading or a directive.
 fn single_line(text: &str, output: &mut dyn Write) -> io::Result<()> {
     output.write_all(text.replace(char::is_control, " ").as_bytes())
+}
+
+fn looks_like_template(path: &str) -> bool {
+    let name = path.rsplit('/').next().unwrap_or(path).to_lowercase();
+    let has_extension = name.split('.').skip(1).any(|part| ["md", "html", "htm", "css", "tera"].contains(&part));
+    has_extension && !name.starts_with('.') && !name.ends_with('~') && name != "readme.md"
 }
 
 fn file_names(dir: &Path) -> Result<Vec<String>, ReportError> {
