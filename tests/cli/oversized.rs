@@ -24,6 +24,16 @@ fn a_workload_that_exceeds_the_memory_limit_is_refused() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_history_that_exceeds_the_memory_limit_is_refused() {
+    let lab = Lab::new(SMALL);
+    File::create(lab.path("history.csv")).unwrap().set_len(2 << 30).unwrap();
+    let ended = lab.shell("ulimit -v 6000000; labctl check-history history.csv");
+    assert_eq!(ended.code, Some(5), "{ended:?}");
+    assert!(ended.stderr.contains("needs about 8192 MiB of memory"), "{ended:?}");
+}
+
+#[test]
 fn an_oversized_file_in_a_run_is_refused() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--backend", "sim", "--no-report"]);

@@ -109,6 +109,11 @@ pub enum LimitError {
     )]
     TooManyWrites { writes: u32, needed_mib: u64, free_mib: u64 },
     #[error(
+        "this file needs about {needed_mib} MiB of memory, but only {free_mib} MiB are available; split it by key, or \
+         use a larger machine"
+    )]
+    FileTooLarge { needed_mib: u64, free_mib: u64 },
+    #[error(
         "{who}: {what}: the run is not saved, because reaching this resource limit invalidates the measurement; raise \
          the limit or reduce the workload"
     )]
@@ -151,6 +156,15 @@ pub fn check_workload(experiment: &Experiment) -> Result<(), LimitError> {
     let (writes, needed_mib) = (experiment.workload.writes.get(), workload_mib(experiment));
     match usable_memory_mib() {
         Some(free_mib) if needed_mib > free_mib => Err(LimitError::TooManyWrites { writes, needed_mib, free_mib }),
+        _ => Ok(()),
+    }
+}
+
+/// Rejects a file whose contents would need more than the available memory.
+pub fn check_file_memory(needed_bytes: u64) -> Result<(), LimitError> {
+    let needed_mib = needed_bytes / MIB;
+    match usable_memory_mib() {
+        Some(free_mib) if needed_mib > free_mib => Err(LimitError::FileTooLarge { needed_mib, free_mib }),
         _ => Ok(()),
     }
 }

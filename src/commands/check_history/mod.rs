@@ -7,8 +7,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use labctl_core::input::{excerpt, read_history};
+use labctl_core::input::{MAX_HISTORY_BYTES, excerpt, read_history};
 use labctl_history::{Analysis, Example, Guarantee, History, Options, Timeline, check_with, jepsen};
+use labctl_run::machine;
 use rustix::time::{ClockId, clock_gettime};
 use serde::Serialize;
 
@@ -102,6 +103,7 @@ fn analyse(file: &Path, args: &CheckHistory) -> anyhow::Result<Analysis> {
 }
 
 fn load(file: &Path, args: &CheckHistory) -> anyhow::Result<History> {
+    machine::check_file_memory(memory_needed(file))?;
     let mut history = read_history(file)?;
     if let Some(initial) = &args.initial {
         history.set_initial(initial).context("--initial")?;
@@ -113,6 +115,14 @@ fn load(file: &Path, args: &CheckHistory) -> anyhow::Result<History> {
         anyhow::bail!("--key: no operation has the key `{}`; the first key is `{example}`", excerpt(key));
     }
     Ok(history)
+}
+
+/// Estimates the memory of a check. A table is more compact than Jepsen's events, so it needs more memory per byte.
+/// The estimate is 0 for a pipe, and for a file that will be refused for its size.
+fn memory_needed(file: &Path) -> u64 {
+    let is_table = file.extension().is_some_and(|extension| extension == "csv" || extension == "tsv");
+    let bytes = file.metadata().map(|metadata| metadata.len()).ok().filter(|bytes| *bytes <= MAX_HISTORY_BYTES);
+    bytes.unwrap_or(0) * if is_table { 4 } else { 2 }
 }
 
 fn cpu_time() -> Duration {

@@ -9,7 +9,8 @@ use super::decoder::Decoder;
 use super::file::{MIB, open};
 use super::table::{Header, Row, Table, TableError};
 
-const MAX_BYTES: u64 = 2_048 * MIB;
+/// The size limit of a history file.
+pub const MAX_HISTORY_BYTES: u64 = 2_048 * MIB;
 /// The header of a table must be within this many leading bytes.
 const PREVIEW_BYTES: u64 = MIB / 8;
 /// The first bytes of a compressed file, and the program that reads it.
@@ -39,7 +40,7 @@ pub enum HistoryFileError {
 /// If the file is unreadable, too large, empty or not a valid history.
 pub fn read_history(path: &Path) -> Result<History, HistoryFileError> {
     let mut file: Box<dyn Read> =
-        if path == Path::new("-") { Box::new(io::stdin()) } else { Box::new(open(path, MAX_BYTES)?) };
+        if path == Path::new("-") { Box::new(io::stdin()) } else { Box::new(open(path, MAX_HISTORY_BYTES)?) };
     let mut preview = Vec::new();
     file.by_ref().take(PREVIEW_BYTES).read_to_end(&mut preview)?;
     if let Some((_, program)) = COMPRESSORS.iter().find(|(magic, _)| preview.starts_with(magic)) {
@@ -47,10 +48,10 @@ pub fn read_history(path: &Path) -> Result<History, HistoryFileError> {
         return Err(io::Error::new(io::ErrorKind::InvalidData, message).into());
     }
     let source = preview.as_slice().chain(file);
-    let history = if find_header(&mut Table::from_reader(preview.as_slice(), MAX_BYTES)?).is_some() {
-        read_table(Table::from_reader(source, MAX_BYTES)?)?
+    let history = if find_header(&mut Table::from_reader(preview.as_slice(), MAX_HISTORY_BYTES)?).is_some() {
+        read_table(Table::from_reader(source, MAX_HISTORY_BYTES)?)?
     } else {
-        read_events(&io::read_to_string(Decoder::new(source, MAX_BYTES))?)?
+        read_events(&io::read_to_string(Decoder::new(source, MAX_HISTORY_BYTES))?)?
     };
     if history.operations().len() == 0 { Err(HistoryFileError::Empty) } else { Ok(history) }
 }
