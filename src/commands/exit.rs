@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::io;
 
-use labctl_run::machine::LimitError;
+use labctl_run::machine::{LimitError, MemoryError};
 use rustix::io::Errno;
 
 use super::output::redacted;
@@ -60,7 +60,7 @@ fn is_resource_failure(error: &(dyn Error + 'static)) -> bool {
     if let Some(error) = error.downcast_ref::<csv::Error>() {
         return matches!(error.kind(), csv::ErrorKind::Io(error) if is_machine_kind(error));
     }
-    error.is::<LimitError>()
+    error.is::<LimitError>() || error.is::<MemoryError>()
 }
 
 fn is_machine_kind(error: &io::Error) -> bool {

@@ -104,6 +104,17 @@ pub enum LimitError {
     )]
     TooLittleMemory { nodes: usize, needed_mib: u64, free_mib: u64 },
     #[error(
+        "{who}: {what}: the run is not saved, because reaching this resource limit invalidates the measurement; raise \
+         the limit or reduce the workload"
+    )]
+    Met { who: String, what: String },
+}
+
+/// Work that is refused because it cannot fit in memory.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum MemoryError {
+    #[error(
         "{writes} writes need about {needed_mib} MiB of memory, but only {free_mib} MiB are available; reduce `writes` \
          or `followers`"
     )]
@@ -113,11 +124,6 @@ pub enum LimitError {
          use a larger machine"
     )]
     FileTooLarge { needed_mib: u64, free_mib: u64 },
-    #[error(
-        "{who}: {what}: the run is not saved, because reaching this resource limit invalidates the measurement; raise \
-         the limit or reduce the workload"
-    )]
-    Met { who: String, what: String },
 }
 
 /// Raises the soft limit on open files as far as possible. Child processes inherit the limit. [`check_open_files`]
@@ -152,19 +158,19 @@ pub fn check_memory(nodes: &[NodeSpec]) -> Result<(), LimitError> {
 }
 
 /// Rejects a workload whose records cannot fit in memory.
-pub fn check_workload(experiment: &Experiment) -> Result<(), LimitError> {
+pub fn check_workload(experiment: &Experiment) -> Result<(), MemoryError> {
     let (writes, needed_mib) = (experiment.workload.writes.get(), workload_mib(experiment));
     match usable_memory_mib() {
-        Some(free_mib) if needed_mib > free_mib => Err(LimitError::TooManyWrites { writes, needed_mib, free_mib }),
+        Some(free_mib) if needed_mib > free_mib => Err(MemoryError::TooManyWrites { writes, needed_mib, free_mib }),
         _ => Ok(()),
     }
 }
 
 /// Rejects a file whose contents would need more than the available memory.
-pub fn check_file_memory(needed_bytes: u64) -> Result<(), LimitError> {
+pub fn check_file_memory(needed_bytes: u64) -> Result<(), MemoryError> {
     let needed_mib = needed_bytes / MIB;
     match usable_memory_mib() {
-        Some(free_mib) if needed_mib > free_mib => Err(LimitError::FileTooLarge { needed_mib, free_mib }),
+        Some(free_mib) if needed_mib > free_mib => Err(MemoryError::FileTooLarge { needed_mib, free_mib }),
         _ => Ok(()),
     }
 }
