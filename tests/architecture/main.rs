@@ -4,6 +4,7 @@
 #![expect(clippy::expect_used, clippy::panic, reason = "a test may panic")]
 
 mod cycles;
+mod enumerations;
 mod sources;
 
 use std::fs;
