@@ -51,7 +51,7 @@ fn a_misnamed_template_is_reported() {
     for name in ["report.css", "README.md", "reprot.html", "sections/conclusion.md.txt", "sections/extra.md"] {
         std::fs::write(lab.path("mine").join(name), "text").unwrap();
     }
-    let ended = lab.ok(&["run", "1", "--backend", "sim", "--templates", "mine"]);
+    let ended = lab.run(&["run", "1", "--backend", "sim", "--templates", "mine"]);
     assert_eq!(ended.stderr.matches("is ignored").count(), 3, "{}", ended.stderr);
     assert!(ended.stderr.contains("mine/reprot.html is ignored"), "{}", ended.stderr);
 }
