@@ -8,7 +8,7 @@ inputs:
     description: The experiment to measure. If omitted, the default experiment is measured.
     default: ""
   folder:
-    description: The directory that contains experiments.toml. The action fails if the file is missing.
+    description: The directory that contains the Compose file or experiments.toml.
     default: .
   version:
     description: The release tag of labctl to use. Defaults to the version of this action.

@@ -12,8 +12,8 @@ use serde_json::Value;
 use crate::discovery::repository;
 use crate::python_node::build_base_image;
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
-const CONFIG: &str = r#"
+pub(crate) const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+pub(crate) const CONFIG: &str = r#"
 schema = 1
 default = "kv"
 [experiment.kv]
@@ -29,7 +29,7 @@ start.command = ["python3", "node.py", "{port}"]
 "#;
 
 /// Creates a submission with the faults that `mode` selects in `wrong_node.py`.
-fn submit(lab: &Lab, folder: &str, mode: &str) {
+pub(crate) fn submit(lab: &Lab, folder: &str, mode: &str) {
     require::python();
     let folder = lab.path(folder);
     fs::create_dir_all(&folder).unwrap();
@@ -40,11 +40,11 @@ fn submit(lab: &Lab, folder: &str, mode: &str) {
         .unwrap();
 }
 
-fn conformance(lab: &Lab, arguments: &str) -> Ended {
+pub(crate) fn conformance(lab: &Lab, arguments: &str) -> Ended {
     lab.run_cleanly(&["conformance", "--seed", "1"].into_iter().chain(arguments.split(' ')).collect::<Vec<_>>())
 }
 
-fn json(lab: &Lab, file: &str) -> Value {
+pub(crate) fn json(lab: &Lab, file: &str) -> Value {
     serde_json::from_str(&lab.read(file)).unwrap()
 }
 
@@ -61,8 +61,8 @@ fn assert_grades(lab: &Lab, row_starts: &[&str]) {
     assert!(grades.lines().skip(1).zip(row_starts).all(|(row, start)| row.starts_with(start)), "{grades}");
 }
 
-/// Runs a platform's script with labctl and the lab's `bin` directory on the `PATH`.
-fn shell(lab: &Lab, script: &str) -> Ended {
+/// Runs a script with labctl and the lab's `bin` directory on the `PATH`.
+pub(crate) fn shell(lab: &Lab, script: &str) -> Ended {
     let (labctl, inherited) = (Path::new(program::labctl()), std::env::var("PATH").unwrap());
     let path = format!("{}:{}:{inherited}", lab.path("bin").display(), labctl.parent().unwrap().display());
     let mut bash = Command::new("bash");
@@ -70,7 +70,7 @@ fn shell(lab: &Lab, script: &str) -> Ended {
     bash.env("GITHUB_STEP_SUMMARY", lab.path("summary.md")).output().unwrap().into()
 }
 
-fn fake_program(lab: &Lab, name: &str, script: &str) {
+pub(crate) fn fake_program(lab: &Lab, name: &str, script: &str) {
     let path = lab.path("bin").join(name);
     fs::create_dir_all(lab.path("bin")).unwrap();
     fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
@@ -78,66 +78,9 @@ fn fake_program(lab: &Lab, name: &str, script: &str) {
 }
 
 #[test]
-#[ignore = "needs python"]
-fn gradescope_gives_full_marks_to_a_node_that_rejects_an_impossible_quorum_at_startup() {
-    let lab = Lab::new(CONFIG);
-    submit(&lab, "submission/lab-main", "validates-w");
-    let script = "mkdir source results; mv experiments.toml source; cp \"$ROOT\"/examples/grading/run_autograder .; ./run_autograder";
-    let ended = shell(&lab, script);
-    assert_eq!(ended.code, Some(0), "{ended:?}");
-    assert_eq!(json(&lab, "results/results.json")["score"], 100, "{}", ended.stdout);
-}
-
-#[test]
-#[ignore = "needs python"]
-fn vpl_scales_the_grade_of_a_node_with_two_faults() {
-    let lab = Lab::new(CONFIG);
-    submit(&lab, "", "one-or-all,any-role");
-    fs::write(lab.path("vpl_environment.sh"), "export VPL_GRADEMAX='10.00000' VPL_MAXTIME=480\n").unwrap();
-    let ended = shell(&lab, "\"$ROOT\"/examples/grading/vpl_evaluate.sh; rm vpl_environment.sh; ./vpl_execution");
-    assert!(ended.stdout.ends_with("\nGrade :=>> 7.7\n"), "{ended:?}");
-    assert!(lab.read("vpl_execution").contains("--deadline 420s"));
-    for feedback in ["at W = 2, with f2, f3 paused", "--only one-leader"] {
-        assert!(ended.stdout.contains(feedback), "{}", ended.stdout);
-    }
-}
-
-#[test]
-fn the_action_fails_without_a_valid_configuration_or_a_node() {
-    let lab = Lab::new("not TOML");
-    let judge = || shell(&lab, "\"$ROOT\"/scripts/judge-node '' ''");
-    assert_eq!(judge().code, Some(2));
-    lab.edit("experiments.toml", |_| CONFIG.replace("python3", "./missing"));
-    assert_eq!(judge().code, Some(1));
-    assert!(lab.read("summary.md").starts_with("## kv: fails, 0 of 100 points"));
-    fs::copy(format!("{ROOT}/experiments.toml"), lab.path("experiments.toml")).unwrap();
-    let built_in = judge();
-    assert!(built_in.code == Some(2) && built_in.stderr.contains("not the submitted code"), "{built_in:?}");
-    fs::remove_file(lab.path("experiments.toml")).unwrap();
-    for ended in [judge(), conformance(&lab, "--in .")] {
-        assert!(ended.code == Some(2) && ended.stderr.contains("labctl init"), "{ended:?}");
-    }
-}
-
-#[test]
 fn a_node_that_does_not_start_fails_even_if_only_advisory_checks_are_selected() {
     let ended = conformance(&Lab::new(&CONFIG.replace("python3", "./missing")), "--only values");
     assert!(ended.code == Some(1) && ended.stdout.contains("kv: fails, 0 of 1 checks passed"), "{ended:?}");
-}
-
-#[test]
-fn the_action_downloads_its_own_version() {
-    let lab = Lab::new("");
-    fake_program(&lab, "gh", "echo \"$3\"; exit 1");
-    let action = fs::read_to_string(format!("{ROOT}/action.yml")).unwrap();
-    let step = action.split("run: |").nth(1).unwrap().split("- name:").next().unwrap();
-    let own_version = concat!("v", env!("CARGO_PKG_VERSION"));
-    for (input, reference, expected) in
-        [("v7.0.0", "v8.0.0", "v7.0.0"), ("", "v8.0.0", "v8.0.0"), ("", "main", own_version)]
-    {
-        let variables = format!("VERSION={input} ACTION_REF={reference} RUNNER_TEMP=$PWD GITHUB_ACTION_PATH=$ROOT");
-        assert_eq!(shell(&lab, &format!("{variables}\n{step}")).stdout.trim(), expected);
-    }
 }
 
 #[test]

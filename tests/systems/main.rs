@@ -21,6 +21,7 @@ mod http_containers;
 mod kills;
 mod mongodb;
 mod own_node_page;
+mod platforms;
 mod polling;
 mod postgres;
 mod postgres_compose;
