@@ -1,11 +1,20 @@
 //! The node's time source, which is either real or virtual.
 
-use std::future::Future;
+use std::convert::Infallible;
+use std::future::pending;
+use std::io;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
+use futures_util::future::Either;
+use pin_project_lite::pin_project;
 use rustix::time::{ClockId, clock_gettime};
+use tokio::task::coop::unconstrained;
 use tokio::time::Instant;
 use tokio::time::error::Elapsed;
+
+use crate::virtual_time::{self, Alarm};
 
 /// The maximum injected delay or timeout. One hour in microseconds fits in a `u32`.
 pub const MAX_DURATION: Duration = Duration::from_secs(3_600);
@@ -16,10 +25,10 @@ pub fn elapsed_us(from_us: u64, to_us: u64) -> u32 {
     u32::try_from(to_us.saturating_sub(from_us)).unwrap_or(u32::MAX)
 }
 
-/// A monotonic microsecond clock, backed by system time or by Tokio's time, which can be paused.
+/// A monotonic microsecond clock, backed by system time, by virtual time or by Tokio's time, which tests can pause.
 ///
-/// The node sleeps through this clock, which keeps injected delays precise in real time and lets a simulation stretch
-/// time. Tokio's timers have a resolution of 1 ms, so a stretch of 1000 gives this clock a resolution of 1 µs.
+/// The node sleeps through this clock, which keeps injected delays precise in real time and lets a simulation run the
+/// same code.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock {
     origin: Instant,
@@ -32,6 +41,8 @@ pub struct Clock {
 enum TimerKind {
     /// A high-resolution system timer; see [`sleep_exactly`].
     Exact,
+    /// See [`Clock::simulate`].
+    Virtual,
     /// Tokio's timer. One unit of this clock lasts `stretch` units of Tokio time.
     Tokio { stretch: u32 },
 }
@@ -46,14 +57,24 @@ impl Clock {
         Self { origin: Instant::now(), base_us: now.as_micros() as u64, timer: TimerKind::Exact }
     }
 
-    /// Returns a clock that starts at zero. All nodes of a simulation share one such clock.
+    /// Runs `work` on this thread in virtual time: its clock stands still while any task can run, and then jumps to the
+    /// next deadline. The clock is valid only within this call. Tasks that are still running at the end are dropped.
+    ///
+    /// # Errors
+    /// If the Tokio runtime cannot be created.
+    pub fn simulate<F: Future>(work: impl FnOnce(Self) -> F) -> io::Result<F::Output> {
+        virtual_time::block_on(async { work(Self { timer: TimerKind::Virtual, ..Self::at_zero() }).await })
+    }
+
+    /// Returns a clock that starts at zero and follows Tokio's time.
     pub fn at_zero() -> Self {
         Self { origin: Instant::now(), base_us: 0, timer: TimerKind::Tokio { stretch: 1 } }
     }
 
     /// Slows the clock so that one unit lasts `stretch` units of Tokio time.
     ///
-    /// This is useful only while Tokio's clock is paused. A stretch of 0 is treated as 1.
+    /// This is useful only while Tokio's clock is paused: a stretch of 1000 gives its timers a resolution of 1 µs. A
+    /// stretch of 0 is treated as 1.
     #[must_use]
     pub fn stretched(self, stretch: u32) -> Self {
         let stretch = stretch.max(1);
@@ -62,6 +83,9 @@ impl Clock {
 
     /// Returns the current time in microseconds.
     pub fn now_us(&self) -> u64 {
+        if matches!(self.timer, TimerKind::Virtual) {
+            return virtual_time::now_us();
+        }
         let elapsed = self.origin.elapsed().as_micros() / u128::from(self.stretch());
         // A `u64` of microseconds covers more than 500,000 years.
         self.base_us + elapsed as u64
@@ -75,6 +99,7 @@ impl Clock {
             // Tokio would round a zero delay up to the next millisecond.
             _ if delay.is_zero() => {}
             TimerKind::Exact => sleep_exactly(delay).await,
+            TimerKind::Virtual => Alarm::after(delay).await,
             TimerKind::Tokio { stretch } => tokio::time::sleep(delay.saturating_mul(stretch)).await,
         }
     }
@@ -90,13 +115,47 @@ impl Clock {
     /// Returns [`Elapsed`] and drops the future if `limit` expires first.
     pub fn timeout<F: Future>(&self, limit: Duration, future: F) -> impl Future<Output = Result<F::Output, Elapsed>> {
         // An `async fn` would reserve space for the future twice.
-        tokio::time::timeout(limit.saturating_mul(self.stretch()), future)
+        Timeout { future, expiry: unconstrained(self.expiry(limit)) }
+    }
+
+    /// Fails when `limit` has passed. The error is Tokio's, which only a Tokio timeout can create.
+    fn expiry(&self, limit: Duration) -> impl Future<Output = Result<Infallible, Elapsed>> + use<> {
+        if !matches!(self.timer, TimerKind::Virtual) {
+            return Either::Left(tokio::time::timeout(limit.saturating_mul(self.stretch()), pending()));
+        }
+        let alarm = Alarm::after(limit);
+        Either::Right(async {
+            alarm.await;
+            tokio::time::timeout(Duration::ZERO, pending()).await
+        })
     }
 
     fn stretch(&self) -> u32 {
         match self.timer {
-            TimerKind::Exact => 1,
+            TimerKind::Exact | TimerKind::Virtual => 1,
             TimerKind::Tokio { stretch } => stretch,
+        }
+    }
+}
+
+pin_project! {
+    /// The future of [`Clock::timeout`].
+    struct Timeout<F, E> {
+        #[pin]
+        future: F,
+        #[pin]
+        expiry: E,
+    }
+}
+
+impl<F: Future, E: Future<Output = Result<Infallible, Elapsed>>> Future for Timeout<F, E> {
+    type Output = Result<F::Output, Elapsed>;
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        let this = self.project();
+        match this.future.poll(cx) {
+            Poll::Ready(output) => Poll::Ready(Ok(output)),
+            Poll::Pending => this.expiry.poll(cx).map_ok(|never| match never {}),
         }
     }
 }

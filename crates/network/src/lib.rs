@@ -13,6 +13,7 @@ pub mod limits;
 pub mod proxy;
 pub mod replication;
 pub mod variables;
+mod virtual_time;
 
 /// Recovery from lock poisoning.
 pub mod poison {

@@ -4,7 +4,6 @@ use std::io::{self, Write};
 use std::sync::{Arc, Mutex};
 
 use labctl_network::clock::Clock;
-use tokio::runtime::Builder;
 use tokio_util::sync::CancellationToken;
 use tracing::subscriber::with_default;
 
@@ -14,16 +13,9 @@ use crate::systems::labnode::{Client, LabSession};
 use labctl_core::config::Experiment;
 use labctl_core::model::ignore_poison;
 
-/// The ratio of Tokio time to virtual time. It gives Tokio's millisecond timers microsecond resolution, so that delays
-/// are not rounded.
-const STRETCH: u32 = 1_000;
-
-/// Runs a future to completion on this thread. The clock is paused while any task is runnable and then jumps to the
-/// next deadline. Tasks that are still running at the end are dropped.
+/// Runs a future to completion on this thread; see [`Clock::simulate`].
 pub(super) fn in_virtual_time<F: Future>(work: impl FnOnce(Clock) -> F) -> Result<F::Output, SimError> {
-    let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
-    let runtime = runtime.map_err(SimError::Runtime)?;
-    Ok(runtime.block_on(async { work(Clock::at_zero().stretched(STRETCH)).await }))
+    Clock::simulate(work).map_err(SimError::Runtime)
 }
 
 /// Records a run through a client, unless it is cancelled.
