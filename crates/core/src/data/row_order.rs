@@ -7,12 +7,12 @@ impl RunData {
         self.writes.sort_by_key(|row| row.write);
         self.reads.sort_by_key(|row| (row.read, row.node));
         self.history.rows.sort_by_key(|row| (row.start_us, row.session));
-        if !self.replication.iter().is_sorted_by_key(|row| (row.write, row.follower)) {
+        if !self.replication.is_sorted_by_key(|row| (row.write, row.follower)) {
             self.replication = self.replication.sorted_by_key(|row| (row.write, row.follower, row.version)).collect();
         }
         // Only the file's order shows which of two events in one microsecond came first, so a chronological file is
         // left as it is. Otherwise, simultaneous events are given an order in which they could have happened.
-        if !self.arrivals.iter().is_sorted_by_key(|row| (row.follower, row.at_us)) {
+        if !self.arrivals.is_sorted_by_key(|row| (row.follower, row.at_us)) {
             self.arrivals =
                 self.arrivals.sorted_by_key(|row| (row.follower, row.at_us, !row.applied, row.version)).collect();
         }

@@ -2,7 +2,9 @@
 
 use std::borrow::Borrow;
 use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::ops::Deref;
+use std::ptr;
 use std::sync::{LazyLock, Mutex};
 
 use hashbrown::{HashMap, HashSet};
@@ -10,7 +12,7 @@ use labctl_network::poison::ignore_poison;
 use serde::{Deserialize, Deserializer, Serialize};
 
 /// A key name, interned because a run has far fewer keys than rows. Interned names are never freed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[derive(Debug, Clone, Copy, Eq, PartialOrd, Ord, Serialize)]
 #[serde(transparent)]
 pub struct Key(&'static String);
 
@@ -20,6 +22,21 @@ impl Key {
     #[inline]
     pub fn as_str(self) -> &'static str {
         self.0
+    }
+}
+
+impl PartialEq for Key {
+    /// Equal keys share their text, so the addresses decide without reading it.
+    #[inline]
+    fn eq(&self, other: &Self) -> bool {
+        ptr::eq(self.0, other.0) || self.0 == other.0
+    }
+}
+
+impl Hash for Key {
+    #[inline]
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.as_str().hash(state);
     }
 }
 
@@ -72,6 +89,8 @@ impl From<String> for Key {
 #[derive(Debug, Clone, Default)]
 pub struct Keys {
     numbers: HashMap<Key, usize>,
+    /// The same numbers by the address of the key, which is cheaper to hash than its text.
+    by_address: HashMap<usize, usize>,
     by_number: Vec<Key>,
 }
 
@@ -86,6 +105,17 @@ impl Keys {
             let (key, number) = (Key::from(name), self.by_number.len());
             self.by_number.push(key);
             self.numbers.insert(key, number);
+            number
+        })
+    }
+
+    /// Like [`Self::number`], for a key that is already shared.
+    #[inline]
+    pub(super) fn number_of(&mut self, key: Key) -> usize {
+        let address = ptr::from_ref(key.0).addr();
+        self.by_address.get(&address).copied().unwrap_or_else(|| {
+            let number = self.number(&key);
+            self.by_address.insert(address, number);
             number
         })
     }

@@ -11,7 +11,7 @@ use std::ops::{Deref, DerefMut};
 use super::{Key, Keys, Micros, NodeId, ReplicationOutcome, TimeSpan, Version, WriteId};
 
 const BLOCK_ROWS: usize = 256;
-const WORD_BITS: usize = u64::BITS as usize;
+const WORD_BYTES: usize = size_of::<u64>();
 
 /// A value that can be encoded as a fixed number of integers.
 pub trait Pack: Copy {
@@ -24,6 +24,7 @@ pub trait Pack: Copy {
 macro_rules! pack_fields {
     ($row:ty: $($field:ident),+) => {
         impl $crate::model::Pack for $row {
+            #[inline]
             fn pack(self, keys: &mut $crate::model::Keys, numbers: &mut Vec<u64>) {
                 $($crate::model::Pack::pack(self.$field, keys, numbers);)+
             }
@@ -41,6 +42,7 @@ pub use pack_fields;
 macro_rules! pack_number {
     ($($type:ty: |$value:ident| $encode:expr, |$number:ident| $decode:expr;)+) => {
         $(impl Pack for $type {
+            #[inline]
             fn pack(self, _: &mut Keys, numbers: &mut Vec<u64>) {
                 let $value = self;
                 numbers.push($encode);
@@ -74,8 +76,9 @@ pack_number! {
 }
 
 impl Pack for Key {
+    #[inline]
     fn pack(self, keys: &mut Keys, numbers: &mut Vec<u64>) {
-        numbers.push(keys.number(&self) as u64);
+        numbers.push(keys.number_of(self) as u64);
     }
 
     #[inline(always)]
@@ -85,6 +88,7 @@ impl Pack for Key {
 }
 
 impl<T: Pack + Default> Pack for Option<T> {
+    #[inline]
     fn pack(self, keys: &mut Keys, numbers: &mut Vec<u64>) {
         self.is_some().pack(keys, numbers);
         self.unwrap_or_default().pack(keys, numbers);
@@ -108,59 +112,71 @@ pub struct Packed<T> {
 #[derive(Clone)]
 struct PackedBlock {
     columns: Box<[PackedColumn]>,
-    row_bits: usize,
-    /// The rows in sequence, followed by padding because reading a field always loads two words.
-    words: Box<[u64]>,
+    row_bytes: usize,
+    /// The rows, followed by padding that allows a whole word to be read at any field.
+    bytes: Box<[u8]>,
 }
 
+/// The position of a field within a row. Every field can be read with one unaligned load.
 #[derive(Clone, Copy)]
 struct PackedColumn {
+    /// The smallest value in the block. Rows store the difference from it.
     min: u64,
-    /// The bit offset of the field within a row.
-    offset: usize,
-    /// A bit mask as wide as the field.
     mask: u64,
+    byte: u32,
+    shift: u32,
 }
 
 impl PackedBlock {
     /// Packs the numbers of [`BLOCK_ROWS`] rows.
     fn new(numbers: &[u64]) -> Self {
-        let (width, mut row_bits) = (numbers.len() / BLOCK_ROWS, 0);
-        let column = |index: usize| {
-            let values = numbers[index..].iter().step_by(width);
-            let (min, max) = values.fold((u64::MAX, 0), |(min, max), value| (min.min(*value), max.max(*value)));
-            let (unused_bits, offset) = ((max - min).leading_zeros(), row_bits);
-            row_bits += WORD_BITS - unused_bits as usize;
-            PackedColumn { min, offset, mask: u64::MAX.unbounded_shr(unused_bits) }
-        };
-        let columns: Box<[PackedColumn]> = (0..width).map(column).collect();
-        let mut words = vec![0; BLOCK_ROWS * row_bits / WORD_BITS + 2];
-        for (row, values) in numbers.chunks(width).enumerate() {
-            for (column, value) in columns.iter().zip(values) {
-                let bit = row * row_bits + column.offset;
-                let word_pair = u128::from(value - column.min) << (bit % WORD_BITS);
-                words[bit / WORD_BITS] |= word_pair as u64;
-                words[bit / WORD_BITS + 1] |= (word_pair >> WORD_BITS) as u64;
+        let width = numbers.len() / BLOCK_ROWS;
+        let (columns, row_bytes) = layout(numbers, width);
+        let mut bytes = vec![0; BLOCK_ROWS * row_bytes + WORD_BYTES];
+        for (index, column) in columns.iter().enumerate().filter(|(_, column)| column.mask != 0) {
+            for row in 0..BLOCK_ROWS {
+                let field = (numbers[row * width + index] - column.min) << column.shift;
+                if let Some(word) = bytes[row * row_bytes + column.byte as usize..].first_chunk_mut() {
+                    *word = (u64::from_le_bytes(*word) | field).to_le_bytes();
+                }
             }
         }
-        Self { columns, row_bits, words: words.into() }
+        Self { columns, row_bytes, bytes: bytes.into() }
     }
 
+    /// This function cannot panic, so the compiler removes the reads of fields that a caller does not use.
     #[inline(always)]
     fn field(&self, row: usize, column: usize) -> u64 {
-        // Indexing is faster than `get` in unoptimized test builds, which call this millions of times.
-        if column >= self.columns.len() {
-            return 0;
-        }
-        let PackedColumn { min, offset, mask } = self.columns[column];
-        let bit = row * self.row_bits + offset;
-        let (low, high) = (bit / WORD_BITS, bit / WORD_BITS + 1);
-        if low >= self.words.len() || high >= self.words.len() {
-            return 0;
-        }
-        let word_pair = (self.words[high] as u128) << WORD_BITS | self.words[low] as u128;
-        min + ((word_pair >> (bit % WORD_BITS)) as u64 & mask)
+        let Some(column) = self.columns.get(column) else { return 0 };
+        let start = (row * self.row_bytes + column.byte as usize) as u32 as usize;
+        let Some(&[a, b, c, d, e, f, g, h]) = self.bytes.get(start..start + WORD_BYTES) else { return 0 };
+        column.min + (u64::from_le_bytes([a, b, c, d, e, f, g, h]) >> column.shift & column.mask)
     }
+}
+
+/// Gives each of `width` columns the bits that its range needs. Returns the columns and the bytes per row.
+fn layout(numbers: &[u64], width: usize) -> (Box<[PackedColumn]>, usize) {
+    let mut ranges = vec![(u64::MAX, 0); width];
+    for row in numbers.chunks_exact(width) {
+        for ((min, max), value) in ranges.iter_mut().zip(row) {
+            (*min, *max) = (*value.min(min), *value.max(max));
+        }
+    }
+    let (mut columns, mut offset) = (Vec::with_capacity(width), 0_u32);
+    for (min, max) in ranges {
+        let unused_bits = (max - min).leading_zeros();
+        if offset % 8 > unused_bits {
+            offset = offset.next_multiple_of(8);
+        }
+        columns.push(PackedColumn {
+            min,
+            mask: u64::MAX.unbounded_shr(unused_bits),
+            byte: offset / 8,
+            shift: offset % 8,
+        });
+        offset += u64::BITS - unused_bits;
+    }
+    (columns.into(), offset.div_ceil(8) as usize)
 }
 
 impl<T: Pack> Packed<T> {
@@ -175,7 +191,7 @@ impl<T: Pack> Packed<T> {
     pub fn push(&mut self, row: T) {
         self.rest.push(row);
         if self.rest.len() == BLOCK_ROWS {
-            let mut numbers = Vec::new();
+            let mut numbers = Vec::with_capacity(BLOCK_ROWS * size_of::<T>() / 4);
             self.rest.drain(..).for_each(|row| row.pack(&mut self.keys, &mut numbers));
             self.blocks.push(PackedBlock::new(&numbers));
         }
@@ -201,14 +217,28 @@ impl<T: Pack> Packed<T> {
         )
     }
 
+    /// The rows that meet a condition, with their indices. This is faster than filtering [`Self::iter`], because it
+    /// unpacks only the fields that the condition uses.
+    pub fn matching(&self, mut condition: impl FnMut(T) -> bool) -> impl Iterator<Item = (usize, T)> {
+        (0..self.len()).filter(move |index| condition(self.at(*index))).map(
+            #[inline(always)]
+            |index| (index, self.at(index)),
+        )
+    }
+
     /// Iterates over the rows in stable order of `key`. Does not allocate if they are already sorted.
     pub fn sorted_by_key<K: Ord>(&self, key: impl Fn(T) -> K) -> impl Iterator<Item = T> {
         let mut order: Vec<u32> = Vec::new();
-        if !self.iter().is_sorted_by_key(&key) {
+        if !self.is_sorted_by_key(&key) {
             order.extend((0..).take(self.len()));
             order.sort_by_key(|index| key(self.at(*index as usize)));
         }
         (0..self.len()).map(move |position| self.at(order.get(position).map_or(position, |index| *index as usize)))
+    }
+
+    /// Whether the rows are in ascending order of `key`.
+    pub fn is_sorted_by_key<K: Ord>(&self, key: impl Fn(T) -> K) -> bool {
+        (0..self.len()).is_sorted_by_key(|index| key(self.at(index)))
     }
 
     pub fn clear(&mut self) {
@@ -315,6 +345,6 @@ mod tests {
     fn fields_use_only_the_bits_needed_for_their_range() {
         let row = |i: u64| Row { number: (1 << 40) + i, key: "k".into(), at_us: Some((100 * i).into()) };
         let packed: Packed<Row> = (0..600).map(row).collect();
-        assert_eq!(packed.blocks.iter().map(|block| block.row_bits).collect::<Vec<_>>(), [8 + 15; 2]);
+        assert_eq!(packed.blocks.iter().map(|block| block.row_bytes).collect::<Vec<_>>(), [(8 + 15_usize).div_ceil(8); 2]);
     }
 }

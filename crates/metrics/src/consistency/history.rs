@@ -35,15 +35,15 @@ impl<'a> History<'a> {
         let writes = WrittenValues::new(run, dumps());
         let held = dumps().flat_map(|dump| &dump.store).filter_map(|(key, value)| writes.find(key, value));
         let held: HashMap<WriteId, Option<Version>> = held.map(|row| (row.write, row.version)).collect();
-        let traced = run.replication.iter().filter(|row| held.contains_key(&row.write));
-        let versions: HashMap<WriteId, Version> = traced.map(|row| (row.write, row.version)).collect();
+        let traced = run.replication.matching(|row| held.contains_key(&row.write));
+        let versions: HashMap<WriteId, Version> = traced.map(|(_, row)| (row.write, row.version)).collect();
         let numbered = dumps().flat_map(|dump| dump.versions.values()).map(|version| Version::new(*version));
         let known: HashSet<Version> =
             held.values().flatten().chain(versions.values()).copied().chain(numbered).collect();
-        let copies = run.replication.iter().filter(|row| known.contains(&row.version));
-        let arrivals = run.arrivals.iter().enumerate().filter(|(_, row)| known.contains(&row.version));
+        let copies = run.replication.matching(|row| known.contains(&row.version));
+        let arrivals = run.arrivals.matching(|row| known.contains(&row.version));
         Self {
-            replications: copies.map(|row| ((row.follower, row.version), row)).collect(),
+            replications: copies.map(|(_, row)| ((row.follower, row.version), row)).collect(),
             arrivals: arrivals
                 .map(|(index, row)| ((row.follower, row.key.as_str(), row.version), (index, row)))
                 .collect(),

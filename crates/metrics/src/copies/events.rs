@@ -1,7 +1,7 @@
 //! The input events and accumulated results of a replay.
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::binary_heap::{BinaryHeap, PeekMut};
 
 use crate::statistics::bounds::Bounds;
 use labctl_core::model::{Micros, Packed, pack_fields};
@@ -67,9 +67,13 @@ pub(crate) fn merged<T, K: Ord>(
     let first = streams.iter_mut().enumerate().filter_map(|(index, stream)| Some(entry(stream.peek()?, index)));
     let mut heap: BinaryHeap<_> = first.collect();
     std::iter::from_fn(move || {
-        let Reverse((_, index)) = heap.pop()?;
+        let mut earliest = heap.peek_mut()?;
+        let Reverse((_, index)) = *earliest;
         let item = streams[index].next();
-        heap.extend(streams[index].peek().map(|next| entry(next, index)));
+        match streams[index].peek() {
+            Some(next) => *earliest = entry(next, index),
+            None => drop(PeekMut::pop(earliest)),
+        }
         item
     })
 }

@@ -102,7 +102,11 @@ impl<'a> Copies<'a> {
     }
 
     fn by_traces(run: &'a RunData) -> Self {
-        let mut writes = writes_of(run, run.replication.iter().map(|row| (row.write, row.version)));
+        let mut writes = {
+            let lacks_versions = run.writes.iter().any(|row| row.version.is_none());
+            let traced = run.replication.iter().take_while(|_| lacks_versions);
+            writes_of(run, traced.map(|row| (row.write, row.version)))
+        };
         let terms = Terms::new(run);
         let mut by_key = by_version(&writes, &terms);
         let arrived = writes_of_arrivals(run, &terms, &mut writes, &mut by_key);
@@ -187,7 +191,7 @@ impl<'a> Copies<'a> {
             }
         };
         let mut by_ack_time: Vec<&WriteCopies<'_>> = self.writes.iter().collect();
-        by_ack_time.sort_by_key(|write| write.acknowledged_us());
+        by_ack_time.sort_by_cached_key(|write| write.acknowledged_us());
         streams.push(Box::new(by_ack_time.into_iter().filter_map(|write| {
             let (at_us, place) = write.acknowledged_us().zip(write.place())?;
             Some((at_us, Event::Acknowledge { key: place.key, place: place.place }))

@@ -115,13 +115,13 @@ impl<'a> TracedFollower<'a> {
         counted: &'a CountedAcks,
     ) -> Self {
         let (mut applied, mut first_us) = (Packed::default(), vec![None::<Micros>; writes]);
-        for (index, row) in run.arrivals.iter().enumerate().filter(|(_, row)| row.follower == node) {
+        for (index, row) in run.arrivals.matching(|row| row.follower == node) {
             let write = arrived.at(index);
             first_us[write] = Some(first_us[write].map_or(row.at_us, |at_us| at_us.min(row.at_us)));
             applied.extend(row.applied.then_some(Applied { write, at_us: row.at_us }));
         }
         let mut replications = RowIndex::up_to(writes);
-        for (index, row) in run.replication.iter().enumerate().filter(|(_, row)| row.follower == node) {
+        for (index, row) in run.replication.matching(|row| row.follower == node) {
             replications.insert(row.write.get(), index);
         }
         let [error, leader_error] = [node, NodeId::Leader].map(|node| run.manifest.clock_error(node));
@@ -145,6 +145,7 @@ impl<'a> TracedFollower<'a> {
     }
 
     /// The leader's record of replicating a write to this follower.
+    #[inline(always)]
     fn replication(&self, row: &WriteRow) -> Option<ReplicationRow> {
         Some(self.run.replication.at(self.replications.get(row.write.get())?))
     }

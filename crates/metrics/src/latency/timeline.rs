@@ -1,5 +1,7 @@
 //! The timeline of one write, from the client's request to its arrival at the last follower.
 
+use std::cmp::Reverse;
+
 use serde::Serialize;
 
 use crate::copies::{Arrival, Copies, ReplicationHistory};
@@ -68,18 +70,20 @@ pub struct FollowerLeg {
 pub fn write_lives(history: &ReplicationHistory<'_>) -> Vec<WriteTimeline> {
     let (run, copies) = (history.run, history.copies());
     let mut ok: Vec<&WriteRow> = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok).collect();
-    ok.sort_by_key(|row| (row.latency_us, row.write));
-    let median = ok.get(ok.len().saturating_sub(1) / 2);
-    let slowest = ok.last().map(|row| row.latency_us);
-    let worst = ok.iter().find(|row| Some(row.latency_us) == slowest);
+    let worst = ok.iter().copied().min_by_key(|row| (Reverse(row.latency_us), row.write));
+    let middle = ok.len().checked_sub(1).map(|last| last / 2);
+    let median = middle.map(|middle| *ok.select_nth_unstable_by_key(middle, |row| (row.latency_us, row.write)).1);
     let exemplars = [(Exemplar::Median, median), (Exemplar::Worst, worst)];
     exemplars.into_iter().filter_map(|(exemplar, row)| Some(timeline(run, copies, exemplar, row?))).collect()
 }
 
 fn timeline(run: &RunData, copies: &Copies<'_>, exemplar: Exemplar, row: &WriteRow) -> WriteTimeline {
-    let replications: Vec<ReplicationRow> = run.replication.iter().filter(|leg| leg.write == row.write).collect();
+    let replications: Vec<ReplicationRow> =
+        run.replication.matching(|leg| leg.write == row.write).map(|(_, leg)| leg).collect();
     let replicated = copies.writes.iter().find(|write| write.row.write == row.write);
     let version = replicated.and_then(|write| write.version);
+    let arrivals: Vec<ArrivalRow> =
+        run.arrivals.matching(|row| Some(row.version) == version).map(|(_, row)| row).collect();
     let quorum = run.manifest.quorum.get();
     let start_us = row.start_us;
     let mut acks_us: Vec<(Micros, NodeId)> =
@@ -94,10 +98,8 @@ fn timeline(run: &RunData, copies: &Copies<'_>, exemplar: Exemplar, row: &WriteR
         let arrival = replicated.and_then(|write| write.arrivals().nth(index)).unwrap_or(Arrival::NEVER);
         let exact_us = arrival.earliest_us.filter(|_| arrival.is_exact());
         let is_estimated = run.manifest.clocks.contains_key(&follower);
-        let is_arrival = |row: &ArrivalRow| {
-            row.follower == follower && Some(row.version) == version && (is_estimated || Some(row.at_us) == exact_us)
-        };
-        let traced = run.arrivals.iter().find(is_arrival);
+        let is_arrival = |row: &ArrivalRow| row.follower == follower && (is_estimated || Some(row.at_us) == exact_us);
+        let traced = arrivals.iter().copied().find(is_arrival);
         let (arrived_us, applied) = (exact_us.or(traced.map(|row| row.at_us)), traced.map(|row| row.applied));
         let since_start = |at_us: Micros| (at_us - start_us).as_ms();
         let ack_rank = rank(follower);

@@ -66,6 +66,8 @@ pub(super) struct RankedArrivals {
     followers: usize,
     /// Ascending.
     arrivals: Packed<RankedArrival>,
+    /// The number of arrivals at time 0.
+    at_ack: usize,
 }
 
 /// Arrivals are sorted in chunks of this size to limit the memory used by unpacked rows.
@@ -75,32 +77,48 @@ impl RankedArrivals {
     pub(super) fn new(leads: impl ExactSizeIterator<Item = Vec<Micros>>) -> Self {
         let (writes, mut followers) = (leads.len(), 0);
         let (mut sorted, mut unsorted) = (Vec::<Packed<RankedArrival>>::new(), Vec::new());
+        let mut arrivals = Packed::default();
         for (write, mut leads_us) in leads.enumerate() {
             followers = leads_us.len();
             leads_us.sort_unstable();
-            let arrived = (1..).zip(leads_us).filter(|(_, lead_us)| *lead_us != Micros::MAX);
-            unsorted.extend(arrived.map(|(reached, lead_us)| RankedArrival {
-                at_us: lead_us.since(Micros::ZERO),
-                write,
-                reached,
-            }));
+            for (reached, lead_us) in (1..).zip(leads_us).filter(|(_, lead_us)| *lead_us != Micros::MAX) {
+                let arrival = RankedArrival { at_us: lead_us.since(Micros::ZERO), write, reached };
+                // Arrivals before the acknowledgement come first, and are already in order.
+                if arrival.at_us == TimeSpan::ZERO { arrivals.push(arrival) } else { unsorted.push(arrival) }
+            }
             if unsorted.len() >= SORT_CHUNK || write + 1 == writes {
                 unsorted.sort_unstable();
                 sorted.push(unsorted.drain(..).collect());
             }
         }
-        Self { writes, followers, arrivals: merged(sorted.iter().map(Packed::iter), |arrival| arrival.at_us).collect() }
+        let at_ack = arrivals.len();
+        arrivals.extend(merged(sorted.iter().map(Packed::iter), |arrival| arrival.at_us));
+        Self { writes, followers, arrivals, at_ack }
     }
 
     /// The exact visibility over all choices of R followers. The fastest of R random followers is the j-th fastest of
     /// all N with probability C(N - j, R - 1) / C(N, R).
     pub(super) fn steps(&self, replicas: u32, is_identity: bool, are_dependent: Option<bool>) -> Steps {
+        self.first_steps(self.arrivals.len(), replicas, is_identity, are_dependent)
+    }
+
+    /// Like [`Self::steps`], but valid only at the time of the acknowledgement.
+    pub(super) fn step_at_ack(&self, replicas: u32, is_identity: bool) -> Steps {
+        self.first_steps(self.at_ack, replicas, is_identity, None)
+    }
+
+    fn first_steps(&self, count: usize, replicas: u32, is_identity: bool, are_dependent: Option<bool>) -> Steps {
         let n = self.followers as u64;
         let probabilities: Vec<f64> = (1..=n).map(|j| binomial(n - j, replicas - 1) / binomial(n, replicas)).collect();
         let gain = |RankedArrival { at_us, write, reached }| Gain { at_us, write, by: probabilities[reached - 1] };
         Steps {
             is_identity,
-            ..Steps::from_gains(self.writes, self.followers, self.arrivals.iter().map(gain), are_dependent)
+            ..Steps::from_gains(
+                self.writes,
+                self.followers,
+                (0..count).map(|index| gain(self.arrivals.at(index))),
+                are_dependent,
+            )
         }
     }
 }

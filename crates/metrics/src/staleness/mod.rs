@@ -146,16 +146,18 @@ impl ByKind {
         Self::Listed(steps.map(|(reader, replicas, steps)| ((reader, replicas), Rc::new(steps) as _)).collect())
     }
 
-    /// Skips the autocorrelation test unless `has_intervals` is set, because the test doubles the cost.
-    fn get(&self, kind: Kind, has_intervals: bool) -> Option<Rc<dyn Visible>> {
+    /// A kind of read that is not configured is reported only at the time of the acknowledgement, so the rest of its
+    /// function may be missing.
+    fn get(&self, kind: Kind, is_configured: bool) -> Option<Rc<dyn Visible>> {
         match self {
             Self::Unknown => None,
             Self::Listed(all) => {
                 all.iter().find(|(other, _)| *other == kind).map(|(_, probability)| Rc::clone(probability))
             }
-            Self::Instant { arrivals, is_identity, are_dependent } => {
-                Some(Rc::new(arrivals.steps(kind.1, *is_identity, are_dependent.filter(|_| has_intervals))))
-            }
+            Self::Instant { arrivals, is_identity, are_dependent } => Some(Rc::new(match is_configured {
+                true => arrivals.steps(kind.1, *is_identity, *are_dependent),
+                false => arrivals.step_at_ack(kind.1, *is_identity),
+            })),
         }
     }
 }

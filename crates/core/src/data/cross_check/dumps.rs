@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use hashbrown::HashMap;
 
-use super::facts::{Contradiction, Facts, RunFile, lines};
+use super::facts::{Contradiction, Facts, RunFile};
 use crate::data::StoreDump;
-use crate::model::{Micros, NodeId, Role, Version};
+use crate::model::{Key, Micros, NodeId, Role, Version};
 
 /// The interval in which a dump was taken. `until_us` is [`Micros::MAX`] if there is no known upper bound.
 struct Window {
@@ -51,8 +51,13 @@ pub(super) fn check(facts: &Facts<'_>) -> Vec<Contradiction> {
 /// Returns each inconsistent key in a dump with a description of the problem.
 fn keys(facts: &Facts<'_>, node: NodeId, dump: &StoreDump, window: &Window) -> Vec<(String, String)> {
     let expected = if node.is_leader() { leader(facts, window) } else { follower(facts, node, window) };
-    let keys: BTreeSet<&str> =
-        dump.store.keys().chain(dump.versions.keys()).map(String::as_str).chain(expected.keys().copied()).collect();
+    let keys: BTreeSet<&str> = dump
+        .store
+        .keys()
+        .chain(dump.versions.keys())
+        .map(String::as_str)
+        .chain(expected.keys().map(|key| key.as_str()))
+        .collect();
     let problems = |key: &str| {
         let value = dump.store.get(key).map(String::as_str);
         let version = dump.versions.get(key).copied().map(Version::new);
@@ -136,12 +141,12 @@ impl AllowedVersions {
 }
 
 /// The versions that a follower may hold for each key, according to its arrivals.
-fn follower<'a>(facts: &Facts<'a>, node: NodeId, window: &Window) -> HashMap<&'a str, AllowedVersions> {
-    let mut allowed: HashMap<&str, AllowedVersions> = HashMap::new();
-    let applied = lines(&facts.run.arrivals).filter(|(_, row)| row.follower == node && row.applied);
-    for (line, row) in applied.filter(|(_, row)| row.at_us <= window.until_us) {
-        let key = allowed.entry(row.key.as_str()).or_default();
-        key.line = Some(line);
+fn follower(facts: &Facts<'_>, node: NodeId, window: &Window) -> HashMap<Key, AllowedVersions> {
+    let mut allowed: HashMap<Key, AllowedVersions> = HashMap::new();
+    let received = facts.run.arrivals.matching(|row| row.follower == node);
+    for (index, row) in received.filter(|(_, row)| row.applied && row.at_us <= window.until_us) {
+        let key = allowed.entry(row.key).or_default();
+        key.line = Some(index as u64 + 2);
         if row.at_us < window.from_us {
             key.before = Some(row.version);
         } else {
@@ -152,14 +157,14 @@ fn follower<'a>(facts: &Facts<'a>, node: NodeId, window: &Window) -> HashMap<&'a
 }
 
 /// The versions that the leader may hold for each key: normally the latest that it assigned.
-fn leader<'a>(facts: &Facts<'a>, window: &Window) -> HashMap<&'a str, AllowedVersions> {
-    let mut allowed: HashMap<&str, AllowedVersions> = HashMap::new();
+fn leader(facts: &Facts<'_>, window: &Window) -> HashMap<Key, AllowedVersions> {
+    let mut allowed: HashMap<Key, AllowedVersions> = HashMap::new();
     if facts.was_restarted(NodeId::Leader) || !facts.has_trace() {
         return allowed;
     }
     let is_complete = facts.has_complete_leader_trace();
     for (version, row) in facts.numbered() {
-        let key = allowed.entry(row.key.as_str()).or_default();
+        let key = allowed.entry(row.key).or_default();
         // A write without a response may have been applied after the last write that got one.
         if row.version.is_some() || window.settled {
             (key.before, key.later) = (Some(version), BTreeSet::new());

@@ -2,11 +2,10 @@
 
 use std::fmt;
 
-use hashbrown::HashMap;
 use serde::{Serialize, Serializer};
 
 use crate::data::{FaultEvent, Manifest, ReplicationRow, RunData, WriteRow};
-use crate::model::{Micros, NodeId, Pack, Packed, RowIndex, TimeSpan, Version, WriteId};
+use crate::model::{Key, Micros, NodeId, Pack, Packed, RowIndex, TimeSpan, Version, WriteId};
 
 /// The tolerance for rounding between two readings of the same clock.
 const ROUNDING: TimeSpan = TimeSpan::new(1_000);
@@ -31,22 +30,31 @@ pub(super) struct Facts<'a> {
 /// Finds rows of a trace by version and follower.
 pub(in crate::data) struct MessageIndex {
     writes: usize,
-    followers: HashMap<NodeId, RowIndex>,
+    /// One index per node, the leader first. It grows on demand.
+    nodes: Vec<RowIndex>,
 }
 
 impl MessageIndex {
     pub(in crate::data) fn new(manifest: &Manifest) -> Self {
-        Self { writes: manifest.config.workload.writes.get() as usize, followers: HashMap::new() }
+        Self { writes: manifest.config.workload.writes.get() as usize, nodes: Vec::new() }
     }
 
     /// Returns the row previously stored for this version and follower.
     pub(in crate::data) fn insert(&mut self, version: Version, follower: NodeId, row: usize) -> Option<usize> {
-        self.followers.entry(follower).or_insert_with(|| RowIndex::up_to(self.writes)).insert(version.get(), row)
+        let node = position(follower);
+        while self.nodes.len() <= node {
+            self.nodes.push(RowIndex::up_to(if self.nodes.is_empty() { 0 } else { self.writes }));
+        }
+        self.nodes[node].insert(version.get(), row)
     }
 
     pub(super) fn get(&self, version: Version, follower: NodeId) -> Option<usize> {
-        self.followers.get(&follower)?.get(version.get())
+        self.nodes.get(position(follower))?.get(version.get())
     }
+}
+
+fn position(node: NodeId) -> usize {
+    node.follower_index().map_or(0, |index| index + 1)
 }
 
 impl<'a> Facts<'a> {
@@ -84,6 +92,7 @@ impl<'a> Facts<'a> {
         self.by_version.iter().map(|(version, index)| (Version::new(version), &self.run.writes[index]))
     }
 
+    #[inline(always)]
     pub(super) fn copy(&self, version: Version, follower: NodeId) -> Option<ReplicationRow> {
         Some(self.run.replication.at(self.copies.get(version, follower)?))
     }
@@ -97,8 +106,8 @@ impl<'a> Facts<'a> {
         Some(self.run.replication.at(self.traced_by_number.get(write.get())?).version)
     }
 
-    pub(super) fn traced_key(&self, version: Version) -> Option<&'a str> {
-        Some(self.run.replication.at(self.traced_by_version.get(version.get())?).key.as_str())
+    pub(super) fn traced_key(&self, version: Version) -> Option<Key> {
+        Some(self.run.replication.at(self.traced_by_version.get(version.get())?).key)
     }
 
     /// Whether the nodes kept a trace at all.
@@ -131,8 +140,8 @@ impl<'a> Facts<'a> {
         self.run.faults.iter().any(|row| row.node == node && ends(row.kind) && row.ended_us >= at_us - self.tolerance)
     }
 
-    pub(super) fn key_of(&self, version: Version) -> Option<&'a str> {
-        self.write_of_version(version).map(|row| row.key.as_str()).or_else(|| self.traced_key(version))
+    pub(super) fn key_of(&self, version: Version) -> Option<Key> {
+        self.write_of_version(version).map(|row| row.key).or_else(|| self.traced_key(version))
     }
 }
 

@@ -106,7 +106,7 @@ fn arrivals(facts: &Facts<'_>) -> Vec<Contradiction> {
 /// Checks an arrival against the leader's trace and the client writes.
 fn against_leader(facts: &Facts<'_>, row: &ArrivalRow) -> Option<String> {
     match facts.key_of(row.version) {
-        Some(key) if *key != *row.key => return Some(format!("arrived for this key, but was written to key {key}")),
+        Some(key) if key != row.key => return Some(format!("arrived for this key, but was written to key {key}")),
         None if facts.has_complete_leader_trace() || facts.unnumbered.is_empty() => {
             return Some("arrived, but no write has this version".to_owned());
         }
@@ -136,14 +136,16 @@ struct Follower {
 }
 
 impl Follower {
+    /// Stores the arrival's version if it was applied. Returns the version that was stored before.
+    fn store(&mut self, row: &ArrivalRow) -> Option<Version> {
+        if row.applied { self.stored.insert(row.key, row.version) } else { self.stored.get(&row.key).copied() }
+    }
+
     /// Applies an arrival and checks it against the earlier arrivals.
     fn arrive(&mut self, facts: &Facts<'_>, row: &ArrivalRow) -> Option<String> {
         let network = &facts.run.manifest.config.network;
         let before_us = self.last_us.replace(row.at_us);
-        let stored = self.stored.get(row.key.as_str()).copied();
-        if row.applied {
-            self.stored.insert(row.key, row.version);
-        }
+        let stored = if network.order == ReplicationOrder::Version { self.store(row) } else { None };
         if let Some(before_us) = before_us.filter(|before_us| *before_us > row.at_us) {
             return Some(format!("arrived at {} us, earlier than the previous row at {before_us} us", row.at_us));
         }

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::copies::{Arrival, Copies, WriteCopies};
+use crate::copies::{Copies, WriteCopies};
 use crate::evidence::are_writes_dependent;
 use crate::prediction::theory::{
     MonteCarlo, NotPredicted, PredictedFigures, PredictedLag, Prediction, PredictionMethod, RunSpread,
@@ -128,14 +128,16 @@ impl Lag {
         let mut acknowledged: Vec<(Micros, &WriteCopies<'_>)> =
             copies.writes.iter().filter_map(|write| Some((write.acknowledged_us()?, write))).collect();
         acknowledged.sort_by_key(|(_, write)| (write.row.start_us, write.row.write));
-        let lags = |end: fn(Arrival) -> Option<Micros>| {
-            let lag = |(acknowledged_us, write): &(Micros, &WriteCopies<'_>)| {
-                end(write.everywhere()).map_or(NEVER, |at_us| at_us.since(*acknowledged_us).into())
-            };
-            Series::new(&acknowledged.iter().map(lag).collect::<Vec<Micros>>(), are_writes_dependent(run))
-        };
-        let (earliest, latest) = (lags(|everywhere| everywhere.earliest_us), lags(|everywhere| everywhere.latest_us));
-        let not_exact = acknowledged.iter().filter(|(_, write)| !write.everywhere().is_exact()).count() as u64;
+        let (mut earliest, mut latest, mut not_exact) = (Vec::new(), Vec::new(), 0);
+        for (acknowledged_us, write) in &acknowledged {
+            let everywhere = write.everywhere();
+            earliest.push(lag_us(*acknowledged_us, everywhere.earliest_us));
+            latest.push(lag_us(*acknowledged_us, everywhere.latest_us));
+            not_exact += u64::from(!everywhere.is_exact());
+        }
+        let earliest = Series::new(&earliest, are_writes_dependent(run));
+        let inexact = (not_exact > 0).then(|| Series::new(&latest, are_writes_dependent(run)));
+        let latest = inexact.as_ref().unwrap_or(&earliest);
         let actual = match run.manifest.capabilities().acks_unseen {
             true => Err(NotPredicted::VisibilityDelay),
             false => with_actual_delays(run),
@@ -154,7 +156,7 @@ impl Lag {
             not_exact,
             dependence: earliest.dependence(),
             figures: LagFigures::new(&earliest),
-            at_latest: (earliest.sample() != latest.sample()).then(|| LagFigures::new(&latest)),
+            at_latest: (earliest.sample() != latest.sample()).then(|| LagFigures::new(latest)),
             predicted: prediction.ok().map(|lag| PredictedLagFigures::new(lag, predicted.everywhere, n)),
             not_predicted: prediction.err().copied(),
             behind_at_ack: behind(&acknowledged),
@@ -180,6 +182,10 @@ impl LagFigures {
             max_ms: lags.sample().max_ms().filter(|_| all_finite),
         }
     }
+}
+
+fn lag_us(acknowledged_us: Micros, everywhere_us: Option<Micros>) -> Micros {
+    everywhere_us.map_or(NEVER, |at_us| at_us.since(acknowledged_us).into())
 }
 
 /// A quantile with only its finite confidence bounds. `None` if the quantile itself is infinite.
