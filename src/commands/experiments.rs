@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::{anyhow, bail, ensure};
+use labctl_core::collections::CollectBTree as _;
 use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints};
 use tokio_util::sync::CancellationToken;
 
@@ -187,7 +188,7 @@ fn describe_all(config: &Config) {
         // Several links may use the same file.
         measured
             .map(|(_, description)| description)
-            .collect::<BTreeSet<_>>()
+            .collect_btree::<BTreeSet<_>>()
             .iter()
             .for_each(|description| say!("    {description}"));
         experiment.faults.iter().for_each(|fault| say!("    {fault}"));

@@ -15,6 +15,7 @@ use super::signals::{Activity, cancel_on_signal};
 use crate::commands::cli::{Exit, Format, Measure, Paths};
 use crate::config::Expect;
 use crate::metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::suggestion::Suggestion;
 
 /// The subdirectory of the data and report directories that holds one directory per measurement.
@@ -74,7 +75,7 @@ fn measure(
 
 fn connect_options(args: &Measure) -> ConnectOptions {
     let variables = env::vars_os().map(|(name, value)| (name.display().to_string(), value.display().to_string()));
-    ConnectOptions { environment: variables.collect(), ca_file: args.cacert.clone(), wait: args.wait }
+    ConnectOptions { environment: variables.collect_btree(), ca_file: args.cacert.clone(), wait: args.wait }
 }
 
 fn limits(args: &Measure) -> Expect {

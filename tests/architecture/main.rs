@@ -16,7 +16,18 @@ use self::sources::Sources;
 const MODULE_ORDER: &[(&str, &[&str])] = &[
     (
         "crates/core/src",
-        &["former_names", "platform", "programs", "suggestion", "output", "input", "model", "config", "data"],
+        &[
+            "former_names",
+            "collections",
+            "platform",
+            "programs",
+            "suggestion",
+            "output",
+            "input",
+            "model",
+            "config",
+            "data",
+        ],
     ),
     ("crates/run/src", &["systems", "load", "sim"]),
 ];

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Expect, Successor, Timeout};
 use labctl_core::input::excerpt;
 use labctl_core::model::store::Rules;
@@ -83,7 +84,7 @@ fn write_network(out: &mut String, question: &Question) -> WriteResult {
         writeln!(out, "replication_timeout_s = {timeout_s}\nglobal_request_timeout_s = {timeout_s}")?;
     }
     let zones = question.zones(&voters);
-    let members: BTreeMap<_, _> = zones.names().into_iter().map(|zone| (zone, zones.nodes(zone))).collect();
+    let members: BTreeMap<_, _> = zones.names().into_iter().map(|zone| (zone, zones.nodes(zone))).collect_btree();
     if !members.is_empty() {
         writeln!(out, "zones = {}", inline(members)?)?;
     }

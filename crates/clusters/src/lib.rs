@@ -40,6 +40,7 @@ pub use process::{Orphans, ProcessCluster, Supervision, end_orphans, supervise, 
 use tokio_util::sync::CancellationToken;
 
 use self::network::{ProxiedLink, link_between, proxied_links};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{BackendFacts, Dialer, Endpoints, NodeAction, NodeId, NodeSpec, Quorum, Zones};
 
@@ -114,14 +115,14 @@ impl ClusterSpec {
             nodes,
             links,
             zones: experiment.network.zones.clone(),
-            killed: experiment.killed().collect(),
+            killed: experiment.killed().collect_btree(),
         }
     }
 
     /// The followers, in order.
     pub fn followers(&self) -> impl Iterator<Item = NodeId> {
         let nodes = self.nodes.iter().map(|spec| spec.node);
-        nodes.filter(|node| !node.is_leader()).collect::<BTreeSet<_>>().into_iter()
+        nodes.filter(|node| !node.is_leader()).collect_btree::<BTreeSet<_>>().into_iter()
     }
 
     /// Whether a node has a separate port for replication traffic.

@@ -8,6 +8,7 @@ use tokio_util::sync::CancellationToken;
 use super::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
 use super::docker::set_variables;
 use super::{Cluster, ClusterError, ClusterSpec};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::BackendChoice;
 use labctl_core::model::{BackendFacts, Endpoints, Hosting, NodeAction, NodeId, NodeProgram, RunsAs};
 use labctl_core::platform;
@@ -37,8 +38,10 @@ pub fn choose(
         return Ok(Arc::new(RunningNodes { endpoints: endpoints.clone(), system: request.system.to_owned() }));
     }
     let lab = request.nodes.iter().filter(|node| node.program == NodeProgram::Labctl);
-    let ignored: BTreeSet<&str> =
-        lab.flat_map(|node| set_variables(node.environment.keys().map(String::as_str))).map(|(name, _)| name).collect();
+    let ignored: BTreeSet<&str> = lab
+        .flat_map(|node| set_variables(node.environment.keys().map(String::as_str)))
+        .map(|(name, _)| name)
+        .collect_btree();
     if !ignored.is_empty() {
         let ignored: Vec<&str> = ignored.into_iter().collect();
         (request.tell)(&format!(

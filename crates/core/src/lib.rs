@@ -8,6 +8,7 @@
 //! Start with [`data::RunData`]. It holds everything recorded during one *run*, which is one execution of an
 //! experiment's workload at one write quorum W. Other crates either produce a `RunData` or analyze one.
 
+pub mod collections;
 pub mod config;
 pub mod data;
 mod former_names;

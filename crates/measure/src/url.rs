@@ -10,6 +10,7 @@ use percent_encoding::percent_decode_str;
 
 use crate::conninfo;
 use crate::error::Error;
+use labctl_core::collections::CollectBTree as _;
 
 pub(crate) const EXPECTED: &str =
     "expected the primary's URL, such as postgres://user@host/database, redis://host or rediss://host (TLS)";
@@ -62,7 +63,7 @@ impl Url {
             scheme: "postgres".to_owned(),
             has_password_separator: false,
             printable: printable(pairs.iter().map(|(name, _)| name.as_str())),
-            parameters: pairs.into_iter().filter(|(_, value)| !value.is_empty()).collect(),
+            parameters: pairs.into_iter().filter(|(_, value)| !value.is_empty()).collect_btree(),
         })
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::suggestion::Suggestion;
 
 use super::method::method;
@@ -36,7 +37,7 @@ impl Digest {
                 .collect(),
             method: method(&report.runs),
             warnings: notes.iter().map(|note| format!("{note}.")).chain(warnings(report)).collect(),
-            findings: findings.chain(FORMER_TOPICS.map(|id| (id, None))).collect(),
+            findings: findings.chain(FORMER_TOPICS.map(|id| (id, None))).collect_btree(),
         }
     }
 }

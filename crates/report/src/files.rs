@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::ReportError;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::ExperimentName;
 use labctl_core::data::{ArchiveRequest, Conditions, Manifest};
 use labctl_core::input::{MIB, read_file};
@@ -104,7 +105,7 @@ impl PreviousFiles {
     fn inspect(folder: &Path, files: &[(&str, &[u8])], absent: &[&str]) -> Self {
         let checksums = fs::read_to_string(folder.join(CHECKSUMS)).unwrap_or_default();
         let recorded: BTreeMap<&str, &str> =
-            checksums.lines().filter_map(|line| line.split_once("  ")).map(|(sum, name)| (name, sum)).collect();
+            checksums.lines().filter_map(|line| line.split_once("  ")).map(|(sum, name)| (name, sum)).collect_btree();
         let mut previous = Self { names: Vec::new(), edited: Vec::new(), has_checksums: !recorded.is_empty() };
         let replaced = files.iter().map(|(name, content)| (*name, Some(*content)));
         for (name, new_content) in replaced.chain(absent.iter().map(|name| (*name, None))) {
@@ -148,8 +149,9 @@ struct SavedRun {
 impl SavedSummary {
     /// Returns the conditions of the runs, or `None` if an older labctl did not record them.
     fn conditions(&self) -> Option<Conditions> {
-        let manifest = self.runs.first()?.manifest.clone();
-        serde_json::from_value::<Manifest>(manifest).ok().as_ref().map(Conditions::of)
+        // Going through text reuses the parser that loads manifests, where `from_value` would compile a second one.
+        let manifest = self.runs.first()?.manifest.to_string();
+        serde_json::from_str::<Manifest>(&manifest).ok().as_ref().map(Conditions::of)
     }
 
     /// Describes how the conditions differ from another report's. Returns `None` if they are the same.

@@ -6,6 +6,7 @@ use super::labels;
 use super::model::{Report, RunReport};
 use super::number::{capitalized, count, fixed, grouped, list_of_choices, listed, percent};
 use super::several_runs::quorums_where;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Pacing;
 use labctl_core::data::Manifest;
 use labctl_core::model::{
@@ -72,7 +73,7 @@ fn run_on(manifest: &Manifest) -> Option<String> {
 
 /// Describes the number of followers, which depends on W in a majority-based system.
 pub(super) fn followers(runs: &[RunReport]) -> String {
-    let numbers: BTreeSet<u32> = runs.iter().map(RunReport::followers).collect();
+    let numbers: BTreeSet<u32> = runs.iter().map(RunReport::followers).collect_btree();
     match (numbers.first(), numbers.last()) {
         (Some(fewest), Some(most)) if fewest < most => format!("{fewest} to {most} followers (twice W)"),
         (Some(number), _) => count(u64::from(*number), "follower"),

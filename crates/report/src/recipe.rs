@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Expect, Experiment, FollowersByQuorum, SCHEMA, Successor, SystemConfig, SystemSettings};
 use labctl_core::data::Manifest;
 use labctl_core::model::{SystemName, Zones};
@@ -67,7 +68,7 @@ pub(crate) fn recipe(
         schema: SCHEMA,
         default: name,
         experiment: [(name, experiment)].into(),
-        system: table.into_iter().collect(),
+        system: table.into_iter().collect_btree(),
     };
     let mut text = toml::to_string(&file)?;
     if followers_by_quorum.0 {

@@ -10,6 +10,7 @@ use super::document::Table;
 use super::figures::whiskers;
 use super::labels;
 use super::number::{NONE, bounds, fixed, grouped, interval, listed, ms, percent, share, short_ms};
+use labctl_core::collections::CollectBTree as _;
 use labctl_metrics::{
     Bounds, ComparedSystem, Concern, Interval, Known, OverheadBasis, PredictedFigures, SideBySide, SystemLatency,
     SystemRun, Throughput,
@@ -59,7 +60,7 @@ impl<'a> NamedSystems<'a> {
     fn rows(&self, mut row: impl FnMut(&ComparedSystem, &SystemRun) -> Vec<String>) -> Vec<Vec<String>> {
         let mut rows = Vec::new();
         let quorums: BTreeSet<u32> =
-            self.comparison.systems.iter().flat_map(|system| &system.runs).map(|run| run.quorum).collect();
+            self.comparison.systems.iter().flat_map(|system| &system.runs).map(|run| run.quorum).collect_btree();
         for quorum in quorums {
             for (system, name) in self.each() {
                 let Some(run) = system.at(quorum) else { continue };

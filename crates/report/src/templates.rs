@@ -5,6 +5,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_templates::BUILT_IN;
 use tera::{Kwargs, State, Tera, TeraResult, Value};
 
@@ -23,7 +24,7 @@ pub struct Templates(BTreeMap<String, String>);
 
 impl Default for Templates {
     fn default() -> Self {
-        Self(BUILT_IN.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect())
+        Self(BUILT_IN.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect_btree())
     }
 }
 

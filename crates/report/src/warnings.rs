@@ -6,6 +6,7 @@ use super::model::{Report, RunReport};
 use super::node_warnings::node_warnings;
 use super::number::{count, grouped, listed, ms, percent};
 use super::several_runs::group_quorums;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{GapKind, Manifest, RunFile, Unreadable};
 use labctl_core::model::{NodeId, TimeSpan};
 use labctl_metrics::{CLIENT_BOUND, LATE_MS, MACHINE_SATURATED};
@@ -175,8 +176,9 @@ fn leader_changes(manifest: &Manifest) -> Option<String> {
 
 /// Warns about conditions that differ between the runs.
 fn mixed(runs: &[RunReport]) -> Option<String> {
-    let differs =
-        |field: fn(&Manifest) -> String| runs.iter().map(|run| field(&run.manifest)).collect::<BTreeSet<_>>().len() > 1;
+    let differs = |field: fn(&Manifest) -> String| {
+        runs.iter().map(|run| field(&run.manifest)).collect_btree::<BTreeSet<_>>().len() > 1
+    };
     let conditions = [
         ("configuration", differs(Manifest::shared_config_sha256)),
         ("seed", differs(|m| m.seed.to_string())),

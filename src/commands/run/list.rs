@@ -9,6 +9,7 @@ use crate::catalog;
 use crate::commands::cli::{Format, Paths};
 use crate::commands::output::{say, say_json};
 use crate::config::{Config, Experiment, ExperimentName, Section, sections};
+use labctl_core::collections::CollectBTree as _;
 
 /// Longer purposes are truncated, so that each experiment fits on one line.
 const MAX_PURPOSE_CHARS: usize = 86;
@@ -24,7 +25,7 @@ pub(super) fn print(config: &Config, paths: &Paths, format: Format) -> serde_jso
             config.experiments.iter().map(|(name, settings)| (name.clone(), purpose(name, settings, &sections))),
         );
     }
-    let defined: BTreeSet<ExperimentName> = rows.iter().map(|(name, _)| name.clone()).collect();
+    let defined: BTreeSet<ExperimentName> = rows.iter().map(|(name, _)| name.clone()).collect_btree();
     for entry in catalog::entries().filter(|entry| !defined.contains(&entry.name)) {
         rows.push((entry.name.clone(), entry.purpose().unwrap_or_default().to_owned()));
     }

@@ -6,6 +6,7 @@ use super::host::{MeasuredHost, ONLY_EXTREMES, RoundTimes, RoundTripsProblem, pl
 use super::hosts::{MAX_RECORDS, MeasuredHosts, Reading, check_size, too_many};
 use super::ping_line::{PingLine, classify};
 use super::text::{numbered, stem};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::excerpt;
 
 /// Reads one or more runs of ping. Returns `None` for any other text.
@@ -248,7 +249,7 @@ impl Run {
         let missing = (first..).filter(|sequence| !self.replies.contains_key(sequence));
         let lost = missing.take((sent as usize).saturating_sub(self.replies.len())).map(|sequence| (sequence, None));
         let probes: BTreeMap<u64, Option<f64>> =
-            self.replies.iter().map(|(sequence, ms)| (*sequence, Some(*ms))).chain(lost).collect();
+            self.replies.iter().map(|(sequence, ms)| (*sequence, Some(*ms))).chain(lost).collect_btree();
         probes.into_iter().try_for_each(|(sequence, ms)| hosts.add_probe(name, ms, Some(sequence), self.line))?;
         // Rounds need the probes in the order sent, but `RoundTimes::Each` lists them in the order of the file.
         if let RoundTimes::Each(times) = &mut hosts.host(name, self.line)?.measured.times {

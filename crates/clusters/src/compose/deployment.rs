@@ -17,6 +17,7 @@ use super::user_file::ResolvedFile;
 use super::user_run;
 use crate::docker::{Call, Docker, Programs};
 use crate::{ClusterError, Notify};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{ContainerSpec, ImageSource, ImageSpec, NodeId, NodeSpec, ProjectSpec, sha256};
 use labctl_core::platform;
 
@@ -223,14 +224,14 @@ pub fn built_images() -> BTreeSet<String> {
     // The pattern matches the names from `image_name`.
     let listed = ["image", "ls", "--format", "{{.Repository}}", "--filter", "reference=labctl-????????-*"];
     let names = Call::new(Programs::default().docker, IMAGES_LIMIT).args(listed).read(&CancellationToken::new());
-    names.unwrap_or_default().lines().map(str::to_owned).collect()
+    names.unwrap_or_default().lines().map(str::to_owned).collect_btree()
 }
 
 /// The images that labctl has built from one Compose file.
 #[must_use]
 pub fn images_built_from(compose_file: &Path) -> BTreeSet<String> {
     let prefix = image_name(compose_file, "");
-    built_images().into_iter().filter(|name| name.starts_with(&prefix)).collect()
+    built_images().into_iter().filter(|name| name.starts_with(&prefix)).collect_btree()
 }
 
 /// Removes images, except those that a container is using.

@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::project::Container;
 use crate::ClusterError;
 use crate::docker::Docker;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::platform;
 
 /// The container in which labctl runs.
@@ -74,8 +75,8 @@ impl OwnContainer {
         let query = "{{.Id}}{{range $name, $own := .NetworkSettings.Networks}} {{$name}}={{$own.IPAddress}}{{end}}";
         let ids = running.values().map(|container| container.id.clone());
         let output = docker.query().args(["inspect", "--format", query]).args(ids).read(cancel)?;
-        let endpoints: BTreeMap<&str, (&str, IpAddr)> = output.lines().filter_map(first_address).collect();
-        let networks: BTreeSet<&str> = endpoints.values().map(|(network, _)| *network).collect();
+        let endpoints: BTreeMap<&str, (&str, IpAddr)> = output.lines().filter_map(first_address).collect_btree();
+        let networks: BTreeSet<&str> = endpoints.values().map(|(network, _)| *network).collect_btree();
         for network in networks {
             if !self.joined.contains(network) {
                 docker.query().args(["network", "connect", network, &self.id]).read(cancel)?;

@@ -1,5 +1,6 @@
 //! Finds the files that a dynamically linked Linux executable needs in an otherwise empty image.
 
+use labctl_core::collections::CollectBTree as _;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
@@ -39,7 +40,8 @@ pub(super) fn needed(loader: &Path, program: &Path) -> io::Result<BTreeSet<PathB
         return Err(io::Error::other(format!("cannot list the libraries of labctl: {}", reason.trim())));
     }
     let mut libraries = listed(&String::from_utf8_lossy(&output.stdout));
-    let folders: BTreeSet<PathBuf> = libraries.iter().filter_map(|file| file.parent().map(Path::to_owned)).collect();
+    let folders: BTreeSet<PathBuf> =
+        libraries.iter().filter_map(|file| file.parent().map(Path::to_owned)).collect_btree();
     for folder in folders {
         libraries.extend(RESOLVER_LIBRARIES.iter().map(|name| folder.join(name)).filter(|file| file.is_file()));
     }
@@ -48,7 +50,7 @@ pub(super) fn needed(loader: &Path, program: &Path) -> io::Result<BTreeSet<PathB
 
 /// Extracts the paths from lines such as `libc.so.6 => /lib64/libc.so.6 (0x7f12)`.
 fn listed(output: &str) -> BTreeSet<PathBuf> {
-    output.lines().filter_map(|line| Some(line.split_once(" => ")?.1.rsplit_once(" (0x")?.0.into())).collect()
+    output.lines().filter_map(|line| Some(line.split_once(" => ")?.1.rsplit_once(" (0x")?.0.into())).collect_btree()
 }
 
 #[cfg(test)]

@@ -42,6 +42,7 @@ use super::docker::Call;
 use super::folder::OwnedFolder;
 use super::network::{ProxiedLink, Proxies};
 use super::{Cluster, ClusterError, ClusterSpec, FIRST_PLAY_PORT, Owner, port_after};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{BackendFacts, ContainerSpec, Endpoints, NodeAction, NodeId, ProxyOrder};
 
 /// The timeout for creating and starting all containers.
@@ -164,7 +165,7 @@ impl ComposeCluster {
                 }
                 file.write(&self.project.file, &Additions { run, project, images: &self.deployment.user_images })?;
                 let networks = project.services.iter().map(|(node, service)| (*node, file.networks(service, name)));
-                self.networks = networks.collect();
+                self.networks = networks.collect_btree();
             }
         }
         Ok(self.project.compose(UP_LIMIT))
@@ -174,7 +175,7 @@ impl ComposeCluster {
     fn running(&self, cancel: &CancellationToken) -> Result<BTreeMap<String, Container>, ClusterError> {
         let listed = self.project.containers(cancel)?;
         let mut found: BTreeMap<_, _> =
-            listed.into_iter().map(|container| (container.service.clone(), container)).collect();
+            listed.into_iter().map(|container| (container.service.clone(), container)).collect_btree();
         let mut running = BTreeMap::new();
         for node in self.names().into_iter().filter(|node| !self.faulty.contains(node)) {
             let Some(container) = found.remove(&self.deployment.containers.service_of(&node)) else {
@@ -240,7 +241,7 @@ impl Cluster for ComposeCluster {
         self.progress = Progress::Started;
         let mut running = self.running(cancel)?;
         self.join(&mut running, cancel)?;
-        self.containers = running.iter().map(|(name, container)| (name.clone(), container.id.clone())).collect();
+        self.containers = running.iter().map(|(name, container)| (name.clone(), container.id.clone())).collect_btree();
         for link in &self.spec.links {
             let name = link.name();
             let inside = control_port(self.deployment.containers.port_of(link.to()));
@@ -290,7 +291,7 @@ impl Cluster for ComposeCluster {
             let logs = results.map(|(node, log)| {
                 (node, log.unwrap_or_else(|error| format!("labctl: the log is unavailable: {error}\n").into_bytes()))
             });
-            logs.collect()
+            logs.collect_btree()
         })
     }
 

@@ -16,6 +16,7 @@ use crate::checksum::executable_sha256;
 use crate::docker::{Call, Docker};
 use crate::folder::OwnedFolder;
 use crate::{ClusterError, Notify};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::platform;
 
 const NAME: &str = "labctl-node";
@@ -85,7 +86,7 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
     let mut search_path = String::new();
     if let Some(loader) = libraries::loader(&content) {
         let libraries = libraries::needed(&loader, program).map_err(|error| file_error(&loader, error))?;
-        let folders: BTreeSet<_> = libraries.iter().filter_map(|file| file.parent()?.to_str()).collect();
+        let folders: BTreeSet<_> = libraries.iter().filter_map(|file| file.parent()?.to_str()).collect_btree();
         let folders: Vec<_> = folders.into_iter().collect();
         search_path = format!("ENV LD_LIBRARY_PATH={}\n", folders.join(":"));
         files.extend(libraries.into_iter().chain([loader]).map(|file| (file.clone(), file)));

@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::docker::{Call, Docker, tail};
 use crate::{ClusterError, Owner};
+use labctl_core::collections::CollectBTree as _;
 
 const DOWN_LIMIT: Duration = Duration::from_secs(60);
 
@@ -201,7 +202,7 @@ fn parse_container(line: &str) -> Option<Container> {
         let (published, inside) = mapping.split_once("->")?;
         Some((inside.strip_suffix("/tcp")?.parse().ok()?, published.parse().ok()?))
     });
-    Some(Container { service, id, state, addresses: ports.collect() })
+    Some(Container { service, id, state, addresses: ports.collect_btree() })
 }
 
 /// An existing project that was started by labctl. Its containers may be stopped.

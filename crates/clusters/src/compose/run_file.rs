@@ -12,6 +12,7 @@ use crate::folder::write_node_file;
 use crate::network::{PROXY_COMMAND, ProxiedLink, mesh_environment};
 use crate::setup::{StepWriter, shell_arguments};
 use crate::{ClusterError, ClusterSpec, port_after};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{ImageSpec, Lifecycle, NodeId, NodeSpec, Place, Text};
 
 /// Each node's directory inside its container. It is a tmpfs, so it is lost when the container stops.
@@ -53,7 +54,7 @@ impl ComposeSettings<'_> {
         let mut environment = link.environment(&to, &listen, &format!("0.0.0.0:{control}"));
         environment.extend(mesh_environment(&self.cluster.links, |node| format!("{node}:{port}")));
         let escaped: BTreeMap<String, String> =
-            environment.into_iter().map(|(name, value)| (name, escaped(&value))).collect();
+            environment.into_iter().map(|(name, value)| (name, escaped(&value))).collect_btree();
         service["environment"] = json!(escaped);
         service
     }
@@ -114,7 +115,7 @@ impl ImageNodes<'_> {
         }
         let stored = nodes.iter().filter(|spec| spec.lifecycle.storage.is_some());
         let labelled = json!({ "labels": self.run.labels });
-        let volumes: BTreeMap<String, Value> = stored.map(|spec| (volume(spec.node), labelled.clone())).collect();
+        let volumes: BTreeMap<String, Value> = stored.map(|spec| (volume(spec.node), labelled.clone())).collect_btree();
         for link in links {
             let proxy = self.run.proxy(link, &link.to().to_string(), self.port_of(link.to()));
             services.insert(link.name(), proxy);
@@ -137,7 +138,7 @@ impl ImageNodes<'_> {
         }
         let command: Vec<String> = command.iter().map(|word| escaped(word)).collect();
         let environment = spec.environment.iter().map(|(name, text)| (name.clone(), escaped(&fill(text))));
-        let environment: BTreeMap<String, String> = environment.collect();
+        let environment: BTreeMap<String, String> = environment.collect_btree();
         let mut volumes = Vec::new();
         for (name, text) in &spec.files {
             let file = self.files.join(node.to_string()).join(name);

@@ -9,6 +9,7 @@ use super::run_file::{ComposeSettings, Labels, escaped, logging};
 use super::user_file::{DEFAULT_NETWORK, ResolvedFile, network_keys};
 use crate::network::ProxiedLink;
 use crate::{ClusterError, ClusterSpec};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{NodeId, NodeSpec, Place, ProjectSpec, Text};
 
 /// The value of `{folder}` in a user's container.
@@ -48,7 +49,7 @@ impl ResolvedFile {
             let mut proxy = run.proxy(link, &to, project.port(link.to()));
             let from = link.from().map(|node| project.service(node));
             let ends = from.iter().chain([&to]).filter_map(|service| self.service(service));
-            let networks: BTreeSet<String> = ends.flat_map(network_keys).collect();
+            let networks: BTreeSet<String> = ends.flat_map(network_keys).collect_btree();
             proxy["networks"] = json!(networks);
             if services.insert(link.name(), proxy).is_some() {
                 let (name, file) = (link.name(), self.file.display());
@@ -65,7 +66,7 @@ impl ResolvedFile {
         });
         for (section, implied) in [("networks", uses_default.then_some(DEFAULT_NETWORK)), ("volumes", None)] {
             change(&mut content, section, |entries| {
-                let keys: BTreeSet<String> = entries.keys().cloned().chain(implied.map(str::to_owned)).collect();
+                let keys: BTreeSet<String> = entries.keys().cloned().chain(implied.map(str::to_owned)).collect_btree();
                 for key in keys {
                     change(entries, &key, |entry| {
                         let is_ours = entry.get("external").is_none_or(|external| *external == Value::Bool(false));
@@ -136,7 +137,7 @@ pub(super) fn variables(
         .environment
         .iter()
         .filter(|(name, text)| nodes.iter().all(|other| other.environment.get(*name) == Some(*text)));
-    shared.map(|(name, text)| (name.clone(), fill(project, cluster, NodeId::Leader, text))).collect()
+    shared.map(|(name, text)| (name.clone(), fill(project, cluster, NodeId::Leader, text))).collect_btree()
 }
 
 /// Expands the placeholders in one of a node's settings.

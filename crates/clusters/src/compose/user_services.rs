@@ -10,6 +10,7 @@ use super::user_file::{CONFIG_LIMIT, error_summary};
 use super::yaml;
 use crate::ClusterError;
 use crate::docker::{Docker, Programs, Unavailable};
+use labctl_core::collections::CollectBTree as _;
 
 /// A service of a user's Compose file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -64,8 +65,10 @@ impl Service {
 
     fn new(name: &str, service: &Value) -> Self {
         let environment = match &service["environment"] {
-            Value::Object(variables) => variables.iter().map(|(name, value)| (name.clone(), text(value))).collect(),
-            Value::Array(variables) => variables.iter().map(|variable| assignment(&text(variable))).collect(),
+            Value::Object(variables) => {
+                variables.iter().map(|(name, value)| (name.clone(), text(value))).collect_btree()
+            }
+            Value::Array(variables) => variables.iter().map(|variable| assignment(&text(variable))).collect_btree(),
             _ => BTreeMap::new(),
         };
         let ports = ["ports", "expose"].into_iter().filter_map(|key| service[key].as_array()).flatten();

@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::ClusterError;
 use crate::error::status_text;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::programs::shell_word;
 
 const POLL: Duration = Duration::from_millis(20);
@@ -60,7 +61,7 @@ impl Call {
         Self {
             program: program.into(),
             args: Vec::new(),
-            env: std::env::vars_os().collect(),
+            env: std::env::vars_os().collect_btree(),
             dir: None,
             limit,
             merged: false,

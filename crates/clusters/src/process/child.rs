@@ -21,6 +21,7 @@ use super::protocol::Supervision;
 use crate::Owner;
 use crate::error::status_text;
 use crate::network::ENDS_WITH_LABCTL;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{NodeProgram, Readiness};
 
 const POLL: Duration = Duration::from_millis(1);
@@ -80,7 +81,7 @@ pub(super) fn inherited_variables(program: &NodeProgram) -> BTreeMap<OsString, O
     };
     match program {
         NodeProgram::Labctl => BTreeMap::new(),
-        NodeProgram::Executable(_) => env::vars_os().filter(|(name, _)| is_passed(name)).collect(),
+        NodeProgram::Executable(_) => env::vars_os().filter(|(name, _)| is_passed(name)).collect_btree(),
     }
 }
 

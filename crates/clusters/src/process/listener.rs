@@ -8,6 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 use rustix::process::Pid;
 
 use super::family;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::platform;
 
 /// Whether a process outside the tree of `root` listens on `port`. Returns false if that cannot be determined, because
@@ -31,13 +32,13 @@ pub(super) fn belongs_to_other_process(port: u16, root: Pid) -> bool {
 /// The addresses on which `root` and its descendants listen. Empty if they cannot be determined.
 pub(super) fn addresses_of(root: Pid) -> BTreeSet<SocketAddr> {
     let own = family::descendants(root).into_iter().chain([root]).filter_map(|pid| open_sockets(pid).ok());
-    let own: BTreeSet<u64> = own.flatten().collect();
-    listeners().into_iter().filter(|(_, inode)| own.contains(inode)).map(|(address, _)| address).collect()
+    let own: BTreeSet<u64> = own.flatten().collect_btree();
+    listeners().into_iter().filter(|(_, inode)| own.contains(inode)).map(|(address, _)| address).collect_btree()
 }
 
 /// The inodes of the sockets that listen on this port, whatever their address.
 fn listening(port: u16) -> BTreeSet<u64> {
-    listeners().into_iter().filter(|(own, _)| own.port() == port).map(|(_, inode)| inode).collect()
+    listeners().into_iter().filter(|(own, _)| own.port() == port).map(|(_, inode)| inode).collect_btree()
 }
 
 /// The address and inode of every listening socket.
@@ -73,7 +74,7 @@ fn open_sockets(pid: Pid) -> io::Result<BTreeSet<u64>> {
     let descriptors = fs::read_dir(platform::proc_dir()?.join(format!("{}/fd", pid.as_raw_nonzero())))?;
     let targets = descriptors.flatten().filter_map(|descriptor| fs::read_link(descriptor.path()).ok());
     let inode = |target: String| target.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok();
-    Ok(targets.filter_map(|target| inode(target.to_str()?.to_owned())).collect())
+    Ok(targets.filter_map(|target| inode(target.to_str()?.to_owned())).collect_btree())
 }
 
 #[cfg(test)]

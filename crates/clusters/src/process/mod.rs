@@ -35,6 +35,7 @@ use super::folder::write_node_file;
 use super::network::{self, ProxiedLink, Proxies, ProxyError};
 use super::setup::{StepWriter, shell_arguments};
 use super::{Cluster, ClusterError, ClusterSpec, port_after};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{
     BackendFacts, Endpoints, NodeAction, NodeId, NodeProgram, NodeSpec, Place, ProxyOrder, Readiness, Text,
 };
@@ -189,7 +190,7 @@ impl ProcessCluster {
         Ok(Program {
             path: self.labctl.clone(),
             arguments: vec![network::PROXY_COMMAND.to_owned()],
-            variables: variables.into_iter().map(|(name, value)| (name.into(), value.into())).collect(),
+            variables: variables.into_iter().map(|(name, value)| (name.into(), value.into())).collect_btree(),
             readiness: Readiness::Announces(network::LISTENING.to_owned()),
             start_limit: network::PROXY_START_LIMIT,
             supervisor: None,
@@ -356,7 +357,7 @@ impl Cluster for ProcessCluster {
     }
 
     fn logs(&mut self) -> BTreeMap<String, Vec<u8>> {
-        self.running.iter().filter_map(|(name, process)| Some((name.clone(), process.log()?))).collect()
+        self.running.iter().filter_map(|(name, process)| Some((name.clone(), process.log()?))).collect_btree()
     }
 
     fn down(&mut self) -> Result<(), ClusterError> {

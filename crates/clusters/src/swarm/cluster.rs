@@ -12,6 +12,7 @@ use super::stack_file::{NETWORK, StackFile, StackPlan};
 use crate::compose::control_port;
 use crate::network::ProxiedLink;
 use crate::{Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, RemoteDriver};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{BackendFacts, Endpoints, NodeAction, NodeId, sha256};
 
 pub(super) const NAME: &str = "swarm";
@@ -74,9 +75,9 @@ impl SwarmCluster {
         let compose = fs::read(self.compose.write_file(cancel)?).and_then(|text| Ok(serde_json::from_slice(&text)?));
         let plan = StackPlan {
             images: &self.swarm.images,
-            machines: self.members().map(|(name, machine)| (self.service(name), machine.id.as_str())).collect(),
+            machines: self.members().map(|(name, machine)| (self.service(name), machine.id.as_str())).collect_btree(),
             default_machine: self.placed.get(&NodeId::Leader).map_or("", |machine| &machine.id),
-            stop_with_sigkill: self.spec.killed.iter().map(|node| self.service(node)).collect(),
+            stop_with_sigkill: self.spec.killed.iter().map(|node| self.service(node)).collect_btree(),
         };
         StackFile::from_compose(&compose.map_err(ClusterError::temporary)?, &plan).map_err(ClusterError::Setup)
     }
@@ -132,7 +133,7 @@ impl Cluster for SwarmCluster {
             let port = control_port(self.swarm.deployment.containers.port_of(link.to()));
             (link.node(), format!("{}:{port}", link.name()))
         };
-        Ok(Some(RemoteDriver { input, output, controls: self.spec.links.iter().map(control).collect() }))
+        Ok(Some(RemoteDriver { input, output, controls: self.spec.links.iter().map(control).collect_btree() }))
     }
 
     /// Stops and starts containers. Link faults are applied by `labctl drive`, the load generator inside the stack's
@@ -192,7 +193,7 @@ impl Cluster for SwarmCluster {
 
     fn logs(&mut self) -> BTreeMap<String, Vec<u8>> {
         let members = self.members().filter(|(name, _)| self.is_deployed && !self.ended.contains(name));
-        members.map(|(name, _)| (name.clone(), self.stack.log(&self.service(name)))).collect()
+        members.map(|(name, _)| (name.clone(), self.stack.log(&self.service(name)))).collect_btree()
     }
 
     fn down(&mut self) -> Result<(), ClusterError> {
@@ -200,7 +201,7 @@ impl Cluster for SwarmCluster {
     }
 
     fn facts(&self) -> BackendFacts {
-        let machines = self.placed.iter().map(|(node, machine)| (*node, machine.name.clone())).collect();
+        let machines = self.placed.iter().map(|(node, machine)| (*node, machine.name.clone())).collect_btree();
         BackendFacts { name: NAME.to_owned(), compose: None, machines, ..self.compose.facts() }
     }
 }

@@ -19,6 +19,7 @@ use super::{
     Backend, BackendKind, BackendRequest, CleanupReport, Cluster, ClusterError, ClusterSpec, Deployment, Docker,
     Notify, OwnImage, Programs, Refusal, UpCluster,
 };
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::platform;
 
 const ONLY_RUN: &str = "the `swarm` backend publishes no ports, so it supports only `labctl run`; \
@@ -59,7 +60,7 @@ impl BackendKind for SwarmKind {
         images::check_route(&docker, settings, &machines, &manager, cancel)?;
         let deployment = Deployment::prepare(docker, containers.clone(), nodes, OwnImage::default(), notify, cancel)?;
         let own_image = deployment.own_image.get(&deployment.docker, notify, cancel)?.id;
-        let ids = deployment.user_images.values().chain([&deployment.image, &own_image]).collect();
+        let ids = deployment.user_images.values().chain([&deployment.image, &own_image]).collect_btree();
         let images = images::distribute(&deployment.docker, settings, &ids, notify, cancel)?;
         // The client reads a stack's files itself, so their paths must not be translated to host paths.
         Ok(Arc::new(Swarm { deployment: Deployment { inside: None, ..deployment }, machines, images, own_image }))

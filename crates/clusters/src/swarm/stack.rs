@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
 use crate::{CleanupReport, ClusterError, Docker, Owner, OwnerStatus};
+use labctl_core::collections::CollectBTree as _;
 
 /// Identifies a stack's owner. The label is on the network, which is created first and removed last.
 pub(super) const OWNER_LABEL: &str = "labctl.swarm.owner";
@@ -94,7 +95,7 @@ impl Stack {
             Some((service.to_owned(), task))
         };
         // The newest task of a service is listed first.
-        Ok(output.lines().rev().filter_map(task).collect())
+        Ok(output.lines().rev().filter_map(task).collect_btree())
     }
 
     pub(super) fn log(&self, service: &str) -> Vec<u8> {

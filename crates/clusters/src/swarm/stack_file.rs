@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 
 use super::stack::OWNER_LABEL;
 use crate::Owner;
+use labctl_core::collections::CollectBTree as _;
 
 /// Service keys that have the same meaning in a stack.
 const KEPT: &str = "cap_add cap_drop command entrypoint environment extra_hosts healthcheck hostname init logging read_only \
@@ -80,7 +81,8 @@ impl StackFile {
         let needs = string_list(&compose["depends_on"]);
         let machine = plan.machines.get(name).unwrap_or(&plan.default_machine);
         let networks = compose["networks"].as_object().into_iter().flatten();
-        let aliases: BTreeSet<String> = networks.flat_map(|(_, network)| string_list(&network["aliases"])).collect();
+        let aliases: BTreeSet<String> =
+            networks.flat_map(|(_, network)| string_list(&network["aliases"])).collect_btree();
         service["image"] = json!(compose["image"].as_str().and_then(|id| plan.images.get(id)));
         service["networks"] = json!({ NETWORK: { "aliases": aliases } });
         service["deploy"] = json!({

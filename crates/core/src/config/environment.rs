@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::experiment::Experiment;
+use crate::collections::CollectBTree as _;
 use crate::model::{LinkDelays, NodeId, Quorum, as_uniform_ms};
 
 /// The environment variables shared by all nodes of an experiment. Per-node variables (role, name, address and
@@ -23,7 +24,7 @@ pub fn labnode_environment(experiment: &Experiment, quorum: Quorum) -> BTreeMap<
         ("TRACE_CAPACITY", String::new()),
     ];
     pairs.extend(delays(experiment));
-    pairs.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+    pairs.into_iter().map(|(name, value)| (name.to_owned(), value)).collect_btree()
 }
 
 /// The environment variables for the delays. Unused variables are set to an empty string, so that nodes do not inherit

@@ -11,6 +11,7 @@ use toml::de::{DeTable, DeValue};
 
 use super::problem::{Problem, Warning};
 use super::saved_text;
+use crate::collections::CollectBTree as _;
 use crate::input::without_passwords;
 use crate::model::{Accepted, ExperimentName, Followers, Zones};
 
@@ -99,7 +100,7 @@ impl<'i> Problems<'i> {
             let Problem { line, column, .. } = Problem::at(self.input, span.clone(), "");
             (key.to_owned(), format!("{line}:{column}"))
         });
-        located.collect()
+        located.collect_btree()
     }
 
     /// The span of the value at `path`, or of the nearest enclosing table if the key is absent.

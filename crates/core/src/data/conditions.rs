@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::Manifest;
+use crate::collections::CollectBTree as _;
 use crate::config::{BackendChoice, Experiment, MAX_SEED};
 
 /// The number of differing settings that a message names.
@@ -102,7 +103,7 @@ fn differing_settings(key: &str, ours: &Value, theirs: &Value, found: &mut Vec<S
         return;
     }
     if let (Value::Object(our_table), Value::Object(their_table)) = (ours, theirs) {
-        for name in our_table.keys().chain(their_table.keys()).collect::<BTreeSet<_>>() {
+        for name in our_table.keys().chain(their_table.keys()).collect_btree::<BTreeSet<_>>() {
             // The `system` table of a configuration file has no level for `settings`.
             let key = if name == "settings" { key.to_owned() } else { format!("{key}.{name}") };
             differing_settings(key.trim_start_matches('.'), &ours[name], &theirs[name], found);

@@ -9,6 +9,7 @@ use super::aside::{ArchiveRequest, next_archive_path};
 use super::conditions::Conditions;
 use super::own_files::{archive_reason, foreign_in_run};
 use super::{DataError, DataFolder, read};
+use crate::collections::CollectBTree as _;
 use crate::config::ExperimentName;
 use crate::model::Quorum;
 
@@ -112,7 +113,7 @@ impl Placement {
     }
 
     fn differences(&self) -> BTreeSet<&String> {
-        self.incompatible.iter().map(|(_, difference)| difference).collect()
+        self.incompatible.iter().map(|(_, difference)| difference).collect_btree()
     }
 
     /// Moves all runs with different conditions into one archive. Returns their former paths and the archive's path, or

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::accepted::one_of;
 use super::node_id::NodeId;
 use super::text::{Place, Text};
+use crate::collections::CollectBTree as _;
 
 /// A node to start.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,7 +75,7 @@ impl Endpoints {
     }
 
     pub fn by_node(&self) -> BTreeMap<NodeId, String> {
-        self.addresses().map(|(node, address)| (node, address.to_owned())).collect()
+        self.addresses().map(|(node, address)| (node, address.to_owned())).collect_btree()
     }
 
     /// Every node's base URL, for a system that speaks HTTP.

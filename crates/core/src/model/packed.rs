@@ -345,6 +345,9 @@ mod tests {
     fn fields_use_only_the_bits_needed_for_their_range() {
         let row = |i: u64| Row { number: (1 << 40) + i, key: "k".into(), at_us: Some((100 * i).into()) };
         let packed: Packed<Row> = (0..600).map(row).collect();
-        assert_eq!(packed.blocks.iter().map(|block| block.row_bytes).collect::<Vec<_>>(), [(8 + 15_usize).div_ceil(8); 2]);
+        assert_eq!(
+            packed.blocks.iter().map(|block| block.row_bytes).collect::<Vec<_>>(),
+            [(8 + 15_usize).div_ceil(8); 2]
+        );
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use crate::grade::Grade;
+use labctl_core::collections::CollectBTree as _;
 
 /// Saving takes time in proportion to the size of the class. Waiting this many times as long between two saves keeps the
 /// total time linear.
@@ -54,7 +55,8 @@ impl<'a> Book<'a> {
 ///
 /// Returns the grades in the order of `entries`, and the earlier grades of students who are no longer listed.
 pub(super) fn carry_over(entries: Vec<Grade>, earlier: Vec<Grade>, resume: bool) -> (Vec<Grade>, Vec<Grade>) {
-    let mut earlier: BTreeMap<_, _> = earlier.into_iter().map(|grade| (grade.report.node.clone(), grade)).collect();
+    let mut earlier: BTreeMap<_, _> =
+        earlier.into_iter().map(|grade| (grade.report.node.clone(), grade)).collect_btree();
     let mut grades = Vec::new();
     for entry in entries {
         let mut grade = earlier.remove(&entry.report.node).unwrap_or_else(|| entry.clone());

@@ -9,6 +9,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Marking;
 use labctl_core::input::{MIB, read_file};
 use labctl_core::output::{self, is_stream};
@@ -46,7 +47,7 @@ impl<'a> GradeFiles<'a> {
             // A file in another format is archived like any other.
             record.and_then(|file| read_grades(file).ok()).unwrap_or_default()
         };
-        let replaceable = outputs.iter().flat_map(|output| output.render_grades(&earlier, marking)).collect();
+        let replaceable = outputs.iter().flat_map(|output| output.render_grades(&earlier, marking)).collect_btree();
         Ok((Self { outputs, marking, notify, replaceable }, earlier))
     }
 

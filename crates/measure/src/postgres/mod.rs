@@ -34,6 +34,7 @@ use crate::client::{Client, Database, Positions, Write};
 use crate::error::Error;
 use crate::measurement::Cluster;
 use crate::transport::Driver;
+use labctl_core::collections::CollectBTree as _;
 
 impl Database for Settings {
     fn address(&self) -> String {
@@ -152,7 +153,9 @@ impl Client for Session {
 }
 
 fn positions(rows: &[SimpleQueryRow]) -> Positions {
-    rows.iter().filter_map(|row| Some((cell(row, "pid").to_owned(), cell(row, "position").parse().ok()?))).collect()
+    rows.iter()
+        .filter_map(|row| Some((cell(row, "pid").to_owned(), cell(row, "position").parse().ok()?)))
+        .collect_btree()
 }
 
 fn unexpected_response() -> Error {

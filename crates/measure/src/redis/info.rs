@@ -1,5 +1,6 @@
 //! Interprets the output of `INFO`.
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::excerpt;
 
 use super::description::Description;
@@ -48,7 +49,7 @@ impl Info {
 
     pub(super) fn positions(&self) -> Positions {
         let online = self.replicas().into_iter().filter(|replica| replica.exclusion.is_none());
-        online.map(|replica| (replica.address, replica.offset)).collect()
+        online.map(|replica| (replica.address, replica.offset)).collect_btree()
     }
 
     /// Replicas behind NAT can share an address. They are then numbered in the order in which they connected.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 use serde_json::Value;
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::Manifest;
 
 /// Manifest fields that describe an individual run rather than its conditions.
@@ -46,7 +47,7 @@ pub(crate) fn differences(left: &Manifest, right: &Manifest) -> Vec<ConditionDif
 
 /// Returns each path whose value differs between the inputs, with all of its values.
 fn differing_values(all: &[BTreeMap<String, String>]) -> Vec<(String, Vec<Option<String>>)> {
-    let paths: BTreeSet<&String> = all.iter().flat_map(BTreeMap::keys).collect();
+    let paths: BTreeSet<&String> = all.iter().flat_map(BTreeMap::keys).collect_btree();
     let condition = |path: &String| {
         let values: Vec<Option<String>> = all.iter().map(|conditions| conditions.get(path).cloned()).collect();
         values.iter().any(|value| *value != values[0]).then(|| (path.clone(), values))

@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use crate::evidence::{Need, are_writes_dependent};
 use crate::statistics::descriptive::{Dependence, Mean, Quantile, Sample, Series};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, Packed, RowIndex, TimeSpan, WriteId, pack_fields};
 
@@ -149,7 +150,7 @@ pub fn paired(runs: &[Pairable], predicted_ms: &HashMap<u32, f64>) -> Vec<Paired
         let both = predicted_ms.get(&pair.from).zip(predicted_ms.get(&pair.to));
         Paired { predicted_mean_ms: both.map(|(from, to)| to - from), ..pair }
     };
-    let by_quorum: BTreeMap<_, _> = runs.iter().map(|run| (run.quorum, run)).collect();
+    let by_quorum: BTreeMap<_, _> = runs.iter().map(|run| (run.quorum, run)).collect_btree();
     let ordered: Vec<&Pairable> = by_quorum.into_values().collect();
     let pairs = ordered.iter().enumerate().flat_map(|(i, from)| ordered[i + 1..].iter().map(move |to| (*from, *to)));
     pairs.map(|(from, to)| between(from, to)).collect()

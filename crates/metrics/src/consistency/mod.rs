@@ -9,6 +9,7 @@ use serde::Serialize;
 pub use self::cell::{Cause, CauseCounts, Cell, CellState, Overtaking, RacingCopy};
 use self::history::History;
 pub use self::mechanism::{Mechanism, can_be_replaced};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{RunData, Snapshot};
 use labctl_core::model::{Micros, NodeId, Version, WriteId};
 
@@ -189,7 +190,7 @@ impl Checker<'_> {
     fn cells(&self, follower: NodeId) -> Option<Vec<Cell>> {
         let leader = self.snapshot.get(&NodeId::Leader)?;
         let own = self.snapshot.get(&follower)?;
-        let keys: BTreeSet<&String> = leader.store.keys().chain(own.store.keys()).collect();
+        let keys: BTreeSet<&String> = leader.store.keys().chain(own.store.keys()).collect_btree();
         Some(keys.into_iter().map(|key| self.cell(follower, key)).collect())
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::observations::Observations;
 use super::polled_follower::PolledFollower;
 use super::write::{PlaceInOrder, WriteCopies};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{FaultEvent, RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, RowIndex, Version};
 
@@ -92,7 +93,7 @@ pub(super) fn by_clients<'a>(writes: &[WriteCopies<'a>], followers: &[PolledFoll
         };
         (key, numbered_by_start(known_order(spans, is_before).into_iter().map(|index| (0, index)), writes))
     };
-    spans.into_iter().map(order_key).collect()
+    spans.into_iter().map(order_key).collect_btree()
 }
 
 /// Assigns synthetic versions that preserve the given order within a key, and order different keys by start time.

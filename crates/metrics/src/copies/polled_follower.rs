@@ -8,6 +8,7 @@ use super::events::Event;
 use super::observations::{Content, Observation, Observations, ReadSemantics, TargetWrite};
 use super::traced_follower::{Death, Uptime, is_gone};
 use super::write::{Arrival, WriteCopies, WrittenValues};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{ReadOutcome, ReadPurpose, ReadRow, RunData, StoreDump};
 use labctl_core::model::{Micros, NodeId, RestartState, WriteId};
 
@@ -59,7 +60,7 @@ impl PolledFollower {
             return;
         }
         let written = WrittenValues::new(run, [dump]);
-        let keys: BTreeSet<&str> = run.writes.iter().map(|row| row.key.as_str()).collect();
+        let keys: BTreeSet<&str> = run.writes.iter().map(|row| row.key.as_str()).collect_btree();
         for key in keys {
             let write = |value: &String| index.get(&written.find(key, value)?.write);
             let content = dump.store.get(key).map_or(Content::Nothing, |value| content_of(write(value)));

@@ -8,6 +8,7 @@ use crate::consistency::{Cause, CellState, Counts, FollowerConsistency, RunConsi
 use crate::evidence::Need;
 use crate::loss::failover::LeaderLoss;
 use crate::statistics::descriptive::Sample;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{FaultEvent, FaultRow, ReplicationOutcome, ReplicationRow, RunData, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, NodeId, WriteId};
 
@@ -250,7 +251,7 @@ impl LostCopies {
     /// Counts the lost messages in transit to the node during the fault. A leader fault affects the messages to all
     /// followers.
     fn new(run: &RunData, span: &Span<'_>) -> Self {
-        let started: BTreeMap<WriteId, Micros> = run.writes.iter().map(|row| (row.write, row.start_us)).collect();
+        let started: BTreeMap<WriteId, Micros> = run.writes.iter().map(|row| (row.write, row.start_us)).collect_btree();
         let limit_us = run.manifest.config.network.replication_timeout_s.span();
         let affects = |row: &ReplicationRow| {
             let begun_us = started.get(&row.write).copied().unwrap_or_default();

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::prediction::theory::PredictedFigures;
 use crate::run_figures::RunFigures;
 use crate::statistics::descriptive::{Interval, Mean, Quantile, Sample};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{RunData, WriteOutcome};
 use labctl_core::model::{Micros, TimeSpan};
 
@@ -178,7 +179,7 @@ fn is_constant(runs: &[&RunFigures]) -> bool {
 }
 
 fn has_repeated_delays(runs: &[&RunFigures]) -> bool {
-    let seeds: BTreeSet<u64> = runs.iter().map(|run| run.manifest.seed).collect();
+    let seeds: BTreeSet<u64> = runs.iter().map(|run| run.manifest.seed).collect_btree();
     let mut configs = runs.iter().map(|run| &run.manifest.config);
     seeds.len() < runs.len() && configs.any(|config| !config.network.has_constant_delays(config.followers.get()))
 }

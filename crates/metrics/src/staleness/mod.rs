@@ -21,6 +21,7 @@ use crate::prediction::theory::with_actual_delays;
 use crate::statistics::bounds::Bounds;
 use crate::statistics::descriptive::Sample;
 use crate::statistics::proportion::Probability;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
 use labctl_core::data::RunData;
 use labctl_core::model::{LinkOrder, Micros, Packed, Quorum, TimeSpan, named_stream};
@@ -276,7 +277,7 @@ impl Curve {
         let end_us = |curve: &dyn Visible| curve.visible_us(0.999).unwrap_or_else(|| curve.last_us());
         let end_us = chances.into_iter().flatten().map(end_us).max().unwrap_or_default();
         let times_us: BTreeSet<TimeSpan> =
-            (0..=CURVE_SEGMENTS).map(|part| TimeSpan::new(end_us.get() * part / CURVE_SEGMENTS)).collect();
+            (0..=CURVE_SEGMENTS).map(|part| TimeSpan::new(end_us.get() * part / CURVE_SEGMENTS)).collect_btree();
         let points = |curve: Option<&dyn Visible>| {
             let point = |t_us: &TimeSpan| Some(CurvePoint { ms: t_us.as_ms(), seen: curve?.seen(*t_us)?.value });
             times_us.iter().filter_map(point).collect()

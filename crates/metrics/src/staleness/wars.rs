@@ -10,6 +10,7 @@ use super::figures::Reader;
 use super::visibility::Visible;
 use crate::statistics::descriptive::Sample;
 use crate::statistics::proportion::Probability;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
 use labctl_core::model::{Distribution, LinkDelays, Micros, Quorum, TimeSpan};
 
@@ -73,7 +74,7 @@ impl Setup {
         };
         // Cap R at the number of followers.
         let followers = config.followers.get();
-        let replicas: BTreeSet<u32> = config.reads.replicas.iter().map(|r| r.get().min(followers)).collect();
+        let replicas: BTreeSet<u32> = config.reads.replicas.iter().map(|r| r.get().min(followers)).collect_btree();
         let limit_ms = wars.replication_limit_us.min(wars.request_limit_us).as_ms();
         let common = network.common_delay(followers).filter(|_| wars.path.is_instant());
         let uniform_ms = common.and_then(|delay| delay.as_uniform_ms().or(delay.as_constant_ms().map(|ms| (ms, ms))));
@@ -91,7 +92,7 @@ impl Setup {
     /// Every R that is reported, in ascending order.
     pub(super) fn all_replicas(&self) -> Vec<u32> {
         let few = 1..=self.followers.min(MAX_REPLICAS);
-        self.replicas.iter().copied().chain(few).collect::<BTreeSet<u32>>().into_iter().collect()
+        self.replicas.iter().copied().chain(few).collect_btree::<BTreeSet<u32>>().into_iter().collect()
     }
 
     /// A trial count that gives useful precision in well under half a second.

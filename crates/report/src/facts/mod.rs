@@ -17,6 +17,7 @@ mod variables;
 
 use std::collections::BTreeMap;
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_metrics::ClientReads;
 use serde::Serialize;
 
@@ -67,7 +68,10 @@ impl<'a> Facts<'a> {
             deployment: deployment::Deployment::new(report, &report.runs.first()?.manifest),
             tests: integration::Tests::new(report),
             recommendation: limits_sentence(&report.limits),
-            details: TOPICS.iter().map(|topic| (topic.id, topic.main_results(report).unwrap_or_default())).collect(),
+            details: TOPICS
+                .iter()
+                .map(|topic| (topic.id, topic.main_results(report).unwrap_or_default()))
+                .collect_btree(),
             method: &digest.method,
         })
     }

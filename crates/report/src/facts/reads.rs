@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_history::Guarantee;
 use labctl_metrics::ClientReads;
 use serde::Serialize;
@@ -41,8 +42,10 @@ impl Reads {
         let despite_overlap =
             |guarantee| violating(guarantee).any(|reads| reads.read_quorum + reads.quorum > run.followers());
         let contradiction = |guarantee| {
-            let quorums: BTreeSet<u32> =
-                violating(guarantee).filter(|reads| reads.is_documented(guarantee)).map(|reads| reads.quorum).collect();
+            let quorums: BTreeSet<u32> = violating(guarantee)
+                .filter(|reads| reads.is_documented(guarantee))
+                .map(|reads| reads.quorum)
+                .collect_btree();
             (!quorums.is_empty()).then(|| format!("{} (W = {})", guarantee.noun(), listed(quorums)))
         };
         let total = |number: fn(&&ClientReads) -> usize| match all.iter().map(number).sum::<usize>() {
@@ -52,7 +55,7 @@ impl Reads {
         let violated = Guarantee::ALL.into_iter().filter(|guarantee| violating(*guarantee).next().is_some());
         let is_tested = |guarantee| all.iter().any(|reads| reads.result(guarantee).eligible_reads > 0);
         let upheld = Guarantee::ALL.into_iter().filter(|kept| is_tested(*kept) && violating(*kept).next().is_none());
-        let has_several_quorums = all.iter().map(|reads| reads.read_quorum).collect::<BTreeSet<_>>().len() > 1;
+        let has_several_quorums = all.iter().map(|reads| reads.read_quorum).collect_btree::<BTreeSet<_>>().len() > 1;
         Some(Self {
             upheld: list_of_choices(upheld.map(Guarantee::noun)),
             clean_combinations: clean_combinations(all).filter(|_| has_several_quorums).unwrap_or_default(),

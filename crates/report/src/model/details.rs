@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{Manifest, ReplicationOutcome, RunData, WriteRow};
 use labctl_core::model::NodeId;
 use labctl_metrics::{CauseCounts, ClientReads, Consistency, Mechanism, RunFigures};
@@ -88,7 +89,7 @@ impl FinalValues {
         // Sorting by length puts k9 before k10.
         keys.sort_by_key(|key| (key.len(), *key));
         let divergent = settled.differing().map(|cell| (cell.follower, cell.key.as_str()));
-        let divergent: BTreeSet<_> = divergent.filter(|(_, key)| keys.contains(key)).collect();
+        let divergent: BTreeSet<_> = divergent.filter(|(_, key)| keys.contains(key)).collect_btree();
         let dumps = || run.settled.iter().take(MAX_NODES);
         let row = |key: &str| {
             let values = dumps().map(|(node, dump)| FinalValue {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{RunData, WriteOutcome, WriteRow};
 use labctl_core::model::NodeId;
 use labctl_metrics::{
@@ -165,10 +166,10 @@ impl ConsistencyReport {
 
 impl MomentReport {
     fn new(consistency: &Consistency) -> Self {
-        let mut shown: BTreeSet<&str> = consistency.cells.iter().map(|cell| cell.key.as_str()).collect();
+        let mut shown: BTreeSet<&str> = consistency.cells.iter().map(|cell| cell.key.as_str()).collect_btree();
         let keys = shown.len() as u64;
         if shown.len() > MAX_KEYS {
-            shown = consistency.differing().map(|cell| cell.key.as_str()).collect();
+            shown = consistency.differing().map(|cell| cell.key.as_str()).collect_btree();
         }
         let mut shown_keys: Vec<String> = shown.into_iter().map(str::to_owned).collect();
         // Sorting by length puts k9 before k10.

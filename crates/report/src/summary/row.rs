@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::store::Rules;
 use labctl_metrics::{Bounds, CauseCounts, FailoverFigures, Mechanism, Need, PooledLatency, Verdict, quantile_ranks};
 use serde::Serialize;
@@ -169,7 +170,7 @@ fn failures_tolerated(first: &RunReport, rounds: &[&RunReport]) -> Sourced<u32> 
         return Sourced::Unavailable("no write was acknowledged".to_owned());
     }
     let is_contradicted = rounds.iter().filter_map(|run| run.faults.as_ref()).any(|faults| {
-        let faulty: BTreeSet<_> = faults.figures.spells.iter().map(|period| period.node).collect();
+        let faulty: BTreeSet<_> = faults.figures.spells.iter().map(|period| period.node).collect_btree();
         faults.figures.missed > 0 && faulty.len() <= spare as usize && !faulty.iter().any(|node| node.is_leader())
     });
     if is_contradicted {

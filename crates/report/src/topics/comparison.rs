@@ -9,6 +9,7 @@ use crate::model::{ComparedExperiment, ComparedRun, Report};
 use crate::number::{NONE, fixed, grouped, listed, maybe, ms};
 use crate::side_by_side::{HUES, NamedSystems, throughput};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::ReplicationOrder;
 use labctl_metrics::{ComparedSystem, Concern, SystemRun, Throughput};
 
@@ -235,7 +236,7 @@ fn conditions(experiments: &[ComparedExperiment]) -> Table {
 
 /// Every W of any experiment.
 fn quorums(experiments: &[ComparedExperiment]) -> BTreeSet<u32> {
-    experiments.iter().flat_map(|experiment| &experiment.runs).map(|run| run.quorum).collect()
+    experiments.iter().flat_map(|experiment| &experiment.runs).map(|run| run.quorum).collect_btree()
 }
 
 /// Builds a table with one row per experiment and one column per W.

@@ -12,6 +12,7 @@ use crate::model::{Report, RunReport};
 use crate::number::{NONE, bounds, fixed, grouped, listed, maybe, ms, percent};
 use crate::several_runs::{evenly, first_and_last};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::NodeId;
 use labctl_metrics::{
     Bounds, EarlyFollower, Interval, Lag, LagEstimate, LagFigures, LagPoint, Need, PollingResults, PredictedLagFigures,
@@ -188,7 +189,7 @@ fn polling_blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
 
 fn polling_finding(runs: &[RunReport]) -> Option<String> {
     let early = runs.iter().filter_map(|run| run.outside.as_ref()).flat_map(|polls| &polls.early);
-    let early: BTreeSet<NodeId> = early.map(|polls| polls.follower).collect();
+    let early: BTreeSet<NodeId> = early.map(|polls| polls.follower).collect_btree();
     if !early.is_empty() {
         let which = if early.len() == 1 { "its link allows" } else { "their links allow" };
         return Some(format!("Based on polling: {} returned new values sooner than {which}", listed(early)));

@@ -7,6 +7,7 @@ use crate::model::{Report, RunReport};
 use crate::number::{bounds, count, fixed, grouped, listed, maybe, ms};
 use crate::several_runs::quorums_where;
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{FailoverKind, NodeId, WriteId};
 use labctl_metrics::{Bounds, FailoverFigures, Need, Survival};
 
@@ -245,7 +246,7 @@ fn emptied(runs: &[RunReport]) -> String {
 
 fn survival_table(runs: &[RunReport]) -> Table {
     let nodes: BTreeSet<NodeId> =
-        runs.iter().flat_map(|run| run.survival.nodes.iter().map(|entry| entry.node)).collect();
+        runs.iter().flat_map(|run| run.survival.nodes.iter().map(|entry| entry.node)).collect_btree();
     let nodes: Vec<NodeId> = nodes.into_iter().take(MAX_NODES).collect();
     let cell = |lost: Option<Bounds<u64>>| maybe(lost, |lost| bounds(lost, grouped));
     let row = |run: &RunReport| {

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::mapping::RequestText;
 use crate::systems::{PlannedWrite, plain_client};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{Endpoints, NodeId};
 
 /// A leader may wait for its own timeouts before it reports a missed quorum.
@@ -66,7 +67,7 @@ pub(super) struct Http {
 impl Http {
     pub(super) fn new(endpoints: &Endpoints, quorum: u32) -> reqwest::Result<Self> {
         // Without keep-alive, an unread body of a rejected request cannot corrupt the next request.
-        Ok(Self { client: plain_client(Duration::ZERO)?, urls: endpoints.urls().collect(), quorum })
+        Ok(Self { client: plain_client(Duration::ZERO)?, urls: endpoints.urls().collect_btree(), quorum })
     }
 
     pub(super) fn followers(&self) -> impl Iterator<Item = NodeId> {

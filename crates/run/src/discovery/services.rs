@@ -9,6 +9,7 @@ use super::error::Incomplete;
 use super::hints::Hints;
 use crate::mapping::{Compose, FollowerServices};
 use labctl_clusters::Service;
+use labctl_core::collections::CollectBTree as _;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
@@ -134,7 +135,9 @@ impl<'a> Nodes<'a> {
 fn dialed_ports(leader: &Service, follower: &Service) -> BTreeSet<u16> {
     let is_separator = |c: char| !(c.is_alphanumeric() || "-_.:".contains(c));
     let addresses = leader.environment.values().chain([&leader.command]).flat_map(|text| text.split(is_separator));
-    addresses.filter_map(|address| address.strip_prefix(&follower.name)?.strip_prefix(':')?.parse().ok()).collect()
+    addresses
+        .filter_map(|address| address.strip_prefix(&follower.name)?.strip_prefix(':')?.parse().ok())
+        .collect_btree()
 }
 
 /// The port that a service's own settings name. `variable` is the port variable that is specific to its role.

@@ -10,6 +10,7 @@ use super::error::Incomplete;
 use super::hints::Hints;
 use crate::mapping::{DelayUnit, Delays, QuorumSetting};
 use labctl_clusters::Service;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::input::{MIB, read_file};
 
 type Scope = BTreeMap<String, String>;
@@ -41,7 +42,7 @@ fn dotenv(text: &str) -> Scope {
     let assignments = lines.filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('='));
     let unquoted =
         |value: &str| value.split('#').next().unwrap_or_default().trim().trim_matches(['"', '\'']).to_owned();
-    assignments.map(|(name, value)| (name.trim().to_owned(), unquoted(value))).collect()
+    assignments.map(|(name, value)| (name.trim().to_owned(), unquoted(value))).collect_btree()
 }
 
 fn is_quorum(name: &str) -> bool {

@@ -6,6 +6,7 @@ use futures_util::future::{join_all, try_join_all};
 
 use super::plan::Plan;
 use crate::systems::{Session, SessionError};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{Snapshot, StoreDump};
 use labctl_core::model::{Followers, NodeId};
 
@@ -23,7 +24,7 @@ pub(super) async fn snapshot(
 ) -> Result<Snapshot, SessionError> {
     let dumps =
         nodes.iter().map(|node| async move { Ok((*node, leftovers.removed_from(*node, dump(session, *node).await?))) });
-    Ok(try_join_all(dumps).await?.into_iter().collect())
+    Ok(try_join_all(dumps).await?.into_iter().collect_btree())
 }
 
 /// Dumps one node, omitting [`PROOF_KEY`].
@@ -68,7 +69,7 @@ impl<'a> Leftovers<'a> {
             .existing
             .iter()
             .map(|(node, existing)| (*node, existing.values().map(|values| values.len() as u64).sum()));
-        counts.filter(|(_, count)| *count > 0).collect()
+        counts.filter(|(_, count)| *count > 0).collect_btree()
     }
 
     /// Whether `value` predates this run.
@@ -88,8 +89,10 @@ impl<'a> Leftovers<'a> {
         if self.is_log {
             let mut messages: Vec<(String, String)> = std::mem::take(&mut dump.store).into_iter().collect();
             messages.sort_by(|(first, _), (second, _)| (first.len(), first).cmp(&(second.len(), second)));
-            dump.store =
-                (1..).zip(messages).map(|(position, (_, message))| (format!("#{position:04}"), message)).collect();
+            dump.store = (1..)
+                .zip(messages)
+                .map(|(position, (_, message))| (format!("#{position:04}"), message))
+                .collect_btree();
         }
         dump
     }
@@ -103,7 +106,8 @@ async fn store(session: &dyn Session, plan: &Plan, node: NodeId) -> BTreeMap<Str
     };
     if session.dumps_by_reads() {
         // A dump assembled from reads covers only the keys written so far, so read the planned keys explicitly.
-        let keys: BTreeSet<&str> = plan.writes.iter().map(|write| write.key.as_str()).take(MAX_KEYS_READ).collect();
+        let keys: BTreeSet<&str> =
+            plan.writes.iter().map(|write| write.key.as_str()).take(MAX_KEYS_READ).collect_btree();
         for key in keys {
             match session.read(node, key).await {
                 Ok(Some(found)) => drop(store.insert(key.to_owned(), found.value)),

@@ -15,6 +15,7 @@ use super::settle::{settle, settle_quietly};
 use super::snapshot::{Leftovers, snapshot};
 use super::{Progress, RecordError, RunRecord, read_back, traces};
 use crate::systems::{Clock, Session, system_of};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{AfterLeaderDeath, Experiment};
 use labctl_core::data::{FailoverRecord, HistoryRow, Unreadable, WriteOutcome, WriteRow};
 use labctl_core::model::{
@@ -215,7 +216,11 @@ impl<'a> RunSteps<'a> {
         self.is_over.send_replace(true);
         let is_unreadable = |node: &&NodeId| !faults.is_unreachable(**node);
         Ok(RunRecord {
-            unreadable: absent_nodes.iter().filter(is_unreadable).map(|node| (*node, Unreadable::NoRequest)).collect(),
+            unreadable: absent_nodes
+                .iter()
+                .filter(is_unreadable)
+                .map(|node| (*node, Unreadable::NoRequest))
+                .collect_btree(),
             writes: loaded.writes,
             faults: faults.rows(start_us),
             failover: loaded.failover,

@@ -15,6 +15,7 @@ use labnode::wire::Role;
 use super::error::SimError;
 use crate::systems::labnode::{DirectClient, environment};
 use crate::systems::system_of;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{NodeId, Quorum};
 
@@ -77,7 +78,7 @@ impl SimCluster {
         let followers = (0..).zip(&self.followers);
         let mut nodes: BTreeMap<NodeId, Node> = followers
             .map(|(index, follower)| (NodeId::Follower(index), Node::Follower(Arc::clone(follower))))
-            .collect();
+            .collect_btree();
         nodes.insert(NodeId::Leader, Node::Leader(Arc::clone(&self.leader)));
         DirectClient::new(nodes, clock, spec.experiment.network.global_request_timeout_s.duration())
     }

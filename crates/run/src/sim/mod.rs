@@ -24,6 +24,7 @@ use self::virtual_time::{captured, in_virtual_time, record_unless_cancelled, unl
 use crate::load::{NoFaults, Progress, RunRecord, observe};
 use crate::systems::System as _;
 use crate::systems::labnode::{LabNode, LabSession, VERSION};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::{LEADER, Manifest, RunData, SCHEMA, WriteRow, config_sha256};
 use labctl_core::model::{BackendFacts, Micros, NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
@@ -162,6 +163,6 @@ fn run_data(spec: &SimSpec, recorded: RunRecord, wall_us: TimeSpan) -> Result<Ru
         sources: Vec::new(),
         integration_tests: None,
     };
-    let logs = NodeId::all(experiment.followers).map(|node| (node.to_string(), Vec::new())).collect();
+    let logs = NodeId::all(experiment.followers).map(|node| (node.to_string(), Vec::new())).collect_btree();
     Ok(recorded.into_run(manifest, logs))
 }

@@ -10,6 +10,7 @@ use futures_util::future::try_join_all;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, utf8_percent_encode};
 
 use super::limits;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{Endpoints, NodeId, ignore_poison};
 
 /// Every character except the unreserved characters of RFC 3986.
@@ -61,7 +62,7 @@ pub(super) struct NodeUrls(RwLock<BTreeMap<NodeId, String>>);
 
 impl NodeUrls {
     pub(super) fn new(endpoints: &Endpoints) -> Self {
-        Self(RwLock::new(endpoints.urls().collect()))
+        Self(RwLock::new(endpoints.urls().collect_btree()))
     }
 
     pub(super) fn url(&self, node: NodeId, path: &str) -> String {
@@ -70,7 +71,7 @@ impl NodeUrls {
 
     /// Updates the node addresses.
     pub(super) fn redirect(&self, endpoints: &Endpoints) {
-        *ignore_poison(self.0.write()) = endpoints.urls().collect();
+        *ignore_poison(self.0.write()) = endpoints.urls().collect_btree();
     }
 }
 

@@ -6,6 +6,7 @@ use std::ops::Range;
 use serde_json::{Map, Value};
 
 use super::texts::{Text, texts};
+use crate::collections::CollectBTree as _;
 
 /// The reason that `{env:NAME}` has no value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -51,7 +52,7 @@ fn references_in(text: &str) -> Vec<(Range<usize>, String)> {
 
 /// The variables that the settings refer to.
 pub(in crate::config) fn references(settings: &Map<String, Value>) -> BTreeSet<String> {
-    texts(&mut settings.clone()).iter().flat_map(|text| references_in(text.text)).map(|(_, name)| name).collect()
+    texts(&mut settings.clone()).iter().flat_map(|text| references_in(text.text)).map(|(_, name)| name).collect_btree()
 }
 
 /// Replaces each `{env:NAME}` by its value. The value stays literal text, whatever characters it contains.

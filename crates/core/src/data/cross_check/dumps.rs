@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use hashbrown::HashMap;
 
 use super::facts::{Contradiction, Facts, RunFile};
+use crate::collections::CollectBTree as _;
 use crate::data::StoreDump;
 use crate::model::{Key, Micros, NodeId, Role, Version};
 
@@ -57,7 +58,7 @@ fn keys(facts: &Facts<'_>, node: NodeId, dump: &StoreDump, window: &Window) -> V
         .chain(dump.versions.keys())
         .map(String::as_str)
         .chain(expected.keys().map(|key| key.as_str()))
-        .collect();
+        .collect_btree();
     let problems = |key: &str| {
         let value = dump.store.get(key).map(String::as_str);
         let version = dump.versions.get(key).copied().map(Version::new);

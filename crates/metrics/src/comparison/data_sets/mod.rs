@@ -12,6 +12,7 @@ use crate::latency::distribution::{cut_off_us, latency_series};
 use crate::loss::survival::Survival;
 use crate::statistics::bounds::Bounds;
 use crate::statistics::descriptive::{Interval, Series};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::ExperimentName;
 use labctl_core::data::{RunData, WriteOutcome};
 use labctl_core::model::{Micros, NodeId, Quorum, WriteId, named_stream};
@@ -131,7 +132,7 @@ pub fn compare(left: &[RunData], right: &[RunData]) -> Option<Comparison> {
 }
 
 fn by_quorum(runs: &[RunData]) -> BTreeMap<Quorum, &RunData> {
-    runs.iter().map(|run| (run.manifest.quorum, run)).collect()
+    runs.iter().map(|run| (run.manifest.quorum, run)).collect_btree()
 }
 
 impl RunComparison {
@@ -205,14 +206,14 @@ fn shifts(bootstrap: &Bootstrap, intervals: [Interval; FIGURES]) -> [Shift; FIGU
 /// The latencies of the acknowledged writes in microseconds, by write.
 fn latencies(run: &RunData) -> Vec<Micros> {
     let ok = run.writes.iter().filter(|row| row.outcome == WriteOutcome::Ok);
-    let by_write: BTreeMap<WriteId, Micros> = ok.map(|row| (row.write, row.latency_us.into())).collect();
+    let by_write: BTreeMap<WriteId, Micros> = ok.map(|row| (row.write, row.latency_us.into())).collect_btree();
     by_write.into_values().collect()
 }
 
 impl PairAgreement {
     fn between(left: &RunConsistency, right: &RunConsistency) -> Self {
         let states: BTreeMap<(NodeId, &str), CellState> =
-            right.settled.cells.iter().map(|cell| ((cell.follower, cell.key.as_str()), cell.state)).collect();
+            right.settled.cells.iter().map(|cell| ((cell.follower, cell.key.as_str()), cell.state)).collect_btree();
         let cells = left.settled.cells.iter();
         let judged: Vec<(&Cell, CellState)> =
             cells.filter_map(|cell| Some((cell, *states.get(&(cell.follower, cell.key.as_str()))?))).collect();

@@ -13,6 +13,7 @@ use self::throughput::{throughputs, version};
 use crate::comparison::conditions::{Concern, DifferingCondition, differing};
 use crate::figures::ExperimentFigures;
 use crate::run_figures::RunFigures;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, ExperimentName, Network};
 use labctl_core::data::Manifest;
 use labctl_core::model::{Followers, LinkOrder};
@@ -66,7 +67,7 @@ impl SideBySide {
                 experiment: experiment.name.clone(),
                 system: experiment.system_name().to_owned(),
                 version: experiment.system.as_ref().and_then(version),
-                differs_in: conditions.iter().filter(differs).map(|condition| condition.concern).collect(),
+                differs_in: conditions.iter().filter(differs).map(|condition| condition.concern).collect_btree(),
                 runs: experiment.runs.iter().map(|run| SystemRun::from_run(run, &throughput, all)).collect(),
             }
         });

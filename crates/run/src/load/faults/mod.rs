@@ -14,6 +14,7 @@ use super::failover::LeaderDeath;
 use super::settle::ExpectedAfterFaults;
 use crate::systems::Clock;
 use labctl_clusters::ClusterError;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Fault, FaultAction, Trigger};
 use labctl_core::data::FaultRow;
 use labctl_core::model::{Micros, NodeAction, NodeId, TimeSpan, WriteId};
@@ -218,7 +219,7 @@ impl<'a> FaultRun<'a> {
         let broken = begun.filter(|(begin, _)| !has_ended(*begin)).map(|(_, step)| step.action.node.to_string());
         let ends = |row: &&FaultRow| row.kind.ended_by().is_none();
         let recovered = self.timeline.iter().filter(ends).map(|row| row.ended_us).max();
-        ExpectedAfterFaults { broken: broken.collect(), recovered_us: recovered }
+        ExpectedAfterFaults { broken: broken.collect_btree(), recovered_us: recovered }
     }
 
     /// The completed actions, with times relative to the start of the workload.

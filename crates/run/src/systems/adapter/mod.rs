@@ -20,6 +20,7 @@ use crate::systems::Clock;
 use crate::systems::delays::DelaysBy;
 use crate::systems::start::Replication;
 use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Fields, Problems, SystemSettings, UnsupportedSettings, is_default};
 use labctl_core::model::{Capabilities, Dialer, Endpoints, Hosting, NodeId, NodeSpec, Quorum, SystemName};
 use labctl_core::programs::{find_program, is_path};
@@ -137,7 +138,7 @@ impl Adapter {
             request_timeout_s: network.global_request_timeout_s.secs(),
             replication_timeout_s: network.replication_timeout_s.secs(),
             seed: experiment.seed,
-            delays: delays.collect(),
+            delays: delays.collect_btree(),
             addresses: addresses(endpoints),
         }
     }

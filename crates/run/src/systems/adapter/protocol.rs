@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 
 use crate::systems::session::{Found, PendingCopies, WriteAnswer};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{Distribution, NodeId, Version, WriteOutcome};
 
 /// The version of the protocol.
@@ -226,7 +227,9 @@ impl AdapterResponse {
             Some(nodes) => serde_json::from_value::<Vec<NodeId>>(nodes.clone()).ok(),
         };
         match unreachable {
-            Some(nodes) => Ok(PendingCopies { copies, unreachable: nodes.iter().map(ToString::to_string).collect() }),
+            Some(nodes) => {
+                Ok(PendingCopies { copies, unreachable: nodes.iter().map(ToString::to_string).collect_btree() })
+            }
             None => Err(self.field_error("unreachable", "a list of followers, [\"f1\"] or omitted")),
         }
     }

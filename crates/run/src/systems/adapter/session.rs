@@ -18,6 +18,7 @@ use crate::systems::session::{
     ClientSession, Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SessionFuture, SettleLimits,
     WriteAnswer, store_dump,
 };
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Micros, NodeId, QuorumControl, Settling, StoreDump, TimeSpan};
 
@@ -45,7 +46,7 @@ pub(super) struct AdapterSession {
 /// The node addresses that labctl knows.
 pub(super) fn addresses(endpoints: &Endpoints) -> BTreeMap<NodeId, String> {
     let known = endpoints.addresses().filter(|(_, address)| !address.is_empty());
-    known.map(|(node, address)| (node, address.to_owned())).collect()
+    known.map(|(node, address)| (node, address.to_owned())).collect_btree()
 }
 
 /// The number of requests that one client can have in flight. A quorum read sends R of them at once.
@@ -144,8 +145,8 @@ impl AdapterSession {
         let entries =
             self.request(Purpose::Control, Operation::Dump { node }, |response| response.entries(versions)).await?;
         let version = |(key, found): (&String, &Found)| Some((key.clone(), found.version?.get()));
-        let versions = entries.iter().filter_map(version).collect();
-        Ok(store_dump(node, entries.into_iter().map(|(key, found)| (key, found.value)).collect(), versions))
+        let versions = entries.iter().filter_map(version).collect_btree();
+        Ok(store_dump(node, entries.into_iter().map(|(key, found)| (key, found.value)).collect_btree(), versions))
     }
 
     /// Sends a request and returns its details for `labctl probe`.

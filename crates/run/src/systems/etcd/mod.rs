@@ -20,6 +20,7 @@ use crate::systems::reads::{ReadLevels, ReadPath};
 use crate::systems::server_program::{line_with, server_image, server_node, version_output};
 use crate::systems::settings::{Named, StorageMedium};
 use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Fields, Guarantee, Problems, SystemSettings, UnsupportedSettings, settings};
 use labctl_core::model::{
     Capabilities, ContainerSpec, Dialer, Endpoints, FailoverFacts, FailoverKind, Hosting, ImageSource, Lifecycle,
@@ -74,7 +75,7 @@ impl SystemKind for EtcdKind {
         check_members(experiment, unsupported);
         check_links(experiment, unsupported);
         let architecture = env::var(ARCHITECTURE).map(|value| (ARCHITECTURE.to_owned(), value.into()));
-        let environment = architecture.into_iter().collect();
+        let environment = architecture.into_iter().collect_btree();
         Some(Arc::new(Etcd { name: experiment.system.name.clone(), settings, environment }))
     }
 

@@ -17,6 +17,7 @@ use crate::systems::session::{
     ClientSession, Found, LeaderChange, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture,
     SettleLimits, WriteAnswer,
 };
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
 use labctl_core::model::{Endpoints, Followers, Micros, NodeId, StoreDump, TimeSpan, Version, WriteOutcome};
 
@@ -136,7 +137,7 @@ impl EtcdSession {
     async fn statuses(&self) -> Statuses {
         let ask = |node| async move { Some((node, self.status(node).await.ok()?)) };
         let answers = join_all(NodeId::all(self.followers).map(ask)).await;
-        let statuses = Statuses(answers.into_iter().flatten().collect());
+        let statuses = Statuses(answers.into_iter().flatten().collect_btree());
         if let Some((leader, term)) = statuses.leader() {
             self.leadership.observe_leader(leader, term, self.now());
         }
@@ -210,7 +211,7 @@ impl EtcdSession {
         };
         let statuses = self.statuses().await;
         let is_absent = |node: &NodeId| !statuses.0.contains_key(node);
-        let absent: BTreeSet<NodeId> = NodeId::all(self.followers).filter(is_absent).collect();
+        let absent: BTreeSet<NodeId> = NodeId::all(self.followers).filter(is_absent).collect_btree();
         // Without a majority, nothing more can be committed.
         let has_majority = statuses.0.len() > absent.len();
         // A recent write may not be committed yet.
@@ -219,7 +220,7 @@ impl EtcdSession {
         let undecided = u64::from((has_majority && !is_known) || is_recent);
         PendingCopies {
             copies: statuses.lag() + undecided,
-            unreachable: absent.iter().map(NodeId::to_string).collect(),
+            unreachable: absent.iter().map(NodeId::to_string).collect_btree(),
         }
     }
 

@@ -12,6 +12,7 @@ use toml::de::DeValue;
 
 use crate::systems::connections::url_encoded;
 use crate::systems::start::{Template, read_text};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Fields, Problems, Setting as _};
 use labctl_core::model::ranged_integer;
 
@@ -204,7 +205,7 @@ fn read_templates(
         let path = format!("{}{}", table.path, name.get_ref());
         Some((name.into_inner().into_owned(), Template::read(&value, &path, known, problems)?))
     });
-    Some(read.collect())
+    Some(read.collect_btree())
 }
 
 /// `METHOD /path?query`.

@@ -16,6 +16,7 @@ use labnode::wire::{
 };
 
 use crate::systems::session::{PlannedWrite, SessionError, WriteAnswer};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{Endpoints, NodeId, Version};
 
 /// How long the client keeps waiting for a response after the leader's write timeout has expired.
@@ -157,8 +158,8 @@ fn store_dump(node: &Node, store: &Store) -> StoreDump {
     StoreDump {
         node: name,
         role,
-        store: entries.iter().map(|entry| (entry.key.to_string(), entry.value.to_string())).collect(),
-        versions: entries.iter().map(|entry| (entry.key.to_string(), entry.version)).collect(),
+        store: entries.iter().map(|entry| (entry.key.to_string(), entry.value.to_string())).collect_btree(),
+        versions: entries.iter().map(|entry| (entry.key.to_string(), entry.version)).collect_btree(),
     }
 }
 

@@ -13,6 +13,7 @@ use super::session::{LabSession, VERSION};
 use crate::systems::Clock;
 use crate::systems::reads::{ReadLevels, ReadPath};
 use crate::systems::traits::{ConnectResult, Presence, System, SystemKind};
+use labctl_core::collections::CollectBTree as _;
 pub use labctl_core::config::labnode_environment as environment;
 use labctl_core::config::{Experiment, Guarantee, ReadTarget, SystemSettings, UnsupportedSettings};
 use labctl_core::model::{
@@ -118,7 +119,7 @@ impl System for LabNode {
                 node,
                 program: NodeProgram::Labctl,
                 arguments: vec![Text::from("node")],
-                environment: shared.chain(specific).collect(),
+                environment: shared.chain(specific).collect_btree(),
                 files: BTreeMap::new(),
                 start_in: None,
                 readiness: Readiness::Announces(LISTENING.to_owned()),

@@ -11,6 +11,7 @@ use super::traces::{TakenTraces, Timeline};
 use crate::systems::session::{
     Found, PendingCopies, PlannedWrite, ReadRepair, Session, SessionFuture, SettleLimits, Trace, WriteAnswer,
 };
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Experiment;
 use labctl_core::model::{CatchUp, Endpoints, Followers, LinkOrder, Micros, NodeId, StoreDump, Version};
 
@@ -65,7 +66,7 @@ fn in_flight(health: &Health) -> PendingCopies {
         Some((index, _)) => NodeId::Follower(index).to_string(),
         None => url.clone(),
     };
-    PendingCopies { copies: health.in_flight, unreachable: health.unreachable.iter().map(name).collect() }
+    PendingCopies { copies: health.in_flight, unreachable: health.unreachable.iter().map(name).collect_btree() }
 }
 
 impl<C: Client> Session for LabSession<C> {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::collection::WriteConcern;
 use crate::systems::delays::longest_delay;
 use crate::systems::settings::{Named, StorageMedium, read_optional};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Timeout, choice, settings};
 use labctl_core::model::Quorum;
 
@@ -82,6 +83,6 @@ impl MongoSettings {
 /// Whether the experiment's faults can take down the primary or separate it from a majority.
 pub(super) fn expects_election(experiment: &Experiment) -> bool {
     let outages = experiment.faults.iter().filter(|fault| fault.kind.added_delay_ms().is_none());
-    let nodes: std::collections::BTreeSet<_> = outages.map(|fault| fault.node).collect();
+    let nodes: std::collections::BTreeSet<_> = outages.map(|fault| fault.node).collect_btree();
     nodes.iter().any(|node| node.is_leader()) || 2 * nodes.len() > experiment.followers.get() as usize
 }

@@ -11,6 +11,7 @@ use serde::Deserialize;
 use super::bson::Timestamp;
 use super::client::{Client, Command};
 use crate::systems::session::{PendingCopies, SessionError};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{Followers, NodeId};
 
 const PRIMARY: i64 = 1;
@@ -89,7 +90,7 @@ pub(super) struct SetStatus(BTreeMap<NodeId, Option<MemberStatus>>);
 impl SetStatus {
     pub(super) async fn fetch(client: &Client, followers: Followers) -> Self {
         let fetch = |node| async move { (node, MemberStatus::fetch(client, node).await.ok()) };
-        Self(join_all(NodeId::all(followers).map(fetch)).await.into_iter().collect())
+        Self(join_all(NodeId::all(followers).map(fetch)).await.into_iter().collect_btree())
     }
 
     /// The primary and its term. During a partition two members may claim the role, and the higher term wins.
@@ -104,7 +105,8 @@ impl SetStatus {
     /// Counts the members that are still catching up or rolling back.
     pub(super) fn pending(&self) -> PendingCopies {
         let absent = self.0.iter().filter(|(_, status)| status.is_none());
-        let mut pending = PendingCopies { copies: 0, unreachable: absent.map(|(node, _)| node.to_string()).collect() };
+        let mut pending =
+            PendingCopies { copies: 0, unreachable: absent.map(|(node, _)| node.to_string()).collect_btree() };
         let Some(primary) = self.primary().and_then(|(node, _)| self.0[&node].as_ref()) else {
             // If a majority is connected, it will elect a primary and resume replication.
             pending.copies = self.0.values().flatten().any(MemberStatus::reaches_majority).into();

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use crate::systems::session::LogPosition;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::ignore_poison;
 
 /// The fields of `INFO server` and `INFO replication`.
@@ -35,7 +36,7 @@ impl Info {
     /// Parses `name:value` lines, ignoring `# Section` headings.
     pub(super) fn parse(text: &str) -> Self {
         let fields = text.lines().filter_map(|line| line.trim_end().split_once(':'));
-        Self { fields: fields.map(|(name, value)| (name.to_owned(), value.to_owned())).collect() }
+        Self { fields: fields.map(|(name, value)| (name.to_owned(), value.to_owned())).collect_btree() }
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&str> {
@@ -79,13 +80,13 @@ impl Info {
     pub(super) fn replicas(&self) -> BTreeMap<String, Replica> {
         // Only `slave0`, `slave1` and so on parse as replicas; fields such as `slave_read_only` are skipped.
         let lines = self.fields.iter().filter(|(name, _)| name.starts_with("slave"));
-        lines.filter_map(|(_, line)| replica(line)).collect()
+        lines.filter_map(|(_, line)| replica(line)).collect_btree()
     }
 }
 
 /// Parses `ip=f1,port=6379,state=online,offset=42,lag=0`.
 fn replica(line: &str) -> Option<(String, Replica)> {
-    let parts: BTreeMap<&str, &str> = line.split(',').filter_map(|part| part.split_once('=')).collect();
+    let parts: BTreeMap<&str, &str> = line.split(',').filter_map(|part| part.split_once('=')).collect_btree();
     let number = |name| parts.get(name).and_then(|text| text.parse::<u64>().ok());
     let replica =
         Replica { is_online: parts.get("state") == Some(&"online"), offset: number("offset")?, lag_s: number("lag") };

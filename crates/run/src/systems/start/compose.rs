@@ -9,6 +9,7 @@ use toml::de::DeValue;
 
 use super::placeholders::identity_value;
 use super::template::Template;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Fields, Problems, Setting};
 use labctl_core::model::{Accepted, Followers, NodeId, ProjectSpec, ranged_integer};
 
@@ -47,10 +48,10 @@ impl ComposeStart {
         let services = NodeId::followers(followers).zip(names).chain([(NodeId::Leader, self.leader.clone())]);
         ProjectSpec {
             file: Path::new(".").join(base).join(&self.file),
-            services: services.collect(),
-            ports: NodeId::all(followers).filter_map(|node| Some((node, self.port_of(node)?))).collect(),
-            keep_volumes: self.keep_volumes.iter().cloned().collect(),
-            keep_networks: self.keep_networks.iter().cloned().collect(),
+            services: services.collect_btree(),
+            ports: NodeId::all(followers).filter_map(|node| Some((node, self.port_of(node)?))).collect_btree(),
+            keep_volumes: self.keep_volumes.iter().cloned().collect_btree(),
+            keep_networks: self.keep_networks.iter().cloned().collect_btree(),
             setting: format!("[system.{system}.start] compose"),
         }
     }

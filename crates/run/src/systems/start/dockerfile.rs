@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
 use super::template::Template;
+use labctl_core::collections::CollectBTree as _;
 
 /// The program of a Dockerfile, as a local process.
 #[derive(Debug, Default, PartialEq)]
@@ -48,7 +49,11 @@ impl ImageProgram {
         let localize = |word: &str| if workdir == "//" { word.to_owned() } else { word.replace(&workdir, "./") };
         Ok(Self {
             command: words.iter().map(|word| with_port(&localize(word), &ports)).collect(),
-            environment: stage.variables.iter().map(|(name, value)| (name.clone(), with_port(value, &ports))).collect(),
+            environment: stage
+                .variables
+                .iter()
+                .map(|(name, value)| (name.clone(), with_port(value, &ports)))
+                .collect_btree(),
             folder: stage.folder(),
         })
     }

@@ -6,6 +6,7 @@ use super::compose::ComposeStart;
 use super::{Environment, StartSettings};
 use crate::systems::server_program::server_node;
 use crate::systems::traits::Presence;
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, Network};
 use labctl_core::model::{ContainerSpec, Endpoints, Hosting, NodeId, NodeSpec, Place, Text};
 use labctl_core::programs::{NoProgram, find_program};
@@ -32,7 +33,7 @@ impl StartSettings {
             let other = environment.iter().map(|(name, value)| (name.clone(), value.text(text)));
             NodeSpec {
                 arguments: start.command.iter().skip(1).map(|argument| argument.text(text)).collect(),
-                environment: std::iter::once((UNBUFFERED.to_owned(), Text::from("1"))).chain(other).collect(),
+                environment: std::iter::once((UNBUFFERED.to_owned(), Text::from("1"))).chain(other).collect_btree(),
                 start_in: Some(folder.clone()),
                 ..server_node(node, start.program(node).unwrap_or_default(), self.start_limit_s.duration())
             }
