@@ -48,7 +48,9 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
 
     if let Some(module) = missing_module(&output) {
         if is_dependency(module, &[&root, &working_dir]) {
-            return Finding::NotJudged(format!("the package {module} is not installed on this machine"));
+            return Finding::NotJudged(format!(
+                "the package {module} is declared, but not installed where the node runs"
+            ));
         }
         return failure(&output).hint("a source file was not submitted, or a dependency is not declared");
     }

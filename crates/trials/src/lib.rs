@@ -3,6 +3,8 @@
 //! Every prediction in a report repeats this model thousands of times. It is a separate crate so that the quick build
 //! can optimize it without optimizing the rest of the analysis.
 
+mod loss;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 use std::time::Duration;
@@ -14,6 +16,8 @@ use labctl_core::config::{Coherence, Experiment, Pacing};
 use labctl_core::model::{
     Distribution, LinkDelays, LinkOrder, Micros, OrderedLink, Quorum, ReplicationOrder, TimeSpan,
 };
+
+pub use self::loss::Loss;
 
 /// An arrival that never happens.
 const LOST: Micros = Micros::MAX;

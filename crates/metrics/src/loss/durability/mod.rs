@@ -3,13 +3,15 @@
 
 use serde::Serialize;
 
-use crate::copies::{Copies, CountOverTime, Event, Replay};
+use crate::copies::{Copies, CountOverTime};
 use crate::prediction::expected::{Expectation, Expected, Model};
 use crate::statistics::bounds::Bounds;
 use labctl_core::config::Experiment;
 use labctl_core::data::RunData;
-use labctl_core::model::{Micros, Quorum, ReplicationOrder, TimeSpan, WriteId, named_stream};
+use labctl_core::model::{Quorum, TimeSpan, WriteId, named_stream};
 
+#[cfg(test)]
+mod model_tests;
 #[cfg(test)]
 mod tests;
 
@@ -239,34 +241,14 @@ impl ExpectedLoss {
         let model = Model::new(experiment, quorum);
         let mut rng = named_stream(experiment.seed, "analysis: expected loss");
         let mut scratch = model.scratch();
-        let followers = experiment.followers.get() as usize;
-        let is_by_version = experiment.network.order == ReplicationOrder::Version;
-        // For each run, the mean and maximum loss under each failover policy.
-        let mut losses: Vec<[(f64, f64); 3]> = Vec::new();
+        let mut losses = Vec::new();
         for _ in 0..trials {
-            let load_us = model.run(&mut scratch, &mut rng).load_us;
-            let mut writes_by_key = vec![Vec::new(); model.keys()];
-            let mut events: Vec<(Micros, Event)> = Vec::new();
-            for ((index, write), key) in scratch.writes().enumerate().zip(model.write_keys.iter().copied()) {
-                let place = writes_by_key[key].len();
-                writes_by_key[key].push((index, write.acknowledged_us.is_some()));
-                for (follower, at_us) in write.arrivals() {
-                    // These events let the replay decide whether the follower applies the write.
-                    events.push((at_us, Event::MayArrive { follower, key, place, latest_us: at_us }));
-                    events.push((at_us, Event::MustHaveArrived { follower, key, place, earliest_us: at_us }));
-                }
-                events.extend(write.acknowledged_us.map(|at_us| (at_us, Event::Acknowledge { key, place })));
-            }
-            events.sort_by_key(|(at_us, event)| (*at_us, matches!(event, Event::Acknowledge { .. })));
-            let mut replay = Replay::new(followers, writes_by_key.into_iter(), is_by_version, load_us);
-            events.into_iter().for_each(|(at_us, event)| replay.apply(at_us, event));
-            let tally = replay.finish();
-            let counts = [tally.most_advanced, tally.random, tally.on_no_follower()];
-            losses.push(counts.map(|count| (count.mean().upper, count.most.upper)));
+            let load_us = model.load(&mut scratch, &mut rng).load_us;
+            losses.push(model.losses(&scratch, load_us));
         }
         let expectation = |which: usize| LossExpectation {
-            mean_writes: Expectation::from_values(losses.iter().map(|run| run[which].0).collect()),
-            max_writes: Expectation::from_values(losses.iter().map(|run| run[which].1).collect()),
+            mean_writes: Expectation::from_values(losses.iter().map(|run| run[which].mean).collect()),
+            max_writes: Expectation::from_values(losses.iter().map(|run| run[which].max).collect()),
         };
         Some(Self { trials, most_advanced: expectation(0), random: expectation(1), union: expectation(2) })
     }

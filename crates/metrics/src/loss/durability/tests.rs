@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use super::*;
 use crate::fixture::{LeaderAnswer, Planned, RunBuilder, right_leader};
 use labctl_core::data::{ArrivalRow, ReplicationOutcome};
-use labctl_core::model::{NodeId, ReplicationOrder};
+use labctl_core::model::{Micros, NodeId, ReplicationOrder};
 use labctl_run::sim::simulate;
 
 fn planned(write: u64, key: &str, start_us: u64, delays_us: [u64; 5]) -> Planned {
