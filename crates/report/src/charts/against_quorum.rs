@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::axis::{Frame, Scale, framed, placeholder, spread, ticks};
 use super::colour::{Colour, Hue};
 use super::scene::{Anchor, Point, Scene, Stroke};
-use labctl_core::collections::CollectBTree as _;
 
 /// Figure widths in logical pixels: full page, on a slide, and on a phone.
 pub(crate) const WIDE: u32 = 900;
@@ -113,7 +112,7 @@ impl Chart {
     pub(crate) fn scene_of_width(&self, width: u32, title: Option<(&str, &str)>) -> Scene {
         let measured = self.series.iter().flat_map(|series| series.measured.iter().map(|point| point.quorum));
         let predicted = self.series.iter().flat_map(|series| series.predicted.iter().map(|(quorum, _)| *quorum));
-        let quorums: BTreeSet<u32> = measured.chain(predicted).collect_btree();
+        let quorums: BTreeSet<u32> = measured.chain(predicted).collect();
         if quorums.is_empty() {
             return placeholder(title);
         }

@@ -6,7 +6,6 @@ use super::against_quorum::{Line, quorum_axis};
 use super::axis::{Frame, Scale, draw_title, spread, ticks};
 use super::colour::Colour;
 use super::scene::{Anchor, Scene, Stroke};
-use labctl_core::collections::CollectBTree as _;
 
 const WIDTH: u32 = 900;
 const PANEL_HEIGHT: f64 = 262.0;
@@ -84,7 +83,7 @@ impl Multiples {
         let title = if panel.title.is_empty() { self.axis } else { &panel.title };
         let high = if highest > 0.0 { highest } else { 1.0 };
         let measured = panel.series.iter().flat_map(|series| &series.measured);
-        let quorums: BTreeSet<u32> = measured.map(|point| point.quorum).collect_btree();
+        let quorums: BTreeSet<u32> = measured.map(|point| point.quorum).collect();
         let x = quorum_axis(scene, frame, &quorums, (0.06, 10), "Write quorum W");
         let y = frame.y_axis(scene, &ticks(0.0, high, 5), high, title);
         draw_labels(scene, panel, frame, (x, y));
