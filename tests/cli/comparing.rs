@@ -103,5 +103,8 @@ fn experiments_alternate_within_each_round() {
     let dry = lab.ok(&["run", "1", "--backend", "sim", "--rounds", "2", "--dry-run"]);
     assert!(dry.contains("W=1 -> data/rounds/2/W1"), "{dry}");
     let ended = lab.run(&["run", "1", "-e", "small,none", "--backend", "sim"]);
-    assert!(ended.stderr.contains("unknown experiment `none`; `labctl run --list` shows"), "{ended:?}");
+    assert!(
+        ended.stderr.contains("unknown experiment `none`; your file defines small, and `labctl run --list` shows"),
+        "{ended:?}"
+    );
 }

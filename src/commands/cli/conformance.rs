@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::time::seconds;
+use super::time::with_unit;
 use super::{Format, Jobs};
 use crate::config::{BackendChoice, CheckName, MAX_SEED};
 
@@ -43,7 +43,7 @@ pub struct Conformance {
     #[arg(long, value_parser = clap::value_parser!(u64).range(..=MAX_SEED))]
     pub seed: Option<u64>,
     /// Stop and write the results after this time, such as 8m or 90s
-    #[arg(long, value_name = "TIME", value_parser = seconds)]
+    #[arg(long, value_name = "TIME", value_parser = with_unit)]
     pub deadline: Option<Duration>,
     /// Also write a file (repeatable); FORMAT is json, csv, markdown, junit, gradescope, classroom50, vpl or gradebook
     #[arg(long, value_name = "FORMAT=FILE")]

@@ -31,7 +31,7 @@ fn in_millis(text: &str) -> Option<f64> {
 /// Parses `2.5`, `2.5ms` or `0.1s`.
 pub(crate) fn millis(text: &str) -> Result<Millis, String> {
     let millis = in_millis(text).and_then(|number| Millis::try_from(number).ok());
-    millis.ok_or_else(|| format!("must be {}, or a time with a unit such as 1.5s", Millis::accepted()))
+    millis.ok_or_else(|| format!("must be {}, or a time with a unit such as 60ms or 1.5s", Millis::accepted()))
 }
 
 /// Like [`millis`], but refuses zero.
@@ -49,6 +49,12 @@ pub(super) fn whole_millis(text: &str) -> Result<u32, String> {
 /// Parses `90`, `90s` or `1.5m`.
 pub(super) fn seconds(text: &str) -> Result<Duration, String> {
     time(text, SECOND).ok_or_else(|| "must be a time such as 90s or 8m".to_owned())
+}
+
+/// Like [`seconds`], for an option whose bare number could as well mean minutes.
+pub(super) fn with_unit(text: &str) -> Result<Duration, String> {
+    let time = time(text, SECOND).filter(|_| text.trim().parse::<f64>().is_err());
+    time.ok_or_else(|| format!("must be a time such as 8m or 90s, not {text}"))
 }
 
 /// Like [`seconds`], but refuses zero and fractions of a second.
