@@ -61,7 +61,8 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
             None => failure(&output).hint("the node listens on a fixed address instead of the one that it is given"),
         };
     }
-    let is_infrastructure = INFRASTRUCTURE_ERRORS.iter().any(|text| output.to_lowercase().contains(text));
+    let infrastructure = output.lines().find(|line| is_infrastructure_error(line)).map(str::trim);
+    let is_infrastructure = infrastructure.is_some();
     let is_submission = match error.downcast_ref() {
         Some(ClusterError::Node { .. }) => !(is_infrastructure && output.contains("go: downloading")),
         Some(ClusterError::Failed { command, .. }) => {
@@ -84,8 +85,17 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
         [script.map(|script| working_dir.join(script)), Some(working_dir), dockerfile, compose_file(experiment)];
     match required.into_iter().flatten().find(|path| !path.exists()) {
         Some(path) => failure(&format!("{} is missing from the submission", path.display())),
-        None => Finding::NotJudged(output),
+        // A grade book shows only the first line, which would otherwise be the command that failed.
+        None => Finding::NotJudged(match infrastructure {
+            Some(cause) => format!("this machine could not build or start the nodes: {cause}\n{output}"),
+            None => output,
+        }),
     }
+}
+
+fn is_infrastructure_error(line: &str) -> bool {
+    let line = line.to_lowercase();
+    INFRASTRUCTURE_ERRORS.iter().any(|text| line.contains(text))
 }
 
 /// Whether a node could not bind its port, or listened on a different one.
@@ -143,5 +153,14 @@ mod tests {
             assert_eq!(diagnose(&error, &experiment).is_failure(), fails, "{log}");
         }
         assert!(!diagnose(&ClusterError::Setup("no engine".into()).into(), &experiment).is_failure());
+    }
+
+    #[test]
+    fn the_first_line_names_the_machines_problem() {
+        let stderr = "#1 load metadata\nfailed to solve: dial tcp: no such host".to_owned();
+        let failed = ClusterError::Failed { command: "docker compose build".into(), status: "17".into(), stderr };
+        let finding = diagnose(&failed.into(), &Experiment::default());
+        let expected = "this machine could not build or start the nodes: failed to solve: dial tcp: no such host\n";
+        assert!(matches!(&finding, Finding::NotJudged(why) if why.starts_with(expected)), "{finding:?}");
     }
 }
