@@ -29,11 +29,11 @@ fn markup_stays_text_and_a_broken_template_loses_nothing() {
 
 #[test]
 fn the_most_recent_title_and_author_are_kept() {
-    let lab = Lab::new(&format!("{SMALL}\n[report]\ntitle = 'Lab 4'\nauthor = ['Ana Rusu', 'Group 7']\n"));
+    let lab = Lab::new(&format!("{SMALL}\n[report]\ntitle = 'Lab 4'\nauthor = ['First Author', 'Group 7']\n"));
     lab.ok(&["run", "--backend", "sim", "--no-report", "--author", "Ion Popa", "--author", "Group 8"]);
     assert_cover(&lab, &[], &["# Lab 4\n", "Ion Popa", "Group 8"]);
     lab.edit("experiments.toml", |text| text.replace("Group 7", "Group 9"));
-    assert_cover(&lab, &["--title", "Quorums"], &["# Quorums\n", "Ana Rusu", "Group 9"]);
+    assert_cover(&lab, &["--title", "Quorums"], &["# Quorums\n", "First Author", "Group 9"]);
     assert_cover(&lab, &[], &["# Quorums\n"]);
     assert_cover(&lab, &["--title", ""], &["# Lab 4\n"]);
 }
