@@ -20,11 +20,13 @@ use super::cluster::SimSpec;
 use super::error::SimError;
 use super::virtual_time::{in_virtual_time, record_unless_cancelled};
 use crate::load::{Injector, Progress, RunRecord};
-use crate::systems::labnode::{ANSWER_MARGIN, Client, DirectClient, LabSession, READ_LIMIT, unanswered};
+use crate::systems::labnode::{
+    ANSWER_MARGIN, Client, DirectClient, LabSession, READ_LIMIT, SHORTEST_WRITE, unanswered,
+};
 use crate::systems::{PlannedWrite, Session, SessionError, WriteAnswer};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, ExperimentName, FaultAction};
-use labctl_core::model::{NodeAction, NodeId, Quorum, ignore_poison};
+use labctl_core::model::{NodeAction, NodeId, Quorum, WriteOutcome, ignore_poison};
 
 /// Records a run with the experiment's faults.
 pub(super) async fn run(
@@ -154,7 +156,11 @@ impl BreakableClient {
     async fn exchange(&self, write: &PlannedWrite) -> Result<WriteAnswer, Refused> {
         self.link.pass(&self.clock).await?;
         self.link.until_resumed().await?;
+        let started_us = self.clock.now_us();
         let answer = self.inner().put(write).await;
+        if answer.outcome == WriteOutcome::Ok && self.clock.now_us() == started_us {
+            self.clock.sleep(SHORTEST_WRITE).await;
+        }
         self.link.until_resumed().await?;
         self.link.healed().await?;
         Ok(answer)

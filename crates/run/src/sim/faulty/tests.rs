@@ -24,6 +24,14 @@ fn lab(faults: serde_json::Value, w: i64) -> RunData {
 }
 
 #[test]
+fn a_fault_starts_at_its_write_even_without_delays() {
+    let kill = json!([{"at": 50, "node": "f1", "kind": "kill"}]);
+    let run = run(kill, 5, |experiment| experiment.network.delay = "constant(0)".parse().unwrap());
+    let (ok, failed, _) = outcomes(&run);
+    assert!((50..=60).contains(&ok) && ok + failed == 100, "{ok} {failed}");
+}
+
+#[test]
 fn open_loop_latency_includes_a_leader_pause() {
     let pause = json!([{"at": "1s", "node": "leader", "kind": "pause", "until": "2s"}]);
     let run = run(pause, 1, |experiment| {

@@ -25,9 +25,9 @@ pub const ANSWER_MARGIN: Duration = Duration::from_secs(5);
 /// The timeout for a read.
 pub const READ_LIMIT: Duration = Duration::from_secs(5);
 
-/// The latency of a write that waits for no follower, in virtual time. Without it, the whole workload at W = 0 would
-/// happen in one instant, and no fault could start between two writes.
-const SHORTEST_WRITE: Duration = Duration::from_micros(1);
+/// The latency in virtual time of a write that waits for no follower, or that has no delay in a run with faults. Without
+/// it, the whole workload would happen in one instant, and no fault could start between two writes.
+pub(crate) const SHORTEST_WRITE: Duration = Duration::from_micros(1);
 
 /// A client of one cluster's nodes.
 pub trait Client: Clone + Send + Sync + 'static {

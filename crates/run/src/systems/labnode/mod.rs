@@ -10,8 +10,8 @@ pub use labctl_network::clock::Clock;
 pub use labctl_network::limits;
 pub use labnode::program;
 
-pub(crate) use self::client::unanswered;
 pub use self::client::{ANSWER_MARGIN, Client, DirectClient, READ_LIMIT};
+pub(crate) use self::client::{SHORTEST_WRITE, unanswered};
 pub use self::http::LabNodeClient;
 pub use self::node::{LabNode, LabNodeKind, environment};
 pub use self::session::{LabSession, VERSION};
