@@ -204,6 +204,16 @@ fn cancelled_replication_is_found_although_acknowledgements_are_slow() {
 
 #[test]
 #[ignore = "needs python"]
+fn the_report_attributes_divergence_to_cancelled_replication() {
+    let lab = Lab::new(CONFIG);
+    submit(&lab, "", "cancels");
+    let summary = lab.ok(&["run", "all", "--writes", "40"]);
+    assert!(summary.contains("probably diverged because the leader cancels replication"), "{summary}");
+    assert!(lab.read("report/report.md").contains("This is the likely cause of the divergent values"));
+}
+
+#[test]
+#[ignore = "needs python"]
 fn feedback_quotes_a_response_that_should_have_been_an_error() {
     let lab = Lab::new(CONFIG);
     submit(&lab, "", "ignores-errors");

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use labctl_metrics::{CauseCounts, Mechanism, Overtaking};
+use labctl_metrics::{CauseCounts, LeaderDefect, Mechanism, Overtaking};
 use serde::Serialize;
 
 use super::lists::{extremes, per_quorum, quorums};
@@ -32,6 +32,8 @@ pub(super) struct Consistency {
     by_cause: CauseCounts,
     /// Whether some values diverged, and all of them because of reordering.
     only_reordering: bool,
+    /// Whether no divergent value has a recorded cause, but the leader was found to cancel replication.
+    probably_cancelled: bool,
     /// `arrival`, `version`, `log` or `unknown`.
     ordering: FollowerOrder,
     /// `measured`, `declared` or `unknown`.
@@ -88,6 +90,7 @@ impl Consistency {
         let declines = compared.len() == 1 && counts.first() > counts.last() && counts.is_sorted_by(|a, b| a >= b);
         let by_cause: CauseCounts = rows.iter().map(|row| row.causes).sum();
         let only_reordering = by_cause.reordered > 0 && by_cause.reordered == by_cause.total();
+        let cancels = report.diagnoses.iter().any(|found| found.fault == LeaderDefect::CancelsAtQuorum);
         let divergent = |row: &SummaryRow| {
             let values = row.divergence.value().filter(|values| values.divergent > 0)?;
             Some(format!("{} of {}", grouped(values.divergent), grouped(values.compared)))
@@ -106,6 +109,7 @@ impl Consistency {
             main_cause: ranked_causes(by_cause).first().map_or("", |(_, name, _)| name),
             by_cause,
             only_reordering,
+            probably_cancelled: cancels && by_cause.unknown > 0 && by_cause.unknown == by_cause.total(),
             ordering: report.ordering(),
             ordering_source: match report.ordering() {
                 FollowerOrder::Unknown => "unknown",
