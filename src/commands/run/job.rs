@@ -89,7 +89,7 @@ impl Job {
         let rounds = args.rounds;
         let report = if *name == config.default { paths.report.clone() } else { paths.report.join(name.as_str()) };
         Ok(Self {
-            probe: paths.suggest(Suggestion::new("probe").arg(&name).optional("--backend", args.backend)),
+            probe: paths.suggest(Suggestion::new("probe").arg(name).optional("--backend", args.backend)),
             name: name.clone(),
             sources: sources::find(system.as_ref(), &experiment),
             experiment,
