@@ -48,16 +48,22 @@ impl LatencyChange {
             rise.interval_ms = interval_ms;
         }
         let predicted_rise_ms = low.predicted.zip(high.predicted).map(|(low, high)| high.mean_ms - low.mean_ms);
-        // Correlation hides the sampling error, but cannot explain a predicted shift that is larger than the spread.
-        let is_separated = correlation.is_some()
-            && high.median.value_ms > low.p95.value_ms
+        let mut direction = direction(rise.interval_ms, predicted_rise_ms);
+        // Correlation hides the sampling error, and an outlier inflates it. Neither can explain a predicted shift that is
+        // larger than the spread.
+        let is_separated = high.median.value_ms > low.p95.value_ms
             && predicted_rise_ms.is_some_and(|predicted| predicted > 0.0 && rise.value_ms >= predicted / 2.0);
+        if is_separated && correlation.is_some() {
+            direction = Direction::Rise;
+        } else if is_separated && direction == Direction::Unclear {
+            (direction, rise.interval_ms) = (Direction::Rise, Interval::OPEN);
+        }
         Self {
             from: low.quorum,
             to: high.quorum,
             rise,
             predicted_rise_ms,
-            direction: if is_separated { Direction::Rise } else { direction(rise.interval_ms, predicted_rise_ms) },
+            direction,
             means_ms: [low.mean.value_ms, high.mean.value_ms],
             has_several_rounds: low.rounds > 1 && high.rounds > 1,
             is_paired: paired.is_some(),
