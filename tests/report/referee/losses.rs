@@ -24,6 +24,13 @@ impl Run {
         acknowledged.filter(|write| successor.get(&write.key).copied() < write.version).count()
     }
 
+    /// The acknowledged writes that are missing from the promoted follower, which stores the highest version.
+    fn final_loss(&self) -> usize {
+        let dumps = self.followers.iter().filter_map(|(_, dump)| dump.as_ref());
+        let promoted = &dumps.rev().max_by_key(|dump| dump.versions.values().max()).unwrap().versions;
+        self.acknowledged().filter(|write| promoted.get(&write.key).copied() < write.version).count()
+    }
+
     /// The mean loss over every instant of the workload.
     fn estimated_loss(&self) -> f64 {
         let end_us = self.writes.iter().map(|write| write.end_us()).max().unwrap();
@@ -40,7 +47,7 @@ impl Run {
 impl Level {
     /// The writes lost in the leader failures of all rounds. `None` if the leader did not fail.
     pub(super) fn measured_loss(&self) -> Option<usize> {
-        self.runs.iter().map(|run| run.has_leader_failed().then(|| run.loss_at(i64::MAX))).sum()
+        self.runs.iter().map(|run| run.has_leader_failed().then(|| run.final_loss())).sum()
     }
 
     /// `None` if a follower was unreachable or lost its trace, which this computation does not model.

@@ -22,11 +22,14 @@ use self::raw::Results;
 
 /// In case 35, the leader fails before one follower has received anything.
 const QUICK_CASES: Range<u64> = 24..40;
+/// Rare situations: an outlier among few writes, a restart without delays, and a newest write that every follower has
+/// overwritten when the leader fails.
+const RARE_CASES: [u64; 3] = [816, 914, 1456];
 
-fn selected_cases() -> Range<u64> {
-    let Ok(range) = std::env::var("LABCTL_REFEREE_CASES") else { return QUICK_CASES };
+fn selected_cases() -> Vec<u64> {
+    let Ok(range) = std::env::var("LABCTL_REFEREE_CASES") else { return QUICK_CASES.chain(RARE_CASES).collect() };
     let (first, end) = range.split_once("..").expect("LABCTL_REFEREE_CASES must be a range such as 0..2000");
-    first.parse().unwrap()..end.parse().unwrap()
+    (first.parse().unwrap()..end.parse().unwrap()).collect()
 }
 
 /// Simulates a case and returns the results of its raw files, with the Markdown of its report.
