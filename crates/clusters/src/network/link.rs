@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{BackendChoice, Experiment, Fault};
 use labctl_core::model::{Dialer, Distribution, LinkDelays, NodeAction, NodeId};
 
@@ -92,7 +91,7 @@ impl ProxiedLink {
             ("DELAY_SEED", self.seed.to_string()),
             ("REPLICATION_COHERENCE_MS", self.coherence_ms.clone()),
         ];
-        variables.into_iter().map(|(name, value)| (name.to_owned(), value)).collect_btree()
+        variables.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }
 }
 
@@ -119,7 +118,7 @@ pub fn proxied_links(experiment: &Experiment, dialer: Dialer, own_delays: bool) 
             coherence_ms,
         }];
     }
-    let mut delays: BTreeMap<NodeId, LinkDelays> = NodeId::followers(followers).zip(links).collect_btree();
+    let mut delays: BTreeMap<NodeId, LinkDelays> = NodeId::followers(followers).zip(links).collect();
     let is_disturbed =
         |node: NodeId| experiment.faults.iter().any(|fault| affects_link(fault, node, experiment.backend));
     let link = |node| match delays.remove(&node) {
