@@ -205,7 +205,9 @@ fn cancelled_replication_is_found_although_acknowledgements_are_slow() {
 #[test]
 #[ignore = "needs python"]
 fn the_report_attributes_divergence_to_cancelled_replication() {
-    let lab = Lab::new(CONFIG);
+    // Long delays leave the leader time to cancel, even on a busy machine.
+    let config = CONFIG.replace("200", "1000").replace("_s = 1", "_s = 5");
+    let lab = Lab::new(&format!("{config}dump.by = 'reads'"));
     submit(&lab, "", "cancels");
     let summary = lab.ok(&["run", "all", "--writes", "40"]);
     assert!(summary.contains("probably diverged because the leader cancels replication"), "{summary}");
