@@ -24,8 +24,12 @@ impl Run {
         acknowledged.filter(|write| successor.get(&write.key).copied() < write.version).count()
     }
 
-    /// The acknowledged writes that are missing from the promoted follower, which stores the highest version.
+    /// The acknowledged writes that are missing from the leader's successor. A promotion chooses the follower that
+    /// stores the highest version. Without one, the successor is the follower that received the newest write.
     fn final_loss(&self) -> usize {
+        if !self.has_failover {
+            return self.loss_at(i64::MAX);
+        }
         let dumps = self.followers.iter().filter_map(|(_, dump)| dump.as_ref());
         let promoted = &dumps.rev().max_by_key(|dump| dump.versions.values().max()).unwrap().versions;
         self.acknowledged().filter(|write| promoted.get(&write.key).copied() < write.version).count()

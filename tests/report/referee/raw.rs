@@ -57,6 +57,8 @@ pub(super) struct Run {
     /// The name and the final dump of every follower.
     pub(super) followers: Vec<(String, Option<Dump>)>,
     is_settled: bool,
+    /// Whether labctl promoted a follower after the leader failed.
+    pub(super) has_failover: bool,
 }
 
 /// All rounds at one W.
@@ -104,6 +106,7 @@ impl Run {
             leader: json(&dir.join("leader.json")),
             followers: names.map(|name| (name.clone(), json(&dir.join(format!("{name}.json"))))).collect(),
             is_settled: json::<Value>(&dir.join("manifest.json")).unwrap()["settled"] == true,
+            has_failover: dir.join("failover.json").exists(),
         }
     }
 
