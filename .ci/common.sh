@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 export LABCTL=${LABCTL:-${CARGO_TARGET_DIR:-$PWD/target}/$(rustc --print host-tuple)/release/labctl}
-# The conda-forge environments that .ci/setup installs.
+# The tools that .ci/setup installs outside the PATH.
 export TOOLS=/usr/local/lib/labctl
 
 labctl() { "$LABCTL" "$@"; }
