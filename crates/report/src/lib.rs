@@ -37,6 +37,7 @@ pub mod side_by_side;
 mod summary;
 mod summary_json;
 mod templates;
+mod throughput_table;
 mod topic;
 mod topics;
 mod verdicts;
