@@ -5,7 +5,7 @@ mod config_file;
 mod config_network;
 mod corrupt_data;
 mod cross_check;
+mod former_names;
 mod generated;
 mod reference_page;
-mod released_paths;
 mod settings_page;

@@ -1,0 +1,43 @@
+//! Uses every public item of release 0.2.0 as a program could, so it stops compiling if the API changes.
+//!
+//! `scripts/released-api` generates the modules. They import each path, destructure each struct, match each enum, and state the
+//! types of fields and functions. Generic functions and the members of traits appear as links, which `cargo doc` checks.
+#![cfg(target_os = "linux")]
+#![allow(clippy::all, deprecated, non_snake_case, unused_imports, reason = "generated code that is never run")]
+
+#[rustfmt::skip]
+pub mod labctl;
+#[rustfmt::skip]
+pub mod labctl_advice;
+#[rustfmt::skip]
+pub mod labctl_canvas;
+#[rustfmt::skip]
+pub mod labctl_clusters;
+#[rustfmt::skip]
+pub mod labctl_core;
+#[rustfmt::skip]
+pub mod labctl_explore;
+#[rustfmt::skip]
+pub mod labctl_grading;
+#[rustfmt::skip]
+pub mod labctl_history;
+#[rustfmt::skip]
+pub mod labctl_measure;
+#[rustfmt::skip]
+pub mod labctl_metrics;
+#[rustfmt::skip]
+pub mod labctl_network;
+#[rustfmt::skip]
+pub mod labctl_report;
+#[rustfmt::skip]
+pub mod labctl_run;
+#[rustfmt::skip]
+pub mod labctl_templates;
+#[rustfmt::skip]
+pub mod labctl_trials;
+#[rustfmt::skip]
+pub mod labnode;
+
+fn any<T>() -> &'static T {
+    unreachable!("this crate is only compiled")
+}
