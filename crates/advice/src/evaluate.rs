@@ -1,7 +1,7 @@
 //! Computes the latency, fault tolerance and verdicts of one W.
 
 use labctl_core::config::{Successor, Survive};
-use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, LimitVerdict, decisive, judge_for};
+use labctl_metrics::{FailureContext, JudgedLimit, LimitFacts, LimitKind, LimitVerdict, decisive, judge_for};
 
 use crate::latency::{Estimate, Pairing, Sampled, WriteLatency, predict, quantile};
 use crate::question::{Basis, Question};
@@ -145,7 +145,7 @@ impl<'a> Evaluator<'a> {
             .and_then(|survive| context.failed_nodes(survive, facts));
         let tolerated = context.rules.follower_failures_tolerated(facts.quorum, facts.followers);
         if self.unresponsive.len() as u32 > tolerated.saturating_sub(failed.unwrap_or(0))
-            && let Some(survive) = judged.iter_mut().find(|judged| judged.limit.starts_with("survive"))
+            && let Some(survive) = LimitKind::survive_index(limits).and_then(|index| judged.get_mut(index))
             && survive.verdict == LimitVerdict::Passes
         {
             survive.verdict = LimitVerdict::Fails(format!(

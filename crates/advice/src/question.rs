@@ -134,11 +134,16 @@ impl Question {
     /// If there are too few followers, or the question is invalid.
     pub fn check_feasible(&self) -> Result<(), AdviceError> {
         self.validate()?;
+        self.shortage().map_or(Ok(()), |reason| Err(AdviceError(format!("--survive: {reason}"))))
+    }
+
+    /// Why there are too few followers for the `survive` limit, if there are.
+    #[doc(hidden)]
+    pub fn shortage(&self) -> Option<String> {
         let voters = self.voters();
-        let failed = match self.limits.survive {
-            None => return Ok(()),
-            Some(Survive::Nodes(nodes)) => u64::from(nodes),
-            Some(Survive::Zone) => 1 + voters.iter().filter(|voter| voter.zone == self.leader_zone).count() as u64,
+        let failed = match self.limits.survive? {
+            Survive::Nodes(nodes) => u64::from(nodes),
+            Survive::Zone => 1 + voters.iter().filter(|voter| voter.zone == self.leader_zone).count() as u64,
         };
         let followers = voters.len() as u64;
         let (failure, place) = match voters.len() < self.replicas.len() {
@@ -147,19 +152,19 @@ impl Question {
         };
         if failed > followers {
             let verb = if followers == 1 { "is" } else { "are" };
-            return Err(AdviceError(format!(
-                "--survive: no W survives the loss of {failure}, because there {verb} {}",
+            return Some(format!(
+                "no W survives the loss of {failure}, because there {verb} {}",
                 count(followers, "follower")
-            )));
+            ));
         }
         if !self.limits.writes_may_pause && followers < 2 * failed {
-            return Err(AdviceError(format!(
-                "--survive: to stay durable and writable after the loss of {failure}, the cluster needs at least {} \
+            return Some(format!(
+                "to stay durable and writable after the loss of {failure}, the cluster needs at least {} \
                  followers{place}, not {followers}; add followers or pass --writes-may-pause",
                 2 * failed
-            )));
+            ));
         }
-        Ok(())
+        None
     }
 
     pub(crate) fn validate(&self) -> Result<(), AdviceError> {

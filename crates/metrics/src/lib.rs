@@ -69,7 +69,7 @@ pub use latency::pooled::{Exclusion, LatencySamples, MIN_WRITES_FOR_TREND, Poole
 pub use latency::timeline::{Exemplar, FollowerLeg, WriteTimeline, write_lives};
 pub use limits::{
     AskedNetwork, FailureContext, JudgedLimit, JudgedQuorums, LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, LimitFacts,
-    LimitVerdict, PredictedQuorum, QuorumChoice, RoundTime, decisive, in_three_digits, judge, judge_for,
+    LimitKind, LimitVerdict, PredictedQuorum, QuorumChoice, RoundTime, decisive, in_three_digits, judge, judge_for,
 };
 pub use loss::durability::{
     BreachedWrite, Durability, ExpectedLoss, Exposure, GuaranteeBreach, Loss, LossAtDeath, LossExpectation,

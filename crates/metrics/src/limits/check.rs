@@ -1,12 +1,40 @@
 //! Checks all limits at one W.
 
-use labctl_core::config::Expect;
-use labctl_core::model::Zones;
+use labctl_core::config::{Expect, Survive};
 use labctl_core::model::store::Rules;
+use labctl_core::model::{Millis, Zones};
 
 use super::facts::{FailureContext, LimitFacts};
 use super::verdict::JudgedLimit;
 use super::{latency, survival};
+
+/// One limit and its value.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy)]
+pub enum LimitKind {
+    Median(Millis),
+    P99(Millis),
+    Survive(Survive),
+    LeaderChecks,
+}
+
+impl LimitKind {
+    /// The limits that are set, in the order of the verdicts of [`judge_for`].
+    pub fn all(expect: &Expect) -> impl Iterator<Item = Self> + use<> {
+        let limits = [
+            expect.median_ms.map(Self::Median),
+            expect.p99_ms.map(Self::P99),
+            expect.survive.map(Self::Survive),
+            expect.leader_checks.as_ref().map(|_| Self::LeaderChecks),
+        ];
+        limits.into_iter().flatten()
+    }
+
+    /// The index of the `survive` limit among the verdicts of [`judge_for`].
+    pub fn survive_index(expect: &Expect) -> Option<usize> {
+        Self::all(expect).position(|kind| matches!(kind, Self::Survive(_)))
+    }
+}
 
 /// Checks each limit for a store that fails over by promotion.
 pub fn judge(expect: &Expect, facts: &LimitFacts) -> Vec<JudgedLimit> {
@@ -16,18 +44,20 @@ pub fn judge(expect: &Expect, facts: &LimitFacts) -> Vec<JudgedLimit> {
 /// Checks each limit under a store's own failover rules.
 pub fn judge_for(expect: &Expect, facts: &LimitFacts, context: &FailureContext<'_>) -> Vec<JudgedLimit> {
     let mut judged = Vec::new();
-    let latencies = [("median_ms", 0.5, expect.median_ms, &facts.median), ("p99_ms", 0.99, expect.p99_ms, &facts.p99)];
-    for (name, p, limit, rounds) in latencies {
-        let Some(limit) = limit else { continue };
-        let verdict = latency::check(p, limit.get(), rounds, facts.unanswered);
-        judged.push(JudgedLimit { limit: format!("{name} = {limit}"), verdict });
-    }
-    if let Some(survive) = expect.survive {
-        let verdict = survival::check(survive, expect, facts, context);
-        judged.push(JudgedLimit { limit: format!("survive = {survive}"), verdict });
-    }
-    if expect.leader_checks.is_some() {
-        judged.push(JudgedLimit { limit: "leader_checks = \"pass\"".to_owned(), verdict: facts.leader.clone() });
+    for kind in LimitKind::all(expect) {
+        let (limit, verdict) = match kind {
+            LimitKind::Median(ms) => {
+                (format!("median_ms = {ms}"), latency::check(0.5, ms.get(), &facts.median, facts.unanswered))
+            }
+            LimitKind::P99(ms) => {
+                (format!("p99_ms = {ms}"), latency::check(0.99, ms.get(), &facts.p99, facts.unanswered))
+            }
+            LimitKind::Survive(survive) => {
+                (format!("survive = {survive}"), survival::check(survive, expect, facts, context))
+            }
+            LimitKind::LeaderChecks => ("leader_checks = \"pass\"".to_owned(), facts.leader.clone()),
+        };
+        judged.push(JudgedLimit { limit, verdict });
     }
     judged
 }

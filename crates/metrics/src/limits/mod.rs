@@ -10,7 +10,7 @@ mod survival;
 mod tests;
 mod verdict;
 
-pub use check::{judge, judge_for};
+pub use check::{LimitKind, judge, judge_for};
 pub use facts::{FailureContext, LimitFacts, RoundTime};
 pub use latency::{LEAST_ROUNDS, LEAST_SAMPLES_FOR_P99, in_three_digits};
 pub use predicted::{AskedNetwork, PredictedQuorum};
