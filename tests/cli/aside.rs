@@ -14,9 +14,11 @@ fn run_twice() -> Lab {
     lab.ok(&["run", "all", "--backend", "sim"]);
     let before = [files(&lab.path("data")), files(&lab.path("report"))];
     lab.ok(&["run", "all", "--backend", "sim", "--seed", "8"]);
-    for (folder, before) in ["data/aside.1", "report/aside.1"].into_iter().zip(before) {
+    for (folder, mut before) in ["data/aside.1", "report/aside.1"].into_iter().zip(before) {
         let mut kept = files(&lab.path(folder));
-        kept.retain(|(name, _)| name.to_str() != Some("aside.json"));
+        for files in [&mut kept, &mut before] {
+            files.retain(|(name, _)| !matches!(name.to_str(), Some("aside.json" | ".checksums")));
+        }
         assert!(kept == before, "{folder} is the earlier one, byte for byte");
     }
     lab

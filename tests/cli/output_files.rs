@@ -56,3 +56,28 @@ fn a_hidden_copy_of_a_run_is_kept() {
     assert_eq!(ended.code, Some(0), "{ended:?}");
     assert_eq!(files(&lab.path("data/.W3-backup")), files(&lab.path("data/W3")));
 }
+
+#[test]
+fn archiving_keeps_links_and_removal_keeps_edits_inside_an_archive() {
+    let lab = Lab::new(&SMALL.replace("quorums = [1, 3]", "quorums = [1]"));
+    lab.ok(&["run", "1", "--backend", "sim"]);
+    let first = lab.read("report/report.html");
+    lab.shell("mv report/report.html hand-in.html; ln -s ../hand-in.html report/report.html");
+    fs::write(lab.path("report/.labctl-x7Yz12"), "left by a killed labctl").unwrap();
+    lab.ok(&["run", "1", "--backend", "sim", "--seed", "99"]);
+    assert!(lab.path("report/report.html").is_symlink() && lab.read("hand-in.html") != first);
+    assert!(lab.read("report/aside.1/report.html") == first && !lab.path("report/.labctl-x7Yz12").exists());
+
+    let edited = ["report/aside.1/report.md", "data/aside.1/W1/writes.csv"];
+    let originals = edited.map(|file| lab.read(file));
+    for file in edited {
+        lab.edit(file, |text| text + "My discussion\n");
+    }
+    lab.ok(&["aside", "--remove", "all"]);
+    for (file, original) in edited.into_iter().zip(originals) {
+        assert!(lab.read(file).ends_with("My discussion\n"));
+        fs::write(lab.path(file), original).unwrap();
+    }
+    lab.ok(&["aside", "--remove", "all"]);
+    assert!(!lab.path("report/aside.1").exists() && !lab.path("data/aside.1").exists());
+}

@@ -1,6 +1,5 @@
 //! Writes the files of a report, and archives an earlier report that could not be rendered again.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -9,15 +8,10 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::ReportError;
-use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::ExperimentName;
-use labctl_core::data::{ArchiveRequest, Conditions, Manifest};
+use labctl_core::data::{ArchiveRequest, Checksums, Conditions, Manifest};
 use labctl_core::input::{MIB, read_file};
-use labctl_core::model::sha256;
-use labctl_core::output::{self, OutputError, StagedFile};
-
-/// Records the SHA-256 of each file as labctl wrote it, in the format of `sha256sum`.
-const CHECKSUMS: &str = ".checksums";
+use labctl_core::output::{self, OutputError};
 
 /// labctl writes no larger file.
 const MAX_FILE_BYTES: u64 = 256 * MIB;
@@ -62,18 +56,17 @@ fn replace(
 ) -> Result<Option<PathBuf>, ReportError> {
     let previous = PreviousFiles::inspect(folder, files, absent);
     let reasons: Vec<String> = archive_reason.into_iter().chain(previous.describe_edits()).collect();
-    let checksums: String = files.iter().map(|(name, content)| format!("{}  {name}\n", sha256(content))).collect();
-    let stage = if reasons.is_empty() { StagedFile::new } else { StagedFile::after_move };
-    let all = files.iter().copied().chain([(CHECKSUMS, checksums.as_bytes())]);
-    let staged = all.map(|(name, content)| stage(&folder.join(name), content)).collect::<Result<Vec<_>, _>>()?;
-    let archive = if reasons.is_empty() {
-        absent.iter().try_for_each(|name| remove_obsolete(&folder.join(name)))?;
-        None
-    } else {
+    let mut archive = None;
+    if !reasons.is_empty() {
         let request = ArchiveRequest { folder, names: &previous.names, is_own: true, what: &reasons.join("; ") };
-        Some(request.set_aside_except(&previous.edited)?)
-    };
-    staged.into_iter().try_for_each(StagedFile::commit)?;
+        archive = Some(request.copy_aside(&previous.edited)?);
+    }
+    let mut checksums = Checksums::default();
+    for (name, content) in files {
+        checksums.add(name, content);
+    }
+    write_all(folder, &[files, &[(Checksums::FILE, checksums.text().as_bytes())]].concat())?;
+    absent.iter().try_for_each(|name| remove_obsolete(&folder.join(name)))?;
     Ok(archive)
 }
 
@@ -103,23 +96,19 @@ struct PreviousFiles {
 
 impl PreviousFiles {
     fn inspect(folder: &Path, files: &[(&str, &[u8])], absent: &[&str]) -> Self {
-        let checksums = fs::read_to_string(folder.join(CHECKSUMS)).unwrap_or_default();
-        let recorded: BTreeMap<&str, &str> =
-            checksums.lines().filter_map(|line| line.split_once("  ")).map(|(sum, name)| (name, sum)).collect_btree();
+        let recorded = Checksums::read(folder);
         let mut previous = Self { names: Vec::new(), edited: Vec::new(), has_checksums: !recorded.is_empty() };
         let replaced = files.iter().map(|(name, content)| (*name, Some(*content)));
         for (name, new_content) in replaced.chain(absent.iter().map(|name| (*name, None))) {
             let path = folder.join(name);
-            if !path.exists() || output::is_stream(&path) {
+            if !path.is_file() || output::is_stream(&path) {
                 continue;
             }
-            let is_unchanged = read_file(&path, MAX_FILE_BYTES).is_ok_and(|content| {
-                new_content == Some(&content) || recorded.get(name).is_some_and(|sum| *sum == sha256(&content))
-            });
+            let is_unchanged = recorded.matches(folder, Path::new(name))
+                || read_file(&path, MAX_FILE_BYTES).is_ok_and(|content| new_content == Some(&content));
             previous.names.push(name.into());
             previous.edited.extend((!is_unchanged).then(|| name.into()));
         }
-        previous.names.extend(previous.has_checksums.then(|| CHECKSUMS.into()));
         previous
     }
 

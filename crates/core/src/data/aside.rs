@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::own_files::{foreign_in_run, is_file_manager_metadata};
-use super::{DataError, entries, read};
+use super::{Checksums, DataError, entries, read};
 use crate::config::ExperimentName;
 use crate::output::sync_folder;
 
@@ -18,6 +18,8 @@ pub(super) const PREFIX: &str = "aside.";
 
 /// The archive's metadata file. A directory without this file was not created by labctl.
 const METADATA_FILE: &str = "aside.json";
+
+const ACTION: &str = "archive";
 
 /// The maximum depth of an archive's parent within the data directory, as in `EXPERIMENT/rounds/2`.
 const SEARCH_DEPTH: u32 = 3;
@@ -51,32 +53,51 @@ impl ArchiveRequest<'_> {
 
     /// Like [`Self::set_aside`], but records the names in `edited` as the user's files.
     pub fn set_aside_except(self, edited: &[PathBuf]) -> Result<PathBuf, DataError> {
-        const ACTION: &str = "archive";
-        let to = next_archive_path(self.folder);
+        let to = self.create(edited)?;
+        self.transfer(&to, |from, to| fs::rename(from, to)).inspect_err(|_| self.put_back(&to))?;
+        Ok(to)
+    }
+
+    /// Like [`Self::set_aside_except`], but copies regular files, so that they and any links to them stay in place.
+    #[doc(hidden)]
+    pub fn copy_aside(self, edited: &[PathBuf]) -> Result<PathBuf, DataError> {
+        let to = self.create(edited)?;
+        self.transfer(&to, copy).inspect_err(|_| drop(fs::remove_dir_all(&to)))?;
+        Ok(to)
+    }
+
+    /// Creates an archive that contains only the metadata and the checksums of labctl's own files.
+    fn create(self, edited: &[PathBuf]) -> Result<PathBuf, DataError> {
+        let own = self.names.iter().filter(|name| self.is_own && !edited.contains(name));
         let metadata = Metadata {
             set_aside: Timestamp::now().strftime("%FT%TZ").to_string(),
             what: self.what.to_owned(),
-            written_by_labctl: self
-                .names
-                .iter()
-                .filter(|name| self.is_own && !edited.contains(name))
-                .cloned()
-                .collect(),
+            written_by_labctl: own.cloned().collect(),
         };
-        fs::create_dir(&to).map_err(DataError::io(&to, ACTION))?;
-        let text = serde_json::to_vec_pretty(&metadata).map_err(io::Error::from);
-        text.and_then(|text| fs::write(to.join(METADATA_FILE), text)).map_err(DataError::io(&to, ACTION))?;
-        let moved = self.names.iter().try_for_each(|name| {
-            let (from, to) = (self.folder.join(name), to.join(name));
-            let parent = to.parent().unwrap_or(&to);
-            fs::create_dir_all(parent).and_then(|()| fs::rename(&from, &to)).map_err(DataError::io(&from, ACTION))
-        });
-        if moved.is_err() {
-            self.put_back(&to);
+        let mut checksums = Checksums::default();
+        for name in &metadata.written_by_labctl {
+            checksums.add_existing(self.folder, name).map_err(DataError::io(&self.folder.join(name), ACTION))?;
         }
-        moved?;
-        sync_folder(&to).and_then(|()| sync_folder(self.folder)).map_err(DataError::io(self.folder, ACTION))?;
+        let to = next_archive_path(self.folder);
+        let io = DataError::io(&to, ACTION);
+        let text = serde_json::to_vec_pretty(&metadata).map_err(|error| io(error.into()))?;
+        fs::create_dir(&to).map_err(io)?;
+        fs::write(to.join(METADATA_FILE), text)
+            .and_then(|()| fs::write(to.join(Checksums::FILE), checksums.text()))
+            .inspect_err(|_| drop(fs::remove_dir_all(&to)))
+            .map_err(io)?;
         Ok(to)
+    }
+
+    fn transfer(self, archive: &Path, method: fn(&Path, &Path) -> io::Result<()>) -> Result<(), DataError> {
+        for name in self.names {
+            let from = self.folder.join(name);
+            let to = archive.join(name);
+            fs::create_dir_all(to.parent().unwrap_or(archive))
+                .and_then(|()| method(&from, &to))
+                .map_err(DataError::io(&from, ACTION))?;
+        }
+        sync_folder(archive).and_then(|()| sync_folder(self.folder)).map_err(DataError::io(self.folder, ACTION))
     }
 
     /// Rolls back [`Self::set_aside`]. Files that cannot be restored remain in the archive, along with its metadata.
@@ -89,6 +110,12 @@ impl ArchiveRequest<'_> {
             let _ = fs::remove_dir_all(from);
         }
     }
+}
+
+/// Syncs the copy, because the original is replaced next.
+fn copy(from: &Path, to: &Path) -> io::Result<()> {
+    fs::copy(from, to)?;
+    fs::File::open(to)?.sync_all()
 }
 
 /// The first unused archive path in `folder`.
@@ -106,6 +133,7 @@ pub struct Archive {
     pub set_aside: String,
     /// A description of the contents and why they were archived.
     pub what: String,
+    /// The files that labctl did not write, or that were edited before or after archiving.
     pub foreign_files: Vec<String>,
 }
 
@@ -151,6 +179,7 @@ impl Archive {
         for entry in fs::read_dir(path).map_err(io)? {
             let name = entry.map_err(io)?.file_name();
             let is_own = name == METADATA_FILE
+                || name == Checksums::FILE
                 || is_file_manager_metadata(&name.to_string_lossy())
                 || metadata.written_by_labctl.iter().any(|own| own.starts_with(&name));
             foreign_files.extend((!is_own).then(|| name.to_string_lossy().into_owned()));
@@ -162,6 +191,9 @@ impl Archive {
                 foreign_files.extend(within.into_iter().flatten().map(|file| name.join(file).display().to_string()));
             }
         }
+        foreign_files.extend(Checksums::read(path).edited(path).map(|name| name.display().to_string()));
+        foreign_files.sort();
+        foreign_files.dedup();
         let bytes = size(path).map_err(io)?;
         let Metadata { set_aside, what, .. } = metadata;
         Ok(Some(Self { path: path.to_owned(), bytes, set_aside, what, foreign_files }))

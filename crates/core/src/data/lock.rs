@@ -1,9 +1,10 @@
-//! Advisory locks that give one process write access to a directory.
+//! Advisory locks that give one process write access to a directory or an output file.
 
 use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{Read, Seek, Write};
-use std::path::Path;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -18,7 +19,18 @@ const HOLDER: &str = "process ";
 /// Locks a directory until dropped. The operating system releases the lock if labctl dies.
 #[derive(Debug)]
 pub struct Lock {
-    _file: File,
+    file: File,
+    /// The lock file, if it is removed when the lock is released.
+    temporary: Option<PathBuf>,
+}
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        if let Some(path) = &self.temporary {
+            // The next owner reuses a file that could not be removed.
+            let _ = fs::remove_file(path);
+        }
+    }
 }
 
 impl Lock {
@@ -54,7 +66,20 @@ impl Lock {
             .and_then(|()| file.rewind())
             .and_then(|()| writeln!(file, "{HOLDER}{}, `{}`", std::process::id(), argv.join(" ")))
             .map_err(io("write in the folder"))?;
-        Ok(Self { _file: file })
+        Ok(Self { file, temporary: None })
+    }
+
+    /// Like [`Self::take`], but leaves no file behind.
+    #[doc(hidden)]
+    pub fn take_temporary(root: &Path, name: &str) -> Result<Self, DataError> {
+        loop {
+            let mut lock = Self::take(root, name)?;
+            // The previous owner may have removed the file after this process opened it.
+            if lock.file.metadata().map_err(DataError::io(root, "lock the folder"))?.nlink() > 0 {
+                lock.temporary = Some(root.join(name));
+                return Ok(lock);
+            }
+        }
     }
 
     /// The ID of the process that holds the lock, or `None` if the file is not locked.

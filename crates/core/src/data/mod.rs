@@ -1,6 +1,7 @@
 //! Reads and writes run directories (`data/W<n>`). No other module accesses their files.
 
 mod aside;
+mod checksums;
 mod conditions;
 mod cross_check;
 mod files;
@@ -30,6 +31,8 @@ use std::thread;
 pub use without_trace::without_trace;
 
 pub use aside::{Archive, ArchiveRequest};
+#[doc(hidden)]
+pub use checksums::Checksums;
 pub use conditions::{Conditions, seed_of_round};
 pub use cross_check::{Contradiction, RunFile};
 pub use folder::DataFolder;

@@ -5,9 +5,11 @@
 //! output) are written directly.
 
 mod staged;
+mod temporary;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::fs::{self, File, Metadata};
 use std::io::{self, ErrorKind};
 use std::os::fd::AsFd as _;
@@ -17,6 +19,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{Access, access};
 
 pub use self::staged::StagedFile;
+use self::staged::{folder_of, follow_links};
 
 /// The reason that a file cannot be written.
 #[derive(Debug, thiserror::Error)]
@@ -46,12 +49,12 @@ impl From<OutputError> for io::Error {
 /// Checks a destination before any work is done. An input that is a directory protects every existing file below it.
 ///
 /// # Errors
-/// If `path` is one of the inputs under any name, a directory, or a read-only file.
+/// If `path` is one of the inputs under any name, a directory, a read-only file, or a file that cannot be created.
 pub fn check(path: &Path, inputs: impl IntoIterator<Item: AsRef<Path>>) -> Result<(), OutputError> {
     if path == Path::new("-") {
         return Ok(());
     }
-    check_writable(path).map_err(|source| OutputError::io(path, source))?;
+    check_writable(path).and_then(|()| check_creatable(path)).map_err(|source| OutputError::io(path, source))?;
     match inputs.into_iter().find(|input| overwrites(path, input.as_ref())) {
         Some(input) => Err(OutputError::Input { path: path.to_owned(), input: input.as_ref().to_owned() }),
         None => Ok(()),
@@ -63,16 +66,39 @@ pub fn check(path: &Path, inputs: impl IntoIterator<Item: AsRef<Path>>) -> Resul
 /// # Errors
 /// A regular file is unchanged after an error.
 pub fn write(path: &Path, content: &[u8]) -> Result<(), OutputError> {
-    StagedFile::new(path, content)?.commit()
+    write_all([(path, content)])
 }
 
-/// Writes several files. None is replaced until there has been room for all of them.
+/// Writes several files. None is replaced until there has been room for all of them. Also removes the temporary files that
+/// a killed labctl left in their directories.
 ///
 /// # Errors
 /// Each regular file is either complete or unchanged after an error.
 pub fn write_all<'a>(files: impl IntoIterator<Item = (impl AsRef<Path>, &'a [u8])>) -> Result<(), OutputError> {
-    let staged = files.into_iter().map(|(path, content)| StagedFile::new(path.as_ref(), content));
-    staged.collect::<Result<Vec<_>, _>>()?.into_iter().try_for_each(StagedFile::commit)
+    let mut staged = Vec::new();
+    let mut folders = BTreeSet::new();
+    for (path, content) in files {
+        if !is_stream(path.as_ref())
+            && let Ok(target) = target_of(path.as_ref())
+            && folders.insert(folder_of(&target).to_owned())
+        {
+            temporary::remove_stale(folder_of(&target));
+        }
+        staged.push(StagedFile::new(path.as_ref(), content)?);
+    }
+    staged.into_iter().try_for_each(StagedFile::commit)
+}
+
+/// Removes the temporary files that a killed labctl left in `folder`.
+#[doc(hidden)]
+pub fn remove_stale_files(folder: &Path) {
+    temporary::remove_stale(folder);
+}
+
+/// The absolute path of the file that a write to `path` replaces or creates.
+#[doc(hidden)]
+pub fn target_of(path: &Path) -> io::Result<PathBuf> {
+    std::path::absolute(follow_links(path)?)
 }
 
 /// Whether `path` is a pipe, a device or an inherited file descriptor. Each write to a stream adds to its content.
@@ -108,6 +134,18 @@ fn check_writable(path: &Path) -> io::Result<()> {
         return Err(io::Error::new(ErrorKind::IsADirectory, "this is a directory; give the name of a file"));
     }
     if path.is_file() { Ok(access(path, Access::WRITE_OK)?) } else { Ok(()) }
+}
+
+/// Tests a file that does not exist yet, by creating another in the nearest directory that exists.
+fn check_creatable(path: &Path) -> io::Result<()> {
+    match fs::metadata(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            let target = target_of(path)?;
+            let folder = target.ancestors().find(|folder| folder.exists()).unwrap_or(&target);
+            temporary::create(folder, 0o600).map(drop)
+        }
+        found => found.map(drop),
+    }
 }
 
 fn overwrites(path: &Path, input: &Path) -> bool {

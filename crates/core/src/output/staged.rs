@@ -2,13 +2,13 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
-use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _, fchown};
+use std::os::unix::fs::{FileExt as _, MetadataExt as _, fchown};
 use std::path::{Path, PathBuf};
 
 use rustix::io::Errno;
-use tempfile::TempPath;
+use tempfile::NamedTempFile;
 
-use super::{OutputError, check_writable, is_standard_output, is_stream, sync_folder};
+use super::{OutputError, check_writable, is_standard_output, is_stream, sync_folder, temporary};
 
 /// Linux's limit on the length of a chain of symbolic links.
 const MAX_LINKS: usize = 40;
@@ -27,7 +27,7 @@ enum Method {
     Stream,
     /// The content is in `temporary`, which is next to `target`.
     Rename {
-        temporary: TempPath,
+        temporary: NamedTempFile,
         target: PathBuf,
     },
     /// The file is writable, but its directory is not.
@@ -48,6 +48,7 @@ impl<'a> StagedFile<'a> {
     ///
     /// # Errors
     /// If the directory is not writable, or there is no room for the content.
+    #[doc(hidden)]
     pub fn after_move(path: &Path, content: &'a [u8]) -> Result<Self, OutputError> {
         let method = write_next_to(path.to_owned(), content).map_err(|source| OutputError::io(path, source))?;
         Ok(Self { path: path.to_owned(), content, method })
@@ -87,7 +88,7 @@ fn choose_method(path: &Path, content: &[u8]) -> io::Result<Method> {
 }
 
 /// The end of a chain of symbolic links. Unlike `canonicalize`, this accepts a link to a file that does not exist yet.
-fn follow_links(path: &Path) -> io::Result<PathBuf> {
+pub(super) fn follow_links(path: &Path) -> io::Result<PathBuf> {
     let mut path = path.to_owned();
     for _ in 0..MAX_LINKS {
         let Ok(target) = fs::read_link(&path) else { return Ok(path) };
@@ -96,7 +97,7 @@ fn follow_links(path: &Path) -> io::Result<PathBuf> {
     Err(Errno::LOOP.into())
 }
 
-fn folder_of(path: &Path) -> &Path {
+pub(super) fn folder_of(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
@@ -105,15 +106,12 @@ fn write_next_to(target: PathBuf, content: &[u8]) -> io::Result<Method> {
     fs::create_dir_all(folder)?;
     let previous = fs::metadata(&target).ok().filter(fs::Metadata::is_file);
     // The umask decides the mode of a new file. A replacement stays private until it has the previous file's mode.
-    let mut options = File::options();
-    options.write(true).create_new(true).mode(if previous.is_some() { 0o600 } else { 0o666 });
-    // `tempfile_in` would hide the error number, which determines labctl's exit code.
-    let (mut file, temporary) =
-        tempfile::Builder::new().prefix(".labctl-").make_in(folder, |path| options.open(path))?.into_parts();
+    let temporary = temporary::create(folder, if previous.is_some() { 0o600 } else { 0o666 })?;
+    let mut file = temporary.as_file();
     if let Some(previous) = previous {
         // Only root may keep another user's ownership, and some file systems have neither owners nor modes.
-        let _ = fchown(&file, Some(previous.uid()), Some(previous.gid()))
-            .or_else(|_| fchown(&file, None, Some(previous.gid())));
+        let _ = fchown(file, Some(previous.uid()), Some(previous.gid()))
+            .or_else(|_| fchown(file, None, Some(previous.gid())));
         let _ = file.set_permissions(previous.permissions());
     }
     file.write_all(content)?;
@@ -121,9 +119,9 @@ fn write_next_to(target: PathBuf, content: &[u8]) -> io::Result<Method> {
     Ok(Method::Rename { temporary, target })
 }
 
-fn rename(temporary: TempPath, target: &Path, content: &[u8]) -> io::Result<()> {
+fn rename(temporary: NamedTempFile, target: &Path, content: &[u8]) -> io::Result<()> {
     match temporary.persist(target).map_err(|failure| failure.error) {
-        Ok(()) => sync_folder(folder_of(target)),
+        Ok(_) => sync_folder(folder_of(target)),
         // A file that is mounted into a container, or another user's file in a sticky directory, cannot be renamed.
         Err(error) if matches!(error.kind(), ErrorKind::ResourceBusy | ErrorKind::PermissionDenied) => {
             overwrite(target, content)

@@ -78,3 +78,29 @@ fn overwriting_in_place_grows_and_shrinks_the_file() {
         assert_eq!(fs::read_to_string(file.path()).unwrap(), content);
     }
 }
+
+#[test]
+fn a_file_that_cannot_be_created_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let [file, new, long] = ["file", "new/folder/a.json", &"a".repeat(300)].map(|name| folder.path().join(name));
+    write(&file, b"").unwrap();
+    check(&new, [&file]).unwrap();
+    for path in [file.join("a.json"), long] {
+        assert!(matches!(check(&path, [&new]), Err(OutputError::Io { .. })), "{}", path.display());
+    }
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+}
+
+#[test]
+fn a_write_removes_only_stale_temporary_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let [stale, users, first, second] =
+        [".labctl-x7Yz12", ".labctl-backup", "a", "b"].map(|name| folder.path().join(name));
+    let in_use = StagedFile::new(&first, b"first").unwrap();
+    fs::write(&stale, "half").unwrap();
+    fs::write(&users, "mine").unwrap();
+    write(&second, b"second").unwrap();
+    in_use.commit().unwrap();
+    assert!(!stale.exists() && users.exists());
+    assert_eq!(fs::read(&first).unwrap(), b"first");
+}

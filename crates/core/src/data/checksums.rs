@@ -1,0 +1,79 @@
+//! `.checksums`, which records the SHA-256 of each file as labctl wrote it, in the format of `sha256sum`.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, BufRead as _, BufReader};
+use std::path::{Path, PathBuf};
+
+use sha2::{Digest as _, Sha256};
+
+use crate::model::sha256;
+
+/// The checksums of the files in a directory, by relative path.
+#[derive(Debug, Default)]
+pub struct Checksums(BTreeMap<PathBuf, String>);
+
+impl Checksums {
+    pub const FILE: &str = ".checksums";
+
+    /// A missing or unreadable file lists nothing.
+    pub fn read(folder: &Path) -> Self {
+        let mut checksums = Self::default();
+        let text = fs::read_to_string(folder.join(Self::FILE)).unwrap_or_default();
+        for (sum, name) in text.lines().filter_map(|line| line.split_once("  ")) {
+            checksums.0.insert(name.into(), sum.to_owned());
+        }
+        checksums
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn add(&mut self, name: &str, content: &[u8]) {
+        self.0.insert(name.into(), sha256(content));
+    }
+
+    /// Adds a file of `folder`, or every file below a subdirectory.
+    pub(super) fn add_existing(&mut self, folder: &Path, name: &Path) -> io::Result<()> {
+        let path = folder.join(name);
+        if fs::symlink_metadata(&path)?.is_dir() {
+            for entry in fs::read_dir(&path)? {
+                self.add_existing(folder, &name.join(entry?.file_name()))?;
+            }
+        } else if let Some(sum) = sha256_of_file(&path) {
+            self.0.insert(name.to_owned(), sum);
+        }
+        Ok(())
+    }
+
+    /// Whether the file `name` in `folder` has its recorded content.
+    pub fn matches(&self, folder: &Path, name: &Path) -> bool {
+        self.0.get(name).is_some_and(|sum| sha256_of_file(&folder.join(name)).as_ref() == Some(sum))
+    }
+
+    /// The listed files that still exist, but with other content.
+    pub(super) fn edited(&self, folder: &Path) -> impl Iterator<Item = &PathBuf> {
+        self.0.keys().filter(|name| folder.join(name).exists() && !self.matches(folder, name))
+    }
+
+    /// The content of [`Self::FILE`].
+    pub fn text(&self) -> String {
+        self.0.iter().map(|(name, sum)| format!("{sum}  {}\n", name.display())).collect()
+    }
+}
+
+/// Returns `None` unless `path` is a readable regular file.
+fn sha256_of_file(path: &Path) -> Option<String> {
+    if !path.is_file() {
+        return None;
+    }
+    let mut file = BufReader::new(File::open(path).ok()?);
+    let mut hasher = Sha256::new();
+    while let chunk @ [_, ..] = file.fill_buf().ok()? {
+        let length = chunk.len();
+        hasher.update(chunk);
+        file.consume(length);
+    }
+    Some(hasher.finalize().iter().map(|byte| format!("{byte:02x}")).collect())
+}
