@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::output::note;
 use crate::commands::cli::ExperimentSelection;
 use crate::config::ExperimentName;
-use crate::data::{Conditions, Contradiction, DataError, DataFolder, Manifest, RunData};
+use crate::data::{Conditions, Contradiction, DataError, DataFolder, ExperimentTests, Manifest, OneKey, RunData};
 use crate::model::Quorum;
 
 /// The number of contradictions printed per run. The rest are only counted.
@@ -27,6 +27,9 @@ pub(super) struct SavedRuns<R = RunData> {
     pub(super) unsound: Vec<RunData>,
     /// Messages about runs that were excluded because their conditions differ.
     pub(super) left_out: Vec<String>,
+    /// The result of the `one-key` check, if the integration tests of a user's node were run.
+    #[expect(dead_code, reason = "the report does not use it yet")]
+    pub(super) one_key: Option<OneKey>,
 }
 
 /// The result of cross-checking one run's files.
@@ -111,15 +114,21 @@ pub(super) fn load<R>(
 }
 
 /// Reads and cross-checks all runs of one experiment. `keep` reduces each run before the next is read, so only one
-/// complete run is in memory at a time.
+/// complete run is in memory at a time. Each manifest receives the experiment's integration tests.
 pub(super) fn read<R>(
     name: ExperimentName,
     folder: DataFolder,
     keep: impl Fn(RunData) -> R,
 ) -> Result<SavedRuns<R>, DataError> {
+    let tests = ExperimentTests::read(&folder)?;
     let mut runs = Vec::new();
     for (quorum, path) in folder.runs()? {
-        let run = RunData { round: folder.round_number(), ..RunData::load(&path)? };
+        let mut run = RunData { round: folder.round_number(), ..RunData::load(&path)? };
+        if let Some(saved) = &tests
+            && saved.apply_to(&Conditions::of(&run.manifest))
+        {
+            run.manifest.integration_tests = Some(saved.tests.clone());
+        }
         let manifest = &run.manifest;
         if manifest.experiment != name || manifest.quorum != quorum {
             let message = format!(
@@ -142,7 +151,8 @@ pub(super) fn read<R>(
             Err(run) => unsound.push(run),
         }
     }
-    Ok(SavedRuns { name, folder, runs, checked, unsound, left_out })
+    let tests = tests.filter(|tests| checked.iter().any(|run| tests.apply_to(&Conditions::of(&run.manifest))));
+    Ok(SavedRuns { name, folder, runs, checked, unsound, left_out, one_key: tests.and_then(|tests| tests.one_key) })
 }
 
 /// A checked run. `Err` holds a run whose writes or manifest are contradicted.

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::lab::{Lab, SMALL};
+use crate::lab::{Lab, SMALL, files};
 use crate::program;
 
 /// The outcome of each test, as saved with the run at `quorum`.
@@ -77,6 +77,35 @@ fn a_list_of_quorums_runs_no_tests_and_the_report_says_so() {
 }
 
 #[test]
+fn the_results_survive_a_repeated_run_until_the_settings_change() {
+    let lab = Lab::new(SMALL);
+    lab.ok(&["run", "all", "--backend", "sim"]);
+    let report = lab.read("report/report.md");
+    lab.ok(&["run", "3", "--backend", "sim"]);
+    assert_eq!(lab.read("report/report.md"), report);
+
+    // labctl 0.2 saved the results only in the last run's manifest.
+    lab.ok(&["run", "all", "--backend", "sim", "--no-report"]);
+    fs::remove_file(lab.path("data/integration-tests.json")).unwrap();
+    lab.ok(&["run", "3", "--backend", "sim"]);
+    assert_eq!(lab.read("report/report.md"), report);
+
+    lab.ok(&["run", "3", "--backend", "sim", "--seed", "99"]);
+    assert!(lab.read("report/report.md").contains("The integration tests were not run."));
+    assert!(lab.path("data/aside.1/integration-tests.json").exists());
+}
+
+#[test]
+fn reports_of_several_experiments_equal_those_rendered_again() {
+    let lab = Lab::new("");
+    fs::remove_file(lab.path("experiments.toml")).unwrap();
+    lab.ok(&["run", "all", "-e", "quorum,versioned", "--backend", "sim", "--writes", "10", "--followers", "2"]);
+    let first = files(&lab.path("report"));
+    lab.ok(&["report", "-e", "all"]);
+    assert!(files(&lab.path("report")) == first, "the reports differ");
+}
+
+#[test]
 fn settings_that_make_writes_fail_do_not_fail_the_tests() {
     let lab = Lab::new(SMALL);
     let ended = lab.run(&["run", "--backend", "sim", "--no-report", "--replication-timeout-s", "1ms"]);
@@ -88,6 +117,7 @@ fn a_failed_test_is_prominent_but_does_not_change_the_exit_code() {
     let lab = users_node("export WRITE_QUORUM=1");
     let printed = lab.ok(&["run", "all"]);
     assert_eq!(outcomes(&lab, 1), ["passed", "passed", "passed", "failed", "passed", "passed"], "{printed}");
+    assert!(lab.read("data/integration-tests.json").contains(r#""one_key": "diverged""#));
     let warning = "1 of 6 integration tests failed: \"A write fails if the quorum is impossible\".";
     assert!(printed.contains(warning), "{printed}");
 
@@ -107,5 +137,6 @@ fn a_follower_that_receives_nothing_fails_the_tests_of_replication() {
     let lab = users_node("export FOLLOWERS=\"${FOLLOWERS#*,}\"");
     let printed = lab.ok(&["run", "all", "--no-report"]);
     assert_eq!(outcomes(&lab, 1), ["passed", "passed", "failed", "passed", "failed", "passed"], "{printed}");
+    assert!(lab.read("data/integration-tests.json").contains(r#""one_key": "inconclusive""#));
     assert!(printed.contains("the value never appeared on f1"), "{printed}");
 }

@@ -8,7 +8,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, ready};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{Experiment, ExperimentName, MAX_SEED, Network, Secrets};
-use labctl_core::data::{IntegrationTest, IntegrationTests, TestOutcome, TestResult};
+use labctl_core::data::{IntegrationTest, IntegrationTests, OneKey, TestOutcome, TestResult};
 use labctl_core::model::{Hosting, NodeAction, NodeId, Quorum, QuorumControl, SystemName, uniform_ms};
 use labctl_run::load::await_ready;
 use labctl_run::sim::SimulatedNodes;
@@ -107,18 +107,25 @@ impl<'a> IntegrationRun<'a> {
     ///
     /// # Errors
     /// If labctl is interrupted or the nodes cannot be stopped. A failed test is a result, not an error.
-    pub async fn run(mut self) -> anyhow::Result<IntegrationTests> {
-        let results = self.all_tests().await;
-        self.stop_cluster().await?;
-        results.map(IntegrationTests)
+    pub async fn run(self) -> anyhow::Result<IntegrationTests> {
+        Ok(self.run_with_one_key().await?.0)
     }
 
-    async fn all_tests(&mut self) -> anyhow::Result<Vec<TestResult>> {
+    /// Like [`Self::run`], but also returns the result of the `one-key` check for a user's node.
+    #[doc(hidden)]
+    pub async fn run_with_one_key(mut self) -> anyhow::Result<(IntegrationTests, Option<OneKey>)> {
+        let results = self.all_tests().await;
+        self.stop_cluster().await?;
+        results
+    }
+
+    async fn all_tests(&mut self) -> anyhow::Result<(IntegrationTests, Option<OneKey>)> {
         let mut tests: Vec<(usize, &Test)> = TESTS.iter().enumerate().collect();
         tests.retain(|(_, test)| !(test.name == IntegrationTest::NotLate && self.is_labnode()));
         tests.sort_by_key(|(_, test)| test.at);
         let secrets = self.experiment.system.settings.secrets();
         let (mut results, mut can_write) = (Vec::new(), true);
+        let mut one_key = None;
         for (position, test) in tests {
             let Some(quorum) = test.at.of(self.experiment.followers.get()) else { continue };
             // Nodes that reject every write would pass the test of an impossible quorum.
@@ -129,10 +136,30 @@ impl<'a> IntegrationRun<'a> {
             if matches!(test.name, IntegrationTest::Healthy | IntegrationTest::AcceptsWrite) {
                 can_write = verdict == CheckVerdict::Passes;
             }
+            if test.name == IntegrationTest::FollowersMatch && !self.is_labnode() {
+                one_key = Some(self.one_key(&verdict).await?);
+            }
             results.push((position, result(test.name, quorum, verdict, &secrets)));
         }
         results.sort_by_key(|(position, _)| *position);
-        Ok(results.into_iter().map(|(_, result)| result).collect())
+        Ok((IntegrationTests(results.into_iter().map(|(_, result)| result).collect()), one_key))
+    }
+
+    /// Runs on the nodes that have just shown whether writes reach every follower. A failure is not confirmed on new
+    /// nodes, because the result only explains divergence that the runs have measured.
+    async fn one_key(&mut self, followers_match: &CheckVerdict) -> anyhow::Result<OneKey> {
+        if *followers_match != CheckVerdict::Passes {
+            return Ok(OneKey::Inconclusive);
+        }
+        let Some((_, cluster)) = &mut self.cluster else { return Ok(OneKey::Inconclusive) };
+        let check = cluster.run(|cluster| Box::pin(converges(cluster)));
+        let result = self.cancel.run_until_cancelled(check).await.ok_or(ClusterError::Interrupted)?;
+        let Err(finding) = result else { return Ok(OneKey::Converged) };
+        self.stop_cluster().await?;
+        Ok(match finding {
+            Finding::Suspected(broken) if broken.rule == replication::NEWEST_WRITE_RULE => OneKey::Diverged,
+            _ => OneKey::Inconclusive,
+        })
     }
 
     /// Attempts a test until there is a verdict. Each further attempt has new nodes and the next seed.
@@ -258,6 +285,12 @@ fn result(test: IntegrationTest, quorum: Quorum, verdict: CheckVerdict, secrets:
 async fn healthy(cluster: &TestCluster<'_>) -> Checked {
     let ready = await_ready(cluster.session, cluster.experiment.followers, &cluster.clock).await;
     ready.map_err(|error| Finding::suspected("a request to each node", error.to_string(), "every node must respond"))
+}
+
+/// Repeats the check, because a follower without version checks receives the newest write last in one of twelve cases.
+async fn converges(cluster: &TestCluster<'_>) -> Checked {
+    replication::one_key(cluster).await?;
+    replication::one_key(cluster).await
 }
 
 async fn followers_apply(cluster: &TestCluster<'_>) -> Checked {

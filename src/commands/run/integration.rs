@@ -1,4 +1,4 @@
-//! Runs the assignment's integration tests after the measurements, and saves their results with the last run.
+//! Runs the assignment's integration tests after the measurements, and saves their results with the experiment.
 
 use tokio_util::sync::CancellationToken;
 
@@ -6,21 +6,29 @@ use super::job::Job;
 use crate::clusters::Backend;
 use crate::commands::output::note;
 use crate::conformance::IntegrationRun;
-use crate::data::{DataError, IntegrationTests, TestOutcome, save_integration_tests};
+use crate::data::{DataError, ExperimentTests, IntegrationTests, TestOutcome};
 
-/// Returns `None` if the tests do not apply or could not finish. The measurements are valid without them.
+/// Returns `None` if the tests do not apply or could not finish. The measurements are valid without them. With
+/// `resume`, saved results are kept.
 pub(super) async fn run_and_save(
     job: &Job,
     backend: &dyn Backend,
+    resume: bool,
     cancel: &CancellationToken,
 ) -> Result<Option<IntegrationTests>, DataError> {
+    if resume
+        && let Some(saved) = ExperimentTests::read(&job.data).ok().flatten()
+        && saved.apply_to(&job.conditions(backend))
+    {
+        return Ok(Some(saved.tests));
+    }
     let tests = IntegrationRun::new(&job.name, &job.experiment, backend, cancel);
     let (Some(tests), Some(last)) = (tests, job.quorums.last()) else { return Ok(None) };
     if !backend.is_virtual_time() {
         note!("running the integration tests");
     }
-    match tests.run().await {
-        Ok(results) => save_integration_tests(&job.data.run(*last), &results).map(|()| Some(results)),
+    match tests.run_with_one_key().await {
+        Ok((results, one_key)) => ExperimentTests::save(&job.data, *last, &results, one_key).map(|()| Some(results)),
         Err(_) if cancel.is_cancelled() => Ok(None),
         Err(error) => {
             note!("warning: the integration tests could not finish: {error:#}");

@@ -144,6 +144,10 @@ impl Job {
         text
     }
 
+    pub(super) fn conditions(&self, backend: &dyn Backend) -> Conditions {
+        Conditions::new(&self.experiment, backend.name(), backend.node_sha256())
+    }
+
     /// Whether all runs use the same nodes.
     fn shares_nodes(&self) -> bool {
         self.system.shares_nodes() && self.jobs.is_none()

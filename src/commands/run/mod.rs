@@ -34,7 +34,7 @@ use super::{experiments, nodes, report};
 use crate::clusters::{Backend, ClusterError};
 use crate::commands::cli::{Exit, Format, Paths, QuorumSelection, Run};
 use crate::config::{Config, Experiment, ExperimentName, Overrides};
-use crate::data::{BuildProfile, Conditions, DataError, DataFolder, IntegrationTests, Placement, RunData};
+use crate::data::{BuildProfile, DataError, DataFolder, ExperimentTests, IntegrationTests, Placement, RunData};
 use crate::metrics::{NothingWritten, RunConsistency, Summary, UnmetGuarantee, Verdict};
 use crate::model::{Quorum, ignore_poison};
 use crate::report::{Presentation, Rendered};
@@ -115,11 +115,28 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     }
     let cancel = cancel.map_or_else(|| signals::cancel_on_signal(activity.clone()), Ok)?;
     let mut finished = Vec::new();
+    let mut result = Ok(());
     for job in &jobs {
-        let done = run_job(job, paths, args, &presentation, &cancel, &activity)
-            .await
-            .with_context(|| format!("experiment {}", job.name))?;
-        finished.push(done);
+        match run_job(job, paths, args, &presentation, &cancel, &activity).await {
+            Ok(done) => finished.push(done),
+            Err(error) => {
+                result = Err(error.context(format!("experiment {}", job.name)));
+                break;
+            }
+        }
+    }
+    // Each report compares its experiment with the others, so the reports follow all runs.
+    activity.set("finishing the report");
+    for (job, done) in jobs.iter().zip(&mut finished) {
+        if job.round == job.rounds && !args.no_report {
+            let written = finish_report(job, paths, args.format, &presentation, done).await;
+            result = result.and(written.with_context(|| format!("experiment {}", job.name)));
+        }
+    }
+    result?;
+    // An interruption during the reports takes effect only now that they are complete.
+    if cancel.is_cancelled() {
+        return Err(ClusterError::Interrupted.into());
     }
     if args.format == Format::Json {
         say_json(&finished)?;
@@ -147,7 +164,7 @@ fn select(config: &Config, paths: &Paths, args: &Run) -> anyhow::Result<Vec<(Exp
     selected.into_iter().map(apply).collect()
 }
 
-/// Runs one round of an experiment, and writes the report after the last round.
+/// Runs one round of an experiment, and the integration tests after the first round.
 async fn run_job(
     job: &Arc<Job>,
     paths: &Paths,
@@ -157,6 +174,9 @@ async fn run_job(
     activity: &Activity,
 ) -> anyhow::Result<Finished> {
     activity.set(STARTING);
+    if cancel.is_cancelled() {
+        return Err(ClusterError::Interrupted.into());
+    }
     let backend = prepare(job, cancel).await?;
     let mut finished = Finished {
         experiment: job.name.clone(),
@@ -171,9 +191,7 @@ async fn run_job(
     };
     run_quorums(job, &backend, args, cancel, activity, &mut finished).await?;
     if job.round == 1 && !matches!(args.quorums, Some(QuorumSelection::Some(_))) {
-        if finished.integration_tests.is_none() {
-            finished.integration_tests = integration::run_and_save(job, backend.as_ref(), cancel).await?;
-        }
+        finished.integration_tests = integration::run_and_save(job, backend.as_ref(), args.resume, cancel).await?;
         if let Some(tests) = finished.integration_tests.as_ref().filter(|_| args.format == Format::Text) {
             say!("{}", integration::result_lines(tests));
         }
@@ -181,28 +199,29 @@ async fn run_job(
     if args.no_report && (presentation.title.is_some() || presentation.author.is_some()) {
         ChosenCover::new(paths, &job.name, presentation)?.remember()?;
     }
-    let mut integrity = Ok(());
-    if job.round == job.rounds && !args.no_report {
-        activity.set("finishing the report");
-        let (rendered, written);
-        (rendered, written, integrity) = write_report(job, paths, presentation.clone()).await?;
-        finished.written.extend(written);
-        finished.limits = report::limits_exit(&rendered.answer);
-        if args.format == Format::Text {
-            say!("  {}\n  {}", job.data.path().display(), page(&finished.written));
-            say!("\n{}", rendered.terminal);
-        }
-    }
     job.explain_impossible(&finished.runs);
     if !finished.nothing_written.is_empty() {
         note!("no write succeeded: `{}` shows one write and how its response is interpreted", job.probe);
     }
-    // An interruption during the report takes effect only now that the report is complete.
-    if cancel.is_cancelled() {
-        return Err(ClusterError::Interrupted.into());
-    }
-    integrity?;
     Ok(finished)
+}
+
+/// Writes and prints the report of a finished experiment.
+async fn finish_report(
+    job: &Job,
+    paths: &Paths,
+    format: Format,
+    presentation: &Presentation,
+    finished: &mut Finished,
+) -> anyhow::Result<()> {
+    let (rendered, written, integrity) = write_report(job, paths, presentation.clone()).await?;
+    finished.written.extend(written);
+    finished.limits = report::limits_exit(&rendered.answer);
+    if format == Format::Text {
+        say!("  {}\n  {}", job.data.path().display(), page(&finished.written));
+        say!("\n{}", rendered.terminal);
+    }
+    Ok(integrity?)
 }
 
 /// Cleans up after killed runs, chooses a backend, and checks that the machine has enough resources.
@@ -250,7 +269,8 @@ async fn run_quorums(
     finished: &mut Finished,
 ) -> anyhow::Result<()> {
     let overlap = job.overlap(backend.as_ref())?;
-    let conditions = Conditions::new(&job.experiment, backend.name(), backend.node_sha256());
+    let conditions = job.conditions(backend.as_ref());
+    ExperimentTests::adopt_from_runs(&job.data)?;
     let mut placement = Placement::survey(&job.data, &job.name, &job.quorums, &conditions, args.resume)?;
     placement.notes().iter().for_each(|sentence| note!("{sentence}"));
     let kept = job.quorums.iter().map(|quorum| Ok(args.resume && job.keeps(*quorum, backend.as_ref())?));
@@ -330,8 +350,6 @@ fn save(
     if has_diverged || !unmet.is_empty() {
         finished.expectations_missed.push(quorum.get());
     }
-    // Only a run that `--resume` kept can have test results already.
-    finished.integration_tests = data.manifest.integration_tests.or(finished.integration_tests.take());
     finished.runs.push(summary);
     finished.written.push(path);
     Ok(())

@@ -1,4 +1,4 @@
-//! The results of the assignment's integration tests, which `labctl run all` saves in the manifest of its last run.
+//! The results of the assignment's integration tests.
 
 use serde::{Deserialize, Serialize};
 

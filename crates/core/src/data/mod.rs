@@ -4,6 +4,7 @@ mod aside;
 mod checksums;
 mod conditions;
 mod cross_check;
+mod experiment_tests;
 mod files;
 mod folder;
 mod history;
@@ -35,6 +36,8 @@ pub use aside::{Archive, ArchiveRequest};
 pub use checksums::Checksums;
 pub use conditions::{Conditions, seed_of_round};
 pub use cross_check::{Contradiction, RunFile};
+#[doc(hidden)]
+pub use experiment_tests::{ExperimentTests, OneKey};
 pub use folder::DataFolder;
 pub use history::{ClientHistory, DocumentedGuarantees, HistoryRow};
 pub use integration::{IntegrationTest, IntegrationTests, TestOutcome, TestResult};

@@ -8,7 +8,7 @@ use rustix::fs::{Access, access};
 use super::aside::{ArchiveRequest, next_archive_path};
 use super::conditions::Conditions;
 use super::own_files::{archive_reason, foreign_in_run};
-use super::{DataError, DataFolder, read};
+use super::{DataError, DataFolder, ExperimentTests, Manifest, experiment_tests, read};
 use crate::collections::CollectBTree as _;
 use crate::config::ExperimentName;
 use crate::model::Quorum;
@@ -23,6 +23,8 @@ pub struct Placement {
     kept: Vec<(PathBuf, String)>,
     /// Runs to archive before the first new run is saved, each with the difference in conditions.
     incompatible: Vec<(PathBuf, String)>,
+    /// Whether the integration tests belong to those runs, and are archived with them.
+    has_other_tests: bool,
 }
 
 impl Placement {
@@ -35,8 +37,13 @@ impl Placement {
         conditions: &Conditions,
         resume: bool,
     ) -> Result<Self, DataError> {
-        let mut found =
-            Self { folder: folder.path().to_owned(), replaced: Vec::new(), kept: Vec::new(), incompatible: Vec::new() };
+        let mut found = Self {
+            folder: folder.path().to_owned(),
+            replaced: Vec::new(),
+            kept: Vec::new(),
+            incompatible: Vec::new(),
+            has_other_tests: false,
+        };
         for path in quorums.iter().map(|quorum| folder.run(*quorum)) {
             if foreign_in_run(&path)?.is_none() || resume {
                 continue;
@@ -56,6 +63,11 @@ impl Placement {
             found.add_incompatible(round.runs()?, round.round_number(), name, conditions);
         }
         found.incompatible.sort();
+        match ExperimentTests::read(folder) {
+            Ok(None) => {}
+            Ok(Some(tests)) => found.has_other_tests = difference_of(&tests.after_run, 1, name, conditions).is_some(),
+            Err(_) => found.incompatible.push((ExperimentTests::path(folder), "the file cannot be read".to_owned())),
+        }
         found.check_permissions()?;
         Ok(found)
     }
@@ -124,9 +136,12 @@ impl Placement {
         }
         let differences = self.differences().into_iter().cloned().collect::<Vec<_>>().join("; ");
         let paths: Vec<PathBuf> = self.incompatible.iter().map(|(path, _)| path.clone()).collect();
-        let names: Vec<PathBuf> =
+        let mut names: Vec<PathBuf> =
             paths.iter().filter_map(|path| Some(path.strip_prefix(&self.folder).ok()?.to_owned())).collect();
         let what = format!("{}: {differences}", list(&names));
+        if self.has_other_tests {
+            names.push(experiment_tests::FILE.into());
+        }
         let to = ArchiveRequest { folder: &self.folder, names: &names, is_own: true, what: &what }.set_aside()?;
         self.incompatible.clear();
         Ok(Some((list(&paths), to)))
@@ -136,11 +151,14 @@ impl Placement {
 /// How the saved run at `path` differs from the new runs, which are in round 1 if `round` is a later one. An unreadable
 /// run has no difference, because the commands that read it report it.
 fn difference(path: &Path, round: u32, name: &ExperimentName, conditions: &Conditions) -> Option<String> {
-    let manifest = read::manifest(path).ok()?;
+    difference_of(&read::manifest(path).ok()?, round, name, conditions)
+}
+
+fn difference_of(manifest: &Manifest, round: u32, name: &ExperimentName, conditions: &Conditions) -> Option<String> {
     if manifest.experiment != *name {
         return Some(format!("experiment {} instead of {name}", manifest.experiment));
     }
-    Some(Conditions::of(&manifest).in_first_round(round, conditions).difference(conditions))
+    Some(Conditions::of(manifest).in_first_round(round, conditions).difference(conditions))
         .filter(|difference| !difference.is_empty())
 }
 

@@ -12,6 +12,7 @@ use crate::test_cluster::{TestCluster, list};
 
 const WRITES: usize = 12;
 const RULE: &str = "every write must eventually reach every follower, including those outside the quorum";
+pub(crate) const NEWEST_WRITE_RULE: &str = "a follower should keep the newest write even if writes arrive out of order";
 pub(crate) const NOTHING_ARRIVED: &str = "the leader has the wrong follower addresses, skips replication at W = 1 because \
     it counts itself, or the followers do not serve the mapping's read request";
 
@@ -68,12 +69,8 @@ pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
             return Ok(());
         }
         let got = format!("the final value on {} differs from the leader's", list(&divergent));
-        return Err(Finding::suspected(
-            sent,
-            got,
-            "a follower should keep the newest write even if writes arrive out of order",
-        )
-        .hint("writes have no version number, or the followers do not compare versions"));
+        return Err(Finding::suspected(sent, got, NEWEST_WRITE_RULE)
+            .hint("writes have no version number, or the followers do not compare versions"));
     }
     Err(Finding::proven(sent, "the leader returns none of the values", "the leader should keep one of the values"))
 }

@@ -1,0 +1,93 @@
+//! `integration-tests.json`, which is next to an experiment's runs so that repeating a run does not replace it.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use super::files::read_json;
+use super::{Conditions, DataError, DataFolder, IntegrationTests, Manifest, read, save_integration_tests};
+use crate::model::Quorum;
+use crate::output;
+
+pub(super) const FILE: &str = "integration-tests.json";
+
+/// The result of the `one-key` check on a user's node: several concurrent writes to one key at W = 1. The assignment does
+/// not require convergence, so this result explains divergence and is not one of the tests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OneKey {
+    /// Every follower ended with the leader's value.
+    Converged,
+    /// A follower ended with another value, although writes to different keys reached every follower.
+    Diverged,
+    /// A request failed, or the followers do not receive every write.
+    Inconclusive,
+}
+
+/// The integration tests of one experiment.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ExperimentTests {
+    pub tests: IntegrationTests,
+    /// Absent for labnode, and for results of labctl 0.2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub one_key: Option<OneKey>,
+    /// The run that preceded the tests. The results apply to every run with the same conditions.
+    pub(super) after_run: Manifest,
+}
+
+impl ExperimentTests {
+    pub(super) fn path(folder: &DataFolder) -> PathBuf {
+        folder.path().join(FILE)
+    }
+
+    /// Returns `None` if the file does not exist.
+    pub fn read(folder: &DataFolder) -> Result<Option<Self>, DataError> {
+        let path = Self::path(folder);
+        if path.exists() { read_json(&path).map(Some) } else { Ok(None) }
+    }
+
+    pub fn apply_to(&self, conditions: &Conditions) -> bool {
+        Conditions::of(&self.after_run) == *conditions
+    }
+
+    /// Saves the results of tests that followed the run at `quorum`.
+    pub fn save(
+        folder: &DataFolder,
+        quorum: Quorum,
+        tests: &IntegrationTests,
+        one_key: Option<OneKey>,
+    ) -> Result<(), DataError> {
+        let run = folder.run(quorum);
+        Self::new(tests, one_key, read::manifest(&run)?).write(folder)?;
+        // Programs written for labctl 0.2 read the results from the last run's manifest.
+        save_integration_tests(&run, tests)
+    }
+
+    /// Creates the file from results that exist only in a run's manifest, as in the data of labctl 0.2. Call this before
+    /// a run is replaced.
+    pub fn adopt_from_runs(folder: &DataFolder) -> Result<(), DataError> {
+        if Self::path(folder).exists() {
+            return Ok(());
+        }
+        let mut manifests: Vec<Manifest> =
+            folder.runs()?.iter().filter_map(|(_, run)| read::manifest(run).ok()).collect();
+        manifests.sort_by(|a, b| a.started.cmp(&b.started));
+        for manifest in manifests.iter().rev() {
+            if let Some(tests) = &manifest.integration_tests {
+                return Self::new(tests, None, manifest.clone()).write(folder);
+            }
+        }
+        Ok(())
+    }
+
+    fn new(tests: &IntegrationTests, one_key: Option<OneKey>, run: Manifest) -> Self {
+        Self { tests: tests.clone(), one_key, after_run: Manifest { integration_tests: None, ..run } }
+    }
+
+    fn write(&self, folder: &DataFolder) -> Result<(), DataError> {
+        let path = Self::path(folder);
+        let io = DataError::io(&path, "write");
+        let text = serde_json::to_string_pretty(self).map_err(|error| io(error.into()))? + "\n";
+        output::write(&path, text.as_bytes()).map_err(|error| io(error.into()))
+    }
+}
