@@ -8,7 +8,7 @@ use anyhow::{Context, bail, ensure};
 use labctl_run::discovery::NAME;
 
 use super::experiments;
-use super::output::{check_output, note, say, say_json, table_of_words, write_file};
+use super::output::{check_output, note, say, say_json, table_of_words};
 use super::probe::find;
 use super::signals::{self, Activity};
 use crate::commands::cli::{Conformance, Exit, Format, Jobs, Paths};
@@ -91,6 +91,9 @@ async fn check_each(
     outputs: &[OutputFile],
     marking: &Marking,
 ) -> anyhow::Result<Vec<Grade>> {
+    let folder = if lab.is_some() { Some(Path::new(".")) } else { args.folder.as_deref() };
+    let names: Vec<&str> = assignments.iter().map(|assignment| assignment.label).collect();
+    GradeFiles::check_paths(outputs, marking, &names, folder)?;
     let mut grades = Vec::new();
     for assignment in assignments {
         let grade = match (lab, args.mapping.as_deref()) {
@@ -103,14 +106,9 @@ async fn check_each(
         }
         grades.push(grade);
     }
-    let (files, earlier) = GradeFiles::open(outputs, marking, false, grader.notify)?;
-    if earlier.iter().any(|earlier| grades.iter().all(|grade| grade.report.node != earlier.report.node)) {
-        // The files hold the grades of other nodes, probably those of a class.
-        files.archive_all()?;
-    }
-    for (path, text) in outputs.iter().flat_map(|output| output.render_grades(&grades, marking)) {
-        write_file(&path, text.as_bytes())?;
-    }
+    // The files are locked only now, so that several students can be checked at the same time.
+    let (files, earlier) = GradeFiles::open_when_free(outputs, marking, false, grader).await?;
+    files.save_nodes(earlier, &grades, folder)?;
     Ok(grades)
 }
 
@@ -123,14 +121,15 @@ async fn grade_class(
 ) -> anyhow::Result<Vec<Grade>> {
     let roster = Roster::read(list).with_context(|| format!("--class {}", list.display()))?;
     let (class, marking) = (Class { assignment, grader, mapping: args.mapping.as_deref() }, &assignment.config.marking);
-    let (mut files, earlier) = GradeFiles::open(outputs, marking, args.resume, grader.notify)?;
+    let (mut files, earlier) = GradeFiles::open_when_free(outputs, marking, args.resume, grader).await?;
     let jobs = match args.jobs {
         Jobs::Auto => None,
         Jobs::Number(jobs) => Some(jobs),
     };
     let options = ClassOptions { resume: args.resume, jobs };
-    let grades = class.update(roster, earlier, options, &mut |grades| files.save(grades)).await?;
+    let mut grades = class.update(roster, earlier, options, &mut |grades| files.save(grades)).await?;
     files.close(&grades)?;
+    grades.retain(Grade::is_listed);
     if args.format == Format::Text {
         print_class(&grades, marking);
         if outputs.is_empty() {

@@ -272,7 +272,7 @@ fn an_earlier_grade_stays_until_its_replacement_exists() {
     assert_eq!(lab.read("grades.csv"), finished);
     assert!(!lab.path("grades.csv.1").exists());
 
-    conformance(&lab, "--in class/anna --write json=class.json --write gradebook=grades.csv");
+    conformance(&lab, "--in class/anna --write gradebook=grades.csv");
     assert_eq!(lab.read("grades.csv.1"), finished);
 }
 
@@ -353,6 +353,8 @@ fn invalid_arguments_are_rejected_before_any_node_starts() {
         ("--write junit", "--write junit: must be FORMAT=FILE, with FORMAT one of json, csv, "),
         ("--deadline 5", "must be a time such as 8m or 90s, not 5"),
         ("--class grades.csv --write gradebook=./grades.csv", "would overwrite the input grades.csv"),
+        ("--write json=grades.csv/a.json", "grades.csv/a.json: cannot write"),
+        ("--write json=a --write csv=./a", "json and csv have the same file"),
         ("--in nowhere", "--in nowhere: no such directory"),
     ] {
         let ended = conformance(&lab, arguments);

@@ -16,6 +16,7 @@ mod evidence;
 mod failover;
 mod failover_compose;
 mod faults;
+mod grade_files;
 mod http;
 mod http_containers;
 mod kills;

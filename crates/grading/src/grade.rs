@@ -23,15 +23,26 @@ pub struct Grade {
     /// The checks whose verdict comes from an earlier grading, each with the reason why it has not been replaced.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) outdated: BTreeMap<CheckName, String>,
+    /// The URL or folder of the submission, which identifies a student in the record of a class.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) source: Option<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) unlisted: bool,
 }
 
 impl From<NodeReport> for Grade {
     fn from(report: NodeReport) -> Self {
-        Self { report, notes: Vec::new(), outdated: BTreeMap::new() }
+        Self { report, notes: Vec::new(), outdated: BTreeMap::new(), source: None, unlisted: false }
     }
 }
 
 impl Grade {
+    /// Whether the student is in the class. The grades of other students are kept only in the JSON record.
+    #[must_use]
+    pub const fn is_listed(&self) -> bool {
+        !self.unlisted
+    }
+
     /// Whether every check that affects the grade has an up-to-date verdict.
     #[must_use]
     pub fn is_final(&self, marking: &Marking) -> bool {
@@ -66,6 +77,13 @@ impl Grade {
     pub(crate) fn is_pending(&self) -> bool {
         let pending = CheckVerdict::not_judged(PENDING);
         self.report.checks.iter().all(|check| check.verdict == pending)
+    }
+
+    /// Whether this grade has a verdict for the same node and for every check that has one in `earlier`.
+    pub(crate) fn supersedes(&self, earlier: &Self) -> bool {
+        self.report.node == earlier.report.node
+            && self.report.repeat == earlier.report.repeat
+            && earlier.report.checks.iter().all(|check| check.is_not_judged() || !self.awaits(check.check))
     }
 
     /// Whether a check lacks an up-to-date verdict.

@@ -1,10 +1,9 @@
 //! The grades of a class while grading is in progress.
 
-use std::collections::BTreeMap;
 use std::time::Instant;
 
+use super::identity::{pair, recover_sources};
 use crate::grade::Grade;
-use labctl_core::collections::CollectBTree as _;
 
 /// Saving takes time in proportion to the size of the class. Waiting this many times as long between two saves keeps the
 /// total time linear.
@@ -54,12 +53,14 @@ impl<'a> Book<'a> {
 /// reopened unless `resume` is set. If the submission has changed, so are all earlier checks.
 ///
 /// Returns the grades in the order of `entries`, and the earlier grades of students who are no longer listed.
-pub(super) fn carry_over(entries: Vec<Grade>, earlier: Vec<Grade>, resume: bool) -> (Vec<Grade>, Vec<Grade>) {
-    let mut earlier: BTreeMap<_, _> =
-        earlier.into_iter().map(|grade| (grade.report.node.clone(), grade)).collect_btree();
+pub(super) fn carry_over(entries: Vec<Grade>, mut earlier: Vec<Grade>, resume: bool) -> (Vec<Grade>, Vec<Grade>) {
+    recover_sources(&mut earlier);
+    let (paired, mut unlisted) = pair(&entries, earlier);
     let mut grades = Vec::new();
-    for entry in entries {
-        let mut grade = earlier.remove(&entry.report.node).unwrap_or_else(|| entry.clone());
+    for (entry, earlier) in entries.into_iter().zip(paired) {
+        let earlier = earlier.unwrap_or_else(|| entry.clone());
+        let mut grade = Grade { source: entry.source, unlisted: false, ..earlier };
+        grade.report.node = entry.report.node;
         if grade.report.repeat != entry.report.repeat {
             grade.report.repeat = entry.report.repeat;
             for check in grade.report.checks.clone() {
@@ -73,6 +74,6 @@ pub(super) fn carry_over(entries: Vec<Grade>, earlier: Vec<Grade>, resume: bool)
         }
         grades.push(grade);
     }
-    let unlisted = earlier.into_values().filter(Grade::has_verdicts);
-    (grades, unlisted.map(|grade| Grade { outdated: BTreeMap::new(), ..grade }).collect())
+    unlisted.retain(Grade::has_verdicts);
+    (grades, unlisted)
 }

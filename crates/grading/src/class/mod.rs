@@ -2,6 +2,7 @@
 
 mod book;
 mod columns;
+mod identity;
 mod repository;
 mod room;
 mod roster;
@@ -24,6 +25,7 @@ use tokio::task::block_in_place;
 use tokio_util::sync::CancellationToken;
 
 use self::book::{Book, carry_over};
+pub(crate) use self::identity::{merge_into_class, recover_sources};
 pub use self::roster::Roster;
 use self::roster::{Source, Submission};
 use self::sandbox::Sandbox;
@@ -73,10 +75,11 @@ impl Class<'_> {
         Ok(reports(&self.update(roster, earlier, options, &mut |grades| save(&reports(grades))).await?))
     }
 
-    /// Grades the submissions, and merges the results into `earlier` by student and check.
+    /// Grades the submissions, and merges the results into `earlier` by submission and check.
     ///
     /// `save` is called at the start, as results arrive, and before an interruption is reported. It always receives a grade
-    /// for every student, followed by the earlier grades of students who are no longer listed.
+    /// for every student, followed by the earlier grades of students who are no longer listed. See
+    /// [`Grade::is_listed`].
     ///
     /// # Errors
     /// If the assignment or a mapping in the roster is unusable, `save` fails, or labctl is interrupted.
@@ -155,11 +158,14 @@ impl Class<'_> {
             }
         }
         for grade in unlisted {
-            (self.grader.notify)(&format!(
-                "{} is no longer in the class; keeping the earlier result",
-                grade.report.node
-            ));
-            grades.push(grade);
+            if grade.is_listed() {
+                let student = &grade.report.node;
+                let source = grade.source.as_ref().map(|source| format!(" ({source})")).unwrap_or_default();
+                (self.grader.notify)(&format!(
+                    "{student}{source} is no longer in the class; the earlier result stays in the JSON file only"
+                ));
+            }
+            grades.push(Grade { unlisted: true, ..grade });
         }
         (grades, tasks)
     }
@@ -180,7 +186,7 @@ impl Class<'_> {
     fn not_judged(&self, submission: &Submission, checks: &[CheckName], reason: &str) -> Grade {
         let mut report = not_judged(submission.student.clone(), self.command(submission), reason);
         report.checks.retain(|check| checks.contains(&check.check));
-        report.into()
+        Grade { source: submission.location.clone(), ..report.into() }
     }
 
     fn time_left(&self) -> Duration {

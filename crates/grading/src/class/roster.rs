@@ -11,7 +11,7 @@ use anyhow::{Context, anyhow, ensure};
 use labctl_core::input::{MIB, Row, Table, excerpt};
 
 use super::columns::Columns;
-use super::repository::is_url;
+use super::repository::{is_url, without_credentials};
 use crate::candidate::is_clutter;
 
 const MAX_LIST_BYTES: u64 = 4 * MIB;
@@ -33,6 +33,8 @@ pub(super) struct Submission {
     /// Unique within the roster.
     pub(super) student: String,
     pub(super) source: Source,
+    /// The URL or folder that identifies the student in the record, even if it is unavailable.
+    pub(super) location: Option<String>,
     pub(super) mapping: Option<String>,
 }
 
@@ -80,6 +82,7 @@ impl Roster {
             let entry = entry?;
             let (name, path) = (entry.file_name().to_string_lossy().into_owned(), entry.path());
             let archive = ARCHIVE_SUFFIXES.iter().find_map(|suffix| name.strip_suffix(suffix));
+            let location = Some(path.display().to_string());
             let source = match archive {
                 _ if is_clutter(&name) => continue,
                 _ if path.is_dir() => Source::Folder(path),
@@ -87,7 +90,7 @@ impl Roster {
                 Some(stem) if !directory.join(stem).is_dir() => Source::Unavailable(format!("unpack {name} first")),
                 _ => continue,
             };
-            self.submissions.push(Submission { student: name, source, mapping: None });
+            self.submissions.push(Submission { student: name, source, location, mapping: None });
         }
         self.submissions.sort_by(|a, b| a.student.cmp(&b.student));
         Ok(())
@@ -192,7 +195,12 @@ impl Roster {
             student = format!("{student} (line {line})");
         }
         let mapping = mapping.filter(|name| !name.is_empty()).map(str::to_owned);
-        self.submissions.push(Submission { student, source, mapping });
+        let location = match location {
+            "" => None,
+            url if is_url(url) => Some(without_credentials(url)),
+            folder => Some(self.base.join(folder).display().to_string()),
+        };
+        self.submissions.push(Submission { student, source, location, mapping });
     }
 }
 

@@ -2,9 +2,11 @@
 
 mod files;
 mod junit;
+mod locks;
 mod markdown;
 mod marked;
 mod platforms;
+mod record;
 mod spreadsheets;
 #[cfg(test)]
 mod tests;
@@ -15,11 +17,12 @@ use std::str::FromStr;
 
 use anyhow::bail;
 use labctl_core::config::Marking;
+use labctl_core::output::is_stream;
 use serde_json::json;
 
 pub use self::files::GradeFiles;
-pub(crate) use self::files::read_grades;
 pub use self::marked::MarkedNodes;
+pub(crate) use self::record::read_grades;
 use crate::grade::Grade;
 
 /// In a file name, this placeholder requests one file per node.
@@ -88,6 +91,14 @@ impl OutputFile {
 
     fn is_per_node(&self) -> bool {
         self.path.contains(NODE_PLACEHOLDER)
+    }
+
+    fn is_record(&self) -> bool {
+        self.resumable_path().is_some_and(|path| !is_stream(path))
+    }
+
+    fn is_spreadsheet(&self) -> bool {
+        matches!(self.format.name, "csv" | "gradebook")
     }
 
     /// The path, if this is a single JSON file from which grading can resume.

@@ -1,0 +1,117 @@
+//! Finds a student's entry in the record by the source of the submission. Names are for display only: they can change, and
+//! two students can share one.
+
+use std::path::{Component, Path, PathBuf};
+
+use super::repository::is_url;
+use crate::grade::Grade;
+
+/// The source of a submission, in a form that does not depend on its spelling.
+enum Origin {
+    Repository(String),
+    Folder(PathBuf),
+    /// A folder that cannot be found from the working directory, without any leading `.` or `..`.
+    Missing(PathBuf),
+    Unknown,
+}
+
+impl Origin {
+    fn of(grade: &Grade) -> Self {
+        let Some(source) = &grade.source else { return Self::Unknown };
+        if is_url(source) {
+            return Self::Repository(source.trim_end_matches('/').trim_end_matches(".git").to_owned());
+        }
+        match Path::new(source).canonicalize() {
+            Ok(folder) => Self::Folder(folder),
+            Err(_) => {
+                let parts = Path::new(source).components();
+                Self::Missing(
+                    parts.skip_while(|part| matches!(part, Component::CurDir | Component::ParentDir)).collect(),
+                )
+            }
+        }
+    }
+
+    fn is_now(&self, current: &Self) -> bool {
+        match (self, current) {
+            (Self::Repository(earlier), Self::Repository(url)) => earlier == url,
+            (Self::Folder(earlier), Self::Folder(folder)) => earlier == folder,
+            // The earlier grading may have had another working directory.
+            (Self::Missing(earlier), Self::Folder(folder) | Self::Missing(folder)) => folder.ends_with(earlier),
+            _ => false,
+        }
+    }
+}
+
+/// Returns the earlier grade of each entry, and the earlier grades that belong to no entry.
+pub(super) fn pair(entries: &[Grade], earlier: Vec<Grade>) -> (Vec<Option<Grade>>, Vec<Grade>) {
+    let origins: Vec<Origin> = entries.iter().map(Origin::of).collect();
+    let earlier_origins: Vec<Origin> = earlier.iter().map(Origin::of).collect();
+    let mut earlier: Vec<Option<Grade>> = earlier.into_iter().map(Some).collect();
+    let mut paired = vec![None; entries.len()];
+    // The name distinguishes the members of a team, who share a submission, and students who have none.
+    for needs_name in [true, false] {
+        for ((entry, origin), partner) in entries.iter().zip(&origins).zip(&mut paired) {
+            for (candidate, earlier_origin) in earlier.iter_mut().zip(&earlier_origins) {
+                if partner.is_some() {
+                    break;
+                }
+                *partner = candidate.take_if(|grade| match earlier_origin {
+                    _ if needs_name && grade.report.node != entry.report.node => false,
+                    Origin::Unknown => needs_name,
+                    known => known.is_now(origin),
+                });
+            }
+        }
+    }
+    (paired, earlier.into_iter().flatten().collect())
+}
+
+/// Merges the result of checking one submission into the record of its class, and returns the positions that changed. A
+/// submission that the class does not have is added as unlisted.
+pub(crate) fn merge_into_class(class: &mut Vec<Grade>, checked: Grade) -> Vec<usize> {
+    let origin = Origin::of(&checked);
+    let mut positions = Vec::new();
+    for (position, grade) in class.iter_mut().enumerate() {
+        let is_same = match (&grade.source, &checked.source) {
+            (None, None) => grade.unlisted && grade.report.node == checked.report.node,
+            _ => Origin::of(grade).is_now(&origin),
+        };
+        if is_same {
+            grade.record(checked.clone());
+            positions.push(position);
+        }
+    }
+    if positions.is_empty() {
+        let mut grade = Grade { unlisted: true, ..checked };
+        if let Origin::Folder(folder) = origin {
+            grade.report.node = folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        }
+        positions.push(class.len());
+        class.push(grade);
+    }
+    positions
+}
+
+/// Completes a record of labctl 0.2, or of single nodes, which has sources only in its `repeat` commands. Returns whether
+/// the record belongs to a class.
+pub(crate) fn recover_sources(record: &mut [Grade]) -> bool {
+    let mut is_class = false;
+    for grade in record {
+        if grade.source.is_none() {
+            let words = shlex::split(&grade.report.repeat).unwrap_or_default();
+            grade.source = word_after(&words, "clone").or_else(|| word_after(&words, "--in")).map(str::to_owned);
+            // A single node is named after its experiment.
+            if word_after(&words, "conformance") == Some(&grade.report.node) {
+                grade.unlisted = true;
+                continue;
+            }
+        }
+        is_class = true;
+    }
+    is_class
+}
+
+fn word_after<'a>(words: &'a [String], word: &str) -> Option<&'a str> {
+    words.windows(2).find(|pair| pair[0] == word).map(|pair| pair[1].as_str())
+}
