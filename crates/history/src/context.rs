@@ -16,7 +16,9 @@ const MAX_NEMESIS_EVENTS: usize = 6;
 pub(crate) struct Step {
     pub(crate) operation: Operation<String>,
     pub(crate) function: Function,
-    pub(crate) expected: Option<Value<'static>>,
+    /// The expected value of a compare-and-set, spelled like the value in `operation`.
+    pub(crate) expected_text: Option<Option<String>>,
+    expected: Option<Value<'static>>,
     value: Value<'static>,
 }
 
@@ -25,7 +27,8 @@ impl Step {
         let value = history.value(entry.value).into_owned();
         let expected = entry.expected.map(|expected| history.value(expected).into_owned());
         let function = Function::of(entry.kind, expected.is_some(), !value.is_absent());
-        Self { operation: history.resolve(entry).map(str::to_owned), function, expected, value }
+        let operation = Operation { value: history.spelling(entry.value), ..history.resolve(entry).map(str::to_owned) };
+        Self { operation, function, expected_text: entry.expected.map(|id| history.spelling(id)), expected, value }
     }
 
     pub(crate) fn sentence(&self, time_unit: TimeUnit) -> String {
@@ -82,8 +85,8 @@ pub(crate) struct Context {
 
 impl Context {
     pub(crate) fn new(history: &History, entries: &[&Entry], violating: &Entry) -> Self {
-        let on_key = history.entries.iter().filter(|entry| entry.key == violating.key);
-        let relevant: Vec<&Entry> = on_key
+        let relevant: Vec<&Entry> = history
+            .on_key(violating.key)
             .filter(|entry| entry.outcome == Outcome::Ok || entry.may_write() || entries.contains(entry))
             .collect();
         let mut shown = BTreeSet::new();

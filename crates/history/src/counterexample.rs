@@ -8,8 +8,8 @@ use crate::operation::{Operation, Outcome, TimeUnit};
 
 /// Operations on one key that show a violation.
 ///
-/// If the key's values are unique, there are at most six, and they prove the violation on their own. Otherwise, they are
-/// the operation that the search could not place and the operations most relevant to it.
+/// They prove the violation on their own, unless the explanation says that no short proof was found. If the key's values
+/// are unique, there are at most six.
 #[cfg_attr(
     feature = "schema",
     derive(schemars::JsonSchema),
@@ -25,7 +25,8 @@ pub struct Counterexample {
     pub violating_operation: usize,
     /// Sentences that explain the contradiction.
     pub explanation: Vec<String>,
-    /// For a searched key, the values that it could have held when the violating operation ended. `None` means absent.
+    /// For a key with compare-and-set, deletes or repeated values: every value that the violating operation could have
+    /// found instead, and possibly others. `None` means absent.
     #[cfg_attr(feature = "schema", schemars(skip))]
     pub possible_values: Vec<Option<String>>,
     #[cfg_attr(feature = "schema", schemars(skip))]
@@ -107,7 +108,7 @@ struct OperationJson<'a> {
 impl<'a> OperationJson<'a> {
     fn new(step: &'a Step) -> Self {
         let Operation { line, ref session, ref key, ref value, start, end, outcome, .. } = step.operation;
-        let (op, expected) = (step.function.name(), step.expected.as_ref().map(|expected| expected.present()));
+        let (op, expected) = (step.function.name(), step.expected_text.as_ref().map(Option::as_deref));
         Self { line, session, op, key, expected, value: value.as_deref(), start, end, outcome }
     }
 }

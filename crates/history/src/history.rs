@@ -8,6 +8,12 @@ use crate::value::Value;
 
 /// Bounds memory use, and keeps every ID within 32 bits.
 const MAX_OPERATIONS: usize = 50_000_000;
+/// Upper estimates of the memory that a history and its check need, apart from text and from the search.
+const BYTES_PER_OPERATION: usize = 110;
+const BYTES_PER_SESSION: usize = 110;
+const BYTES_PER_KEY: usize = 320;
+const BYTES_PER_VALUE: usize = 110;
+const BYTES_PER_NEMESIS_EVENT: usize = 200;
 /// The ID of an initial value that no operation on the key mentions.
 const UNUSED_INITIAL: u32 = u32::MAX - 1;
 
@@ -26,6 +32,8 @@ pub(crate) struct Entry {
     pub(crate) expected: Option<u32>,
     /// Whether `value` is the initial value.
     pub(crate) is_initial: bool,
+    /// Whether [`Self::needed`] is the initial value.
+    pub(crate) needs_initial: bool,
     pub(crate) kind: Kind,
     pub(crate) outcome: Outcome,
 }
@@ -45,19 +53,30 @@ impl Entry {
         (self.start, self.end)
     }
 
-    pub(crate) fn is_ok(&self, kind: Kind) -> bool {
-        self.kind == kind && self.outcome == Outcome::Ok
+    /// Whether this is a write, delete or compare-and-set that did not certainly fail. A compare-and-set that changes
+    /// nothing is only a read.
+    pub(crate) fn may_write(&self) -> bool {
+        self.kind == Kind::Write && self.outcome != Outcome::Fail && self.expected != Some(self.value)
     }
 
-    /// Whether this is a write, delete or compare-and-set that did not certainly fail.
-    pub(crate) fn may_write(&self) -> bool {
-        self.kind == Kind::Write && self.outcome != Outcome::Fail
+    pub(crate) fn is_acknowledged_write(&self) -> bool {
+        self.may_write() && self.outcome == Outcome::Ok
+    }
+
+    /// The value that a read returned, or that a compare-and-set expects.
+    pub(crate) fn needed(&self) -> u32 {
+        self.expected.unwrap_or(self.value)
     }
 
     /// The value that a successful read or compare-and-set found.
     pub(crate) fn observed(&self) -> Option<u32> {
-        let value = if self.kind == Kind::Read { Some(self.value) } else { self.expected };
-        value.filter(|_| self.outcome == Outcome::Ok)
+        let is_observer = self.outcome == Outcome::Ok && (self.kind == Kind::Read || self.expected.is_some());
+        is_observer.then(|| self.needed())
+    }
+
+    /// Whether both are the same element of the history, rather than equal ones.
+    pub(crate) fn is(&self, other: &Self) -> bool {
+        std::ptr::eq(self, other)
     }
 }
 
@@ -102,7 +121,9 @@ impl History {
         };
         self.initial = initial.into_owned();
         for index in 0..self.entries.len() {
-            self.entries[index].is_initial = self.value(self.entries[index].value) == self.initial;
+            let entry = self.entries[index];
+            self.entries[index].is_initial = self.value(entry.value) == self.initial;
+            self.entries[index].needs_initial = self.value(entry.needed()) == self.initial;
         }
         Ok(())
     }
@@ -135,6 +156,25 @@ impl History {
         Ok(())
     }
 
+    /// An upper estimate of the bytes that the history and its check need, apart from the search.
+    #[doc(hidden)]
+    pub fn memory_needed(&self) -> usize {
+        self.entries.capacity() * size_of::<Entry>()
+            + self.entries.len() * BYTES_PER_OPERATION
+            + self.sessions.len() * BYTES_PER_SESSION
+            + self.keys.len() * BYTES_PER_KEY
+            + self.values.len() * BYTES_PER_VALUE
+            + self.nemesis.len() * BYTES_PER_NEMESIS_EVENT
+            // A buffer doubles when it grows, and the results have a copy of each key.
+            + 2 * (self.sessions.text_bytes() + self.values.text_bytes())
+            + 3 * self.keys.text_bytes()
+    }
+
+    /// The entries of one key, in order of start time.
+    pub(crate) fn on_key(&self, key: u32) -> impl DoubleEndedIterator<Item = &Entry> + Clone {
+        self.entries.iter().filter(move |entry| entry.key == key)
+    }
+
     pub(crate) fn key(&self, id: u32) -> Value<'_> {
         typed(&self.keys, id)
     }
@@ -146,6 +186,21 @@ impl History {
     /// The ID of the initial value of a key.
     pub(crate) fn initial_id(&self, key: u32) -> u32 {
         self.values.find(scope(key, &self.initial), &self.initial.text).unwrap_or(UNUSED_INITIAL)
+    }
+
+    /// Another value of the same key that has the same text but another type, such as `7` for `"7"`.
+    pub(crate) fn lookalike(&self, id: u32) -> Option<Value<'_>> {
+        let value = self.value(id);
+        let other = Value { is_literal: !value.is_literal, ..value };
+        let is_used = id != UNUSED_INITIAL && self.values.find(self.values.scope(id) ^ 1, &other.text).is_some();
+        (is_used || other == self.initial).then_some(other)
+    }
+
+    /// The text of a value in the results. A string keeps its quotes if only they distinguish it from another value.
+    pub(crate) fn spelling(&self, id: u32) -> Option<String> {
+        let value = self.value(id);
+        let text = value.present()?;
+        Some(if self.lookalike(id).is_some() { edn::to_edn(&value) } else { text.to_owned() })
     }
 
     pub(crate) fn resolve(&self, entry: &Entry) -> Operation<&str> {
@@ -242,10 +297,29 @@ impl HistoryBuilder {
         let key = keys.intern_in(scope(0, &operation.key), &operation.key.text);
         let value = operation.value.unwrap_or_default();
         let is_initial = value.is_absent();
+        let needs_initial = expected.as_ref().unwrap_or(&value).is_absent();
         let value = values.intern_in(scope(key, &value), &value.text);
         let expected = expected.map(|expected| values.intern_in(scope(key, &expected), &expected.text));
-        entries.push(Entry { line, start, end, session, key, value, expected, is_initial, kind, outcome });
+        entries.push(Entry {
+            line,
+            start,
+            end,
+            session,
+            key,
+            value,
+            expected,
+            is_initial,
+            needs_initial,
+            kind,
+            outcome,
+        });
         Ok(())
+    }
+
+    /// See [`History::memory_needed`].
+    #[doc(hidden)]
+    pub fn memory_needed(&self) -> usize {
+        self.history.memory_needed()
     }
 
     /// Sorts the operations.

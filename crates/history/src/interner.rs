@@ -61,6 +61,10 @@ impl Interner {
         &self.text[start..self.symbols[id as usize].end]
     }
 
+    pub(crate) fn text_bytes(&self) -> usize {
+        self.text.len()
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.symbols.len()
     }

@@ -2,8 +2,8 @@
 //!
 //! Each key is a register that starts absent. If every write to a key has a unique value, a read identifies the write
 //! that it observed: [`check()`] then takes O(n log n) time at any concurrency, and a [`Counterexample`] has at most six
-//! operations. A key with compare-and-set, deletes or repeated values needs a search, which decides only
-//! linearizability and has the limits in [`Options`].
+//! operations. A key with compare-and-set, deletes or repeated values gets the same checks, and then a search that
+//! decides linearizability within the limits in [`Options`].
 //!
 //! Build a [`History`] with a [`HistoryBuilder`], from table rows with [`Columns`], or with [`jepsen::parse`].
 //! The algorithms are in `check/`. This crate depends on no other part of labctl.

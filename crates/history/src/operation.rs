@@ -22,8 +22,15 @@ pub(crate) enum Function {
 
 impl Function {
     pub(crate) fn parse(text: &str) -> Option<Self> {
-        let all = [Self::Read, Self::Write, Self::Cas, Self::Delete];
-        all.into_iter().find(|function| text.eq_ignore_ascii_case(function.name()))
+        const NAMES: [(&str, Function); 6] = [
+            ("read", Function::Read),
+            ("write", Function::Write),
+            ("cas", Function::Cas),
+            ("delete", Function::Delete),
+            ("get", Function::Read),
+            ("put", Function::Write),
+        ];
+        NAMES.iter().find(|(name, _)| text.eq_ignore_ascii_case(name)).map(|(_, function)| *function)
     }
 
     pub(crate) fn of(kind: Kind, has_expected: bool, has_value: bool) -> Self {

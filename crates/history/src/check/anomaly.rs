@@ -1,8 +1,6 @@
-//! The evidence for a violation, and its explanation in words.
+//! The evidence for a violation that needs no search.
 
-use crate::counterexample::Counterexample;
-use crate::history::{Entry, History};
-use crate::operation::Outcome;
+use crate::history::Entry;
 
 /// Which of several violations becomes the counterexample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -13,34 +11,41 @@ pub enum Example {
     Earliest,
 }
 
+/// A successful compare-and-set counts as a read of the value that it expected.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Anomaly<'a> {
-    /// A read returned a value whose write does not exist, failed, or had not started.
-    InvalidRead { read: &'a Entry, write: Option<&'a Entry> },
+    /// A read returned a value whose writes do not exist, failed, or had not started.
+    InvalidRead { read: &'a Entry },
     /// A read returned an old value after an operation on a newer value had finished.
     OldValue {
         read: &'a Entry,
         newer: &'a Entry,
         /// An operation on the old value, followed by one on the newer value. `None` for the initial value.
         order: Option<[&'a Entry; 2]>,
-        /// The writes of the two values.
-        writes: [Option<&'a Entry>; 2],
+        /// The last write of the old value.
+        write: Option<&'a Entry>,
+        newer_write: &'a Entry,
     },
 }
 
 impl<'a> Anomaly<'a> {
     pub(super) fn read(self) -> &'a Entry {
-        let (Self::InvalidRead { read, .. } | Self::OldValue { read, .. }) = self;
+        let (Self::InvalidRead { read } | Self::OldValue { read, .. }) = self;
         read
     }
 
     /// The distinct operations involved.
-    fn entries(self) -> impl Iterator<Item = &'a Entry> {
+    pub(super) fn entries(self) -> impl Iterator<Item = &'a Entry> {
         let all = match self {
-            Self::InvalidRead { read, write } => [write, Some(read), None, None, None, None],
-            Self::OldValue { read, newer, order, writes } => {
-                [writes[0], writes[1], order.map(|pair| pair[0]), order.map(|pair| pair[1]), Some(newer), Some(read)]
-            }
+            Self::InvalidRead { read } => [Some(read), None, None, None, None, None],
+            Self::OldValue { read, newer, order, write, newer_write } => [
+                write,
+                Some(newer_write),
+                order.map(|pair| pair[0]),
+                order.map(|pair| pair[1]),
+                Some(newer),
+                Some(read),
+            ],
         };
         (0..all.len()).filter(move |index| !all[..*index].contains(&all[*index])).filter_map(move |index| all[index])
     }
@@ -48,47 +53,6 @@ impl<'a> Anomaly<'a> {
     /// The shortest example has the lowest rank: the fewest operations, then the earliest read.
     pub(super) fn rank(&self) -> (usize, i64) {
         (self.entries().count(), self.read().start)
-    }
-
-    pub(super) fn explain(self, history: &History) -> Counterexample {
-        let entries: Vec<&Entry> = self.entries().collect();
-        let mut example = Counterexample::new(history, entries.clone(), self.read());
-        example.explanation = self.sentences(history, |entry| Counterexample::number(&entries, entry));
-        example
-    }
-
-    fn sentences(self, history: &History, number: impl Fn(&Entry) -> usize) -> Vec<String> {
-        let (read, returned) = (number(self.read()), history.value(self.read().value));
-        match self {
-            Self::InvalidRead { .. } if returned.is_absent() => {
-                let initial = &history.initial;
-                vec![format!("Read {read} found the key absent, but it starts with {initial} and was never deleted.")]
-            }
-            Self::InvalidRead { write: None, .. } => {
-                vec![format!("Read {read} returned {returned}, but no operation wrote that value to this key.")]
-            }
-            Self::InvalidRead { write: Some(write), .. } if write.outcome == Outcome::Fail => vec![
-                format!("Read {read} returned {returned}, but the write of that value failed."),
-                "If a failed write can still take effect, record its outcome as unknown.".to_owned(),
-            ],
-            Self::InvalidRead { .. } => {
-                vec![format!("Read {read} returned {returned} before the write of that value started.")]
-            }
-            Self::OldValue { newer, order, .. } => {
-                let (witness, expected) = (number(newer), history.value(newer.value));
-                let rule = format!(
-                    "Read {read} started after operation {witness} ended, so it must return {expected} or a newer value."
-                );
-                let Some([first, second]) = order.map(|pair| pair.map(&number)) else {
-                    if returned.is_absent() {
-                        return vec![rule, "Instead, it found the key absent.".to_owned()];
-                    }
-                    return vec![rule, format!("Instead, it returned the initial value {returned}.")];
-                };
-                let reason = format!("operation {first} ended before operation {second} started");
-                vec![rule, format!("Instead, it returned {returned}, which is older because {reason}.")]
-            }
-        }
     }
 }
 

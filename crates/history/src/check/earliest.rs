@@ -1,4 +1,4 @@
-//! Finds the first read after which a key with unique values is no longer linearizable.
+//! Finds the first read at which the zones of a key conflict.
 //!
 //! The operations join their zones in order of end time. A new conflict always involves the read that has just ended:
 //! another value was certainly written before the read started, and was still current after the read's value was written.
@@ -7,52 +7,86 @@ use std::ops::Range;
 
 use super::anomaly::Anomaly;
 use super::linearizability::old_value;
-use super::zones::{Zone, Zones};
+use super::zones::{Source, Sourced, Zone, Zones};
 use crate::history::Entry;
-use crate::operation::{Kind, Outcome};
+use crate::operation::Outcome;
 
 /// `positions` is scratch space with one element per value, which no other key has used.
 pub(super) fn first_anomaly<'a>(
-    entries: &[&'a Entry],
+    operations: &[Sourced<'a>],
     all_zones: &Zones<'a>,
     positions: &mut [Option<u32>],
 ) -> Option<Anomaly<'a>> {
-    let successful = entries.iter().filter(|entry| entry.outcome == Outcome::Ok);
-    let mut completed: Vec<(i64, &Entry)> = successful.map(|entry| (entry.end, *entry)).collect();
+    let successful = operations.iter().filter(|operation| operation.entry.outcome == Outcome::Ok);
+    let mut completed: Vec<(i64, &Sourced<'_>)> =
+        successful.map(|operation| (operation.entry.end, operation)).collect();
     completed.sort_by_key(|(end, _)| *end);
-    // The zones of written values, which this order sorts by `min_end`.
-    let (mut zones, mut min_ends) = (Vec::new(), Vec::new());
-    let mut max_starts = MaxTree::new(entries.iter().filter(|entry| entry.may_write()).count());
-    for (end, entry) in completed {
-        if entry.kind == Kind::Read
-            && let Some(anomaly) = all_zones.invalid_read(entry)
-        {
-            return Some(anomaly);
-        }
-        let Some(write) = all_zones.write(entry) else {
-            match zones.first().filter(|first: &&Zone<'_>| first.min_end() < entry.start) {
-                Some(first) => return old_value(&Zone::new(entry), first),
-                None => continue,
+    let mut sweep = Sweep {
+        zones: Vec::new(),
+        min_ends: Vec::new(),
+        max_starts: MaxTree::new(operations.iter().filter(|operation| operation.entry.may_write()).count()),
+    };
+    for (end, &Sourced { entry, source }) in completed {
+        let anomaly = match source {
+            Some(Source::Missing) => Some(Anomaly::InvalidRead { read: entry }),
+            Some(Source::Initial) => sweep.add_initial_read(entry),
+            Some(Source::One(write)) => {
+                let index = *positions[write.value as usize].get_or_insert_with(|| sweep.add_write(write, end));
+                sweep.add_read(index as usize, entry)
             }
+            Some(Source::Several(_)) | None => None,
         };
-        let index = *positions[entry.value as usize].get_or_insert(zones.len() as u32) as usize;
-        if index == zones.len() {
-            zones.push(Zone::new(write));
-            min_ends.push(end);
+        if anomaly.is_some() {
+            return anomaly;
         }
-        zones[index].add(entry);
-        if !max_starts.raise(index, zones[index].max_start()) || min_ends[index] == end {
-            continue;
-        }
-        let earlier = min_ends.partition_point(|min_end| *min_end < entry.start);
-        for mut others in [0..index.min(earlier), index + 1..earlier] {
-            if min_ends[index] < max_starts.max(others.clone()) {
-                let other = others.find(|other| min_ends[index] < zones[*other].max_start())?;
-                return old_value(&zones[index], &zones[other]);
+        if entry.may_write() {
+            if all_zones.is_first_write(entry) {
+                positions[entry.value as usize].get_or_insert_with(|| sweep.add_write(entry, end));
+            } else {
+                sweep.add_write(entry, end);
             }
         }
     }
     None
+}
+
+/// The zones of the writes that have been acknowledged or read so far, sorted by `min_end`.
+struct Sweep<'a> {
+    zones: Vec<Zone<'a>>,
+    min_ends: Vec<i64>,
+    max_starts: MaxTree,
+}
+
+impl<'a> Sweep<'a> {
+    /// Returns the index of the new zone.
+    fn add_write(&mut self, write: &'a Entry, now: i64) -> u32 {
+        let index = self.zones.len();
+        self.zones.push(Zone::of_write(write));
+        self.min_ends.push(now);
+        self.max_starts.raise(index, write.start);
+        index as u32
+    }
+
+    fn add_initial_read(&self, read: &'a Entry) -> Option<Anomaly<'a>> {
+        let first = self.zones.first().filter(|first| first.min_end() < read.start)?;
+        old_value(&Zone::of_initial(read), first)
+    }
+
+    fn add_read(&mut self, index: usize, read: &'a Entry) -> Option<Anomaly<'a>> {
+        self.zones[index].add(read);
+        let written_by = self.min_ends[index];
+        if !self.max_starts.raise(index, read.start) || written_by == read.end {
+            return None;
+        }
+        let earlier = self.min_ends.partition_point(|min_end| *min_end < read.start);
+        for mut others in [0..index.min(earlier), index + 1..earlier] {
+            if written_by < self.max_starts.max(others.clone()) {
+                let other = others.find(|other| written_by < self.zones[*other].max_start())?;
+                return old_value(&self.zones[index], &self.zones[other]);
+            }
+        }
+        None
+    }
 }
 
 /// A segment tree that returns the latest time in a range of indices.

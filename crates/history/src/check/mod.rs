@@ -2,39 +2,61 @@
 
 mod anomaly;
 mod earliest;
+mod explain;
 mod linearizability;
 mod results;
 mod search;
 mod sessions;
 mod staleness;
-mod unplaced;
+#[cfg(test)]
+mod tests;
 mod zones;
 
 use std::time::Duration;
 
 pub use self::anomaly::Example;
-use self::anomaly::Tally;
+use self::anomaly::{Anomaly, Tally};
 pub use self::results::{Analysis, GuaranteeResult, KeyResult};
 pub use self::search::Limit;
-use self::search::{Settings, Unplaced};
-use self::zones::Zones;
+use self::search::{Budget, Register, Settings, Unplaced};
+use self::sessions::Sessions;
+use self::zones::{Source, Sourced, Zones};
+use crate::counterexample::Counterexample;
 use crate::edn::to_edn;
 use crate::guarantee::Guarantee;
 use crate::history::{Entry, History};
 use crate::operation::{Kind, Outcome};
+
+/// Once a key is known to be violated, the search for an earlier violation gets this fraction of the time limit.
+const EARLIER_VIOLATION_DIVISOR: u32 = 20;
+/// The CPU time for reducing a violation that the search found to a short proof.
+const PROOF_TIME: Duration = Duration::from_millis(500);
 
 /// The options of [`check_with`]. The limits apply to the search of each key.
 #[derive(Debug, Clone, Copy)]
 #[non_exhaustive]
 pub struct Options {
     pub example: Example,
+    /// CPU time, so that a verdict does not depend on the load of the machine.
     pub time_limit: Duration,
     pub memory_limit_bytes: usize,
+    /// The memory that the process can spare beyond [`History::memory_needed`]. Unlike the memory limit, it also
+    /// covers the search's copies of the operations.
+    #[doc(hidden)]
+    pub spare_memory_bytes: usize,
+    /// Called with the name of a key when its search has used one second.
+    pub on_long_search: fn(&str),
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Self { example: Example::Shortest, time_limit: Duration::from_secs(10), memory_limit_bytes: 256 << 20 }
+        Self {
+            example: Example::Shortest,
+            time_limit: Duration::from_secs(10),
+            memory_limit_bytes: 256 << 20,
+            spare_memory_bytes: usize::MAX,
+            on_long_search: |_| {},
+        }
     }
 }
 
@@ -46,16 +68,17 @@ pub fn check(history: &History) -> Analysis {
 /// Checks every guarantee.
 pub fn check_with(history: &History, options: Options) -> Analysis {
     let zones = Zones::new(history);
-    let mut checker =
-        Checker { history, options, zones, totals: Default::default(), unplaced: None, positions: Vec::new() };
-    let (mut keys, mut initial) = (Vec::new(), None);
-    for entries in group_by_key(history) {
-        let result = checker.check_key(&entries);
-        if result.is_violated() {
-            initial = initial.or_else(|| apparent_initial(&entries, history));
-        }
-        keys.push(result);
-    }
+    let mut checker = Checker {
+        history,
+        options,
+        zones,
+        sessions: Sessions::new(history),
+        totals: Default::default(),
+        unplaced: None,
+        is_earliest: true,
+        positions: Vec::new(),
+    };
+    let keys: Vec<KeyResult> = group_by_key(history).into_iter().map(|entries| checker.check_key(&entries)).collect();
     let mut has_operations = vec![false; history.sessions.len()];
     let (mut reads, mut ignored_reads, mut unknown_writes) = (0, 0, 0);
     for entry in &history.entries {
@@ -74,7 +97,7 @@ pub fn check_with(history: &History, options: Options) -> Analysis {
         unknown_writes,
         guarantees: Guarantee::ALL.map(|guarantee| checker.result(guarantee, &keys)),
         keys,
-        suggested_initial: initial,
+        suggested_initial: checker.apparent_initial(),
     }
 }
 
@@ -94,9 +117,12 @@ struct Checker<'a> {
     history: &'a History,
     options: Options,
     zones: Zones<'a>,
+    sessions: Sessions<'a>,
     totals: [Tally<'a>; 4],
-    /// The earliest violation on a searched key.
+    /// The earliest violation that only the search found.
     unplaced: Option<Unplaced<'a>>,
+    /// False if a limit ended the search for an earlier violation.
+    is_earliest: bool,
     /// Scratch space for [`earliest::first_anomaly`].
     positions: Vec<Option<u32>>,
 }
@@ -105,81 +131,124 @@ impl<'a> Checker<'a> {
     /// Checks one key's entries, which are sorted by start time.
     fn check_key(&mut self, entries: &[&'a Entry]) -> KeyResult {
         let key = entries[0].key;
-        let searched = !self.zones.has_unique_values(key);
-        let (tallies, limit) = if searched { self.search(entries) } else { (self.compare_zones(entries), None) };
-        self.totals.iter_mut().zip(tallies).for_each(|(total, tally)| total.merge(tally));
-        let [conflicts, stale_reads, read_your_writes_violations, monotonic_reads_violations] =
-            tallies.map(|tally| tally.violations);
+        let operations = self.zones.add_key(entries);
+        let mut linearizable = self.compare_zones(&operations);
+        let stale = staleness::check(&operations, &self.zones);
+        let [own_writes, monotonic] = self.sessions.check(&operations, &self.zones);
+        let is_ambiguous = operations.iter().any(|operation| matches!(operation.source, Some(Source::Several(_))));
+        if is_ambiguous && stale.violations > 0 {
+            // The zones lack the reads with several possible sources, but those can be stale too.
+            linearizable.merge(Tally { eligible_reads: 0, ..stale });
+            linearizable.violations = 1;
+        }
+        let mut limit = None;
+        let has_cas = entries.iter().any(|entry| entry.may_write() && entry.expected.is_some());
+        if (is_ambiguous || has_cas) && linearizable.eligible_reads > 0 {
+            match self.search(entries, linearizable.earliest) {
+                Ok(is_violated) => linearizable.violations = usize::from(is_violated),
+                Err(reached) => limit = Some(reached),
+            }
+        }
+        for (total, tally) in self.totals.iter_mut().zip([linearizable, stale, own_writes, monotonic]) {
+            total.merge(tally);
+        }
         KeyResult {
             key: self.history.keys.get(key).to_owned(),
-            linearizable: conflicts == 0 && limit.is_none(),
-            stale_reads,
-            read_your_writes_violations,
-            monotonic_reads_violations,
-            searched,
+            linearizable: linearizable.violations == 0 && limit.is_none(),
+            stale_reads: stale.violations,
+            read_your_writes_violations: own_writes.violations,
+            monotonic_reads_violations: monotonic.violations,
+            searched: is_ambiguous,
             limit,
         }
     }
 
-    fn compare_zones(&mut self, entries: &[&'a Entry]) -> [Tally<'a>; 4] {
-        let zones = &self.zones;
-        let mut linearizable = linearizability::check(entries, zones);
-        if linearizable.violations > 0 && self.options.example == Example::Earliest {
+    fn compare_zones(&mut self, operations: &[Sourced<'a>]) -> Tally<'a> {
+        let mut tally = linearizability::check(operations, &self.zones);
+        if tally.violations > 0 && self.options.example == Example::Earliest {
             self.positions.resize(self.history.values.len(), None);
-            linearizable.earliest = earliest::first_anomaly(entries, zones, &mut self.positions);
+            tally.earliest = earliest::first_anomaly(operations, &self.zones, &mut self.positions);
         }
-        // The other guarantees compare the ages of values, which is meaningless for a value without a valid write.
-        let mut valid = entries.to_vec();
-        valid
-            .retain(|entry| entry.is_ok(Kind::Write) || entry.is_ok(Kind::Read) && zones.invalid_read(entry).is_none());
-        let [read_your_writes, monotonic_reads] = sessions::check(&valid, zones);
-        [linearizable, staleness::check(&valid, zones), read_your_writes, monotonic_reads]
+        tally
     }
 
-    fn search(&mut self, entries: &[&'a Entry]) -> ([Tally<'a>; 4], Option<Limit>) {
-        let mut tallies = [Tally::default(); 4];
-        let tally = &mut tallies[Guarantee::Linearizable as usize];
-        tally.eligible_reads = entries.iter().filter_map(|entry| entry.observed()).count();
-        if tally.eligible_reads == 0 {
-            return (tallies, None);
+    /// Returns whether the key is violated. After a `known` violation, the search can only find an earlier one.
+    fn search(&mut self, entries: &[&'a Entry], known: Option<Anomaly<'a>>) -> Result<bool, Limit> {
+        let key = entries[0].key;
+        let register = self.register(entries);
+        let unplaced = match known {
+            None => register.first_violation(i64::MAX, &mut self.budget(key, self.options.time_limit))?,
+            Some(_) if self.options.example == Example::Shortest => None,
+            Some(known) => {
+                let mut budget = self.budget(key, self.options.time_limit / EARLIER_VIOLATION_DIVISOR);
+                let earlier = register.first_violation(known.read().end - 1, &mut budget);
+                self.is_earliest &= earlier.is_ok();
+                earlier.unwrap_or(None)
+            }
+        };
+        if let Some(new) = unplaced {
+            self.is_earliest &= new.is_earliest;
+            self.unplaced = self.unplaced.filter(|old| old.entry.end <= new.entry.end).or(unplaced);
         }
-        let settings = Settings::new(self.options.time_limit, self.options.memory_limit_bytes);
-        let result = search::find_violation(entries, self.history.initial_id(entries[0].key), settings);
-        let limit = result.as_ref().err().copied();
-        if let Ok(Some(new)) = result {
-            tally.violations = 1;
-            self.unplaced = self.unplaced.take().filter(|old| old.entry.end <= new.entry.end).or(Some(new));
-        }
-        (tallies, limit)
+        Ok(known.is_some() || unplaced.is_some())
+    }
+
+    fn register<'e>(&self, entries: &'e [&'a Entry]) -> Register<'e, 'a> {
+        let spare = self.options.spare_memory_bytes.saturating_sub(entries.len() * search::BYTES_PER_OPERATION);
+        let settings = Settings::new(self.options.memory_limit_bytes.min(spare));
+        Register { entries, initial: self.history.initial_id(entries[0].key), settings }
+    }
+
+    fn budget(&self, key: u32, limit: Duration) -> Budget<'a> {
+        Budget::new(limit, self.history.keys.get(key), self.options.on_long_search)
     }
 
     fn result(&self, guarantee: Guarantee, keys: &[KeyResult]) -> GuaranteeResult {
-        let is_linearizability = guarantee == Guarantee::Linearizable;
         let tally = &self.totals[guarantee as usize];
-        let anomaly = tally.example(self.options.example);
-        let counterexample = match self.unplaced.as_ref().filter(|_| is_linearizability) {
-            Some(unplaced) if anomaly.is_none_or(|anomaly| unplaced.entry.end < anomaly.read().end) => {
-                Some(unplaced::explain(unplaced, self.history))
-            }
-            _ => anomaly.map(|anomaly| anomaly.explain(self.history)),
+        let (counterexample, undecided_keys) = if guarantee == Guarantee::Linearizable {
+            (self.linearizability_example(), keys.iter().filter(|key| key.limit.is_some()).count())
+        } else {
+            let example = tally.example(self.options.example).map(|anomaly| explain::anomaly(anomaly, self.history));
+            (example, keys.iter().filter(|key| key.searched).count())
         };
-        let undecided_keys =
-            keys.iter().filter(|key| if is_linearizability { key.limit.is_some() } else { key.searched }).count();
         let Tally { violations, eligible_reads, .. } = *tally;
         GuaranteeResult { guarantee, violations, eligible_reads, counterexample, undecided_keys }
     }
-}
 
-/// A value that was observed before any write had succeeded, and before any attempt to write that value.
-fn apparent_initial(entries: &[&Entry], history: &History) -> Option<String> {
-    let first = entries.iter().find(|entry| entry.observed().is_some())?;
-    let observed = first.observed().filter(|value| *value != history.initial_id(first.key))?;
-    let earlier = entries.iter().take_while(|entry| !first.precedes(entry));
-    let mut writes = earlier.filter(|entry| entry.kind == Kind::Write && *entry != first);
-    if writes.any(|write| write.value == observed || write.outcome == Outcome::Ok && write.precedes(first)) {
-        return None;
+    /// The anomaly that illustrates the violations of linearizability, unless the search found an earlier violation.
+    fn chosen_anomaly(&self) -> Option<Anomaly<'a>> {
+        let anomaly = self.totals[Guarantee::Linearizable as usize].example(self.options.example)?;
+        self.unplaced.is_none_or(|unplaced| anomaly.read().end <= unplaced.entry.end).then_some(anomaly)
     }
-    let value = history.value(observed);
-    let text = value.present()?;
-    Some(if history.syntax.is_some() { to_edn(&value) } else { text.to_owned() })
+
+    fn linearizability_example(&self) -> Option<Counterexample> {
+        let mut example = if let Some(anomaly) = self.chosen_anomaly() {
+            explain::anomaly(anomaly, self.history)
+        } else {
+            let last = self.unplaced?.entry;
+            let entries: Vec<&Entry> = self.history.on_key(last.key).collect();
+            let proof = self.register(&entries).prove(last, &mut self.budget(last.key, PROOF_TIME));
+            explain::unplaced(last, proof, self.history)
+        };
+        if !self.is_earliest {
+            example.explanation.push("The search reached a limit, so this may not be the first violation.".into());
+        }
+        Some(example)
+    }
+
+    /// The value of the counterexample, if it was found before any operation on its key had succeeded, and before any
+    /// attempt to write it.
+    fn apparent_initial(&self) -> Option<String> {
+        let Anomaly::InvalidRead { read } = self.chosen_anomaly()? else { return None };
+        for earlier in self.history.on_key(read.key).take_while(|entry| !read.precedes(entry)) {
+            let is_attempt =
+                earlier.kind == Kind::Write && earlier.expected.is_none() && earlier.value == read.needed();
+            if is_attempt || earlier.outcome == Outcome::Ok && earlier.precedes(read) {
+                return None;
+            }
+        }
+        let value = self.history.value(read.needed());
+        let text = value.present()?;
+        Some(if self.history.syntax.is_some() { to_edn(&value) } else { text.to_owned() })
+    }
 }

@@ -42,8 +42,8 @@ pub struct GuaranteeResult {
     /// The number of reads that could have shown a violation.
     pub eligible_reads: usize,
     pub counterexample: Option<Counterexample>,
-    /// For linearizability, the number of keys whose search reached a limit. Otherwise, the number of keys that were not
-    /// checked because their values are not unique. The histories of labctl's own runs have no such keys.
+    /// For linearizability, the number of keys whose search reached a limit. Otherwise, the number of keys that were only
+    /// partly checked, because a read has several possible writes. The histories of labctl's own runs have no such keys.
     #[serde(skip_serializing_if = "is_zero")]
     #[cfg_attr(feature = "schema", schemars(skip))]
     pub undecided_keys: usize,
@@ -68,11 +68,12 @@ impl GuaranteeResult {
             keys if is_linearizability => format!("violated on {}", counted(keys, "key")),
             reads => format!("violated by {}", counted(reads, "read")),
         };
-        let undecided = if is_linearizability { "undecided" } else { "not checked" };
+        let undecided = if is_linearizability { "undecided" } else { "partly checked" };
         let undecided = format!("{undecided} on {}", counted(self.undecided_keys, "key"));
         match (self.undecided_keys, self.violations) {
             (0, _) => found,
-            (_, 0) if is_linearizability || self.eligible_reads == 0 => undecided,
+            (_, 0) if is_linearizability => undecided,
+            _ if self.eligible_reads == 0 => found,
             _ => format!("{found}; {undecided}"),
         }
     }
@@ -92,7 +93,8 @@ pub struct KeyResult {
     pub stale_reads: usize,
     pub read_your_writes_violations: usize,
     pub monotonic_reads_violations: usize,
-    /// Whether the key has compare-and-set, deletes or repeated values. Only linearizability is then checked.
+    /// Whether a read of the key has several possible writes, because of a delete or a repeated value. The search
+    /// then decides linearizability, and a count of zero does not show that the other guarantees hold.
     pub searched: bool,
     /// The limit that left linearizability undecided.
     pub limit: Option<Limit>,
@@ -102,6 +104,10 @@ impl KeyResult {
     /// Whether the key is proven not to be linearizable.
     pub fn is_violated(&self) -> bool {
         !self.linearizable && self.limit.is_none()
+    }
+
+    fn known(&self, violations: usize) -> Option<usize> {
+        (violations > 0 || !self.searched).then_some(violations)
     }
 }
 
@@ -118,14 +124,13 @@ struct KeyJson {
 
 impl From<KeyResult> for KeyJson {
     fn from(result: KeyResult) -> Self {
-        let is_checked = !result.searched;
         Self {
-            key: result.key,
             linearizable: result.limit.is_none().then_some(result.linearizable),
-            stale_reads: is_checked.then_some(result.stale_reads),
-            read_your_writes_violations: is_checked.then_some(result.read_your_writes_violations),
-            monotonic_reads_violations: is_checked.then_some(result.monotonic_reads_violations),
+            stale_reads: result.known(result.stale_reads),
+            read_your_writes_violations: result.known(result.read_your_writes_violations),
+            monotonic_reads_violations: result.known(result.monotonic_reads_violations),
             limit: result.limit,
+            key: result.key,
         }
     }
 }

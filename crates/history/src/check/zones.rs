@@ -1,10 +1,10 @@
-//! Summarizes the operations on each value as a time interval, called its zone.
+//! Attributes reads to writes, and summarizes a write and its reads as a time interval, called a zone.
 
 use super::anomaly::Anomaly;
 use crate::history::{Entry, History};
-use crate::operation::{Kind, Outcome};
+use crate::operation::Outcome;
 
-/// The extremes among the write of one value and the reads that returned it.
+/// The extremes among one write and the reads that only this write can explain.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Zone<'a> {
     /// `None` for the initial state, which behaves like a write that precedes every operation.
@@ -14,8 +14,12 @@ pub(super) struct Zone<'a> {
 }
 
 impl<'a> Zone<'a> {
-    pub(super) fn new(entry: &'a Entry) -> Self {
-        Self { write: (entry.kind == Kind::Write).then_some(entry), first_to_end: entry, last_to_start: entry }
+    pub(super) fn of_write(write: &'a Entry) -> Self {
+        Self { write: Some(write), first_to_end: write, last_to_start: write }
+    }
+
+    pub(super) fn of_initial(read: &'a Entry) -> Self {
+        Self { write: None, first_to_end: read, last_to_start: read }
     }
 
     pub(super) fn add(&mut self, read: &'a Entry) {
@@ -43,66 +47,136 @@ impl<'a> Zone<'a> {
     }
 }
 
-/// The zones of the keys with unique values.
+/// The writes that can explain a read: those of its value that started before it ended and did not fail.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Source<'a> {
+    Missing,
+    Initial,
+    One(&'a Entry),
+    /// The one of them that ends last.
+    Several(&'a Entry),
+}
+
+/// An operation that succeeded or may have taken effect. A successful compare-and-set counts as a read of the value
+/// that it expected, and as a write.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Sourced<'a> {
+    pub(super) entry: &'a Entry,
+    /// `None` unless the operation is a successful read or compare-and-set.
+    pub(super) source: Option<Source<'a>>,
+}
+
+impl<'a> Sourced<'a> {
+    /// The session guarantees compare the ages of values, which is meaningless for a value without a valid write.
+    pub(super) fn valid_source(&self) -> Option<Source<'a>> {
+        self.source.filter(|source| !matches!(source, Source::Missing))
+    }
+}
+
+/// A write of a value that the key may have held before.
+#[derive(Debug, Clone, Copy)]
+struct Rewrite<'a> {
+    value: u32,
+    start: i64,
+    /// The write that ends last among this one and the earlier writes of the value.
+    last_to_end: &'a Entry,
+}
+
 pub(super) struct Zones<'a> {
+    /// The zone of each value's first write.
     by_value: Vec<Option<Zone<'a>>>,
-    /// For each key, whether every write that may have taken effect is unconditional and stores a new value.
-    is_unique: Vec<bool>,
 }
 
 impl<'a> Zones<'a> {
     pub(super) fn new(history: &'a History) -> Self {
-        let mut zones = Self { by_value: vec![None; history.values.len()], is_unique: vec![true; history.keys.len()] };
-        for write in history.entries.iter().filter(|entry| entry.kind == Kind::Write) {
-            if !zones.has_unique_values(write.key) {
-                continue;
+        Self { by_value: vec![None; history.values.len()] }
+    }
+
+    /// Adds the entries of one key, which are sorted by start time, and returns them with their sources.
+    pub(super) fn add_key(&mut self, entries: &[&'a Entry]) -> Vec<Sourced<'a>> {
+        let rewrites = self.add_writes(entries);
+        let mut operations = Vec::with_capacity(entries.len());
+        for &entry in entries.iter().filter(|entry| entry.outcome == Outcome::Ok || entry.may_write()) {
+            let source = entry.observed().map(|_| self.source(entry, &rewrites));
+            if let Some(Source::Initial | Source::One(_)) = source {
+                self.by_value[entry.needed() as usize].get_or_insert_with(|| Zone::of_initial(entry)).add(entry);
             }
-            let is_repeated = write.is_initial || zones.write(write).is_some_and(Entry::may_write);
-            let is_new_value = !is_repeated && !history.value(write.value).is_absent();
-            if is_new_value {
-                // A failed write explains a read of its value, unless a retry replaces it.
-                zones.by_value[write.value as usize] = Some(Zone::new(write));
-            }
-            zones.is_unique[write.key as usize] = !write.may_write() || is_new_value && write.expected.is_none();
+            operations.push(Sourced { entry, source });
         }
-        for read in history.entries.iter().filter(|entry| entry.is_ok(Kind::Read)) {
-            if zones.has_unique_values(read.key) && zones.invalid_read(read).is_none() {
-                zones.by_value[read.value as usize].get_or_insert_with(|| Zone::new(read)).add(read);
+        operations
+    }
+
+    /// Opens a zone for each new value. Returns the other writes, sorted by value and start time.
+    fn add_writes(&mut self, entries: &[&'a Entry]) -> Vec<Rewrite<'a>> {
+        let mut rewrites = Vec::new();
+        for &write in entries.iter().filter(|entry| entry.may_write()) {
+            match &mut self.by_value[write.value as usize] {
+                first @ None if !write.is_initial => *first = Some(Zone::of_write(write)),
+                _ => rewrites.push(Rewrite { value: write.value, start: write.start, last_to_end: write }),
             }
         }
-        zones
+        rewrites.sort_by_key(|rewrite| rewrite.value);
+        for same_value in rewrites.chunk_by_mut(|a, b| a.value == b.value) {
+            let mut last = self.get(same_value[0].value).and_then(|zone| zone.write);
+            for rewrite in same_value {
+                if let Some(earlier) = last.filter(|last| last.deadline() > rewrite.last_to_end.deadline()) {
+                    rewrite.last_to_end = earlier;
+                }
+                last = Some(rewrite.last_to_end);
+            }
+        }
+        rewrites
     }
 
-    pub(super) fn has_unique_values(&self, key: u32) -> bool {
-        self.is_unique[key as usize]
+    fn source(&self, read: &Entry, rewrites: &[Rewrite<'a>]) -> Source<'a> {
+        let value = read.needed();
+        let started = rewrites.partition_point(|rewrite| (rewrite.value, rewrite.start) <= (value, read.end));
+        if let Some(rewrite) = rewrites[..started].last().filter(|rewrite| rewrite.value == value) {
+            return Source::Several(rewrite.last_to_end);
+        }
+        match self.get(value).and_then(|zone| zone.write) {
+            _ if read.needs_initial => Source::Initial,
+            Some(write) if !read.precedes(write) => Source::One(write),
+            _ => Source::Missing,
+        }
     }
 
-    /// The zone of the value that `entry` wrote or returned.
-    pub(super) fn get(&self, entry: &Entry) -> Option<&Zone<'a>> {
-        self.by_value[entry.value as usize].as_ref()
+    /// The zone of the first write of a value.
+    pub(super) fn get(&self, value: u32) -> Option<&Zone<'a>> {
+        self.by_value[value as usize].as_ref()
     }
 
-    /// The write of the value that `entry` wrote or returned.
-    pub(super) fn write(&self, entry: &Entry) -> Option<&'a Entry> {
-        self.get(entry)?.write
+    pub(super) fn is_first_write(&self, write: &Entry) -> bool {
+        self.get(write.value).and_then(|zone| zone.write).is_some_and(|first| first.is(write))
     }
 
-    /// Reports a read whose value cannot have been in the store.
-    pub(super) fn invalid_read(&self, read: &'a Entry) -> Option<Anomaly<'a>> {
-        let write = self.write(read);
-        let is_valid =
-            read.is_initial || write.is_some_and(|write| write.outcome != Outcome::Fail && !read.precedes(write));
-        (!is_valid).then_some(Anomaly::InvalidRead { read, write })
+    /// The zone of a write. No read is attributed to a write that repeats a value.
+    pub(super) fn of_write(&self, write: &'a Entry) -> Zone<'a> {
+        match self.get(write.value) {
+            Some(zone) if self.is_first_write(write) => *zone,
+            _ => Zone::of_write(write),
+        }
     }
 
-    /// Reports `read` if its value is certainly older than that of the earlier operation `newer`. This is the case if the
-    /// value was acknowledged or read before the other value was even sent.
-    pub(super) fn older_read(&self, read: &'a Entry, newer: &'a Entry) -> Option<Anomaly<'a>> {
-        let (zone, newer_write) = (self.get(read)?, self.write(newer)?);
-        let order = match zone.write {
-            Some(_) => Some([zone.entries().find(|entry| entry.precedes(newer_write))?, newer_write]),
-            None => None,
+    /// Reports `read` if its value is certainly older than `newer_write`, which the earlier operation `newer` performed
+    /// or saw. This is the case if each possible source was acknowledged or read before that write was even sent.
+    pub(super) fn older_read(
+        &self,
+        read: &'a Entry,
+        source: Source<'a>,
+        newer: &'a Entry,
+        newer_write: &'a Entry,
+    ) -> Option<Anomaly<'a>> {
+        let (write, proof_of_age) = match source {
+            Source::Missing => return None,
+            Source::Initial => (None, None),
+            Source::One(write) => {
+                (Some(write), Some(self.get(write.value)?.entries().find(|entry| entry.precedes(newer_write))?))
+            }
+            Source::Several(last) if last.precedes(newer_write) => (Some(last), Some(last)),
+            Source::Several(_) => return None,
         };
-        Some(Anomaly::OldValue { read, newer, order, writes: [zone.write, Some(newer_write)] })
+        let order = proof_of_age.map(|earlier| [earlier, newer_write]);
+        Some(Anomaly::OldValue { read, newer, order, write, newer_write })
     }
 }

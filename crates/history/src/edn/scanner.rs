@@ -47,6 +47,15 @@ impl<'a> Form<'a> {
         }
     }
 
+    /// The elements of a vector or list of length three.
+    pub(crate) fn as_triple(self) -> Option<[Self; 3]> {
+        let mut elements = self.as_sequence()?;
+        match [elements.next_form(), elements.next_form(), elements.next_form(), elements.next_form()] {
+            [Ok(Some(first)), Ok(Some(second)), Ok(Some(third)), Ok(None)] => Some([first, second, third]),
+            _ => None,
+        }
+    }
+
     /// The alternating keys and values of a map, or the elements of a set.
     pub(crate) fn as_map(self) -> Option<Forms<'a>> {
         self.text.starts_with('{').then(|| self.children())
@@ -120,15 +129,22 @@ impl<'a> Forms<'a> {
     }
 
     /// Reads the map at the cursor in one pass. Returns false if the form is not a map of keys and values.
-    pub(crate) fn read_map(&mut self, mut visit: impl FnMut(Form<'a>, Form<'a>)) -> Result<bool, InputError> {
+    ///
+    /// `visit` returns whether the exact value matters. If not, words after a keyword are skipped, because Clojure
+    /// prints `(keyword "connection refused")` with its space.
+    pub(crate) fn read_map(&mut self, mut visit: impl FnMut(Form<'a>, Form<'a>) -> bool) -> Result<bool, InputError> {
         if self.peek() != Some(b'{') {
             return Ok(false);
         }
         let (outer, mut is_paired) = (self.enclosing, true);
         self.enter(b'}');
+        let mut is_in_keyword = false;
         while let Some(key) = self.next_form()? {
+            if is_in_keyword && !key.text.starts_with([':', '"']) {
+                continue;
+            }
             match self.next_form()? {
-                Some(value) => visit(key, value),
+                Some(value) => is_in_keyword = !visit(key, value) && value.text.starts_with(':'),
                 None => is_paired = false,
             }
         }
@@ -157,8 +173,8 @@ impl<'a> Forms<'a> {
                 [] => return Ok(None),
                 [next, ..] if self.enclosing.is_some_and(|(closer, _)| closer == next) => return Ok(None),
                 [b'#', b'_', ..] => (self.position, discards) = (start + 2, discards + 1),
-                // A tag, as in `#jepsen.history.Op{...}`, or the prefix of a set. `##Inf` is a value.
-                [b'#', ..] if !self.text[start..].starts_with("##") => {
+                // A tag, as in `#jepsen.history.Op{...}`, or the prefix of a set. `##Inf` and the var `#'f` are values.
+                [b'#', ref rest @ ..] if !matches!(rest, [b'#' | b'\'', ..]) => {
                     self.skip_atom();
                     tag = &self.text[start..self.position];
                 }

@@ -14,6 +14,7 @@ const COLUMNS: &str = "expected a process, a type, a function and a value, as in
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Event<'a> {
     pub(super) line: usize,
+    pub(super) index: Option<u64>,
     pub(super) process: &'a str,
     pub(super) event_type: &'a str,
     pub(super) function: &'a str,
@@ -23,16 +24,22 @@ pub(super) struct Event<'a> {
 }
 
 impl<'a> Event<'a> {
-    fn set(&mut self, field: &str, value: Form<'a>) {
+    /// Returns whether the field defines the operation.
+    fn set(&mut self, field: &str, value: Form<'a>) -> bool {
         match field {
+            "index" => self.index = value.text.parse().ok(),
             "process" => self.process = value.text,
             "type" => self.event_type = value.name(),
             "f" => self.function = value.name(),
             "value" => self.value = Some(value),
             "key" => self.key = Some(value).filter(|key| !key.is_nil()),
-            "error" => self.error = value.text,
-            _ => {}
+            "error" => {
+                self.error = value.text;
+                return false;
+            }
+            _ => return false,
         }
+        true
     }
 
     pub(super) fn is_nemesis(&self) -> bool {

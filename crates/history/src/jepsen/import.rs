@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::events::{EXAMPLE, Event, Events};
 use super::layout::{Arguments, Layout};
-use super::models::{Aggregates, find_other_model, refuse_transaction};
+use super::models::{Aggregates, find_other_model, has_gained_version, refusal, refuse_transaction};
 use crate::error::{InputError, name, quoted, unquoted};
 use crate::history::{History, HistoryBuilder, NemesisEvent};
 use crate::operation::{Function, Operation, Outcome, TimeUnit};
@@ -13,29 +13,46 @@ use crate::value::Value;
 /// Maelstrom reports an absent key as a failed read with this error.
 const MISSING_KEY: &str = "key-does-not-exist";
 
+/// Upper estimates of the memory for an open invocation, and for normalizing one byte of a value.
+const BYTES_PER_INVOCATION: usize = 600;
+const BYTES_PER_VALUE_BYTE: usize = 48;
+
 /// Parses events in EDN or JSON, which may be enclosed in a vector or list, or the lines of `history.txt` or of a log.
 ///
 /// As in Knossos, the order of the events defines real time, and `:time` is ignored. An invocation that never completes
 /// has an unknown outcome.
 ///
 /// # Errors
-/// If the text is malformed, or is not a history of registers.
+/// If the text is malformed, contradicts its own `:index`, or is not a history of registers.
 pub fn parse(text: &str) -> Result<History, InputError> {
-    let events = Events::new(text);
-    // Another model explains an error better than the first event that does not fit a register.
-    import(events.clone()).map_err(|error| find_other_model(events).unwrap_or(error))
+    // No history exceeds this limit.
+    parse_within(text, usize::MAX).map(Option::unwrap_or_default)
 }
 
-fn import(mut events: Events<'_>) -> Result<History, InputError> {
+/// Like [`parse`], but returns `None` as soon as the history and its check would need more than `max_bytes` of memory.
+#[doc(hidden)]
+pub fn parse_within(text: &str, max_bytes: usize) -> Result<Option<History>, InputError> {
+    let events = Events::new(text);
+    // Another model explains an error better than the first event that does not fit a register.
+    import(events.clone(), max_bytes).map_err(|error| find_other_model(events).unwrap_or(error))
+}
+
+fn import(mut events: Events<'_>, max_bytes: usize) -> Result<Option<History>, InputError> {
     let mut importer = Importer {
         builder: HistoryBuilder::new(TimeUnit::Events),
         layout: Layout::detect(events.clone()),
         pending: BTreeMap::new(),
         aggregates: Aggregates::default(),
         index: 0,
+        last_numbered: None,
+        open_fault: None,
     };
     importer.builder.history.syntax = Some(events.syntax());
     while let Some(event) = events.next_event()? {
+        if importer.memory_needed(&event) > max_bytes {
+            return Ok(None);
+        }
+        importer.check_order(&event)?;
         importer.add(&event)?;
         importer.index += 1;
     }
@@ -43,7 +60,7 @@ fn import(mut events: Events<'_>) -> Result<History, InputError> {
         importer.push(invocation, Outcome::Unknown)?;
     }
     importer.aggregates.refuse()?;
-    importer.builder.finish()
+    importer.builder.finish().map(Some)
 }
 
 struct Importer<'a> {
@@ -54,6 +71,10 @@ struct Importer<'a> {
     aggregates: Aggregates,
     /// The position of the current event.
     index: i64,
+    /// The `:index` and the line of the last event that had an `:index`.
+    last_numbered: Option<(u64, usize)>,
+    /// The action of the nemesis that has started but not yet completed.
+    open_fault: Option<&'a str>,
 }
 
 struct Invocation<'a> {
@@ -65,11 +86,36 @@ struct Invocation<'a> {
 }
 
 impl<'a> Importer<'a> {
+    fn memory_needed(&self, next: &Event<'_>) -> usize {
+        let collections = [next.key, next.value].into_iter().flatten().filter(|form| form.as_string().is_none());
+        let bytes: usize = collections.map(|form| form.text.len()).sum();
+        self.builder.memory_needed() + self.pending.len() * BYTES_PER_INVOCATION + bytes * BYTES_PER_VALUE_BYTE
+    }
+
+    /// Only `:index` must agree with the order of the file, because real histories have small inversions of `:time`.
+    fn check_order(&mut self, event: &Event<'_>) -> Result<(), InputError> {
+        let Some(index) = event.index else { return Ok(()) };
+        match self.last_numbered.replace((index, event.line)) {
+            Some((previous, line)) if index < previous => {
+                let message = format!(
+                    "this event has :index {index}, but the event on line {line} has :index {previous}; the order of the \
+                     events defines real time, so list the events of all clients in the order in which they happened"
+                );
+                Err(InputError::new(event.line, message))
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn add(&mut self, event: &Event<'a>) -> Result<(), InputError> {
         let (line, process) = (event.line, event.process);
         if event.is_nemesis() {
-            let action = unquoted(event.function);
-            self.builder.history.nemesis.push(NemesisEvent { time: self.index, line, action });
+            // Jepsen records both the start and the completion of an action as `:info`.
+            if self.open_fault.take() != Some(event.function) {
+                self.open_fault = Some(event.function);
+                let action = unquoted(event.function);
+                self.builder.history.nemesis.push(NemesisEvent { time: self.index, line, action });
+            }
             return Ok(());
         }
         let (function, outcome) = classify(event)?;
@@ -97,18 +143,23 @@ impl<'a> Importer<'a> {
         function: Function,
         outcome: Outcome,
     ) -> Result<(), InputError> {
-        let mut is_same = function == open.function;
+        if function != open.function {
+            return Err(mismatch(&open, event, function.name(), open.function.name()));
+        }
         // Clients often replace the value of a delete or of an unsuccessful operation with a result or an error.
-        if is_same && outcome == Outcome::Ok && function != Function::Delete {
+        if outcome == Outcome::Ok && function != Function::Delete {
             let result = self.layout.arguments(function, event)?;
             if function == Function::Read {
                 open.arguments.value = result.value.clone();
             }
-            is_same = result == open.arguments;
-        }
-        if !is_same {
-            let problem = format!("completes a different operation than it invoked on line {}", open.line);
-            return Err(InputError::new(event.line, format!("process {} {problem}", name(event.process))));
+            if result != open.arguments {
+                let (invoked, completed) = (open.arguments.to_string(), result.to_string());
+                if has_gained_version(&open.arguments, &result) {
+                    let evidence = format!("{invoked} completes as {completed}");
+                    return Err(refusal(event.line, "a register with versions", &evidence));
+                }
+                return Err(mismatch(&open, event, &completed, &invoked));
+            }
         }
         let is_missing_key = event.error.trim_start_matches(['[', ':', '"', ' ', '\n']).starts_with(MISSING_KEY);
         let found_nothing = is_missing_key && function == Function::Read && outcome == Outcome::Fail;
@@ -123,6 +174,12 @@ impl<'a> Importer<'a> {
         let (session, op, end) = (Value::string(process), function.kind(), Some(self.index));
         self.builder.push_typed(Operation { line, session, op, key, value: Some(value), start, end, outcome }, expected)
     }
+}
+
+fn mismatch(open: &Invocation<'_>, event: &Event<'_>, completed: &str, invoked: &str) -> InputError {
+    let (process, line) = (name(event.process), open.line);
+    let problem = format!("completes a different operation ({completed}) than it invoked on line {line} ({invoked})");
+    InputError::new(event.line, format!("process {process} {problem}"))
 }
 
 /// The function and outcome of a client's event. An invocation has no outcome.

@@ -3,6 +3,8 @@
 //! One event cannot show this: `[1 2]` may be a key and a value, a value that is a pair, or the arguments of a
 //! compare-and-set.
 
+use std::fmt;
+
 use super::events::{Event, Events};
 use crate::edn::{Form, to_value};
 use crate::error::InputError;
@@ -36,6 +38,15 @@ pub(super) struct Arguments<'a> {
     pub(super) value: Value<'a>,
 }
 
+impl fmt::Display for Arguments<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(expected) = &self.expected {
+            write!(f, "{expected} to ")?;
+        }
+        write!(f, "{} on key {}", self.value, self.key)
+    }
+}
+
 impl Layout {
     /// Reads up to the first invocation that only one layout explains. Without one, pairs are keys and values.
     pub(super) fn detect(mut events: Events<'_>) -> Self {
@@ -57,8 +68,15 @@ impl Layout {
 
     /// Interprets an invocation or a successful completion.
     pub(super) fn arguments<'a>(self, function: Function, event: &Event<'a>) -> Result<Arguments<'a>, InputError> {
+        if function == Function::Cas
+            && self.keys == Keys::InValue
+            && event.key.is_none()
+            && let Some([key, expected, value]) = event.value.and_then(Form::as_triple)
+        {
+            return Ok(Arguments { key: to_key(key)?, expected: Some(to_value(expected)?), value: to_value(value)? });
+        }
         let (key, value) = self.split(function, event)?;
-        let key = key.map_or(Ok(Value::string(SINGLE_KEY)), to_value)?;
+        let key = key.map_or(Ok(Value::string(SINGLE_KEY)), to_key)?;
         let (expected, value) = match (function, value) {
             (Function::Delete, _) | (Function::Read, None) => (None, Value::default()),
             (Function::Read | Function::Write, Some(value)) => (None, to_value(value)?),
@@ -71,7 +89,7 @@ impl Layout {
                 (Some(to_value(expected)?), to_value(value)?)
             }
         };
-        Ok(Arguments { key: if key.is_absent() { Value::literal("nil") } else { key }, expected, value })
+        Ok(Arguments { key, expected, value })
     }
 
     fn split<'a>(
@@ -98,6 +116,15 @@ impl Layout {
     }
 }
 
+fn to_key(form: Form<'_>) -> Result<Value<'_>, InputError> {
+    let key = to_value(form)?;
+    Ok(if key.is_absent() { Value::literal("nil") } else { key })
+}
+
+/// A compare-and-set with a key is `[key [expected new]]` or `[key expected new]`.
 fn has_key_in_value(function: Function, value: Option<Form<'_>>) -> bool {
-    value.and_then(Form::as_pair).is_some_and(|[_, rest]| function != Function::Cas || rest.as_pair().is_some())
+    match value.and_then(Form::as_pair) {
+        Some([_, rest]) => function != Function::Cas || rest.as_pair().is_some(),
+        None => function == Function::Cas && value.and_then(Form::as_triple).is_some(),
+    }
 }

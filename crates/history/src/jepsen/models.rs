@@ -1,6 +1,7 @@
 //! Recognizes histories of other data types, which must not be judged as registers.
 
 use super::events::{Event, Events};
+use super::layout::Arguments;
 use crate::edn::Form;
 use crate::error::{InputError, quoted};
 use crate::operation::{Function, Kind};
@@ -44,6 +45,15 @@ pub(super) fn refuse_transaction(event: &Event<'_>) -> Result<(), InputError> {
     }
 }
 
+/// Whether a write that was invoked with `[nil value]` completed with `[version value]`, as in Jepsen's etcd test.
+pub(super) fn has_gained_version(invoked: &Arguments<'_>, completed: &Arguments<'_>) -> bool {
+    match &invoked.expected {
+        // The pair of version and arguments has been taken for the arguments.
+        Some(version) => version.is_absent() && invoked.value == completed.value && invoked.value.text.starts_with('['),
+        None => invoked.value.text.strip_prefix("[nil ").is_some_and(|rest| completed.value.text.ends_with(rest)),
+    }
+}
+
 fn first_element(form: Form<'_>) -> Option<Form<'_>> {
     form.as_sequence()?.next_form().ok()?
 }
@@ -79,7 +89,7 @@ impl Aggregates {
     }
 }
 
-fn refusal(line: usize, model: &str, evidence: &str) -> InputError {
+pub(super) fn refusal(line: usize, model: &str, evidence: &str) -> InputError {
     let supported = "only registers can be checked, with the operations read, write, cas and delete";
     InputError::new(line, format!("this is a history of {model} ({evidence}); {supported}"))
 }

@@ -78,8 +78,9 @@ fn counterexample_is_explained_and_drawn_with_escaped_text() {
     assert_eq!(
         example.explanation,
         [
-            "Read 3 started after operation 2 ended, so it must return \"b\" or a newer value.",
-            "Instead, it returned \"<a>\", which is older because operation 1 ended before operation 2 started."
+            r#"Operation 1 wrote "<a>" before operation 2 wrote "b", so "b" is newer than "<a>"."#,
+            r#"Read 3 started after operation 2 wrote "b", so it must see "b" or a newer value."#,
+            r#"Instead, it returned "<a>", although no operation could have restored that state in between."#,
         ]
     );
     let timeline = Timeline::new(example);
@@ -105,6 +106,9 @@ fn initial_value_is_suggested_and_replaces_absence() {
         ("1,read,k,0,0,1,ok 1,write,k,1,2,3,ok 2,read,k,1,4,5,ok", Some("0"), [0; 4]),
         ("1,read,k,0,0,1,ok 1,write,k,1,2,3,ok 1,write,k,0,4,5,ok 2,read,k,0,6,7,ok", Some("0"), [0; 4]),
         ("1,cas,k,1,0,1,ok,0", Some("0"), [0; 4]),
+        ("1,cas,k,0,0,1,fail,1 1,read,k,0,2,3,ok", Some("0"), [0; 4]),
+        // The hint names the value of the counterexample.
+        ("1,read,j,7,5,6,ok 2,read,k,0,0,1,ok", Some("0"), [1, 0, 0, 0]),
         ("1,write,k,1,0,1,ok 1,read,k,0,2,3,ok", None, [1, 1, 1, 0]),
         ("1,write,k,0,0,1,fail 1,read,k,0,2,3,ok", None, [0; 4]),
         ("1,read,k,,0,1,ok", None, [1, 0, 0, 0]),

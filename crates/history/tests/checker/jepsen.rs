@@ -5,7 +5,7 @@ use labctl_history::{Guarantee, Outcome, Timeline, check, jepsen};
 const HISTORY: &str = r#"; é
 [#jepsen.history.Op{:index 0, :type :invoke, :process 0, :f :write, :value 1}
  {:type :info, :process :nemesis, :f :start, :value [:isolated {"n1" #{"n2" "]é\""}} \] ##Inf]}
- {:type :info, :process 0, :f :write, :value :timed-out, :at #inst "2020"}
+ {:type :info, :process 0, :f :write, :value :timed-out, :error :no route to host, :by #'db/client, :at #inst "2020"}
  #_{:type :invoke, :process 1, :f :cas}
  {:type :invoke, :process 1, :f :read} {:type :ok, :process 1, :f :read, :value 1}
  {:type :invoke, :process 2, :f :read} {:type :ok, :process 2, :f :read, :value nil}
@@ -57,7 +57,13 @@ fn unsupported_histories_are_refused_with_the_reason() {
         ("{:process 1 :type :invoke :f :scan}", ":f must be"),
         ("{:process 1 :type :ok :f :read}", "never invoked"),
         ("{:process 0 :type :invoke :f :read}", "overlaps"),
-        ("{:process 0 :type :ok :f :write :value 2}", "different operation"),
+        ("{:process 0 :type :ok :f :write :value 2}", "different operation (2 on key \"register\") than"),
+        ("{:index 5 :process :nemesis} {:index 4 :process 0 :type :ok :f :write :value 1}", "has :index 4, but"),
+        ("{:process 0 :type :ok :f :write :value :a b}", "expected a map"),
+        (
+            "{:process 1 :type :invoke :f :write :value [nil 3]} {:process 1 :type :ok :f :write :value [1 3]}",
+            "a history of a register with versions",
+        ),
         ("{:type :ok}", "needs :process"),
         ("{:type [}", "unexpected `}`"),
     ] {
@@ -110,6 +116,15 @@ fn values_are_compared_after_parsing() {
 }
 
 #[test]
+fn a_counterexample_distinguishes_a_string_from_a_number() {
+    let history = jepsen::parse(&sequential(&["write 2", "write 2", "read nil => read \"2\""])).unwrap();
+    let [result, ..] = check(&history).guarantees;
+    let example = result.counterexample.unwrap();
+    assert_eq!(example.operations[0].value.as_deref(), Some("\"2\""));
+    assert_eq!(example.possible_values, [Some("2".to_owned())]);
+}
+
+#[test]
 fn every_format_gives_the_same_operations() {
     let edn = "{:process 0 :type :invoke :f :cas :value [:k [nil 2]]}\n{:process :nemesis :type :info :f :kill}\n\
         {:process 0 :type :info :f :cas :value :timeout}\n{:process 1 :type :invoke :f :read :value [:k nil]}\n\
@@ -141,6 +156,7 @@ fn keys_are_decided_once_per_file() {
     assert_eq!(keys(&["cas [1 2]", "read nil => read 2"]).unwrap(), "register");
     assert_eq!(keys(&["write [1 2]", "write 3", "read nil => read 3"]).unwrap(), "register");
     assert_eq!(keys(&["cas [1 [nil 2]]", "delete [3 nil]", "write [4 [5 6]]"]).unwrap(), "1 3 4");
+    assert_eq!(keys(&["cas [1 nil 2]", "put [3 4]", "get [5 nil]"]).unwrap(), "1 3 5");
     for ambiguous in ["read nil => read [1 2]", "read nil", "read [1 nil] => read 2"] {
         assert!(keys(&["write [1 2]", ambiguous]).unwrap_err().message.contains("has no key"), "{ambiguous}");
     }
@@ -161,7 +177,7 @@ fn missing_key_error_is_a_read_that_found_nothing() {
 #[test]
 fn picture_has_lanes_neighbours_and_nemesis_events() {
     let text = format!(
-        "9 :invoke :read nil\n9 :ok :read nil\n:nemesis :info :<partition> nil\n{}",
+        "9 :invoke :read nil\n9 :ok :read nil\n:nemesis :info :<partition> nil\n:nemesis :info :<partition> :done\n{}",
         sequential(&["write 1", "cas [1 2]", "cas [1 3]"])
     );
     let analysis = check(&jepsen::parse(&text).unwrap());

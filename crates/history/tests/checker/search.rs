@@ -2,15 +2,17 @@
 
 use std::time::Duration;
 
-use labctl_history::{Guarantee, Limit, Options, check, check_with};
+use labctl_history::{Counterexample, Guarantee, Limit, Options, check, check_with};
 
 use crate::examples::read;
 
 /// A violated key that is expensive to refute, because any subset of `count` concurrent pairs of a write and a
 /// compare-and-set may already have taken effect. Only an impossible compare-and-set could restore the value `y`.
+/// Each value is written twice, so that no pair can be merged.
 fn hard_key(count: usize) -> String {
     let mut rows = vec!["a,write,k,y,0,1,ok a,cas,k,z,2,3,ok,y a,cas,k,z,200,201,ok,y".to_owned()];
     for number in 0..count {
+        rows.push(format!("a,write,k,{number},-{0},-{0},ok", number + 1));
         rows.push(format!("w{number},write,k,{number},4,{},ok", 300 + number));
         rows.push(format!("c{number},cas,k,done,4,{},ok,{number}", 400 + number));
     }
@@ -18,7 +20,15 @@ fn hard_key(count: usize) -> String {
     rows.join(" ")
 }
 
-/// Keeps a result independent of the load on the machine.
+fn example(rows: &str) -> Counterexample {
+    let [result, ..] = check(&read(rows).unwrap()).guarantees;
+    result.counterexample.unwrap()
+}
+
+fn lines(example: &Counterexample) -> Vec<usize> {
+    example.operations.iter().map(|operation| operation.line).collect()
+}
+
 fn without_time_limit() -> Options {
     let mut options = Options::default();
     options.time_limit = Duration::MAX;
@@ -27,16 +37,81 @@ fn without_time_limit() -> Options {
 
 #[test]
 fn second_winner_of_a_compare_and_set_cannot_be_placed() {
-    let analysis = check(&read("1,write,k,1,0,1,ok 2,cas,k,2,2,3,ok,1 3,cas,k,3,4,5,ok,1").unwrap());
-    let verdicts = analysis.guarantees.each_ref().map(|result| result.verdict());
-    assert_eq!(verdicts[..2], ["violated on 1 key", "not checked on 1 key"]);
-    let example = analysis.result(Guarantee::Linearizable).counterexample.as_ref().unwrap();
+    let example = example("1,write,k,1,0,1,ok 1,read,k,1,2,3,ok 2,cas,k,2,2,5,ok,1 3,cas,k,3,4,6,ok,1");
     assert_eq!(
         example.steps()[2],
-        r#"Session 3 changed key k from "1" to "3" by compare-and-set (4 to 5 µs, line 4)."#
+        r#"Session 3 changed key k from "1" to "3" by compare-and-set (4 to 6 µs, line 5)."#
     );
-    assert_eq!((example.violating_operation, &example.possible_values), (3, &vec![Some("2".to_owned())]));
-    assert_eq!(example.explanation[1], r#"When it ended, the key could only hold "2"."#);
+    assert_eq!((lines(&example), example.violating_operation), (vec![2, 4, 5], 3));
+    assert_eq!(example.possible_values, [Some("2".to_owned())]);
+    assert_eq!(example.explanation[1], r#"Compare-and-set 3 found "1", which only operation 1 can explain."#);
+}
+
+#[test]
+fn simple_explanations_apply_to_keys_with_repeated_values() {
+    let retried = "8,write,k,b,200,210,ok 9,write,k,b,200,210,ok 9,read,k,b,220,230,ok";
+    for (rows, listed, reason) in [
+        (
+            "1,write,k,a,0,100,ok 2,read,k,a,10,20,ok 3,write,k,b,30,40,ok 2,read,k,a,110,120,ok",
+            &[2, 3, 4, 5][..],
+            "newer",
+        ),
+        (
+            "1,write,k,a,0,1,ok 1,write,k,a,2,3,ok 1,delete,k,,4,5,ok 2,read,k,a,6,7,ok",
+            &[3, 4, 5],
+            "the deletion is newer",
+        ),
+        ("1,write,k,a,0,1,fail 2,cas,k,c,2,3,ok,a", &[2, 3], "record its outcome as unknown"),
+        ("1,read,k,b,0,1,ok", &[2, 3], "before the first write"),
+        ("1,read,k,a,0,1,ok", &[2], "no operation wrote"),
+    ] {
+        let example = example(&format!("{rows} {retried}"));
+        assert_eq!(lines(&example), listed, "{rows}");
+        assert!(example.explanation.join(" ").contains(reason), "{example:#?}");
+    }
+}
+
+#[test]
+fn a_long_proof_is_not_passed_off_as_a_short_one() {
+    // The reads need one more write of `a` than there is.
+    let mut rows = Vec::new();
+    for number in 0..8 {
+        let time = 10 * number + 10;
+        rows.push(format!(
+            "w{number},write,k,a,0,,unknown r,read,k,a,{time},{time},ok r,delete,k,,{0},{0},ok",
+            time + 2
+        ));
+    }
+    let example = example(&format!("{} r,read,k,a,100,101,ok", rows.join(" ")));
+    assert_eq!(lines(&example), [26]);
+    assert_eq!(example.explanation[1], "The shortest proof found has 25 operations, so it is not listed.");
+}
+
+#[test]
+fn a_retry_leaves_the_session_guarantees_in_force() {
+    let retry = "2,write,k,c,60,,unknown 3,write,k,c,80,90,ok";
+    for (rows, expected) in [
+        ("1,read,k,a,40,50,ok", "violated by 1 read"),
+        ("1,read,k,b,40,50,ok", "no violation found"),
+        ("1,read,k,a,40,50,ok 1,read,k,c,91,92,ok", "violated by 1 read; partly checked on 1 key"),
+    ] {
+        let analysis = check(&read(&format!("1,write,k,a,0,10,ok 1,write,k,b,20,30,ok {rows} {retry}")).unwrap());
+        assert_eq!(analysis.result(Guarantee::ReadYourWrites).verdict(), expected);
+    }
+}
+
+#[test]
+fn concurrent_chains_of_unique_values_need_no_search() {
+    let mut rows = vec!["d,delete,k,,50,51,ok d,read,k,,52,53,ok".to_owned()];
+    for n in 0..400 {
+        rows.push(format!("w{n},write,k,a{n},0,9,ok c{n},cas,k,b{n},0,9,ok,a{n} r{n},read,k,b{n},0,9,ok"));
+    }
+    for (second_value, expected) in [("b7", true), ("b8", false), ("a7", false)] {
+        let reads = format!("x,read,k,b7,10,20,ok y,read,k,{second_value},10,20,ok");
+        let history = read(&format!("{} {reads}", rows.join(" "))).unwrap();
+        let key = &check_with(&history, without_time_limit()).keys[0];
+        assert_eq!((key.linearizable, key.limit), (expected, None));
+    }
 }
 
 #[test]
@@ -49,7 +124,7 @@ fn deletes_and_repeated_values_are_judged() {
         ("1,write,k,a,0,,unknown 2,read,k,a,1,2,ok 2,delete,k,,3,4,ok 2,read,k,a,5,6,ok", false),
     ] {
         let key = &check(&read(rows).unwrap()).keys[0];
-        assert_eq!((key.searched, key.linearizable, key.is_violated()), (true, expected, !expected), "{rows}");
+        assert_eq!((key.linearizable, key.is_violated()), (expected, !expected), "{rows}");
     }
 }
 

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use super::action::OTHER_VALUE;
 use super::moves::{Move, Source};
 use super::plan::{Call, Plan};
 use super::state::{Slots, State, trim};
 
-/// Stands for every value that no operation expects.
-const OTHER_VALUE: u32 = u32::MAX;
 /// Bounds the size of a state.
 pub(super) const MAX_USED: usize = 32;
 
@@ -27,29 +26,26 @@ pub(super) struct Frontier<const WORDS: usize> {
 }
 
 impl<const WORDS: usize> Frontier<WORDS> {
-    pub(super) fn new(plan: &Plan<'_>) -> Self {
-        let (states, spent) = (vec![State::new(plan.initial, Slots::EMPTY)], Some(vec![0; plan.groups.len()]));
+    pub(super) fn new(plan: &Plan) -> Self {
+        let (states, spent) = (vec![State::new(OTHER_VALUE, Slots::EMPTY)], Some(vec![0; plan.groups.len()]));
         Self { position: 0, started: 0, open: Vec::new(), states, spent, is_complete: true }
     }
 
     /// A frontier at the same point that allows at least every future that the true one allows, up to the completion
     /// `last`. The register may hold any value, the calls in flight are optional, and unknown operations may be reused.
-    pub(super) fn relaxed(&self, plan: &Plan<'_>, last: usize) -> Self {
+    pub(super) fn relaxed(&self, plan: &Plan, last: usize) -> Self {
         let mut available = Slots::EMPTY;
         self.open.iter().filter(|call| call.effect.stored.is_some()).for_each(|call| available.insert(call.slot));
-        let mut values = BTreeSet::from([plan.initial]);
-        if self.position > 0 {
-            let later = plan.calls[self.started..].iter().take_while(|call| call.start <= plan.completions[last].end);
-            let effects = self.open.iter().chain(later).map(|call| call.effect);
-            let effects = effects.chain(plan.groups.iter().map(|group| group.effect));
-            values = effects.filter_map(|effect| effect.expected).chain([OTHER_VALUE]).collect();
-        }
+        let later = plan.calls[self.started..].iter().take_while(|call| call.start <= plan.completions[last].end);
+        let effects = self.open.iter().chain(later).map(|call| call.effect);
+        let effects = effects.chain(plan.groups.iter().map(|group| group.effect));
+        let values: BTreeSet<u32> = effects.filter_map(|effect| effect.expected).chain([OTHER_VALUE]).collect();
         let states = values.into_iter().map(|value| State::new(value, available)).collect();
         Self { states, spent: None, is_complete: true, open: self.open.clone(), ..*self }
     }
 
     /// Adds the calls that start before the next one completes. A read of the current value takes effect at once.
-    pub(super) fn start_calls(&mut self, plan: &Plan<'_>) {
+    pub(super) fn start_calls(&mut self, plan: &Plan) {
         let now = plan.completions[self.position].end;
         while let Some(call) = plan.calls.get(self.started).filter(|call| call.start <= now) {
             self.started += 1;
@@ -70,7 +66,7 @@ impl<const WORDS: usize> Frontier<WORDS> {
     }
 
     /// The move of a group, unless none of its operations is left.
-    fn group_move(&self, plan: &Plan<'_>, index: usize) -> Option<Move<WORDS>> {
+    fn group_move(&self, plan: &Plan, index: usize) -> Option<Move<WORDS>> {
         let (group, now) = (&plan.groups[index], plan.completions[self.position].end);
         let started = group.starts.partition_point(|start| *start <= now);
         let (source, supply) = match &self.spent {
@@ -82,7 +78,7 @@ impl<const WORDS: usize> Frontier<WORDS> {
 
     /// Adds the unknown operations that store a value that a call expects, directly or through a chain of unknown
     /// compare-and-sets.
-    pub(super) fn add_group_moves(&self, plan: &Plan<'_>, moves: &mut Vec<Move<WORDS>>) {
+    pub(super) fn add_group_moves(&self, plan: &Plan, moves: &mut Vec<Move<WORDS>>) {
         let mut wanted: Vec<u32> = self.open.iter().filter_map(|call| call.effect.expected).collect();
         let (mut visited, mut chained) = (Vec::new(), Vec::new());
         while let Some(value) = wanted.pop() {
@@ -130,45 +126,5 @@ impl<const WORDS: usize> Frontier<WORDS> {
         if let Some(spent) = &mut self.spent {
             spent[group] += 1;
         }
-    }
-
-    /// The values that the next call to complete could have found, judging by the writes alone: a value is gone once
-    /// a later write has completed. This bound is weak, but its cost does not depend on the concurrency.
-    pub(super) fn recent_values(&self, plan: &Plan<'_>) -> Vec<u32> {
-        let next = plan.completions[self.position];
-        let (mut values, mut overwritten_by) = (BTreeSet::new(), None);
-        for entry in plan.completions[..self.position].iter().rev().filter(|entry| entry.may_write()) {
-            if Some(entry.end) < overwritten_by {
-                break;
-            }
-            values.insert(entry.value);
-            if entry.precedes(next) {
-                overwritten_by = overwritten_by.max(Some(entry.start));
-            }
-        }
-        values.extend(overwritten_by.is_none().then_some(plan.initial));
-        values.extend(self.open[1..].iter().filter_map(|call| call.effect.stored));
-        values.extend(plan.groups.iter().filter(|it| it.starts[0] <= next.end).filter_map(|it| it.effect.stored));
-        values.into_iter().collect()
-    }
-
-    /// The values that the register can hold when the next call completes. `None` if it can hold any value.
-    pub(super) fn possible_values(&self, plan: &Plan<'_>) -> Option<Vec<u32>> {
-        let groups = (0..plan.groups.len()).filter_map(|index| self.group_move(plan, index));
-        let moves: Vec<Move<WORDS>> = self.call_moves().chain(groups).collect();
-        let mut all = BTreeSet::new();
-        for state in &self.states {
-            let (mut reachable, mut known) = (BTreeSet::from([state.value]), 0);
-            while known < reachable.len() {
-                known = reachable.len();
-                for next in moves.iter().filter(|next| next.is_available(state)) {
-                    if next.expected.is_none_or(|expected| reachable.contains(&expected)) {
-                        reachable.insert(next.stored);
-                    }
-                }
-            }
-            all.extend(reachable);
-        }
-        (!all.contains(&OTHER_VALUE)).then(|| all.into_iter().collect())
     }
 }

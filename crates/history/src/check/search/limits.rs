@@ -1,7 +1,8 @@
 //! The limits of a search.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use rustix::time::{ClockId, clock_gettime};
 use serde::Serialize;
 
 /// The reason that a search ended without a verdict.
@@ -26,28 +27,38 @@ impl Limit {
     }
 }
 
-/// Reads the clock only after enough work, because most steps are cheaper than that.
+/// The CPU time for the searches of one key.
 #[derive(Debug)]
-pub(super) struct Deadline {
-    started: Instant,
-    limit: Duration,
+pub(in crate::check) struct Budget<'k> {
+    pub(super) limit: Duration,
+    /// The first reading of the clock. It is read only after enough work, because most searches are cheaper than that.
+    started: Option<Duration>,
     work: usize,
+    key: &'k str,
+    on_long_search: Option<fn(&str)>,
 }
 
-impl Deadline {
+impl<'k> Budget<'k> {
     const WORK_PER_READING: usize = 100_000;
+    const LONG_SEARCH: Duration = Duration::from_secs(1);
 
-    pub(super) fn after(limit: Duration) -> Self {
-        Self { started: Instant::now(), limit, work: 0 }
+    pub(in crate::check) fn new(limit: Duration, key: &'k str, on_long_search: fn(&str)) -> Self {
+        Self { limit, started: None, work: 0, key, on_long_search: Some(on_long_search) }
     }
 
     /// Records about `work` comparisons of states.
     pub(super) fn spend(&mut self, work: usize) -> Result<(), Limit> {
         self.work += work;
-        if self.work < Self::WORK_PER_READING {
-            return Ok(());
-        }
+        if self.work < Self::WORK_PER_READING { Ok(()) } else { self.read_clock() }
+    }
+
+    fn read_clock(&mut self) -> Result<(), Limit> {
         self.work = 0;
-        if self.started.elapsed() < self.limit { Ok(()) } else { Err(Limit::Time) }
+        let now = Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default();
+        let used = now.saturating_sub(*self.started.get_or_insert(now));
+        if let Some(announce) = self.on_long_search.take_if(|_| used >= Self::LONG_SEARCH) {
+            announce(self.key);
+        }
+        if used < self.limit { Ok(()) } else { Err(Limit::Time) }
     }
 }

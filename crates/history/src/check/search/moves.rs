@@ -1,6 +1,7 @@
 //! The writes that are worth applying when an operation completes.
 
-use super::plan::{Call, Effect};
+use super::action::Effect;
+use super::plan::Call;
 use super::state::{Slots, State};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

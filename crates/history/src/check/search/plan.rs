@@ -2,26 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::history::Entry;
-use crate::operation::{Kind, Outcome};
-
-/// A read only expects a value, a write only stores one, and a compare-and-set does both.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Effect {
-    pub(super) stored: Option<u32>,
-    pub(super) expected: Option<u32>,
-}
-
-impl Effect {
-    fn of(entry: &Entry) -> Self {
-        // A compare-and-set that changes nothing is a read.
-        if entry.kind == Kind::Read || entry.expected == Some(entry.value) {
-            Self { stored: None, expected: Some(entry.value) }
-        } else {
-            Self { stored: Some(entry.value), expected: entry.expected }
-        }
-    }
-}
+use super::action::{Action, Completion, Effect};
 
 /// A successful operation.
 #[derive(Debug, Clone, Copy)]
@@ -42,12 +23,11 @@ pub(super) struct Group {
 }
 
 #[derive(Debug)]
-pub(super) struct Plan<'a> {
-    pub(super) initial: u32,
+pub(super) struct Plan {
     /// In order of start time.
     pub(super) calls: Vec<Call>,
     /// The same operations in order of end time.
-    pub(super) completions: Vec<&'a Entry>,
+    pub(super) completions: Vec<Completion>,
     /// Sorted by effect.
     pub(super) groups: Vec<Group>,
     /// The highest number of calls in flight.
@@ -56,34 +36,35 @@ pub(super) struct Plan<'a> {
     first_unknown: Option<i64>,
 }
 
-impl<'a> Plan<'a> {
-    /// `entries` are sorted by start time. Failed operations and unsuccessful reads are left out.
-    pub(super) fn new(entries: &[&'a Entry], initial: u32) -> Self {
-        let (mut calls, mut ends) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
+impl Plan {
+    pub(super) fn new(mut actions: Vec<Action>) -> Self {
+        actions.sort_by_key(|action| action.start);
+        let mut calls = Vec::with_capacity(actions.len());
+        let mut ends = Vec::with_capacity(actions.len());
         let mut groups: BTreeMap<Effect, Vec<i64>> = BTreeMap::new();
-        for &entry in entries {
-            let effect = Effect::of(entry);
-            if entry.outcome == Outcome::Ok {
-                ends.push((entry, calls.len()));
-                calls.push(Call { effect, start: entry.start, rank: 0, slot: 0 });
-            } else if entry.outcome == Outcome::Unknown && effect.stored.is_some() {
-                groups.entry(effect).or_default().push(entry.start);
+        for action in actions {
+            let Action { effect, start, .. } = action;
+            if action.is_certain {
+                ends.push((action.completion, calls.len()));
+                calls.push(Call { effect, start, rank: 0, slot: 0 });
+            } else {
+                groups.entry(effect).or_default().push(start);
             }
         }
-        ends.sort_by_key(|(entry, _)| entry.end);
+        ends.sort_by_key(|(completion, _)| *completion);
         let (mut free, mut slots, mut started) = (Vec::new(), 0, 0);
-        for (rank, &(entry, index)) in ends.iter().enumerate() {
-            while let Some(call) = calls.get_mut(started).filter(|call| call.start <= entry.end) {
+        for (rank, &(completion, index)) in ends.iter().enumerate() {
+            while let Some(call) = calls.get_mut(started).filter(|call| call.start <= completion.end) {
                 call.slot = free.pop().unwrap_or(slots);
                 (slots, started) = (slots.max(call.slot + 1), started + 1);
             }
             calls[index].rank = rank;
             free.push(calls[index].slot);
         }
-        let completions = ends.into_iter().map(|(entry, _)| entry).collect();
+        let completions = ends.into_iter().map(|(completion, _)| completion).collect();
         let first_unknown = groups.values().map(|starts| starts[0]).min();
         let groups = groups.into_iter().map(|(effect, starts)| Group { effect, starts }).collect();
-        Self { initial, calls, completions, groups, slots, first_unknown }
+        Self { calls, completions, groups, slots, first_unknown }
     }
 
     /// Whether an operation with an unknown outcome has started by the completion at `position`.

@@ -6,7 +6,7 @@
 use std::mem;
 
 use super::frontier::Frontier;
-use super::limits::{Deadline, Limit};
+use super::limits::{Budget, Limit};
 use super::moves::Move;
 use super::plan::Plan;
 use super::state::{State, insert, trim};
@@ -17,13 +17,15 @@ pub(super) struct Effort {
     pub(super) width: usize,
     /// Whether unknown operations are used only if no state can continue without them.
     pub(super) is_frugal: bool,
+    /// How many more unknown operations a state may use than the thriftiest state that has placed the operation.
+    pub(super) slack: usize,
 }
 
 /// Holds the buffers that all steps share.
 #[derive(Debug)]
-pub(super) struct Stepper<'p, const WORDS: usize> {
-    plan: &'p Plan<'p>,
-    pub(super) deadline: Deadline,
+pub(super) struct Stepper<'p, 'k, const WORDS: usize> {
+    plan: &'p Plan,
+    pub(super) budget: &'p mut Budget<'k>,
     /// The most states that one step may visit.
     max_visited: usize,
     moves: Vec<Move<WORDS>>,
@@ -33,12 +35,24 @@ pub(super) struct Stepper<'p, const WORDS: usize> {
     finished: Vec<State<WORDS>>,
     /// Whether a step has dropped a state since this field was last cleared.
     pub(super) has_dropped: bool,
+    /// Whether the current step has exceeded its slack, which more width would not have prevented.
+    lacks_slack: bool,
 }
 
-impl<'p, const WORDS: usize> Stepper<'p, WORDS> {
-    pub(super) fn new(plan: &'p Plan<'p>, deadline: Deadline, max_visited: usize) -> Self {
+impl<'p, 'k, const WORDS: usize> Stepper<'p, 'k, WORDS> {
+    pub(super) fn new(plan: &'p Plan, budget: &'p mut Budget<'k>, max_visited: usize) -> Self {
         let [layer, visited, finished] = Default::default();
-        Self { plan, deadline, max_visited, moves: Vec::new(), layer, visited, finished, has_dropped: false }
+        Self {
+            plan,
+            budget,
+            max_visited,
+            moves: Vec::new(),
+            layer,
+            visited,
+            finished,
+            has_dropped: false,
+            lacks_slack: false,
+        }
     }
 
     /// Returns false, and stays before the completion, if no state can place the completing operation.
@@ -47,7 +61,7 @@ impl<'p, const WORDS: usize> Stepper<'p, WORDS> {
         let slot = frontier.open[0].slot;
         if frontier.states.iter().any(|state| state.is_pending(slot)) {
             self.place(frontier, effort)?;
-            frontier.is_complete &= !self.has_dropped;
+            frontier.is_complete &= !self.has_dropped && !self.lacks_slack;
             if self.finished.is_empty() {
                 return Ok(false);
             }
@@ -60,27 +74,29 @@ impl<'p, const WORDS: usize> Stepper<'p, WORDS> {
     }
 
     fn place(&mut self, frontier: &Frontier<WORDS>, effort: Effort) -> Result<(), Limit> {
+        self.lacks_slack = false;
         self.moves.clear();
         self.moves.extend(frontier.call_moves());
         if effort.is_frugal {
-            self.explore(frontier, effort.width, false)?;
+            self.explore(frontier, effort, false)?;
             self.has_dropped |= self.plan.has_unknown_by(frontier.position);
             if !self.finished.is_empty() {
                 return Ok(());
             }
         }
         frontier.add_group_moves(self.plan, &mut self.moves);
-        self.explore(frontier, effort.width, effort.is_frugal)
+        self.explore(frontier, effort, effort.is_frugal)
     }
 
     /// Collects in `finished` the states after each sequence of moves that places the completing operation.
-    fn explore(&mut self, frontier: &Frontier<WORDS>, width: usize, only_shortest: bool) -> Result<(), Limit> {
+    fn explore(&mut self, frontier: &Frontier<WORDS>, effort: Effort, only_shortest: bool) -> Result<(), Limit> {
+        let width = effort.width;
         let slot = frontier.open[0].slot;
         self.layer.clear();
         self.visited.clear();
         self.finished.clear();
         for state in &frontier.states {
-            self.deadline.spend(self.finished.len())?;
+            self.budget.spend(self.finished.len())?;
             if state.is_pending(slot) {
                 self.layer.push(state.clone());
             }
@@ -100,6 +116,7 @@ impl<'p, const WORDS: usize> Stepper<'p, WORDS> {
                 self.expand(index, slot)?;
                 self.trim_above(2 * width, width);
             }
+            self.drop_wasteful(effort.slack);
             self.trim_above(width, width);
             if only_shortest && !self.finished.is_empty() {
                 self.has_dropped |= !self.layer.is_empty();
@@ -113,14 +130,22 @@ impl<'p, const WORDS: usize> Stepper<'p, WORDS> {
     fn expand(&mut self, index: usize, slot: usize) -> Result<(), Limit> {
         let state = &self.visited[index];
         for next in self.moves.iter().filter_map(|next| next.apply(state)) {
-            self.deadline.spend(self.visited.len() + self.layer.len() + self.finished.len())?;
+            self.budget.spend(self.visited.len() + self.layer.len() + self.finished.len())?;
             if !next.is_pending(slot) {
                 insert(&mut self.finished, next);
             } else if !self.visited.iter().any(|state| state.dominates(&next)) {
                 insert(&mut self.layer, next);
             }
         }
-        self.deadline.spend(self.moves.len())
+        self.budget.spend(self.moves.len())
+    }
+
+    /// Unknown compare-and-sets can connect two values in exponentially many ways, and the long ways are rarely needed.
+    fn drop_wasteful(&mut self, slack: usize) {
+        let Some(fewest) = self.finished.iter().map(|state| state.used.len()).min() else { return };
+        let count = self.layer.len();
+        self.layer.retain(|state| state.used.len() <= fewest + slack);
+        self.lacks_slack |= self.layer.len() < count;
     }
 
     fn trim_above(&mut self, threshold: usize, width: usize) {
