@@ -33,9 +33,10 @@ fn required_guarantees_decide_the_exit_code() {
 fn a_required_guarantee_needs_evidence() {
     let no_reads = format!("{HEADER}1,write,k,a,0,1,ok\n2,read,k,,2,3,unknown\n");
     let deleted = format!("{HEADER}1,write,k,a,0,1,ok\n1,delete,k,,2,3,ok\n1,read,k,,4,5,ok\n");
-    for (history, guarantee, reason) in
-        [(&no_reads, "linearizable", "no successful read"), (&deleted, "read-your-writes", "not be checked on 1 key")]
-    {
+    for (history, guarantee, reason) in [
+        (&no_reads, "linearizable", "no successful read"),
+        (&deleted, "read-your-writes", "checked completely on 1 key"),
+    ] {
         let lab = lab_with(history);
         lab.ok(&["check-history", "history"]);
         let ended = lab.run(&["check-history", "history", "--require", guarantee]);
@@ -101,6 +102,38 @@ fn reads_standard_input_directories_and_several_files() {
 }
 
 #[test]
+fn a_store_is_searched_at_any_depth_and_aborted_runs_mask_nothing() {
+    const STALE: &str = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read nil\n";
+    let lab = Lab::new("");
+    for (file, text) in [
+        ("store/kv/1/history.txt", STALE),
+        ("store/kv/1/independent/0/history.txt", STALE),
+        ("store/kv/2/jepsen.log", "INFO Running test\n"),
+        ("store/kv/3/history.edn", ""),
+        ("store/killed/4/history.edn", ""),
+        ("store/killed/4/jepsen.log", "INFO jepsen.util - 0 :invoke :read nil\nINFO jepsen.util - 0 :ok :read nil\n"),
+    ] {
+        fs::create_dir_all(lab.path(file).parent().unwrap()).unwrap();
+        fs::write(lab.path(file), text).unwrap();
+    }
+    for (link, target) in
+        [("store/current", "kv/1"), ("store/kv/latest", "1"), ("store/kv/up", ".."), ("store/x", "gone")]
+    {
+        std::os::unix::fs::symlink(target, lab.path(link)).unwrap();
+    }
+    let ended = lab.run(&["check-history", "store"]);
+    let summary = "Summary of 4 histories:\n  store/kv/2/jepsen.log: no operations\n  store/kv/3/history.edn: no operations\n  \
+        store/killed/4/jepsen.log: no violation found\n  store/kv/1/history.txt: violates linearizability and freshness\n";
+    assert!(ended.code == Some(1) && ended.stdout.ends_with(summary), "{ended:?}");
+    assert!(lab.run(&["check-history", "store/kv"]).stdout.contains("Summary of 3 histories"));
+    lab.ok(&["check-history", "store/kv/2", "store/killed"]);
+    for arguments in [&["store/kv/2"][..], &["store/kv/2", "store/kv/3"], &["store/kv/3/history.edn", "store/killed"]] {
+        let ended = lab.run(&[&["check-history"], arguments].concat());
+        assert!(ended.code == Some(2) && ended.stderr.contains(" operations"), "{ended:?}");
+    }
+}
+
+#[test]
 fn spreadsheet_and_jepsen_files_give_the_same_verdicts() {
     let verdicts = |lab: &Lab, file| {
         let ended = lab.run(&["check-history", file]);
@@ -121,7 +154,8 @@ fn spreadsheet_and_jepsen_files_give_the_same_verdicts() {
 #[test]
 fn malformed_files_exit_with_status_2() {
     for (history, message) in [
-        (String::new(), "line 1: expected the CSV header"),
+        (String::new(), "no operations"),
+        ("time,latency\n1,2\n".to_owned(), "line 1: expected the CSV header"),
         (HEADER.to_owned(), "no operations"),
         (HEADER.replace("end_us,", ""), "line 1: column `end_us` is missing"),
         (format!("{HEADER}{NEW_THEN_OLD}4,read,k,a,5"), "line 5: expected 7 cells but found 5"),

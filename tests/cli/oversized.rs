@@ -34,6 +34,20 @@ fn a_history_that_exceeds_the_memory_limit_is_refused() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_piped_history_that_exceeds_the_memory_limit_is_refused() {
+    let lab = Lab::new(SMALL);
+    for source in [
+        "{ echo session,op,key,value,start_us,end_us,outcome; seq 9000000 | sed 's/.*/&,write,&,a,0,1,ok/'; }",
+        "seq 100000 | sed 's/.*/& :invoke :write [& 1]/'",
+        "yes '0 :invoke :read nil'",
+    ] {
+        let ended = lab.shell(&format!("{source} | (ulimit -d 30000; labctl check-history -)"));
+        assert!(ended.code == Some(5) && ended.stderr.contains("MiB of memory that are available"), "{ended:?}");
+    }
+}
+
+#[test]
 fn an_oversized_file_in_a_run_is_refused() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "1", "--backend", "sim", "--no-report"]);

@@ -39,8 +39,12 @@ pub fn build_profile() -> BuildProfile {
 
 /// A field of `/proc/meminfo` in MiB, if available.
 fn memory_mib(name: &str) -> Option<u64> {
-    let meminfo = platform::read_proc("meminfo").ok()?;
-    let line = meminfo.lines().find_map(|line| line.strip_prefix(name))?;
+    proc_mib("meminfo", name)
+}
+
+fn proc_mib(file: &str, name: &str) -> Option<u64> {
+    let text = platform::read_proc(file).ok()?;
+    let line = text.lines().find_map(|line| line.strip_prefix(name))?;
     line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok().map(|kib| kib / 1024)
 }
 
@@ -180,11 +184,22 @@ fn workload_mib(experiment: &Experiment) -> u64 {
     u64::from(experiment.workload.writes.get()) * per_write / MIB
 }
 
-/// The smallest of the machine's free memory, the process's limits and the container's limit.
-fn usable_memory_mib() -> Option<u64> {
+/// The memory that this process can still take: the least that the machine, its own limits and its container leave.
+#[doc(hidden)]
+pub fn usable_memory_mib() -> Option<u64> {
     let container = fs::read_to_string("/sys/fs/cgroup/memory.max").ok().and_then(|limit| limit.trim().parse().ok());
-    let limits = [getrlimit(Resource::As).current, getrlimit(Resource::Data).current, container];
-    limits.into_iter().flatten().map(|bytes| bytes / MIB).chain(available_memory_mib()).min()
+    let limits = [
+        (getrlimit(Resource::As).current, "VmSize:"),
+        (getrlimit(Resource::Data).current, "VmData:"),
+        (container, "VmRSS:"),
+    ];
+    let mut remaining = Vec::from_iter(available_memory_mib());
+    for (limit, usage) in limits {
+        if let Some(bytes) = limit {
+            remaining.push((bytes / MIB).saturating_sub(proc_mib("self/status", usage).unwrap_or(0)));
+        }
+    }
+    remaining.into_iter().min()
 }
 
 /// The maximum number of open files for each kind of process.

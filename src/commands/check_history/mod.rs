@@ -1,54 +1,49 @@
 //! `labctl check-history`.
 
 mod files;
+mod several;
 mod text;
 
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
-use labctl_core::input::{MAX_HISTORY_BYTES, excerpt, read_history};
+use anyhow::{Context, bail, ensure};
+use labctl_core::input::{MAX_HISTORY_BYTES, MIB, excerpt, read_history_within};
 use labctl_history::{Analysis, Example, Guarantee, History, Options, Timeline, check_with, jepsen};
 use labctl_run::machine;
 use rustix::time::{ClockId, clock_gettime};
-use serde::Serialize;
 
-use super::exit;
-use super::output::{check_output, note, say, say_json, write_file};
+use super::output::{check_output, note, say_json, write_file};
 use crate::commands::cli::{CheckHistory, Exit, Format};
 use crate::metrics::UnmetGuarantee;
 
-/// The exit codes of single files, from the one that takes precedence.
-const PRECEDENCE: [Exit; 4] = [Exit::Machine, Exit::Usage, Exit::Expectation, Exit::Incomplete];
+/// The memory for buffers, pictures and messages, whatever the size of the history.
+const RESERVED_MIB: u64 = 8;
+/// Upper estimates of the memory for building the output, which is copied and grows by doubling.
+const JSON_BYTES_PER_KEY: usize = 1_000;
+const EXPORT_BYTES_PER_OPERATION: usize = 600;
+const OUTPUT_BYTES_PER_TEXT_BYTE: usize = 8;
 
 pub(super) fn run(args: &CheckHistory) -> anyhow::Result<Exit> {
     let files = files::find([&args.file].into_iter().chain(&args.more_files))?;
     if let Some(target) = &args.export_jepsen {
         ensure!(files.len() == 1, "--export-jepsen needs exactly one history, not {}", files.len());
-        check_output(target, &files).context("--export-jepsen")?;
+        check_output(target, [&files[0].path]).context("--export-jepsen")?;
     }
-    if let [file] = files.as_slice() {
-        let analysis = analyse(file, args)?;
-        match args.format {
-            Format::Json => say_json(&analysis)?,
-            Format::Text => text::print(&analysis),
+    let check = Check { args, time_limit: Duration::from_secs(args.time_limit.into()) };
+    let [file] = files.as_slice() else { return several::run(&check, &files) };
+    let analysis = match check.analyse(&file.path) {
+        Err(error) if file.is_empty_run(&error) => bail!(files::no_operations(&file.path)),
+        result => result?,
+    };
+    match args.format {
+        Format::Json => {
+            check_json_memory([&analysis])?;
+            say_json(&analysis)?;
         }
-        return conclude(&analysis, file, args.timelines.as_deref(), &args.require);
+        Format::Text => text::print(&analysis),
     }
-    let (mut exits, mut results) = (Vec::new(), Vec::new());
-    for (number, file) in (1..).zip(&files) {
-        let result = check_one_of_several(file, number, args).unwrap_or_else(|error| {
-            let message = exit::message(&error);
-            note!("{message}");
-            FileResult::new(file, exit::code(&error), None, Some(message))
-        });
-        exits.push(result.exit);
-        results.extend(matches!(args.format, Format::Json).then_some(result));
-    }
-    if matches!(args.format, Format::Json) {
-        say_json(&results)?;
-    }
-    Ok(PRECEDENCE.into_iter().find(|exit| exits.contains(exit)).unwrap_or(Exit::Success))
+    conclude(&analysis, &file.path, args.timelines.as_deref(), &args.require)
 }
 
 /// Prints why a run did not meet `expect.guarantees`.
@@ -56,55 +51,46 @@ pub(super) fn note_unmet(UnmetGuarantee { quorum, read_quorum, result }: &UnmetG
     note!("W = {quorum}, R = {read_quorum}: the expected guarantee {} was {}", result.guarantee, result.verdict());
 }
 
-/// The JSON result for one of several files.
-#[derive(Serialize)]
-struct FileResult {
-    file: String,
-    error: Option<String>,
-    #[serde(flatten)]
-    analysis: Option<Analysis>,
-    #[serde(skip)]
-    exit: Exit,
+struct Check<'a> {
+    args: &'a CheckHistory,
+    time_limit: Duration,
 }
 
-impl FileResult {
-    fn new(file: &Path, exit: Exit, analysis: Option<Analysis>, error: Option<String>) -> Self {
-        Self { file: file.display().to_string(), error, analysis, exit }
+impl Check<'_> {
+    fn analyse(&self, file: &Path) -> anyhow::Result<Analysis> {
+        let memory_bytes =
+            machine::usable_memory_mib().map_or(usize::MAX, |mib| in_bytes(mib.saturating_sub(RESERVED_MIB)));
+        let history = load(file, self.args, memory_bytes).with_context(|| files::name(file))?;
+        if let Some(target) = &self.args.export_jepsen {
+            export(&history, target)?;
+        }
+        let mut options = Options::default();
+        options.example = Example::Earliest;
+        options.time_limit = self.time_limit;
+        options.memory_limit_bytes = in_bytes(self.args.memory_limit.into());
+        options.spare_memory_bytes = memory_bytes.saturating_sub(history.memory_needed());
+        options.on_long_search = note_long_search;
+        let started = cpu_time();
+        let analysis = check_with(&history, options);
+        let elapsed = cpu_time().saturating_sub(started);
+        if self.args.timing {
+            note!("{}: checked in {:.3} ms of CPU time", files::name(file), elapsed.as_secs_f64() * 1e3);
+        }
+        Ok(analysis)
     }
 }
 
-fn check_one_of_several(file: &Path, number: usize, args: &CheckHistory) -> anyhow::Result<FileResult> {
-    let analysis = analyse(file, args)?;
-    if matches!(args.format, Format::Text) {
-        say!("{}==> {} <==", if number == 1 { "" } else { "\n" }, file.display());
-        text::print(&analysis);
-    }
-    let folder = args.timelines.as_ref().map(|folder| folder.join(number.to_string()));
-    let exit = conclude(&analysis, file, folder.as_deref(), &args.require)?;
-    Ok(FileResult::new(file, exit, Some(analysis), None))
+fn note_long_search(key: &str) {
+    note!("still searching for an order of the operations on key {}", excerpt(key));
 }
 
-fn analyse(file: &Path, args: &CheckHistory) -> anyhow::Result<Analysis> {
-    let history = load(file, args).with_context(|| files::name(file))?;
-    if let Some(target) = &args.export_jepsen {
-        export(&history, target)?;
-    }
-    let mut options = Options::default();
-    options.example = Example::Earliest;
-    options.time_limit = Duration::from_secs(args.time_limit.into());
-    options.memory_limit_bytes = usize::try_from(u64::from(args.memory_limit) << 20).unwrap_or(usize::MAX);
-    let started = cpu_time();
-    let analysis = check_with(&history, options);
-    let elapsed = cpu_time().saturating_sub(started);
-    if args.timing {
-        note!("{}: checked in {:.3} ms of CPU time", files::name(file), elapsed.as_secs_f64() * 1e3);
-    }
-    Ok(analysis)
+fn in_bytes(mib: u64) -> usize {
+    usize::try_from(mib.saturating_mul(MIB)).unwrap_or(usize::MAX)
 }
 
-fn load(file: &Path, args: &CheckHistory) -> anyhow::Result<History> {
-    machine::check_file_memory(memory_needed(file))?;
-    let mut history = read_history(file)?;
+fn load(file: &Path, args: &CheckHistory, memory_bytes: usize) -> anyhow::Result<History> {
+    machine::check_file_memory(least_memory_needed(file))?;
+    let mut history = read_history_within(file, memory_bytes)?;
     if let Some(initial) = &args.initial {
         history.set_initial(initial).context("--initial")?;
     }
@@ -112,17 +98,23 @@ fn load(file: &Path, args: &CheckHistory) -> anyhow::Result<History> {
         && !history.retain_key(key)
     {
         let example = history.operations().next().map(|operation| excerpt(operation.key)).unwrap_or_default();
-        anyhow::bail!("--key: no operation has the key `{}`; the first key is `{example}`", excerpt(key));
+        bail!("--key: no operation has the key `{}`; the first key is `{example}`", excerpt(key));
     }
     Ok(history)
 }
 
-/// Estimates the memory of a check. A table is more compact than Jepsen's events, so it needs more memory per byte.
-/// The estimate is 0 for a pipe, and for a file that will be refused for its size.
-fn memory_needed(file: &Path) -> u64 {
+/// Lets a file that is far too large be refused without reading it. A table is more compact than Jepsen's events, so it
+/// needs more memory per byte. The estimate is 0 for a pipe, and for a file that will be refused for its size.
+fn least_memory_needed(file: &Path) -> u64 {
     let is_table = file.extension().is_some_and(|extension| extension == "csv" || extension == "tsv");
     let bytes = file.metadata().map(|metadata| metadata.len()).ok().filter(|bytes| *bytes <= MAX_HISTORY_BYTES);
     bytes.unwrap_or(0) * if is_table { 4 } else { 2 }
+}
+
+fn check_json_memory<'a>(analyses: impl IntoIterator<Item = &'a Analysis>) -> Result<(), machine::MemoryError> {
+    let keys = analyses.into_iter().flat_map(|analysis| &analysis.keys);
+    let bytes: usize = keys.map(|key| JSON_BYTES_PER_KEY + OUTPUT_BYTES_PER_TEXT_BYTE * key.key.len()).sum();
+    machine::check_file_memory(bytes as u64)
 }
 
 fn cpu_time() -> Duration {
@@ -157,6 +149,9 @@ fn conclude(
 }
 
 fn export(history: &History, target: &Path) -> anyhow::Result<()> {
+    let text_bytes: usize = history.operations().map(|it| it.key.len() + it.value.map_or(0, str::len)).sum();
+    let bytes = EXPORT_BYTES_PER_OPERATION * history.operations().len() + OUTPUT_BYTES_PER_TEXT_BYTE * text_bytes;
+    machine::check_file_memory(bytes as u64).context("--export-jepsen")?;
     let mut edn = Vec::new();
     jepsen::write(history, &mut edn)?;
     save(target, &edn)

@@ -14,8 +14,8 @@ pub(super) fn print(analysis: &Analysis) {
     let table = table_of_words(["Guarantee", "Result", "Eligible reads"], rows);
     say!("{}\n\n{}\n", summary(analysis), table.trim_fmt());
     say!("Eligible reads are those that could have shown a violation.");
-    if analysis.keys.iter().any(|key| key.searched) {
-        say!("Only linearizability is checked on a key with compare-and-set, deletes or repeated values.");
+    if analysis.guarantees[1..].iter().any(|result| result.undecided_keys > 0 && result.eligible_reads > 0) {
+        say!("A key is partly checked if deletes or repeated values leave open which write a read saw.");
     }
     if analysis.guarantees.iter().any(|result| result.violations == 0) {
         say!("Finding no violation in one history does not prove that the system provides a guarantee.");
@@ -48,7 +48,9 @@ pub(super) fn missing_evidence(result: &GuaranteeResult) -> String {
     let read = match result.guarantee {
         Guarantee::Linearizable if result.undecided_keys > 0 => return format!("the search left {keys} undecided"),
         _ if result.undecided_keys > 0 => {
-            return format!("it could not be checked on {keys}; it needs a workload that only writes unique values");
+            return format!(
+                "it could not be checked completely on {keys}; that needs a workload that only writes unique values"
+            );
         }
         Guarantee::Linearizable => "or compare-and-set",
         Guarantee::NoStaleReads => "that starts after an acknowledged write",
@@ -85,7 +87,7 @@ fn print_keys(analysis: &Analysis) {
     }
     for (limit, remedy) in [
         (Limit::Time, "Raise --time-limit, or use"),
-        (Limit::Memory, "Raise --memory-limit, or use"),
+        (Limit::Memory, "Raise --memory-limit if the machine has memory to spare, or use"),
         (Limit::Concurrency, "Use"),
     ] {
         let undecided: Vec<_> = analysis.keys.iter().filter(|key| key.limit == Some(limit)).collect();

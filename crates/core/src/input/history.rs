@@ -39,6 +39,13 @@ pub enum HistoryFileError {
 /// # Errors
 /// If the file is unreadable, too large, empty or not a valid history.
 pub fn read_history(path: &Path) -> Result<History, HistoryFileError> {
+    read_history_within(path, usize::MAX)
+}
+
+/// Like [`read_history`], but fails with [`io::ErrorKind::OutOfMemory`] as soon as reading and checking the history
+/// would need more than `memory_bytes`.
+#[doc(hidden)]
+pub fn read_history_within(path: &Path, memory_bytes: usize) -> Result<History, HistoryFileError> {
     let mut file: Box<dyn Read> =
         if path == Path::new("-") { Box::new(io::stdin()) } else { Box::new(open(path, MAX_HISTORY_BYTES)?) };
     let mut preview = Vec::new();
@@ -49,28 +56,54 @@ pub fn read_history(path: &Path) -> Result<History, HistoryFileError> {
     }
     let source = preview.as_slice().chain(file);
     let history = if find_header(&mut Table::from_reader(preview.as_slice(), MAX_HISTORY_BYTES)?).is_some() {
-        read_table(Table::from_reader(source, MAX_HISTORY_BYTES)?)?
+        read_table(Table::from_reader(source, MAX_HISTORY_BYTES)?, memory_bytes)?
     } else {
-        read_events(&io::read_to_string(Decoder::new(source, MAX_HISTORY_BYTES))?)?
+        read_events(Decoder::new(source, MAX_HISTORY_BYTES), memory_bytes)?
     };
     if history.operations().len() == 0 { Err(HistoryFileError::Empty) } else { Ok(history) }
 }
 
-fn read_events(text: &str) -> Result<History, HistoryFileError> {
-    if jepsen::is_history(text) { Ok(jepsen::parse(text)?) } else { Err(HistoryFileError::UnknownFormat) }
+fn read_events(source: Decoder<'_>, memory_bytes: usize) -> Result<History, HistoryFileError> {
+    // The buffer doubles as it grows.
+    let mut source = source.take(memory_bytes as u64 / 2);
+    let mut bytes = Vec::new();
+    source.read_to_end(&mut bytes)?;
+    if source.limit() == 0 {
+        return Err(out_of_memory(memory_bytes));
+    }
+    bytes.shrink_to_fit();
+    let text = String::from_utf8(bytes).map_err(io::Error::other)?;
+    if text.trim().is_empty() {
+        return Err(HistoryFileError::Empty);
+    }
+    if !jepsen::is_history(&text) {
+        return Err(HistoryFileError::UnknownFormat);
+    }
+    jepsen::parse_within(&text, memory_bytes - text.len())?.ok_or_else(|| out_of_memory(memory_bytes))
+}
+
+fn out_of_memory(memory_bytes: usize) -> HistoryFileError {
+    let message = format!(
+        "this history needs more than the {} MiB of memory that are available; split it by key, or use a larger machine",
+        memory_bytes as u64 / MIB
+    );
+    io::Error::new(io::ErrorKind::OutOfMemory, message).into()
 }
 
 fn find_header(table: &mut Table<'_>) -> Option<Header<()>> {
     table.find_header(|cells| Columns::is_header(cells).then_some(()))
 }
 
-fn read_table(mut table: Table<'_>) -> Result<History, HistoryFileError> {
+fn read_table(mut table: Table<'_>, memory_bytes: usize) -> Result<History, HistoryFileError> {
     let header = find_header(&mut table).ok_or(HistoryFileError::UnknownFormat)?;
     let columns = Columns::from_header(header.line, &header.names)?;
     let (mut rows, mut builder) = (table.rows(), HistoryBuilder::default());
     while let Some(row) = rows.next_row()? {
         check_width(row, header.names.len())?;
         columns.add_row(&mut builder, row.line, |column| row.exact_cell(column))?;
+        if builder.memory_needed() > memory_bytes {
+            return Err(out_of_memory(memory_bytes));
+        }
     }
     Ok(builder.finish()?)
 }

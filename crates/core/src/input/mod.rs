@@ -16,6 +16,6 @@ mod tests;
 pub use decoder::decode_text;
 pub use excerpt::{excerpt, is_secret_name, without_passwords};
 pub use file::{MIB, read_file, read_limited};
-pub use history::{HistoryFileError, MAX_HISTORY_BYTES, read_history};
+pub use history::{HistoryFileError, MAX_HISTORY_BYTES, read_history, read_history_within};
 pub use number::{NumberError, NumberFormat};
 pub use table::{Header, Row, Rows, Table, TableError};
