@@ -49,11 +49,13 @@ pub(crate) fn recipe(
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         system: BTreeMap<&'a str, SystemTable<'a>>,
     }
-    let (name, system) = (manifest.experiment.as_str(), &manifest.config.masked().system);
+    let name = manifest.experiment.as_str();
+    let mut system = manifest.config.masked().system;
+    system.settings.take_fingerprints();
     let folder = current.map_or(Path::new(""), |current| current.system.settings.folder());
     let relative_to = presentation.relative_to_report(folder).filter(|_| system.settings.has_paths());
     let relative_to = relative_to.map(|path| path.display().to_string()).filter(|path| !path.is_empty());
-    let table = (*system != SystemConfig::default()).then_some(system);
+    let table = (system != SystemConfig::default()).then_some(&system);
     let Experiment { followers, followers_by_quorum, .. } = manifest.config;
     let config = Experiment {
         system: SystemConfig::default(),

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use super::saved_text::is_invisible;
-use crate::input::without_passwords;
+use crate::input::{truncated, without_passwords};
 use crate::model::ExperimentName;
 
 /// The maximum number of characters quoted from a source line.
@@ -96,7 +96,7 @@ impl Problem {
             line: before.matches('\n').count() + 1,
             column: input[line_start..start].chars().count() + 1,
             message: message.into(),
-            text: text.to_owned(),
+            text: without_continued_password(&input[..line_start], text),
             width: input[start..end].chars().count().max(1),
         }
     }
@@ -107,10 +107,11 @@ impl fmt::Display for Problem {
         // In `environment.TOKEN: unknown placeholder`, the text after the key is not the key's value.
         let key_length = self.message.find(": ").filter(|end| !self.message[..*end].contains(' ')).unwrap_or(0);
         let (key, rest) = self.message.split_at(key_length);
-        let message = excerpt(&format!("{key}{}", without_passwords(rest)), 0, MAX_MESSAGE_CHARS);
+        let message = truncated(&format!("{key}{}", without_passwords(rest)), MAX_MESSAGE_CHARS);
         writeln!(f, "{}:{}: {message}", self.line, self.column)?;
         let skipped = if self.column > MAX_LINE_CHARS { self.column - MAX_LINE_CHARS / 2 } else { 0 };
-        let line = excerpt(&without_passwords(&self.text), skipped, MAX_LINE_CHARS);
+        let line: String = without_passwords(&self.text).chars().skip(skipped).collect();
+        let line = truncated(&line, MAX_LINE_CHARS);
         // Replace characters that would misalign the carets or be interpreted by the terminal.
         let line = line.replace('\t', " ").replace(|c: char| c.is_control() || is_invisible(c), "\u{fffd}");
         let number = self.line.to_string();
@@ -121,9 +122,12 @@ impl fmt::Display for Problem {
     }
 }
 
-/// At most `length` characters of `text` from index `start`, followed by `...` if the text continues.
-fn excerpt(text: &str, start: usize, length: usize) -> String {
-    let mut rest = text.chars().skip(start);
-    let excerpt: String = rest.by_ref().take(length).collect();
-    if rest.next().is_some() { excerpt + "..." } else { excerpt }
+/// Masks `line` if it starts with a credential whose name ends the preceding text, as in a list with one word per line.
+fn without_continued_password(before: &str, line: &str) -> String {
+    let previous = before.trim_end().rsplit([' ', '\n']).next().unwrap_or_default();
+    let value = line.trim_start();
+    if without_passwords(&format!("{previous} {value}")) == format!("{previous} ***") {
+        return format!("{}***", &line[..line.len() - value.len()]);
+    }
+    line.to_owned()
 }

@@ -13,6 +13,9 @@ use super::secrets::{self, Secrets, VariableError};
 use super::setting::Setting;
 use crate::model::SystemName;
 
+/// The key under which saved settings list the fingerprints of their variables.
+const FINGERPRINTS: &str = "env_fingerprints";
+
 /// The system under test and its settings. The settings are untyped, so that manifests remain readable even if they
 /// name a system that this version of labctl does not support.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -135,11 +138,34 @@ impl SystemSettings {
         self.places.get(key).map(String::as_str)
     }
 
-    /// The settings with `{env:NAME}` in place of each credential.
+    /// The settings as a manifest records them: with `{env:NAME}` in place of each credential, and with a fingerprint of
+    /// each other variable's value.
     pub fn masked(&self) -> Self {
         let mut masked = self.clone();
+        let saved = masked.take_fingerprints();
         secrets::mask(&mut masked.settings);
+        let mut fingerprints = Map::new();
+        for name in secrets::ordinary_references(&masked.settings) {
+            if let Some(fingerprint) = saved.get(&name) {
+                fingerprints.insert(name, fingerprint.clone());
+            } else if let Ok(value) = self.variable(&name) {
+                let fingerprint = secrets::fingerprint(&masked.settings, &name, &value);
+                fingerprints.insert(name, fingerprint.into());
+            }
+        }
+        if !fingerprints.is_empty() {
+            masked.settings.insert(FINGERPRINTS.to_owned(), fingerprints.into());
+        }
         masked
+    }
+
+    /// Removes the fingerprints, which a configuration file cannot contain, and returns them by variable.
+    #[doc(hidden)]
+    pub fn take_fingerprints(&mut self) -> Map<String, Value> {
+        match self.settings.remove(FINGERPRINTS) {
+            Some(Value::Object(fingerprints)) => fingerprints,
+            _ => Map::new(),
+        }
     }
 
     /// The settings with the value of each `{env:NAME}`.

@@ -1,6 +1,6 @@
 //! Decides whether two runs are comparable, and describes how they differ.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -27,6 +27,8 @@ pub fn seed_of_round(seed: u64, round: u32) -> u64 {
 pub struct Conditions {
     seed: u64,
     config: String,
+    /// The fingerprint of each `{env:NAME}` that is not a credential.
+    variables: BTreeMap<String, String>,
     backend: String,
     node_sha256: Option<String>,
 }
@@ -35,7 +37,7 @@ impl Conditions {
     /// The conditions of planned runs.
     pub fn new(experiment: &Experiment, backend: &str, node_sha256: Option<String>) -> Self {
         let defaults = Experiment::default();
-        let relevant = Experiment {
+        let mut relevant = Experiment {
             quorums: Vec::new(),
             seed: 0,
             backend: BackendChoice::Auto,
@@ -43,8 +45,10 @@ impl Conditions {
             reads: defaults.reads,
             ..experiment.common_config().masked()
         };
+        let fingerprints = relevant.system.settings.take_fingerprints();
         Self {
             seed: experiment.seed,
+            variables: fingerprints.into_iter().map(|(name, hash)| (name, hash.to_string())).collect_btree(),
             // Serialization cannot fail, because the configuration was parsed from TOML or JSON.
             config: serde_json::to_string(&relevant).unwrap_or_default(),
             backend: backend.to_owned(),
@@ -70,6 +74,9 @@ impl Conditions {
         }
         if self.config != other.config {
             differences.push(self.config_difference(other));
+        } else {
+            // The settings are part of the salt, so only fingerprints with the same settings are comparable.
+            differences.extend(self.variable_differences(other));
         }
         if self.backend != other.backend {
             differences.push(format!("backend {} instead of {}", self.backend, other.backend));
@@ -77,6 +84,18 @@ impl Conditions {
             differences.push("another node binary".to_owned());
         }
         differences.join(", ")
+    }
+
+    fn variable_differences(&self, other: &Self) -> Vec<String> {
+        let mut differences = Vec::new();
+        for name in self.variables.keys().chain(other.variables.keys()).collect_btree::<BTreeSet<_>>() {
+            match (self.variables.get(name), other.variables.get(name)) {
+                (Some(ours), Some(theirs)) if ours == theirs => {}
+                (Some(_), Some(_)) => differences.push(format!("another value of the variable {name}")),
+                _ => differences.push(format!("possibly another value of the variable {name}")),
+            }
+        }
+        differences
     }
 
     fn config_difference(&self, other: &Self) -> String {

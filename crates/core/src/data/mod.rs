@@ -56,6 +56,7 @@ pub use crate::model::{
 };
 pub use crate::output::sync_folder;
 
+use crate::collections::CollectBTree as _;
 use crate::model::{NodeId, Packed, RowIndex, WriteId};
 
 crate::former_names! {
@@ -100,16 +101,33 @@ pub struct RunData {
 }
 
 impl RunData {
-    /// Masks the credentials in the manifest, and removes their values from error messages and logs.
+    /// Masks the credentials in the manifest, and removes their values from all text that came from the nodes.
     fn remove_credentials(&mut self) {
-        let secrets = self.manifest.config.system.settings.secrets();
+        self.redact();
         self.manifest.config = self.manifest.config.masked();
+    }
+
+    /// Removes the values of credentials and variables from error messages, logs and the nodes' data.
+    #[doc(hidden)]
+    pub fn redact(&mut self) {
+        let secrets = self.manifest.config.system.settings.secrets();
         if secrets.is_empty() {
             return;
         }
-        let errors = self.writes.iter_mut().map(|row| &mut row.error);
-        for error in errors.chain(self.reads.iter_mut().map(|row| &mut row.error)).flatten() {
-            *error = secrets.redact(error);
+        let mut texts: Vec<&mut Option<String>> = self.writes.iter_mut().map(|row| &mut row.error).collect();
+        texts.extend(self.reads.iter_mut().map(|row| &mut row.error));
+        texts.extend(self.history.rows.iter_mut().flat_map(|row| [&mut row.value, &mut row.error]));
+        let mut dumps: Vec<&mut StoreDump> = self.at_last_ack.values_mut().chain(self.settled.values_mut()).collect();
+        if let Some(failover) = &mut self.failover {
+            texts.push(&mut failover.error);
+            dumps.extend(&mut failover.held);
+        }
+        for text in texts.into_iter().flatten() {
+            *text = secrets.redact(text);
+        }
+        for StoreDump { store, versions, .. } in dumps {
+            *store = store.iter().map(|(key, value)| (secrets.redact(key), secrets.redact(value))).collect_btree();
+            *versions = versions.iter().map(|(key, version)| (secrets.redact(key), *version)).collect_btree();
         }
         for log in self.logs.values_mut() {
             *log = secrets.redact_bytes(log);

@@ -4,6 +4,7 @@
 //! streams the rows of a delimited file, [`read_file`] loads any other file within a size limit, and [`excerpt()`] makes a
 //! piece of the input safe to quote in an error message.
 
+mod credentials;
 mod decoder;
 mod excerpt;
 mod file;
@@ -13,8 +14,10 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use credentials::{Credential, credentials};
+pub use credentials::{is_secret_name, without_passwords};
 pub use decoder::decode_text;
-pub use excerpt::{excerpt, is_secret_name, without_passwords};
+pub use excerpt::{excerpt, truncated};
 pub use file::{MIB, read_file, read_limited};
 pub use history::{HistoryFileError, MAX_HISTORY_BYTES, read_history, read_history_within};
 pub use number::{NumberError, NumberFormat};

@@ -93,7 +93,7 @@ impl RunRecord {
     pub fn into_run(self, manifest: Manifest, logs: BTreeMap<String, Vec<u8>>) -> RunData {
         let Self { writes, replication, arrivals, reads, faults, failover, at_last_ack, settled, .. } = self;
         let documented = clients::documented_guarantees(&manifest.config, manifest.quorum);
-        RunData {
+        let mut run = RunData {
             round: 1,
             manifest,
             writes,
@@ -107,7 +107,10 @@ impl RunRecord {
             settled,
             logs,
             contradictions: Vec::new(),
-        }
+        };
+        // The analysis quotes errors and values, and may alter them so that a credential is no longer recognized.
+        run.redact();
+        run
     }
 }
 

@@ -2,31 +2,38 @@
 //!
 //! A setting can take a value from the environment with `{env:NAME}`. A credential that is written in the file is
 //! replaced by such a reference wherever the settings are saved, so a recipe works once the variable is set.
+//!
+//! Masking applies only to output. Rules and checks always see a node's real response.
 
-mod detect;
+mod literals;
+mod spellings;
 #[cfg(test)]
 mod tests;
 mod texts;
 mod variables;
 
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
+use self::spellings::Spellings;
 use self::texts::{Text, texts};
-use self::variables::percent_encoded;
 pub use self::variables::{VariableError, variable_name};
-pub(super) use self::variables::{expand, references};
+pub(super) use self::variables::{expand, ordinary_references, references};
+use crate::collections::CollectBTree as _;
+use crate::input::credentials;
+use crate::model::sha256;
 
 /// The shortest value that [`Secrets::redact`] looks for.
 const MIN_REDACTED_BYTES: usize = 6;
 
-/// The credentials of one or more systems, for removing them from logs, responses and messages.
+/// The number of hexadecimal digits in a fingerprint.
+const FINGERPRINT_DIGITS: usize = 12;
+
+/// The credentials of one or more systems, for removing them from whatever is saved or printed.
 #[derive(Clone, Default)]
 pub struct Secrets {
-    /// Longest first, because one value may contain another.
-    values: Vec<String>,
+    values: BTreeSet<Spellings>,
 }
 
 impl std::fmt::Debug for Secrets {
@@ -37,35 +44,36 @@ impl std::fmt::Debug for Secrets {
 
 impl FromIterator<String> for Secrets {
     fn from_iter<I: IntoIterator<Item = String>>(credentials: I) -> Self {
-        let spellings = credentials.into_iter().flat_map(|value| [percent_encoded(&value), value]);
-        let mut secrets = Self::default();
-        secrets.merge(Self { values: spellings.filter(|value| is_distinctive(value)).collect() });
-        secrets
+        let distinctive = credentials.into_iter().filter(|value| is_distinctive(value));
+        Self { values: distinctive.map(|value| Spellings::of(value.trim())).collect_btree() }
     }
 }
 
 impl Secrets {
     pub fn merge(&mut self, other: Self) {
         self.values.extend(other.values);
-        self.values.sort_by_cached_key(|value| (Reverse(value.len()), value.clone()));
-        self.values.dedup();
     }
 
     pub fn is_empty(&self) -> bool {
         self.values.is_empty()
     }
 
-    /// Replaces each credential in `text` by `***`.
+    /// Replaces each credential in `text` by `***`, even if it is escaped or truncated.
     pub fn redact(&self, text: &str) -> String {
-        self.values.iter().fold(text.to_owned(), |text, value| text.replace(value, "***"))
+        String::from_utf8_lossy(&self.redact_bytes(text.as_bytes())).into_owned()
     }
 
     /// Like [`Self::redact`], but keeps bytes that are not UTF-8.
     pub fn redact_bytes(&self, bytes: &[u8]) -> Vec<u8> {
         let mut redacted = Vec::with_capacity(bytes.len());
-        for chunk in bytes.utf8_chunks() {
-            redacted.extend(self.redact(chunk.valid()).bytes());
-            redacted.extend(chunk.invalid());
+        // Credentials may overlap, so the search continues inside a match.
+        let mut masked_until = 0;
+        for (position, byte) in bytes.iter().enumerate() {
+            let length = self.values.iter().filter_map(|value| value.length_at(&bytes[position..])).max();
+            if position >= masked_until {
+                redacted.extend_from_slice(if length.is_some() { b"***" } else { std::slice::from_ref(byte) });
+            }
+            masked_until = masked_until.max(position + length.unwrap_or(0));
         }
         redacted
     }
@@ -76,7 +84,7 @@ impl Secrets {
 fn is_distinctive(value: &str) -> bool {
     let is_word = value.bytes().all(|byte| byte.is_ascii_lowercase());
     let is_number = value.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
-    value.len() >= if is_word || is_number { 2 * MIN_REDACTED_BYTES } else { MIN_REDACTED_BYTES }
+    value.trim().len() >= if is_word || is_number { 2 * MIN_REDACTED_BYTES } else { MIN_REDACTED_BYTES }
 }
 
 /// Replaces each credential by `{env:NAME}`. Returns the name of the variable for each credential.
@@ -87,13 +95,26 @@ pub(super) fn mask(settings: &mut Map<String, Value>) -> BTreeMap<String, String
     // A credential that is also one of the nodes' variables gets the name of that variable.
     texts.sort_by_key(|text| text.keys[0] != "environment");
     for Text { label, text, .. } in texts {
-        for found in detect::credentials(&label, text).into_iter().rev() {
+        for found in literals::written_credentials(&label, text).into_iter().rev() {
             let value = text[found.range.clone()].replace("{{", "{").replace("}}", "}");
             let name = names.entry(value).or_insert_with(|| unused_name(&found.name, &mut taken));
             text.replace_range(found.range, &format!("{{env:{name}}}"));
         }
     }
     names
+}
+
+/// A hash that changes with the value of a variable, except for any password inside it. The salt is the variable's name
+/// and the masked settings, so that runs of one experiment can be compared, but those of different mappings cannot.
+pub(super) fn fingerprint(settings: &Map<String, Value>, name: &str, value: &str) -> String {
+    let passwords = credentials(name, value);
+    let mut bytes = format!("{}\0{name}\0", Value::from(settings.clone())).into_bytes();
+    for (position, byte) in value.bytes().enumerate() {
+        if !passwords.iter().any(|password| password.range.contains(&position)) {
+            bytes.push(byte);
+        }
+    }
+    sha256(&bytes)[..FINGERPRINT_DIGITS].to_owned()
 }
 
 /// Derives a variable's name from a label such as `x-api-key`.

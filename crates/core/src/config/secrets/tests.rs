@@ -5,7 +5,8 @@ use proptest::test_runner::{Config, RngSeed};
 use serde_json::json;
 
 use super::*;
-use crate::config::SystemSettings;
+use crate::config::{Problem, SystemSettings};
+use crate::input::{truncated, without_passwords};
 
 fn masked(settings: &Value) -> Value {
     SystemSettings::of(settings).masked().parse().unwrap()
@@ -36,6 +37,7 @@ fn other_values_are_unchanged() {
         "environment": {
             "AUTH": "off", "TOKEN_FILE": "/run/token", "KEY": "k", "AUTHOR": "me", "BYPASS": "cache", "PASSWORD": "",
             "PEER": "http://auth:8080/a", "TOKEN": "{env:MINE}", "PWD": "/home", "NUM_TOKENS": "16",
+            "API_AUTH": "disabled", "idempotency-token": "write-{write}", "IMAGE": "my/auth:latest",
         },
         "write": { "json": { "key": "{key}", "token": "{value}" }, "ok": "{token: .token} | .token==1" },
         "start": { "command": ["node", "--auth", "--port", "{port}"] },
@@ -81,6 +83,59 @@ fn only_distinctive_values_are_redacted_from_free_text() {
     let settings = SystemSettings::of(&json!({ "environment": { "TOKEN": "s3cr3t/x", "PASSWORD": "postgres" } }));
     let redacted = settings.secrets().redact_bytes(b"postgres: \xffs3cr3t/x, ?t=s3cr3t%2Fx");
     assert_eq!(redacted, b"postgres: \xff***, ?t=***");
+}
+
+#[test]
+fn every_spelling_of_a_credential_is_redacted() {
+    let secrets = Secrets::from_iter([r#"Zx9/k+ é'7"p\L&"#.to_owned()]);
+    for spelling in [
+        r#"Zx9\/k+ \u00e9'7\"p\\L\u0026"#,
+        r#"Zx9/k+ \\u00c3\\u00a9'7\\\"p\\\\L&"#,
+        "Zx9%2fk%2B+%C3%A9%277%22p%5CL%26",
+        r#"Zx9/k+ é'\''7"p\L&"#,
+        r#"Zx9/k+ é'"'"'7"p\L&"#,
+        r#"Zx9/k+\ \303\251\'7\"p\\L\&"#,
+        r"Zx9/k+ Ã©&#x27;7&quot;p\L&amp;",
+    ] {
+        assert_eq!(secrets.redact(&format!("got '{spelling}' in Zx9/")), "got '***' in Zx9/");
+        for length in 7..spelling.chars().count() {
+            assert_eq!(secrets.redact(&truncated(spelling, length)).trim_end_matches('.'), "***", "{spelling}");
+        }
+    }
+}
+
+#[test]
+fn overlapping_credentials_are_redacted_together() {
+    let secrets = Secrets::from_iter(["abc-123", "123-xyz", "abc-12"].map(str::to_owned));
+    assert_eq!(secrets.redact("<abc-123-xyz>"), "<***>");
+}
+
+#[test]
+fn quoted_lines_use_the_same_detector() {
+    for (line, expected) in [
+        (r#"command = ["node", "--token", "abc", "{prot}"]"#, r#"command = ["node", "--token", ***"#),
+        ("node --password abc", "node --password ***"),
+        (r#"{ AUTH = "disabled", TOKEN = "abc" }"#, r#"{ AUTH = "disabled", TOKEN = ***"#),
+        (r#"["--auth", "--port"]"#, r#"["--auth", "--port"]"#),
+    ] {
+        assert_eq!(without_passwords(line), expected);
+    }
+    let list = "command = [\n  \"--token\",\n  \"abc{\",\n  \"{prot}\",\n]";
+    let quoted = ["abc", "prot"].map(|word| Problem::at(list, list.find(word).unwrap()..list.len(), "").text);
+    assert_eq!(quoted, ["  ***", "  \"{prot}\","]);
+}
+
+#[test]
+fn only_variables_that_are_not_credentials_have_fingerprints() {
+    let settings = json!({
+        "environment": { "A": "{env:APP_NAME}", "B": "{env:API_TOKEN}" },
+        "write": { "headers": { "authorization": "Bearer {env:MINE}" } },
+    });
+    let settings = settings.as_object().unwrap();
+    assert_eq!(Vec::from_iter(ordinary_references(settings)), ["APP_NAME"]);
+    let [first, rotated, moved] =
+        ["db://me:one@a", "db://me:other@a", "db://me:one@b"].map(|url| fingerprint(settings, "URL", url));
+    assert!(first == rotated && first != moved && first != fingerprint(&Map::new(), "URL", "db://me:one@a"));
 }
 
 proptest! {

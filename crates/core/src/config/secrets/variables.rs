@@ -7,6 +7,7 @@ use serde_json::{Map, Value};
 
 use super::texts::{Text, texts};
 use crate::collections::CollectBTree as _;
+use crate::input::{credentials, is_secret_name};
 
 /// The reason that `{env:NAME}` has no value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -55,6 +56,20 @@ pub(in crate::config) fn references(settings: &Map<String, Value>) -> BTreeSet<S
     texts(&mut settings.clone()).iter().flat_map(|text| references_in(text.text)).map(|(_, name)| name).collect_btree()
 }
 
+/// The variables that are not marked as credentials, either by their own names or by their places in the settings.
+pub(in crate::config) fn ordinary_references(settings: &Map<String, Value>) -> BTreeSet<String> {
+    let mut names = references(settings);
+    names.retain(|name| !is_secret_name(name));
+    for Text { label, text, .. } in texts(&mut settings.clone()) {
+        for credential in credentials(&label, text) {
+            for (_, name) in references_in(&text[credential.range]) {
+                names.remove(&name);
+            }
+        }
+    }
+    names
+}
+
 /// Replaces each `{env:NAME}` by its value. The value stays literal text, whatever characters it contains.
 pub(in crate::config) fn expand(
     settings: &mut Map<String, Value>,
@@ -78,7 +93,7 @@ fn escaped(value: &str, keys: &[String]) -> String {
     }
 }
 
-pub(super) fn percent_encoded(value: &str) -> String {
+fn percent_encoded(value: &str) -> String {
     let mut encoded = String::new();
     for byte in value.bytes() {
         if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {

@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 
 use crate::systems::session::{Found, PendingCopies, WriteAnswer};
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::input::truncated;
 use labctl_core::model::{Distribution, NodeId, Version, WriteOutcome};
 
 /// The version of the protocol.
@@ -271,12 +272,7 @@ pub(super) fn quoted(text: &str) -> String {
 
 /// Truncates text to one short line.
 pub(super) fn shortened(text: &str) -> String {
-    let line = text.trim().replace(['\n', '\r'], " ");
-    let mut short: String = line.chars().take(QUOTED).collect();
-    if short.len() < line.len() {
-        short.push_str("...");
-    }
-    short
+    truncated(text.trim(), QUOTED).replace(['\n', '\r'], " ")
 }
 
 #[cfg(test)]
