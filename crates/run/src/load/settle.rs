@@ -12,6 +12,8 @@ use labctl_core::model::{Micros, NodeId, TimeSpan};
 
 /// The interval at which the leader is polled.
 const POLL: Duration = Duration::from_millis(5);
+/// The pause after a failed poll.
+const RETRY: Duration = Duration::from_millis(100);
 /// Extra time allowed beyond the system's own timeouts.
 const MARGIN: Duration = Duration::from_secs(5);
 
@@ -32,7 +34,8 @@ pub(super) struct ExpectedAfterFaults {
 }
 
 /// Waits until no message is in flight and every unreachable follower is explained by an active fault. Returns false if
-/// the leader stops making progress.
+/// the leader stops making progress. A busy leader may miss a health check, so a failed check is repeated until the
+/// deadline.
 pub(super) async fn settle(
     session: &dyn Session,
     expected: &ExpectedAfterFaults,
@@ -43,7 +46,15 @@ pub(super) async fn settle(
     let noticed_us = noticed_us(limits, expected);
     let mut timeout = ProgressDeadline::new(limits.step, clock.now_us().into());
     loop {
-        let in_flight = session.in_flight().await?;
+        let is_last_poll = Micros::from(clock.now_us()) > timeout.deadline_us.max(noticed_us);
+        let in_flight = match session.in_flight().await {
+            Ok(in_flight) => in_flight,
+            Err(error) if is_last_poll || error.is_lasting || session.failure().is_some() => return Err(error),
+            Err(_) => {
+                clock.sleep(RETRY).await;
+                continue;
+            }
+        };
         progress.settling(in_flight.copies);
         let unreachable = in_flight.unreachable;
         let now_us = Micros::from(clock.now_us());
@@ -207,7 +218,7 @@ mod tests {
         assert!(!timeout.keep_waiting(10, named(&[]), Micros::new(now_us + 15_000_000)));
     }
 
-    /// A system whose follower receives one key per `every`.
+    /// A system whose follower receives one key per `every`, and whose health checks fail until the first key arrives.
     struct Slow {
         clock: Clock,
         keys: u64,
@@ -239,7 +250,9 @@ mod tests {
         }
 
         fn in_flight(&self) -> BoxFuture<'_, Result<PendingCopies, SessionError>> {
-            std::future::ready(Ok(PendingCopies { copies: 0, unreachable: BTreeSet::new() })).boxed()
+            let is_stalled = Duration::from_micros(self.clock.now_us()) < self.every;
+            let error = SessionError::new(NodeId::Leader, "GET /health", "timed out");
+            std::future::ready(if is_stalled { Err(error) } else { Ok(PendingCopies::default()) }).boxed()
         }
 
         fn settle_limits(&self) -> SettleLimits {
@@ -265,6 +278,16 @@ mod tests {
         );
         let settled = settle_quietly(&session, &nodes, quiet, &leftovers, &clock, &Unwatched).await.unwrap();
         (settled, clock.now_us() / 1_000_000)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn failed_health_checks_are_repeated_until_the_deadline() {
+        for (stall_s, expected, waited_s) in [(4, Some(true), 4), (60, None, 5)] {
+            let clock = Clock::at_zero();
+            let session = Slow { clock, keys: 1, every: Duration::from_secs(stall_s), loses_one: false };
+            let settled = settle(&session, &ExpectedAfterFaults::default(), &clock, &Unwatched).await;
+            assert_eq!((settled.ok(), clock.now_us() / 1_000_000), (expected, waited_s));
+        }
     }
 
     #[tokio::test(start_paused = true)]
