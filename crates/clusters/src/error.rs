@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use labctl_core::input::truncated;
 use labctl_core::programs::NoProgram;
 
 /// A failure to start, inspect or stop a cluster.
@@ -73,8 +74,9 @@ pub enum ClusterError {
     Interrupted,
 }
 
-/// The number of log lines included in an error.
-const LOG_LINES: usize = 8;
+/// The number of log lines included in an error. Node.js prints ten stack frames after an exception's message.
+const LOG_LINES: usize = 15;
+const MAX_LINE_CHARS: usize = 200;
 
 impl ClusterError {
     /// An error from creating a file or directory in the temporary directory.
@@ -99,7 +101,8 @@ const NO_OUTPUT: &[u8] = b"(no output; many programs buffer their output unless 
 pub(super) fn last_lines(log: &[u8]) -> String {
     let text = String::from_utf8_lossy(log);
     let lines: Vec<&str> = text.lines().collect();
-    lines[lines.len().saturating_sub(LOG_LINES)..].join("\n")
+    let last = lines[lines.len().saturating_sub(LOG_LINES)..].iter();
+    last.map(|line| truncated(line, MAX_LINE_CHARS)).collect::<Vec<_>>().join("\n")
 }
 
 /// Puts each non-blank line on a new, indented line.

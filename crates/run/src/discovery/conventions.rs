@@ -41,9 +41,10 @@ pub(super) const WRITE_FORMS: &[(&str, &[&str])] = &[
     ("/NAME?key={key}&value={value}", &[]),
     ("/NAME/{key}?value={value}", &[]),
     ("/NAME/{key}/{value}", &[]),
+    ("/{key}/{value}", &[]),
 ];
 pub(super) const READ_NAMES: &[&str] = &["kv", "get", "read", "keys", "key", "store", "data", "value"];
-pub(super) const READ_FORMS: &[&str] = &["/NAME/{key}", "/NAME?key={key}"];
+pub(super) const READ_FORMS: &[&str] = &["/NAME/{key}", "/NAME?key={key}", "/{key}"];
 pub(super) const DUMP_PATHS: &[&str] = &[
     "/debug/store",
     "/dump",

@@ -50,6 +50,9 @@ pub const NAME: &str = "mine";
 /// The longest delay in the assignment.
 const MAX_DELAY_MS: f64 = 1_000.0;
 
+const UNREADABLE_FOLLOWERS: &str = "followers: they acknowledge writes, but none returns a written value; serve a read or \
+    a dump on every node, or name the request with `labctl init --dump 'GET /PATH'`";
+
 /// A mapping that was found by experiment.
 #[derive(Debug, Clone)]
 pub struct Discovered {
@@ -207,7 +210,7 @@ impl Discovery<'_> {
         experiment: &Experiment,
     ) -> anyhow::Result<(Trial, Http)> {
         let trial = Trial::start_with(backend, name, experiment, |cluster| cluster.copy_mounts(), self.cancel).await?;
-        let http = Http::new(&trial.endpoints, experiment.quorums.first().map_or(1, |quorum| quorum.get()))?;
+        let http = Http::new(&trial, experiment.quorums.first().map_or(1, |quorum| quorum.get()))?;
         Ok((trial, http))
     }
 
@@ -219,7 +222,15 @@ impl Discovery<'_> {
 
         let (trial, http) = self.start(backend, &draft.name, &first).await?;
         let observe = async {
-            let requests = Search { http: &http, hints, writes }.run().await.map_err(|error| error.after(&summary))?;
+            let requests = match (Search { http: &http, hints, writes }).run().await {
+                Ok(requests) => requests,
+                Err(mut error) => {
+                    if let Some(node) = http.client.failing_node() {
+                        error.found.extend(trial.cluster.end_of_log(node).await);
+                    }
+                    return Err(error.after(&summary).into());
+                }
+            };
             let outcomes = Mutex::new(Outcomes::new(&requests.responses));
             let learner = Learner { http: &http, requests: &requests, outcomes: &outcomes };
             let small = at_small_quorum(&trial, &learner, writes).await?;
@@ -238,6 +249,9 @@ impl Discovery<'_> {
         let mut warnings: Vec<String> =
             unconfirmed.map(|effect| format!("{}: {}", effect.subject.name(), effect.evidence)).collect();
         warnings.extend((!sets_delay).then(|| "delay: no variables set the minimum and maximum delay".to_owned()));
+        if effects.replicates_at.is_none() && effects.verdict(Subject::Quorum) == Some(Verdict::Confirmed) {
+            warnings.push(UNREADABLE_FOLLOWERS.to_owned());
+        }
         let description = Description { paths: Some(api), ..draft };
         let (text, config, experiment) = self.configure(&description)?;
         Ok(Discovered { config, text, description, summary, warnings, effects, experiment })

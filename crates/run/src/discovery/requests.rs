@@ -10,10 +10,11 @@ use super::conventions::{DUMP_PATHS, PREFIXES, READ_FORMS, READ_NAMES, WRITE_FOR
 use super::error::Incomplete;
 use super::filters::{contains, dump_entries, read_value};
 use super::hints::Hints;
-use super::http::{Http, NoResponse, Response};
+use super::http::{Http, Response};
 use crate::mapping::{Dump, Read, RequestText};
 use crate::probe::writes::Writes;
 use crate::systems::PlannedWrite;
+use crate::systems::http::NoResponse;
 use labctl_core::model::NodeId;
 
 /// The time after which the search gives up, so that nodes that accept every request slowly cannot stall it.
@@ -32,9 +33,11 @@ pub(super) struct Requests {
     pub(super) responses: Vec<Response>,
 }
 
-/// Expands `NAME` in each form, once per prefix.
+/// The paths of one form, with each of `names` in place of `NAME`.
 fn paths(form: &str, names: &[&str], prefix: &str) -> Vec<String> {
-    names.iter().map(|name| format!("{prefix}{}", form.replace("NAME", name))).collect()
+    let mut paths: Vec<String> = names.iter().map(|name| format!("{prefix}{}", form.replace("NAME", name))).collect();
+    paths.dedup();
+    paths
 }
 
 fn write_candidates() -> Vec<RequestText> {
@@ -83,7 +86,13 @@ impl Search<'_> {
     pub(super) async fn run(&self) -> Result<Requests, Incomplete> {
         let mut notes = Notes::default();
         let found = tokio::time::timeout_at(Instant::now() + SEARCH_LIMIT, self.find_write(&mut notes)).await;
-        let Ok(Some((request, write, first, leader))) = found else { return Err(notes.into_error()) };
+        let Ok(Some((request, write, first, leader))) = found else {
+            if let Some((request, _)) = &notes.failed {
+                // Another write puts the cause of the failure at the end of the leader's log.
+                let _ = self.http.write(request, &self.writes.next()).await;
+            }
+            return Err(notes.into_error());
+        };
         let follower = self.retrieve_from_follower(&write).await;
         // Some APIs return 201 for a new key and 200 for an update.
         let update = self.http.write(&request, &PlannedWrite { key: write.key, ..self.writes.next() }).await;
@@ -97,12 +106,13 @@ impl Search<'_> {
         for request in candidates {
             let write = self.writes.next();
             let response = self.http.write(&request, &write).await;
+            let is_server_failure = self.http.client.failing_node().is_some();
             // A leader that misses its quorum has usually stored the value, so a server error is still a candidate.
             let may_be_stored = match &response {
-                Ok(response) => response.is_success() || response.status >= 500 && response.status != 501,
-                Err(error) => *error == NoResponse::Timeout,
+                Ok(response) => response.is_success() || is_server_failure,
+                Err(error) => matches!(error, NoResponse::Timeout(_) | NoResponse::Incomplete(_)),
             };
-            notes.add_write(&request, &response);
+            notes.add_write(&request, &response, is_server_failure);
             if !may_be_stored {
                 continue;
             }
@@ -120,7 +130,7 @@ impl Search<'_> {
     async fn retrieve_from_follower(&self, write: &PlannedWrite) -> Retrieved {
         for wait in [Duration::ZERO, REPLICATION_WAIT] {
             sleep(wait).await;
-            for node in self.http.followers() {
+            for node in NodeId::followers(self.http.followers) {
                 let retrieved = self.retrieve(node, write).await;
                 if !retrieved.is_empty() {
                     return retrieved;
@@ -132,19 +142,28 @@ impl Search<'_> {
 
     async fn retrieve(&self, node: NodeId, write: &PlannedWrite) -> Retrieved {
         let mut found = Retrieved::default();
-        let reads = self.hints.read.clone().map_or_else(|| get(READ_FORMS, READ_NAMES), Vec::from_iter);
-        for request in reads {
-            let Some(response) = self.response_with_value(node, &request, write).await else { continue };
-            match self.as_read(node, &request, write, &response).await {
-                Some(read) => found.reads.push(read),
-                None => drop(found.unparsed.get_or_insert(format!("{} -> {response}", request.line))),
-            }
-        }
-        let (dumps, given) = match &self.hints.dump {
+        let (mut dumps, given) = match &self.hints.dump {
             Some(Dump::Request(request, entries)) => (vec![request.clone()], Some(entries)),
             Some(_) => (Vec::new(), None),
             None => (get(DUMP_PATHS, &[""]), None),
         };
+        let reads = self.hints.read.clone().map_or_else(|| get(READ_FORMS, READ_NAMES), Vec::from_iter);
+        for request in reads {
+            let Some(response) = self.response_with_value(node, &request, write).await else { continue };
+            let missing = self.http.read(node, &request, &self.writes.next()).await.ok();
+            if missing.as_ref().is_some_and(|missing| contains(&missing.body, &write.value)) {
+                // The request ignores the key, so it may be a dump.
+                if self.hints.dump.is_none() {
+                    let line = request.line.replace("?key={key}", "").replace("{key}", "all");
+                    dumps.push(RequestText { line, json: None });
+                }
+                continue;
+            }
+            match self.as_read(&request, write, &response, missing) {
+                Some(read) => found.reads.push(read),
+                None => drop(found.unparsed.get_or_insert(format!("{} -> {response}", request.line))),
+            }
+        }
         for request in dumps {
             let Some(response) = self.response_with_value(node, &request, write).await else { continue };
             match given.cloned().or_else(|| dump_entries(&response.body, write.key.as_str(), &write.value)) {
@@ -161,18 +180,13 @@ impl Search<'_> {
     }
 
     /// Derives the rules of a read from its responses for a present and a missing key.
-    async fn as_read(
+    fn as_read(
         &self,
-        node: NodeId,
         request: &RequestText,
         write: &PlannedWrite,
         found: &Response,
+        missing: Option<Response>,
     ) -> Option<Read> {
-        let missing = self.http.read(node, request, &self.writes.next()).await.ok();
-        if missing.as_ref().is_some_and(|missing| contains(&missing.body, &write.value)) {
-            // The request ignores the key, so it is a dump.
-            return None;
-        }
         let body = missing.as_ref().filter(|missing| missing.status == 200).map(|missing| &missing.body);
         let value =
             self.hints.value.clone().or_else(|| read_value(&found.body, write.key.as_str(), &write.value, body));
@@ -181,8 +195,8 @@ impl Search<'_> {
     }
 }
 
-/// Prefers requests that the leader and the followers both serve. If no follower returned the value, replication is
-/// broken, which is for the conformance checks to report.
+/// Prefers requests that the leader and the followers both serve. If no follower returned the value, the conformance
+/// checks find out why.
 fn choose(leader: Retrieved, follower: Retrieved) -> (Option<Read>, Dump) {
     let is_shared = |read: &&Read| follower.is_empty() || follower.reads.iter().any(|its| its.request == read.request);
     let read = leader.reads.iter().find(is_shared).cloned();
@@ -206,35 +220,47 @@ struct Notes {
     /// The first write that was accepted, and the first that reached an endpoint but was rejected.
     accepted: Option<String>,
     rejected: Option<String>,
+    /// The first write that ended in a server error or a broken connection, and its description.
+    failed: Option<(RequestText, String)>,
     /// A write whose value was returned in an unknown form, and that response.
     unparsed: Option<(String, String)>,
 }
 
 impl Notes {
-    fn add_write(&mut self, request: &RequestText, response: &Result<Response, NoResponse>) {
+    fn add_write(&mut self, request: &RequestText, response: &Result<Response, NoResponse>, is_server_failure: bool) {
         self.tried += 1;
-        let (slot, text) = match response {
+        let text = match response {
             Ok(Response { status: 404 | 405 | 501, .. }) => return,
-            Ok(response) if response.is_success() => (&mut self.accepted, response.to_string()),
-            Ok(response) => (&mut self.rejected, response.to_string()),
-            Err(error) => (&mut self.rejected, error.to_string()),
+            Ok(response) => format!("{} -> {response}", request.line),
+            Err(error) => format!("{} -> {error}", request.line),
         };
-        slot.get_or_insert(format!("{} -> {text}", request.line));
+        if is_server_failure {
+            self.failed.get_or_insert((request.clone(), text));
+        } else if response.as_ref().is_ok_and(Response::is_success) {
+            self.accepted.get_or_insert(text);
+        } else {
+            self.rejected.get_or_insert(text);
+        }
     }
 
     fn into_error(self) -> Incomplete {
         if let Some((write, read)) = self.unparsed {
-            let missing = "cannot extract the value from the response to a read, because it is not a JSON string";
+            let missing = "cannot extract the value from the response to a read";
             let flags = r#"--value FILTER`, where FILTER is a jq filter such as `.[rindex(" ") + 1:]"#;
             return Incomplete::needs(missing, flags)
                 .after(&[format!("write     {write}"), format!("read      {read}")]);
         }
-        let (missing, seen) = match self.accepted {
-            Some(accepted) => ("cannot find a request that returns a written value".to_owned(), Some(accepted)),
-            None => {
-                (format!("cannot find the write request; the leader accepted none of {}", self.tried), self.rejected)
+        let no_write = format!("cannot find the write request; the leader accepted none of {}", self.tried);
+        let (error, seen) = match (self.accepted, self.failed) {
+            (Some(accepted), _) => {
+                (Incomplete::needs("cannot find a request that returns a written value", FLAGS), Some(accepted))
             }
+            (None, Some((_, failed))) => {
+                let remedy = format!("fix the leader's error, or name the requests with `labctl init {FLAGS}`");
+                (Incomplete::new(no_write, remedy), Some(failed))
+            }
+            (None, None) => (Incomplete::needs(no_write, FLAGS), self.rejected),
         };
-        Incomplete::needs(missing, FLAGS).after(&Vec::from_iter(seen.map(|seen| format!("tried     {seen}"))))
+        error.after(&Vec::from_iter(seen.map(|seen| format!("tried     {seen}"))))
     }
 }

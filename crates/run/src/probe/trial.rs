@@ -18,7 +18,7 @@ pub struct Trial {
     pub clock: Clock,
     pub(crate) endpoints: Endpoints,
     pub(crate) followers: Followers,
-    cluster: SharedCluster,
+    pub(crate) cluster: SharedCluster,
     cancel: CancellationToken,
 }
 

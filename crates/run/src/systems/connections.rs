@@ -29,7 +29,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(20);
 ///
 /// If `idle` is zero, each request opens exactly one connection. A pooling client may open extra connections that it
 /// never uses.
-pub(crate) fn plain_client(idle: Duration) -> reqwest::Result<reqwest::Client> {
+pub(super) fn plain_client(idle: Duration) -> reqwest::Result<reqwest::Client> {
     reqwest::Client::builder()
         .no_proxy()
         .redirect(reqwest::redirect::Policy::none())

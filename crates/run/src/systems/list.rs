@@ -19,7 +19,7 @@ mod cassandra;
 #[path = "etcd/mod.rs"]
 mod etcd;
 #[path = "http/mod.rs"]
-mod http;
+pub(crate) mod http;
 #[path = "mongodb/mod.rs"]
 mod mongodb;
 #[path = "postgres/mod.rs"]

@@ -22,12 +22,12 @@ mod start;
 mod tests;
 mod traits;
 
-pub(crate) use self::connections::plain_client;
 pub use self::delays::Quiet;
 pub use self::explained::{Explained, Rule};
 pub use self::labnode::{Clock, limits, program};
 #[doc(hidden)]
 pub use self::list::fake;
+pub(crate) use self::list::http;
 pub use self::list::{KINDS, SystemError, presence_of, run_filters, system_of};
 pub use self::reads::{ReadLevels, ReadPath};
 pub use self::session::{

@@ -134,6 +134,12 @@ pub trait Session: Send + Sync {
         None
     }
 
+    /// A node whose latest request ended in a server error or a broken connection, which its log may explain.
+    #[doc(hidden)]
+    fn failing_node(&self) -> Option<NodeId> {
+        None
+    }
+
     /// Reports replication that has not yet reached the followers.
     fn in_flight(&self) -> SessionFuture<'_, PendingCopies>;
 

@@ -1,12 +1,21 @@
-//! An HTTP client that limits the duration and size of each response.
+//! The client for a user's nodes, shared by discovery, the checks and the load generator.
+//!
+//! Each request is sent once. A server may close a connection without notice, and a write that is sent on it has an
+//! unknown outcome. The client therefore opens a connection per request, unless [`HttpClient::keep_connections`] has
+//! shown that this is unnecessary.
 
-use std::sync::RwLock;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::sync::Mutex;
 use std::time::Duration;
 
+use futures_util::future::join_all;
+use hyper_util::client::legacy::connect::HttpInfo;
 use reqwest::header::{CONNECTION, HeaderName, HeaderValue, LOCATION};
 use reqwest::{Method, Url};
+use serde_json::Value;
 
+use super::filter;
 use super::request::FilledRequest;
 use crate::systems::Clock;
 use crate::systems::connections::{NodeUrls, chain, plain_client};
@@ -16,66 +25,140 @@ use labctl_core::model::{Endpoints, Micros, NodeId, ignore_poison};
 const IDLE_LIMIT: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Limits {
+pub(crate) struct Limits {
     /// The time allowed for the complete response.
-    pub(super) time: Duration,
+    pub(crate) time: Duration,
     /// The maximum body size.
-    pub(super) bytes: usize,
+    pub(crate) bytes: usize,
 }
 
 /// A complete response.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct HttpResponse {
-    pub(super) status: u16,
+pub(crate) struct HttpResponse {
+    pub(crate) status: u16,
     /// The `Location` header of a redirect.
     pub(super) location: Option<String>,
     pub(super) body: Vec<u8>,
 }
 
+impl HttpResponse {
+    /// The body as the filters see it: parsed JSON, or else a string.
+    pub(crate) fn parsed(&self) -> Value {
+        filter::json(&filter::input(&self.body))
+    }
+}
+
+/// Why no complete response arrived.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum NoResponse {
+    #[error("{0}")]
+    NotSent(String),
+    /// The connection was refused, reset or closed early.
+    #[error("{0}")]
+    Broken(String),
+    #[error("no response within {} s", .0.as_secs_f64())]
+    Timeout(Duration),
+    #[error("the response was not complete within {} s", .0.as_secs_f64())]
+    Incomplete(Duration),
+    #[error("the response is longer than {} MiB", .0 >> 20)]
+    TooLarge(usize),
+}
+
+impl From<reqwest::Error> for NoResponse {
+    fn from(mut error: reqwest::Error) -> Self {
+        // The rest of the URL may contain a long value.
+        if let Some(url) = error.url_mut() {
+            url.set_path("");
+            url.set_query(None);
+        }
+        if error.is_builder() { Self::NotSent(chain(&error)) } else { Self::Broken(chain(&error)) }
+    }
+}
+
 /// The result and timing of one request.
 #[derive(Debug)]
-pub(super) struct ExchangeResult {
-    /// The status, if the response headers arrived.
-    pub(super) status: Option<u16>,
-    /// The complete response, or the reason why no complete response arrived.
-    pub(super) response: Result<HttpResponse, String>,
+pub(crate) struct ExchangeResult {
+    pub(super) head: Option<Head>,
+    pub(crate) response: Result<HttpResponse, NoResponse>,
     /// The start and end of the request, on the session's clock.
     pub(super) sent_us: Micros,
     pub(super) ended_us: Micros,
 }
 
-/// A client for the nodes of one cluster.
+/// What is known as soon as the headers of a response have arrived.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Head {
+    status: u16,
+    /// The local address, which identifies the connection.
+    connection: Option<SocketAddr>,
+}
+
+impl ExchangeResult {
+    pub(super) fn status(&self) -> Option<u16> {
+        self.head.map(|head| head.status)
+    }
+
+    fn connection(&self) -> Option<SocketAddr> {
+        self.head?.connection
+    }
+
+    fn is_broken(&self) -> bool {
+        matches!(self.response, Err(NoResponse::Broken(_)))
+    }
+
+    /// Whether the node's log is likely to explain the result. Status 501 only rejects the method.
+    fn is_server_failure(&self) -> bool {
+        self.is_broken() || self.status().is_some_and(|status| status >= 500 && status != 501)
+    }
+}
+
+/// A client for the nodes of one cluster. It follows no redirects and uses no proxy.
 #[derive(Debug)]
-pub(super) struct HttpClient {
-    client: RwLock<reqwest::Client>,
-    /// A second client that never reuses connections.
+pub(crate) struct HttpClient {
+    /// Opens a connection per request.
     closing: reqwest::Client,
+    /// The nodes whose connections are reused.
+    pools: Mutex<BTreeMap<NodeId, reqwest::Client>>,
+    /// The nodes whose latest request ended in a server failure.
+    failing: Mutex<BTreeSet<NodeId>>,
     urls: NodeUrls,
     clock: Clock,
-    /// Whether keep-alive is disabled.
-    closes: AtomicBool,
 }
 
 impl HttpClient {
-    pub(super) fn new(endpoints: &Endpoints, clock: Clock) -> Result<Self, String> {
-        let client = |idle| plain_client(idle).map_err(|error| chain(&error));
+    pub(crate) fn new(endpoints: &Endpoints, clock: Clock) -> Result<Self, NoResponse> {
         Ok(Self {
-            client: RwLock::new(client(IDLE_LIMIT)?),
-            closing: client(Duration::ZERO)?,
+            closing: plain_client(Duration::ZERO)?,
+            pools: Mutex::default(),
+            failing: Mutex::default(),
             urls: NodeUrls::new(endpoints),
             clock,
-            closes: AtomicBool::new(false),
         })
     }
 
-    /// Sets whether each request uses a new connection.
-    pub(super) fn close_each(&self, closes: bool) {
-        self.closes.store(closes, Ordering::Relaxed);
-    }
-
-    /// Closes idle connections immediately. reqwest would take up to twice the idle timeout.
-    pub(super) fn close_idle(&self) {
-        *ignore_poison(self.client.write()) = self.closing.clone();
+    /// Opens `connections` connections to the leader with a harmless `request`. From then on, reuses the connections to
+    /// `nodes` if the leader has shown that this is safe.
+    pub(super) async fn keep_connections(
+        &self,
+        nodes: impl Iterator<Item = NodeId>,
+        connections: usize,
+        request: &FilledRequest,
+        limits: Limits,
+    ) {
+        let Ok(pool) = plain_client(IDLE_LIMIT) else { return };
+        let opened =
+            join_all((0..connections).map(|_| self.send_on(Some(&pool), NodeId::Leader, request, limits))).await;
+        if opened.iter().any(|sent| sent.response.is_err()) {
+            return;
+        }
+        // If a server handles one connection at a time, an idle connection blocks all other clients.
+        if self.send_on(None, NodeId::Leader, request, limits).await.response.is_err() {
+            return;
+        }
+        let again = self.send_on(Some(&pool), NodeId::Leader, request, limits).await.connection();
+        if again.is_some() && opened.iter().any(|sent| sent.connection() == again) {
+            ignore_poison(self.pools.lock()).extend(nodes.map(|node| (node, pool.clone())));
+        }
     }
 
     /// Updates the node addresses.
@@ -87,27 +170,54 @@ impl HttpClient {
         self.clock.now_us().into()
     }
 
-    /// Sends a request and waits for the complete response.
-    pub(super) async fn send(&self, node: NodeId, request: &FilledRequest, limits: Limits) -> ExchangeResult {
-        let mut status = None;
-        let built = self.build(node, request);
-        let sent_us = self.now();
-        let response = match built {
-            Ok(request) => match tokio::time::timeout(limits.time, self.exchange(request, limits, &mut status)).await {
-                Ok(response) => response,
-                Err(_) => {
-                    let what = if status.is_some() { "the response was not complete" } else { "no response" };
-                    Err(format!("{what} within {} s", limits.time.as_secs_f64()))
-                }
-            },
-            Err(reason) => Err(reason),
-        };
-        ExchangeResult { status, response, sent_us, ended_us: self.now() }
+    /// The first node whose latest request ended in a server failure.
+    pub(crate) fn failing_node(&self) -> Option<NodeId> {
+        ignore_poison(self.failing.lock()).first().copied()
     }
 
-    fn build(&self, node: NodeId, request: &FilledRequest) -> Result<reqwest::Request, String> {
-        let url = self.urls.url(node, &request.path);
-        let url = Url::parse(&url).map_err(|error| format!("{url}: {error}"))?;
+    /// Sends a request and waits for the complete response.
+    pub(crate) async fn send(&self, node: NodeId, request: &FilledRequest, limits: Limits) -> ExchangeResult {
+        let pool = ignore_poison(self.pools.lock()).get(&node).cloned();
+        let sent = self.send_on(pool.as_ref(), node, request, limits).await;
+        if sent.is_broken() {
+            // This node, or this kind of request, may close connections after all.
+            ignore_poison(self.pools.lock()).remove(&node);
+        }
+        let mut failing = ignore_poison(self.failing.lock());
+        if sent.is_server_failure() {
+            failing.insert(node);
+        } else {
+            failing.remove(&node);
+        }
+        sent
+    }
+
+    async fn send_on(
+        &self,
+        pool: Option<&reqwest::Client>,
+        node: NodeId,
+        request: &FilledRequest,
+        limits: Limits,
+    ) -> ExchangeResult {
+        let mut head = None;
+        let built = self.build(node, request, pool.is_some());
+        let sent_us = self.now();
+        let response = match built {
+            Ok(request) => {
+                let exchange = exchange(pool.unwrap_or(&self.closing), request, limits.bytes, &mut head);
+                match tokio::time::timeout(limits.time, exchange).await {
+                    Ok(response) => response,
+                    Err(_) if head.is_some() => Err(NoResponse::Incomplete(limits.time)),
+                    Err(_) => Err(NoResponse::Timeout(limits.time)),
+                }
+            }
+            Err(reason) => Err(NoResponse::NotSent(reason)),
+        };
+        ExchangeResult { head, response, sent_us, ended_us: self.now() }
+    }
+
+    fn build(&self, node: NodeId, request: &FilledRequest, keeps_alive: bool) -> Result<reqwest::Request, String> {
+        let url = Url::parse(&self.urls.url(node, &request.path)).map_err(|error| format!("invalid URL: {error}"))?;
         let method = Method::from_bytes(request.method.as_bytes()).map_err(|error| error.to_string())?;
         let mut built = reqwest::Request::new(method, url);
         for (name, value) in &request.headers {
@@ -115,34 +225,30 @@ impl HttpClient {
             let value = HeaderValue::from_str(value).map_err(|error| format!("header {name}: {error}"))?;
             built.headers_mut().insert(name, value);
         }
-        if self.closes.load(Ordering::Relaxed) {
+        if !keeps_alive {
             built.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         *built.body_mut() = request.body.clone().map(reqwest::Body::from);
         Ok(built)
     }
+}
 
-    async fn exchange(
-        &self,
-        request: reqwest::Request,
-        limits: Limits,
-        status: &mut Option<u16>,
-    ) -> Result<HttpResponse, String> {
-        let client = match self.closes.load(Ordering::Relaxed) {
-            true => self.closing.clone(),
-            false => ignore_poison(self.client.read()).clone(),
-        };
-        let mut response = client.execute(request).await.map_err(|error| chain(&error))?;
-        let code = response.status().as_u16();
-        *status = Some(code);
-        let location = response.headers().get(LOCATION).map(|to| String::from_utf8_lossy(to.as_bytes()).into_owned());
-        let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|error| chain(&error))? {
-            if body.len() + chunk.len() > limits.bytes {
-                return Err(format!("the response is longer than {} MiB", limits.bytes >> 20));
-            }
-            body.extend_from_slice(&chunk);
+async fn exchange(
+    client: &reqwest::Client,
+    request: reqwest::Request,
+    max_bytes: usize,
+    head: &mut Option<Head>,
+) -> Result<HttpResponse, NoResponse> {
+    let mut response = client.execute(request).await?;
+    let status = response.status().as_u16();
+    *head = Some(Head { status, connection: response.extensions().get().map(HttpInfo::local_addr) });
+    let location = response.headers().get(LOCATION).map(|to| String::from_utf8_lossy(to.as_bytes()).into_owned());
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await? {
+        if body.len() + chunk.len() > max_bytes {
+            return Err(NoResponse::TooLarge(max_bytes));
         }
-        Ok(HttpResponse { status: code, location, body })
+        body.extend_from_slice(&chunk);
     }
+    Ok(HttpResponse { status, location, body })
 }

@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use crate::systems::start::read_text;
 use labctl_core::config::{Fields, Problems};
+use labctl_core::input::truncated;
 
 /// Bounds the nesting depth, because filters are compiled and run on a fixed-size stack.
 const MAX_FILTER_BYTES: usize = 4_096;
@@ -206,7 +207,7 @@ impl Evaluator {
 }
 
 /// Parses a body as JSON. Any other body becomes a string, without its trailing line break.
-fn input(body: &[u8]) -> Val {
+pub(super) fn input(body: &[u8]) -> Val {
     serde_json::from_slice(body).unwrap_or_else(|_| {
         let text = String::from_utf8_lossy(body);
         Val::from(text.trim_end_matches(['\r', '\n']).to_owned())
@@ -214,7 +215,7 @@ fn input(body: &[u8]) -> Val {
 }
 
 /// Converts a jq value to JSON. NaN and infinities become null.
-fn json(value: &Val) -> Value {
+pub(super) fn json(value: &Val) -> Value {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     match value {
         Val::Null => Value::Null,
@@ -234,10 +235,8 @@ fn json(value: &Val) -> Value {
 }
 
 /// Truncates text to one short line for a message.
-pub(super) fn shortened(text: &str) -> String {
-    let mut rest = text.trim_end().chars();
-    let start: String = rest.by_ref().take(MAX_SHOWN).map(|c| if c.is_control() { ' ' } else { c }).collect();
-    if rest.next().is_some() { format!("{start}...") } else { start }
+pub(crate) fn shortened(text: &str) -> String {
+    truncated(text.trim_end(), MAX_SHOWN).replace(char::is_control, " ")
 }
 
 /// Runs filters in this process, without resource limits.

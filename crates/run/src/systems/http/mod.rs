@@ -2,6 +2,8 @@
 //! to interpret their responses.
 
 mod client;
+#[cfg(test)]
+mod client_tests;
 mod filter;
 mod filter_process;
 mod judge;
@@ -15,8 +17,12 @@ mod tests;
 
 use std::sync::Arc;
 
+pub(crate) use self::client::{HttpClient, Limits, NoResponse};
+pub(crate) use self::filter::shortened;
 pub use self::filter_process::run_worker;
+pub(crate) use self::request::{Exchange, RequestValues};
 use self::send::HttpSession;
+pub(crate) use self::send::SMALL;
 use self::settings::{HttpSettings, Preset, State};
 use self::table::{FOLLOWERS, read_table};
 use crate::systems::Clock;

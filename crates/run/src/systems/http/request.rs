@@ -11,6 +11,7 @@ use toml::Spanned;
 use toml::de::DeValue;
 
 use crate::systems::connections::url_encoded;
+use crate::systems::session::PlannedWrite;
 use crate::systems::start::{Template, read_text};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Fields, Problems, Setting as _};
@@ -31,7 +32,7 @@ ranged_integer!(
 
 /// The values of the placeholders in one request.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct RequestValues<'a> {
+pub(crate) struct RequestValues<'a> {
     pub(super) key: &'a str,
     pub(super) value: &'a str,
     /// The write's number in the plan.
@@ -40,7 +41,11 @@ pub(super) struct RequestValues<'a> {
     pub(super) quorum: u32,
 }
 
-impl RequestValues<'_> {
+impl<'a> RequestValues<'a> {
+    pub(crate) fn of(write: &'a PlannedWrite, quorum: u32) -> Self {
+        Self { key: &write.key, value: &write.value, write: write.id.get(), quorum }
+    }
+
     /// The value of a placeholder, or an empty string if it is unknown.
     fn get(&self, placeholder: &str) -> String {
         match placeholder {
@@ -82,7 +87,7 @@ fn number_named(text: &str) -> Option<&str> {
 
 /// A request template and the statuses that count as success.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(super) struct Exchange {
+pub(crate) struct Exchange {
     /// Method, path and query.
     pub(super) request: RequestLine,
     /// Additional headers.
@@ -96,7 +101,7 @@ pub(super) struct Exchange {
 
 /// A request whose placeholders are filled in.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct FilledRequest {
+pub(crate) struct FilledRequest {
     pub(super) method: String,
     /// The percent-encoded path and query.
     pub(super) path: String,
@@ -112,14 +117,19 @@ impl fmt::Display for FilledRequest {
 }
 
 impl Exchange {
+    /// A request with an optional JSON body, for which only status 200 is a success.
+    pub(crate) fn new(request: &str, json: Option<Value>) -> Result<Self, String> {
+        let request = RequestLine::try_from(request.to_owned())?;
+        Ok(Self { request, headers: BTreeMap::new(), body: json.map(Body::Json), status: vec![Status::constant(200)] })
+    }
+
     /// Creates a built-in request.
     ///
     /// # Panics
     /// Panics if the request line is invalid.
     #[expect(clippy::expect_used, reason = "an invalid built-in request is a programming error")]
-    pub(super) fn constant(request: &str, body: Option<Body>) -> Self {
-        let request = RequestLine::try_from(request.to_owned()).expect("the request of a preset");
-        Self { request, headers: BTreeMap::new(), body, status: vec![Status::constant(200)] }
+    pub(super) fn constant(request: &str, json: Option<Value>) -> Self {
+        Self::new(request, json).expect("the request of a preset")
     }
 
     /// Reads a table's request. If neither the table nor the preset defines a request, returns `None` and leaves the
@@ -152,7 +162,7 @@ impl Exchange {
     }
 
     /// The request with its placeholders filled in.
-    pub(super) fn fill(&self, values: &RequestValues<'_>) -> FilledRequest {
+    pub(crate) fn fill(&self, values: &RequestValues<'_>) -> FilledRequest {
         let mut headers: Vec<(String, String)> =
             self.headers.iter().map(|(name, value)| (name.clone(), values.fill(value))).collect();
         let body = self.body.as_ref().map(|body| body.fill(values));

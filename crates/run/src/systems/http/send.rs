@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
-use super::client::{ExchangeResult, HttpClient, HttpResponse, Limits};
+use super::client::{ExchangeResult, HttpClient, HttpResponse, Limits, NoResponse};
 use super::filter::{Filter, Outputs, Take, shortened};
 use super::filter_process::FilterPool;
 use super::judge::{self, Entries, Judged};
@@ -14,13 +14,13 @@ use crate::systems::Clock;
 use crate::systems::delays::Quiet;
 use crate::systems::explained::{Explained, Rule};
 use crate::systems::session::{Found, PlannedWrite, SessionError, WriteAnswer};
-use labctl_core::config::{Experiment, Secrets, SystemSettings};
+use labctl_core::config::{Experiment, SystemSettings};
 use labctl_core::input::is_secret_name;
 use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, WriteOutcome, ignore_poison};
 
 /// The limits for reads and preparation requests.
-const SMALL: Limits = Limits { time: Duration::from_secs(5), bytes: MAX_RESPONSE_BYTES };
-pub(super) const READY: Limits = Limits { time: Duration::from_secs(2), bytes: MAX_RESPONSE_BYTES };
+pub(crate) const SMALL: Limits = Limits { time: Duration::from_secs(5), bytes: MAX_RESPONSE_BYTES };
+const READY: Limits = Limits { time: Duration::from_secs(2), bytes: MAX_RESPONSE_BYTES };
 const DUMP: Limits = Limits { time: Duration::from_secs(60), bytes: 32 << 20 };
 /// The maximum size of any response other than a dump.
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
@@ -34,8 +34,6 @@ pub(super) struct HttpSession {
     pub(super) settings: HttpSettings,
     /// Provides the file location of each rule.
     table: SystemSettings,
-    /// A node may repeat a credential in its response, and the HTTP library quotes the URL in its errors.
-    secrets: Secrets,
     filters: FilterPool,
     pub(super) followers: Followers,
     /// The quorum that the system is configured with: W, or W + 1 if the system counts the leader.
@@ -52,7 +50,7 @@ pub(super) struct HttpSession {
 /// A completed request with its rule results and interpretation.
 pub(super) struct Done<T> {
     pub(super) explained: Explained,
-    pub(super) sent: ExchangeResult,
+    sent: ExchangeResult,
     result: Result<T, String>,
 }
 
@@ -74,10 +72,9 @@ impl HttpSession {
         let labctl = std::env::current_exe();
         let labctl = labctl.map_err(|error| setup_error(format!("cannot locate the labctl executable: {error}")))?;
         Ok(Self {
-            client: HttpClient::new(endpoints, clock).map_err(setup_error)?,
+            client: HttpClient::new(endpoints, clock).map_err(|error| setup_error(error.to_string()))?,
             settings: settings.clone(),
             table: experiment.system.settings.clone(),
-            secrets: experiment.system.settings.secrets(),
             filters: FilterPool::new(labctl),
             followers: experiment.followers,
             quorum: quorum.as_counted(settings.counts_leader),
@@ -103,16 +100,16 @@ impl HttpSession {
         judge: impl FnOnce(&HttpResponse, Vec<Outputs>) -> Judged<Result<T, String>>,
         describe: impl FnOnce(&T) -> String,
     ) -> Done<T> {
-        let mut sent = match self.broken.get() {
+        let sent = match self.broken.get() {
             Some(broken) => {
                 let now = self.client.now();
-                ExchangeResult { status: None, response: Err(broken.reason.clone()), sent_us: now, ended_us: now }
+                let response = Err(NoResponse::NotSent(broken.reason.clone()));
+                ExchangeResult { head: None, response, sent_us: now, ended_us: now }
             }
             None => self.client.send(node, &request, limits).await,
         };
-        let request = self.redact(request, &mut sent);
         let (rules, result) = match &sent.response {
-            Err(reason) => (Vec::new(), Err(reason.clone())),
+            Err(reason) => (Vec::new(), Err(reason.to_string())),
             Ok(response) => {
                 match self.filters.run(filters.iter().map(|(_, filter)| *filter), take, &response.body).await {
                     Ok(outputs) => {
@@ -129,24 +126,6 @@ impl HttpSession {
         };
         let description = result.as_ref().map(describe).map_err(Clone::clone);
         Done { explained: explained(node, request, &sent, rules, description), sent, result }
-    }
-
-    /// Removes credentials from a completed exchange, before any message can quote or truncate them.
-    fn redact(&self, mut request: FilledRequest, sent: &mut ExchangeResult) -> FilledRequest {
-        if !self.secrets.is_empty() {
-            match &mut sent.response {
-                Ok(response) => response.body = self.secrets.redact_bytes(&response.body),
-                Err(reason) => *reason = self.secrets.redact(reason),
-            }
-            let headers = request.headers.iter_mut().map(|(_, value)| value);
-            for text in headers.chain([&mut request.path]).chain(&mut request.body) {
-                *text = self.secrets.redact(text);
-            }
-        }
-        for (_, value) in request.headers.iter_mut().filter(|(name, _)| is_secret_name(name)) {
-            "***".clone_into(value);
-        }
-        request
     }
 
     /// Sends a request and checks only its status. `key` is the configuration key of the successful statuses.
@@ -190,7 +169,7 @@ impl HttpSession {
     pub(super) async fn send_write(&self, node: NodeId, write: &PlannedWrite) -> (WriteAnswer, Explained) {
         let rules = &self.settings.write;
         ignore_poison(self.keys.lock()).insert(write.key.to_string());
-        let values = RequestValues { key: &write.key, value: &write.value, write: write.id.get(), ..self.values() };
+        let values = RequestValues::of(write, self.quorum);
         let limits = Limits { time: self.write_limit + RESPONSE_MARGIN, bytes: MAX_RESPONSE_BYTES };
         let judge = |response: &HttpResponse, outputs: Vec<Outputs>| {
             let Judged { rules, mut result } = rules.judge(response, outputs);
@@ -208,7 +187,8 @@ impl HttpSession {
         let filters = (rules.filters(), Take::First);
         let done = self.exchange(node, rules.exchange.fill(&values), limits, filters, judge, describe).await;
         let response = done.result.unwrap_or_else(WriteAnswer::none);
-        let response = WriteAnswer { http_status: done.sent.status, answered_us: Some(done.sent.ended_us), ..response };
+        let response =
+            WriteAnswer { http_status: done.sent.status(), answered_us: Some(done.sent.ended_us), ..response };
         (response, done.explained)
     }
 
@@ -249,10 +229,20 @@ impl HttpSession {
         }
     }
 
+    fn ready_exchange(&self) -> Exchange {
+        let ready = self.settings.ready.clone();
+        ready.unwrap_or_else(|| Exchange { status: Vec::new(), ..Exchange::constant("GET /", None) })
+    }
+
     pub(super) async fn send_ready(&self, node: NodeId) -> Done<()> {
-        let any = Exchange { status: Vec::new(), ..Exchange::constant("GET /", None) };
-        let exchange = self.settings.ready.as_ref().unwrap_or(&any);
-        self.exchange_status(node, exchange, READY, "ready.status", "the node is ready").await
+        self.exchange_status(node, &self.ready_exchange(), READY, "ready.status", "the node is ready").await
+    }
+
+    /// Opens connections to the leader in advance, if it keeps them open.
+    pub(super) async fn open_connections(&self, connections: usize) -> Result<(), SessionError> {
+        let request = self.ready_exchange().fill(&self.values());
+        self.client.keep_connections(NodeId::all(self.followers), connections, &request, READY).await;
+        self.send_ready(NodeId::Leader).await.into_result()
     }
 
     /// Sends a preparation request to each of `nodes` that is configured to receive it.
@@ -276,7 +266,7 @@ fn failed(rules: &[Rule]) -> Option<&'static str> {
 
 fn explained(
     node: NodeId,
-    request: FilledRequest,
+    mut request: FilledRequest,
     sent: &ExchangeResult,
     rules: Vec<Rule>,
     result: Result<String, String>,
@@ -284,12 +274,16 @@ fn explained(
     let body = sent.response.as_ref().map(|response| response.body.as_slice()).unwrap_or_default();
     // This prefix is longer than anything that `shortened` keeps.
     let start = String::from_utf8_lossy(body.get(..4_096).unwrap_or(body));
+    // Output is searched only for distinctive values, and a header's value may be short.
+    for (_, value) in request.headers.iter_mut().filter(|(name, _)| is_secret_name(name)) {
+        "***".clone_into(value);
+    }
     Explained {
         node,
         request: request.to_string(),
         headers: request.headers,
         body: request.body,
-        status: sent.status,
+        status: sent.status(),
         answer: shortened(&start),
         answer_bytes: body.len(),
         latency_us: sent.ended_us.since(sent.sent_us),

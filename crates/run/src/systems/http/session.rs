@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 
 use super::judge::Entries;
 use super::request::Exchange;
-use super::send::{Done, HttpSession, READY};
+use super::send::HttpSession;
 use super::settings::{DumpOf, DumpRules, ReadRules};
 use crate::systems::delays::Quiet;
 use crate::systems::explained::Explained;
@@ -16,7 +16,7 @@ use crate::systems::session::{
     Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
     store_dump,
 };
-use labctl_core::model::{Endpoints, NodeId, StoreDump, TimeSpan, WriteOutcome, ignore_poison};
+use labctl_core::model::{Endpoints, NodeId, StoreDump, WriteOutcome, ignore_poison};
 
 const CONCURRENT_READS: usize = 8;
 
@@ -63,26 +63,6 @@ impl HttpSession {
             Some(set) => self.send_preparation(set, "set_quorum.status", nodes).await,
             None => Ok(()),
         }
-    }
-
-    /// Opens connections to the leader, then tries one more connection while the others are idle.
-    ///
-    /// This detects servers that handle one connection at a time. An idle keep-alive connection would block all other
-    /// clients of such a server, including replication, so keep-alive is disabled for it.
-    async fn open_connections(&self, connections: usize) -> Result<(), SessionError> {
-        let all = || join_all((0..connections).map(|_| self.send_ready(NodeId::Leader)));
-        let had_to_wait = |done: &Done<()>| {
-            done.sent.status.is_none() && done.sent.ended_us.since(done.sent.sent_us) >= TimeSpan::from(READY.time)
-        };
-        let mut answers = all().await;
-        self.client.close_each(true);
-        if answers.iter().any(had_to_wait) || had_to_wait(&self.send_ready(NodeId::Leader).await) {
-            self.client.close_idle();
-            answers = all().await;
-        } else {
-            self.client.close_each(false);
-        }
-        answers.into_iter().try_for_each(Done::into_result)
     }
 
     async fn explain_step(&self, step: ProbeStep<'_>) -> Option<Explained> {
@@ -160,6 +140,10 @@ impl Session for HttpSession {
 
     fn failure(&self) -> Option<SessionError> {
         self.broken.get().cloned()
+    }
+
+    fn failing_node(&self) -> Option<NodeId> {
+        self.client.failing_node()
     }
 
     fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::filter::Filter;
-use super::request::{Body, COMMON_PLACEHOLDERS, Exchange, REQUEST, Status};
+use super::request::{COMMON_PLACEHOLDERS, Exchange, REQUEST, Status};
 use super::settings::{
     DumpBy, DumpOf, DumpRules, HttpSettings, Preparation, Preset, ReadRules, Receivers, State, WriteRules,
 };
@@ -51,7 +51,7 @@ impl PresetDefaults {
     }
 
     fn lab() -> Self {
-        let mut write = Exchange::constant("PUT /kv/{key}", Some(Body::Json(json!({ "value": "{value}" }))));
+        let mut write = Exchange::constant("PUT /kv/{key}", Some(json!({ "value": "{value}" })));
         // A node can seed its delays with this ID to draw the same delays as labnode.
         write.headers = BTreeMap::from([("x-write-id".to_owned(), Template::constant("{write}"))]);
         Self {
