@@ -1,6 +1,7 @@
 """A node with an unusual API and delays in seconds. It reports a missed quorum only in the body, and logs to its directory.
 
-FAULT selects a deviation: `own-names` ignores the variables, `counts-itself` needs one follower fewer, and `prose` answers reads in words.
+FAULT selects a deviation: `own-names` ignores the variables, `counts-itself` needs one follower fewer, `prose` answers reads in words,
+`raises` fails every write, and with `leader-dump` the only read is a dump on the leader.
 """
 
 import json
@@ -56,11 +57,13 @@ class Node(BaseHTTPRequestHandler):
         if self.path != "/api/set":
             return self.respond(404, {})
         write = json.loads(body)
-        store[write["key"]] = write["value"]
+        store[write["name" if FAULT == "raises" else "key"]] = write["value"]
         return self.respond(200, {"result": {"status": "stored" if replicate(body) else "partial"}})
 
     def do_GET(self) -> None:
         url = urllib.parse.urlsplit(self.path)
+        if FAULT == "leader-dump":
+            return self.respond(200, dict(store)) if FOLLOWERS and url.path == "/api/get" else self.respond(404, {})
         if url.path == "/api/get":
             value = store.get(url.query.removeprefix("key="), "")
             return self.respond(200, f"The value is {value}" if FAULT == "prose" else {"data": {"value": value}})

@@ -283,7 +283,7 @@ fn endless_or_oversized_response_is_abandoned() {
 #[ignore = "needs python"]
 fn unruly_node_is_measured_and_cleaned_up() {
     require::python();
-    for mode in ["slow", "noisy", "stubborn", "forks"] {
+    for mode in ["slow", "noisy", "stubborn", "forks", "closes"] {
         let (lab, ended) = run_misbehaving(mode);
         assert_eq!(ended.code, Some(0), "{mode}: {}", ended.stderr);
         assert_eq!(column(&lab.read("data/W1/writes.csv"), "outcome"), vec!["ok"; 100], "{mode}");

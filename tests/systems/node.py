@@ -43,6 +43,10 @@ class Node(BaseHTTPRequestHandler):
             self.send_header(name, value)
         self.end_headers()
         self.wfile.write(body)
+        if bad == "closes":
+            self.wfile.flush()
+            time.sleep(0.005)
+            self.close_connection = True
 
     def misbehaves(self, is_write):
         if bad == "gate" and is_write and state["writes"] > 5:
@@ -72,6 +76,14 @@ class Node(BaseHTTPRequestHandler):
                 self.close_connection = True
         elif bad == "broken" and is_write:
             self.close_connection = True
+        elif bad.startswith("raises") and is_write:
+            error = f"{os.environ['API_TOKEN']} {'x' * 5000}"
+            if bad == "raises-unhandled":
+                raise TypeError(error)
+            print("TypeError:", error, flush=True)
+            self.answer(500, b"Internal Server Error")
+        elif bad == "short-urls" and len(self.requestline) > 4094:
+            self.answer(414, b"")
         elif bad == "large" and self.path == "/debug/store":
             self.answer(200, b'{"store":{"k0":"' + b"x" * 100_000_000 + b'"}}')
         elif bad == "refuses" and is_write:
@@ -114,7 +126,7 @@ class Node(BaseHTTPRequestHandler):
         value = json.loads(self.rfile.read(int(self.headers["content-length"])))["value"]
         state["writes"] += 1
         if not self.misbehaves(True):
-            self.write(self.path.removeprefix("/kv/"), value, state["quorum"])
+            self.write(self.path.removeprefix("/kv/").split("?")[0], value, state["quorum"])
 
     def write(self, key, value, quorum):
         with lock:

@@ -42,6 +42,8 @@ pub struct Candidate {
     pub(crate) obstacle: Option<Finding>,
     /// The ways in which the submission's configuration differs from the assignment.
     pub(crate) notes: Vec<String>,
+    /// Whether labctl found the mapping by itself.
+    pub(crate) is_discovered: bool,
 }
 
 impl Assignment<'_> {
@@ -98,6 +100,7 @@ impl Assignment<'_> {
             experiment,
             obstacle: None,
             notes: Vec::new(),
+            is_discovered: false,
         })
     }
 

@@ -18,6 +18,8 @@ pub(crate) enum Finding {
     Proven(BrokenRule),
     /// A failure that an overloaded machine or an earlier check could also cause, such as a timeout.
     Suspected(BrokenRule),
+    /// The followers acknowledge writes, but reject every request for their data.
+    Unreadable(BrokenRule),
     /// The check could not run, for a reason outside the submission.
     NotJudged(String),
     DoesNotApply(String),
@@ -33,7 +35,7 @@ impl Finding {
     }
 
     pub(crate) const fn is_failure(&self) -> bool {
-        matches!(self, Self::Proven(_) | Self::Suspected(_))
+        matches!(self, Self::Proven(_) | Self::Suspected(_) | Self::Unreadable(_))
     }
 
     /// Adds the usual cause of the failure.
@@ -52,8 +54,16 @@ impl Finding {
         self.edit(|broken| broken.sent = format!("{}, {state}", broken.sent))
     }
 
+    /// The finding for a mapping that labctl guessed. The followers may serve a request that discovery does not know.
+    pub(crate) fn if_discovered(self) -> Self {
+        let Self::Unreadable(BrokenRule { got, .. }) = self else { return self };
+        Self::NotJudged(format!(
+            "{got}\nserve a read or a dump on every node, or name the request with `labctl init --dump 'GET /PATH'`"
+        ))
+    }
+
     pub(crate) fn edit(mut self, change: impl FnOnce(&mut BrokenRule)) -> Self {
-        if let Self::Proven(broken) | Self::Suspected(broken) = &mut self {
+        if let Self::Proven(broken) | Self::Suspected(broken) | Self::Unreadable(broken) = &mut self {
             change(broken);
         }
         self
@@ -63,7 +73,7 @@ impl Finding {
 impl From<Finding> for CheckVerdict {
     fn from(finding: Finding) -> Self {
         match finding {
-            Finding::Proven(broken) | Finding::Suspected(broken) => Self::Fails(broken),
+            Finding::Proven(broken) | Finding::Suspected(broken) | Finding::Unreadable(broken) => Self::Fails(broken),
             Finding::NotJudged(why) => Self::NotJudged { why },
             Finding::DoesNotApply(why) => Self::DoesNotApply { why },
         }

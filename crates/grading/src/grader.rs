@@ -20,6 +20,7 @@ use crate::finding::{Attempts, Checked, Finding, OUT_OF_TIME};
 use crate::grade::Grade;
 use crate::hints;
 use crate::live_cluster::LiveCluster;
+use crate::rules::readable::reads_followers;
 use crate::startup::diagnose;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
 
@@ -65,7 +66,7 @@ impl Grader<'_> {
     async fn discover(&self, assignment: &Assignment<'_>, lab: Lab<'_>) -> anyhow::Result<Candidate> {
         let stop = self.stop_at_deadline();
         let _ends_the_timer = stop.clone().drop_guard();
-        assignment.discover(lab, self.notify, &stop).await
+        Ok(Candidate { is_discovered: true, ..assignment.discover(lab, self.notify, &stop).await? })
     }
 
     async fn grade_with_notes(&self, candidate: Candidate) -> anyhow::Result<Grade> {
@@ -87,6 +88,7 @@ impl Grader<'_> {
             backend: None,
             cluster: None,
             starts: BTreeMap::new(),
+            unreadable: None,
             progress: String::new(),
         };
         let checks = run.all_checks().await;
@@ -135,6 +137,8 @@ struct GradingRun<'a> {
     cluster: Option<LiveCluster>,
     /// The result of starting the nodes, by W and seed. A failed start can be slow, so it is not repeated for each check.
     starts: BTreeMap<(Quorum, u64), Checked>,
+    /// The result of every check that reads the followers, once they are known to be unreadable.
+    unreadable: Option<Finding>,
     /// The latest progress message, which is not repeated when the nodes restart.
     progress: String,
 }
@@ -229,6 +233,11 @@ impl GradingRun<'_> {
     }
 
     async fn attempt(&mut self, check: &Check, setup: Setup) -> anyhow::Result<Checked> {
+        if let Some(finding) = &self.unreadable
+            && reads_followers(check.name)
+        {
+            return Ok(Err(finding.clone()));
+        }
         let started = self.ensure_cluster(setup).await?;
         if check.at == CheckedQuorum::TooMany && started.as_ref().is_err_and(Finding::is_failure) {
             // Refusing to start is a correct way to reject an impossible W, provided that the nodes start at W = N.
@@ -244,6 +253,10 @@ impl GradingRun<'_> {
         let result = result.filter(|_| !self.stop.is_cancelled()).unwrap_or_else(out_of_time);
         if check.kills_a_node() || !matches!(result, Ok(()) | Err(Finding::DoesNotApply(_))) {
             self.stop_cluster().await?;
+        }
+        if let Err(finding @ Finding::Unreadable(_)) = result {
+            let finding = if self.candidate.is_discovered { finding.if_discovered() } else { finding };
+            return Ok(Err(self.unreadable.insert(finding).clone()));
         }
         Ok(result)
     }

@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 use crate::checks::{CheckedQuorum, Rule};
 use crate::finding::{Attempts, Checked, Finding};
 use crate::live_cluster::LiveCluster;
-use crate::rules::{client, quorum, replication};
+use crate::rules::{client, quorum, readable, replication};
 use crate::startup::diagnose;
 use crate::test_cluster::{NodeControl, TestCluster, list};
 use crate::verdict::CheckVerdict;
@@ -294,6 +294,7 @@ async fn converges(cluster: &TestCluster<'_>) -> Checked {
 }
 
 async fn followers_apply(cluster: &TestCluster<'_>) -> Checked {
+    readable::followers_are_readable(cluster).await?;
     let write = cluster.write_new_key().await?;
     let missing = cluster.await_arrival(&cluster.followers(), &write, cluster.arrival_deadline()).await?;
     if missing.is_empty() {

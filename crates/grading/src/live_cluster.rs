@@ -94,13 +94,18 @@ impl LiveCluster {
         self.written = cluster.written.into_inner();
         match result {
             Ok(()) => Ok(()),
-            Err(finding) => Err(self.add_crash(finding).await),
+            Err(finding) => Err(self.add_log(finding).await.edit(|broken| broken.got = truncate_lines(&broken.got))),
         }
     }
 
-    /// Adds the log of a node that has crashed. A check that was prevented by a crash fails.
-    async fn add_crash(&self, finding: Finding) -> Finding {
-        let Some(crash) = check_nodes(&self.injector.cluster, &self.injector.cancel).await else { return finding };
+    /// Adds the log of a node that has crashed or failed to serve a request. A check that was prevented by a crash fails.
+    async fn add_log(&self, finding: Finding) -> Finding {
+        let FaultInjector { cluster, session, cancel, .. } = &self.injector;
+        let Some(crash) = check_nodes(cluster, cancel).await else {
+            let Some(node) = session.failing_node() else { return finding };
+            let Some(log) = cluster.end_of_log(node).await else { return finding };
+            return finding.edit(|broken| broken.got = format!("{}\n{log}", broken.got));
+        };
         let crash = truncate_lines(&crash.to_string());
         match finding {
             // The operating system may keep the port of a restarted follower in TIME_WAIT.

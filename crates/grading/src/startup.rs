@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use labctl_clusters::ClusterError;
 use labctl_core::config::Experiment;
-use labctl_core::input::{MIB, read_file};
+use labctl_core::input::{MIB, read_file, truncated};
 use labctl_run::systems::SessionError;
 
 use crate::candidate::compose_file;
@@ -104,7 +104,7 @@ pub(crate) fn is_port_conflict(output: &str) -> bool {
 }
 
 pub(crate) fn truncate_lines(text: &str) -> String {
-    text.lines().map(|line| line.chars().take(MAX_LINE_CHARS).collect()).collect::<Vec<String>>().join("\n")
+    text.lines().map(|line| truncated(line, MAX_LINE_CHARS)).collect::<Vec<String>>().join("\n")
 }
 
 fn missing_module(output: &str) -> Option<&str> {

@@ -227,11 +227,10 @@ impl CheckReport {
             CheckVerdict::Passes => Vec::new(),
             CheckVerdict::NotJudged { why } | CheckVerdict::DoesNotApply { why } => vec![why.clone()],
             CheckVerdict::Fails(finding) => {
-                let mut lines = vec![
-                    format!("sent:   {}", finding.sent),
-                    format!("got:    {}", finding.got),
-                    format!("rule:   {}", finding.rule),
-                ];
+                let mut lines = vec![format!("sent:   {}", finding.sent)];
+                let got = format!("got:    {}", finding.got.replace('\n', "\n        "));
+                lines.extend(got.lines().map(str::to_owned));
+                lines.push(format!("rule:   {}", finding.rule));
                 lines.extend(finding.usually.iter().map(|usually| format!("hint:   {usually}")));
                 let seed = self.failed_seeds.first().copied().unwrap_or_default();
                 lines.push(format!("repeat: {repeat} --only {} --seed {seed}", self.check));

@@ -6,6 +6,7 @@ use labctl_core::model::{NodeId, WriteOutcome};
 use labctl_run::systems::PlannedWrite;
 
 use crate::finding::{Checked, Finding};
+use crate::mapping::setting;
 use crate::test_cluster::{TestCluster, abbreviate};
 
 /// How long to search the followers for a failed write. The result only selects a hint.
@@ -113,7 +114,10 @@ pub(crate) async fn keys(cluster: &TestCluster<'_>) -> Checked {
 }
 
 pub(crate) async fn values(cluster: &TestCluster<'_>) -> Checked {
-    let long = "x".repeat(64 * 1024);
+    // Common servers limit the request line to 4 or 8 KiB.
+    let request = setting(&cluster.experiment.system, "/write/request");
+    let is_in_url = request.as_str().is_some_and(|line| line.contains("{value}"));
+    let long = "x".repeat(if is_in_url { 2 * 1024 } else { 64 * 1024 });
     for value in ["\u{e9}\u{65e5}\u{672c}\u{1f600}", "a/b%2Fc?d=e&f", "'\"\\", "two\nlines", " ", "", &long] {
         let write = PlannedWrite { value: value.to_owned(), ..cluster.new_write() };
         round_trip(cluster, write).await.map_err(|finding| finding.with_rule("any string should work as a value"))?;

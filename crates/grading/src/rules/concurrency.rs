@@ -7,6 +7,7 @@ use futures_util::future::{Either, join, select};
 use labctl_core::model::NodeId;
 use labctl_run::systems::{PlannedWrite, system_of};
 
+use super::readable::followers_are_readable;
 use super::replication::replicated_write;
 use super::waiting::without_waiting;
 use crate::finding::{Checked, Finding};
@@ -31,6 +32,7 @@ pub(crate) async fn at_once(cluster: &TestCluster<'_>) -> Checked {
     let followers = cluster.followers();
     let [first, .., last] = followers[..] else { return Err(single_follower()) };
     if cluster.required_acks() < followers.len() {
+        followers_are_readable(cluster).await?;
         replication_is_delayed(cluster).await?;
         return first_follower_varies(cluster).await;
     }

@@ -7,6 +7,7 @@ use futures_util::future::try_join_all;
 use labctl_core::model::{NodeAction, NodeId};
 use labctl_run::systems::PlannedWrite;
 
+use super::readable::followers_are_readable;
 use crate::finding::{Checked, Finding};
 use crate::test_cluster::{TestCluster, list};
 
@@ -17,6 +18,7 @@ pub(crate) const NOTHING_ARRIVED: &str = "the leader has the wrong follower addr
     it counts itself, or the followers do not serve the mapping's read request";
 
 pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
+    followers_are_readable(cluster).await?;
     let mut writes = Vec::new();
     for _ in 0..WRITES {
         writes.push(cluster.write_new_key().await?);
@@ -31,20 +33,20 @@ pub(crate) async fn replication(cluster: &TestCluster<'_>) -> Checked {
     if missing.is_empty() {
         return Ok(());
     }
-    let cause = if cluster.has_shown.load(Ordering::Relaxed) {
-        "the leader cancels or skips the remaining replication requests once W followers have responded"
-    } else {
-        NOTHING_ARRIVED
-    };
-    let counts: Vec<String> = missing.iter().map(|(node, count)| format!("{count} on {node}")).collect();
     let sent = format!("{WRITES} successful writes to different keys at W = {}", cluster.quorum);
-    Err(Finding::suspected(sent, format!("writes that never arrived: {}", counts.join(", ")), RULE).hint(cause))
+    if !cluster.has_shown.load(Ordering::Relaxed) {
+        return Err(Finding::suspected(sent, "no follower returns any of the values", RULE).hint(NOTHING_ARRIVED));
+    }
+    let counts: Vec<String> = missing.iter().map(|(node, count)| format!("{count} on {node}")).collect();
+    Err(Finding::suspected(sent, format!("writes that never arrived: {}", counts.join(", ")), RULE)
+        .hint("the leader cancels or skips the remaining replication requests once W followers have responded"))
 }
 
 /// Writes a key, and returns the write and the followers that receive it (at least one).
 ///
 /// Other checks observe only these followers, so that they do not fail for a fault that `replication` already reports.
 pub(super) async fn replicated_write(cluster: &TestCluster<'_>) -> Checked<(PlannedWrite, Vec<NodeId>)> {
+    followers_are_readable(cluster).await?;
     let (write, mut followers) = (cluster.write_new_key().await?, cluster.followers());
     let missing = cluster.await_arrival(&followers, &write, cluster.arrival_deadline()).await?;
     followers.retain(|node| !missing.contains(node));
@@ -55,6 +57,7 @@ pub(super) async fn replicated_write(cluster: &TestCluster<'_>) -> Checked<(Plan
 }
 
 pub(crate) async fn one_key(cluster: &TestCluster<'_>) -> Checked {
+    followers_are_readable(cluster).await?;
     let key = cluster.new_write().key;
     let writes: Vec<PlannedWrite> = (0..WRITES).map(|_| PlannedWrite { key, ..cluster.new_write() }).collect();
     let written = try_join_all(writes.iter().map(|write| cluster.write(write))).await;
