@@ -176,6 +176,20 @@ pub trait Cluster: Send {
         cancel: &CancellationToken,
     ) -> Result<Endpoints, ClusterError>;
 
+    /// Kills, pauses or resumes several nodes. These actions do not change their addresses.
+    ///
+    /// # Errors
+    /// As for [`Self::inject`].
+    #[doc(hidden)]
+    fn inject_all(
+        &mut self,
+        nodes: &[NodeId],
+        act: NodeAction,
+        cancel: &CancellationToken,
+    ) -> Result<(), ClusterError> {
+        nodes.iter().try_for_each(|node| self.inject(*node, &[act], cancel).map(drop))
+    }
+
     /// Starts a load generator in the nodes' network. Returns `None` if this process can reach the nodes directly.
     fn remote_driver(&mut self) -> Result<Option<RemoteDriver>, ClusterError> {
         Ok(None)

@@ -12,6 +12,7 @@ use labctl::clusters::{
     Cluster, ClusterError, ClusterSpec, ComposeCluster, Deployment, Docker, OwnImage, Owner, Programs, Unavailable,
 };
 use labctl::config::Experiment;
+use labctl::model::{NodeAction, NodeId};
 use labctl::systems::System as _;
 use labctl::systems::labnode::LabNode;
 use labctl_test_support::fake_docker::Fake;
@@ -90,12 +91,22 @@ fn up_and_down_run_the_expected_docker_commands() {
             "docker compose version --short".to_owned(),
             format!("{ours} up --detach --no-build leader f1 f2"),
             format!("docker ps --all --no-trunc {filter} --format {fields}"),
-            format!("{ours} down --volumes --remove-orphans --timeout 2"),
-            format!("docker ps --all --quiet {filter}"),
+            format!("{ours} down --volumes --remove-orphans --timeout 0"),
             format!("docker network ls --quiet {filter}"),
-            format!("docker volume ls --quiet {filter}"),
         ]
     );
+}
+
+#[test]
+fn several_nodes_are_paused_or_killed_with_one_command() {
+    let (fake, cancel) = (Fake::new(&[ENGINE, RUNNING]), CancellationToken::new());
+    let mut cluster = cluster(&fake);
+    cluster.up(&cancel).unwrap();
+    for act in [NodeAction::Freeze, NodeAction::Thaw, NodeAction::Kill] {
+        cluster.inject_all(&[NodeId::Follower(0), NodeId::Follower(1)], act, &cancel).unwrap();
+        cluster.inject_all(&[], act, &cancel).unwrap();
+    }
+    assert_eq!(fake.calls("?")[4..], ["docker pause c1 c2", "docker unpause c1 c2", "docker kill c1 c2"]);
 }
 
 #[test]

@@ -30,6 +30,7 @@ fn failed_removal_is_an_error() {
     let stubborn = r#"
         case "$*" in
             "ps --all --quiet "*) echo c7 ;;
+            "network ls --quiet "*) echo n1 ;;
             "rm "*) echo 'cannot remove container c7' >&2; exit 1 ;;
         esac"#;
     let fake = Fake::new(&[ENGINE, RUNNING, stubborn]);

@@ -14,49 +14,61 @@ use labctl_core::model::{NodeAction, NodeId, ProxyOrder};
 const ACTION_LIMIT: Duration = Duration::from_secs(30);
 
 impl ComposeCluster {
-    /// Applies one action to a node's container or links.
+    /// Applies one action to the nodes' containers or links.
     pub(super) fn apply(
         &mut self,
-        node: NodeId,
+        nodes: &[NodeId],
         act: NodeAction,
         cancel: &CancellationToken,
     ) -> Result<(), ClusterError> {
-        let name = &*node.to_string();
         match act {
             NodeAction::Kill => {
-                self.proxies.hold(node).map_err(|error| self.proxy_error(error))?;
-                self.container(&["kill"], name, cancel)?;
-                self.proxies.drop_held(node).map_err(|error| self.proxy_error(error))?;
+                for node in nodes {
+                    self.proxies.hold(*node).map_err(|error| self.proxy_error(error))?;
+                }
+                self.on_containers(&["kill"], nodes, cancel)?;
+                for node in nodes {
+                    self.proxies.drop_held(*node).map_err(|error| self.proxy_error(error))?;
+                }
             }
             NodeAction::Stop => {
-                let spec = self.spec.nodes.iter().find(|spec| spec.node == node);
-                let limit_s = spec.map_or(0, |spec| spec.lifecycle.stop.limit.as_secs()).to_string();
-                self.container(&["stop", "-t", &limit_s], name, cancel)?;
-                self.order(node, ProxyOrder::Drop)?;
+                let specs = self.spec.nodes.iter().filter(|spec| nodes.contains(&spec.node));
+                let limit_s = specs.map(|spec| spec.lifecycle.stop.limit.as_secs()).max().unwrap_or(0);
+                self.on_containers(&["stop", "-t", &limit_s.to_string()], nodes, cancel)?;
+                self.order(nodes, ProxyOrder::Drop)?;
             }
-            NodeAction::Start => self.container(&["start"], name, cancel)?,
-            NodeAction::Freeze => self.container(&["pause"], name, cancel)?,
-            NodeAction::Thaw => self.container(&["unpause"], name, cancel)?,
-            NodeAction::Cut => self.order(node, ProxyOrder::Cut)?,
-            NodeAction::Mute => self.order(node, ProxyOrder::Mute)?,
-            NodeAction::Slow { added_ms } => self.order(node, ProxyOrder::Slow { added_ms })?,
-            NodeAction::Pass => self.order(node, ProxyOrder::Pass)?,
-            // Clients reach the leader through a proxy, so cutting its links already makes it unreachable for them.
-            NodeAction::Hide | NodeAction::Show if node.is_leader() => {}
-            NodeAction::Hide => self.network("disconnect", name, cancel)?,
-            NodeAction::Show => self.network("connect", name, cancel)?,
+            NodeAction::Start => self.on_containers(&["start"], nodes, cancel)?,
+            NodeAction::Freeze => self.on_containers(&["pause"], nodes, cancel)?,
+            NodeAction::Thaw => self.on_containers(&["unpause"], nodes, cancel)?,
+            NodeAction::Cut => self.order(nodes, ProxyOrder::Cut)?,
+            NodeAction::Mute => self.order(nodes, ProxyOrder::Mute)?,
+            NodeAction::Slow { added_ms } => self.order(nodes, ProxyOrder::Slow { added_ms })?,
+            NodeAction::Pass => self.order(nodes, ProxyOrder::Pass)?,
+            NodeAction::Hide | NodeAction::Show => {
+                let verb = if act == NodeAction::Hide { "disconnect" } else { "connect" };
+                // Clients reach the leader through a proxy, so cutting its links already makes it unreachable for them.
+                for follower in nodes.iter().filter(|node| !node.is_leader()) {
+                    self.network(verb, &follower.to_string(), cancel)?;
+                }
+            }
         }
-        match act.leaves_reachable() {
-            Some(true) => drop(self.faulty.remove(name)),
-            Some(false) => drop(self.faulty.insert(name.to_owned())),
-            None => {}
+        for name in nodes.iter().map(ToString::to_string) {
+            match act.leaves_reachable() {
+                Some(true) => drop(self.faulty.remove(&name)),
+                Some(false) => drop(self.faulty.insert(name)),
+                None => {}
+            }
         }
         Ok(())
     }
 
-    /// Runs a Docker command on a service's container.
-    fn container(&self, command: &[&str], service: &str, cancel: &CancellationToken) -> Result<(), ClusterError> {
-        self.engine().args(command.iter().copied()).args([self.id(service)?]).read(cancel).map(drop)
+    /// Runs one Docker command on the containers of all `nodes`.
+    fn on_containers(&self, command: &[&str], nodes: &[NodeId], cancel: &CancellationToken) -> Result<(), ClusterError> {
+        if nodes.is_empty() {
+            return Ok(());
+        }
+        let ids = nodes.iter().map(|node| self.id(&node.to_string())).collect::<Result<Vec<_>, _>>()?;
+        self.engine().args(command.iter().copied()).args(ids).read(cancel).map(drop)
     }
 
     /// Disconnects a node from its networks, or reconnects it with its original aliases.
@@ -80,10 +92,12 @@ impl ComposeCluster {
         })
     }
 
-    /// Sends a command to the proxies on a node's links.
-    fn order(&mut self, node: NodeId, order: ProxyOrder) -> Result<(), ClusterError> {
-        let done = self.proxies.order(node, order);
-        done.map_err(|error| self.proxy_error(error))
+    /// Sends a command to the proxies on the nodes' links.
+    fn order(&mut self, nodes: &[NodeId], order: ProxyOrder) -> Result<(), ClusterError> {
+        for node in nodes {
+            self.proxies.order(*node, order).map_err(|error| self.proxy_error(error))?;
+        }
+        Ok(())
     }
 
     /// Adds the proxy's log to its error.

@@ -65,6 +65,8 @@ pub struct ComposeCluster {
     networks: BTreeMap<NodeId, Vec<JoinedNetwork>>,
     /// The directories to copy before the nodes start. `None` if the nodes mount the originals.
     copies: Option<Vec<MountCopy>>,
+    /// Whether a service can write to a volume or directory that outlives the cluster.
+    writes_user_data: bool,
     /// Container ids by node, and by proxy.
     containers: BTreeMap<String, String>,
     /// The last known address of each node, keyed by the name of the node or of its proxy.
@@ -106,6 +108,7 @@ impl ComposeCluster {
             files: None,
             networks: BTreeMap::new(),
             copies: None,
+            writes_user_data: false,
             containers: BTreeMap::new(),
             addresses: BTreeMap::new(),
             proxies: Proxies::default(),
@@ -163,6 +166,7 @@ impl ComposeCluster {
                 if let Some(copies) = &mut self.copies {
                     *copies = file.replace_mounts();
                 }
+                self.writes_user_data = file.user_resources.is_written();
                 file.write(&self.project.file, &Additions { run, project, images: &self.deployment.user_images })?;
                 let networks = project.services.iter().map(|(node, service)| (*node, file.networks(service, name)));
                 self.networks = networks.collect_btree();
@@ -216,6 +220,11 @@ impl ComposeCluster {
         })
     }
 
+    /// The time that the containers get to shut down. They are killed at once unless they may write to the user's data.
+    fn stop_timeout_s(&self) -> u32 {
+        if self.writes_user_data { 2 } else { 0 }
+    }
+
     /// Joins the containers' networks if labctl itself runs in a container.
     fn join(
         &mut self,
@@ -262,12 +271,16 @@ impl Cluster for ComposeCluster {
         acts: &[NodeAction],
         cancel: &CancellationToken,
     ) -> Result<Endpoints, ClusterError> {
-        acts.iter().try_for_each(|act| self.apply(node, *act, cancel))?;
+        acts.iter().try_for_each(|act| self.apply(&[node], *act, cancel))?;
         // A port can change only when a container is restarted or reconnected.
-        let back = NodeAction::leave_reachable(acts) == Some(true);
+        let back = NodeAction::leave_reachable(acts) == Some(true) && acts != [NodeAction::Thaw];
         let mut running = if back { self.running(cancel)? } else { BTreeMap::new() };
         self.join(&mut running, cancel)?;
         self.locate(&running)
+    }
+
+    fn inject_all(&mut self, nodes: &[NodeId], act: NodeAction, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        self.apply(nodes, act, cancel)
     }
 
     fn start_epoch(&mut self) -> Result<(), ClusterError> {
@@ -301,8 +314,8 @@ impl Cluster for ComposeCluster {
         }
         match self.progress {
             Progress::Down => return Ok(()),
-            Progress::Starting => self.project.down(CONFIRMATIONS_AFTER_INTERRUPT)?,
-            Progress::Started => self.project.down(1)?,
+            Progress::Starting => self.project.down(self.stop_timeout_s(), CONFIRMATIONS_AFTER_INTERRUPT)?,
+            Progress::Started => self.project.down(self.stop_timeout_s(), 1)?,
         }
         self.progress = Progress::Down;
         self.files = None;

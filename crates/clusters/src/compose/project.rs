@@ -118,10 +118,13 @@ impl Project {
 
     /// Stops and removes the project, including resources that Compose misses. The engine completes the requests of a
     /// killed client, so containers can appear late. Removal is complete after `confirmations` consecutive empty listings.
-    pub(super) fn down(&self, confirmations: u32) -> Result<(), ClusterError> {
-        let never = CancellationToken::new();
-        let arguments = ["down", "--volumes", "--remove-orphans", "--timeout", "2"];
-        let problem = self.compose(DOWN_LIMIT).args(arguments).read(&never).err();
+    pub(super) fn down(&self, timeout_s: u32, confirmations: u32) -> Result<(), ClusterError> {
+        let arguments = ["down", "--volumes", "--remove-orphans", "--timeout", &timeout_s.to_string()];
+        let problem = self.compose(DOWN_LIMIT).args(arguments).read(&CancellationToken::new()).err();
+        // Compose only warns about a network that is still in use. Without a network, no node is left either.
+        if problem.is_none() && confirmations == 1 && ids(&self.docker, &self.name, NETWORKS)?.is_empty() {
+            return Ok(());
+        }
         if let Removal::NetworkKept(why) = sweep_until_gone(&self.docker, &self.name, confirmations, problem)? {
             let name = &self.name;
             tracing::warn!(
@@ -163,10 +166,12 @@ fn sweep_until_gone(
     Err(problem)
 }
 
+const NETWORKS: &[&str] = &["network", "ls", "--quiet"];
+
 /// The list and remove commands for each kind of resource.
 const PARTS: [(&[&str], &[&str]); 3] = [
     (&["ps", "--all", "--quiet"], &["rm", "--force", "--volumes"]),
-    (&["network", "ls", "--quiet"], &["network", "rm"]),
+    (NETWORKS, &["network", "rm"]),
     (&["volume", "ls", "--quiet"], &["volume", "rm"]),
 ];
 

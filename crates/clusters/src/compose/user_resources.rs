@@ -74,6 +74,10 @@ impl UserResources {
         Ok(found)
     }
 
+    pub(super) fn is_written(&self) -> bool {
+        !self.volumes.is_empty() || !self.written.is_empty()
+    }
+
     /// Records a service's mounts. Volumes borrowed from a container outside the project are made read-only.
     fn add_mounts(&mut self, service: &mut Value) {
         for (source, is_read_only) in service["volumes"].as_array().into_iter().flatten().filter_map(folder_mount) {
