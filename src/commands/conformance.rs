@@ -14,6 +14,7 @@ use super::signals::{self, Activity};
 use crate::commands::cli::{Conformance, Exit, Format, Jobs, Paths};
 use crate::config::{BackendChoice, Config, Marking};
 use crate::conformance::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
+use crate::model::SystemName;
 use crate::systems::KINDS;
 
 const SAVE_OPTIONS: &str = "--write json=class.json --write gradebook=grades.csv --write 'markdown=feedback/{node}.md'";
@@ -21,7 +22,7 @@ const SAVE_OPTIONS: &str = "--write json=class.json --write gradebook=grades.csv
 pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Result<Exit> {
     let names: Vec<&str> = args.names.iter().chain(&args.experiment).map(String::as_str).collect();
     let is_submitted = args.class.is_some() || args.folder.is_some();
-    let lab = if is_submitted { None } else { experiments::lab(paths, &names, args.backend)? };
+    let lab = if is_submitted { None } else { experiments::lab_to_check(paths, &names, args.backend)? };
     let config =
         if is_submitted || lab.is_some() { assignment_config(paths, &names)? } else { experiments::read(paths)? };
     let outputs = args.write.iter().map(|request| request.parse()).collect::<anyhow::Result<Vec<OutputFile>>>()?;
@@ -97,12 +98,16 @@ async fn check_each(
     let mut grades = Vec::new();
     for assignment in assignments {
         let grade = match (lab, args.mapping.as_deref()) {
-            (Some(file), None) => grader.grade_lab(assignment, file).await?,
+            (Some(file), None) => {
+                experiments::note_unused_mapping(file);
+                grader.grade_lab(assignment, file).await?
+            }
             (Some(_), mapping) => grader.grade_submission(assignment, Some(Path::new(".")), mapping).await?,
             (None, mapping) => grader.grade_submission(assignment, args.folder.as_deref(), mapping).await?,
         };
         if args.format == Format::Text {
-            print_node(&grade, marking);
+            let is_own = lab.is_some() || args.folder.is_some() || args.mapping.is_some();
+            print_node(&grade, marking, !is_own && assignment.experiment.system.kind.as_str() == SystemName::LABNODE);
         }
         grades.push(grade);
     }
@@ -149,7 +154,7 @@ fn exit_code(grades: &[Grade], marking: &Marking) -> Exit {
     }
 }
 
-fn print_node(grade: &Grade, marking: &Marking) {
+fn print_node(grade: &Grade, marking: &Marking, is_built_in: bool) {
     let report = &grade.report;
     let rows = report.checks.iter().map(|check| {
         let advisory = if check.is_required { "" } else { " (advisory)" };
@@ -162,7 +167,8 @@ fn print_node(grade: &Grade, marking: &Marking) {
     }
     grade.remarks().iter().for_each(|remark| say!("\nnote: {remark}"));
     let ((passed, required), score) = (report.passed(), report.score(marking));
-    say!("\n{}: {}, {passed} of {required} checks passed, {score}", report.node, report.verdict().word());
+    let subject = if is_built_in { "labctl's built-in node, in experiment " } else { "" };
+    say!("\n{subject}{}: {}, {passed} of {required} checks passed, {score}", report.node, report.verdict().word());
 }
 
 fn print_class(grades: &[Grade], marking: &Marking) {

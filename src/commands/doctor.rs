@@ -9,7 +9,7 @@ use labctl_run::machine;
 
 use super::experiments;
 use super::output::say;
-use crate::clusters::{BACKENDS, DoctorLine, predict_backend, up_port};
+use crate::clusters::{BACKENDS, ClusterError, DoctorLine, check_builder, predict_backend, up_port};
 use crate::commands::cli::{Exit, Paths};
 use crate::config::{BackendChoice, Config, SystemConfig, default_settings};
 use crate::model::SystemName;
@@ -29,6 +29,9 @@ pub(super) fn doctor(paths: &Paths) -> anyhow::Result<Exit> {
     let memory = facts.memory_mib.map_or_else(String::new, |mib| format!(", {} GiB of memory", mib / 1024));
     found("machine", &format!("{}, {} CPUs{memory}", facts.os, facts.cpus));
     let available = backends()?;
+    if available.contains(&BackendChoice::Compose) {
+        builder();
+    }
     ports();
     let exit = disk(&paths.data);
     let config = experiments::read(paths);
@@ -84,6 +87,15 @@ fn backends() -> anyhow::Result<Vec<BackendChoice>> {
         }
     }
     Ok(available)
+}
+
+/// Only users' own nodes are built with Compose, so the backend remains available if this fails.
+fn builder() {
+    match check_builder() {
+        Ok(()) => found("build", "Compose can build images"),
+        Err(ClusterError::Unusable { found, advice }) => missing("build", &found, &advice),
+        Err(error) => missing("build", &error.to_string(), "check that `docker compose build` works"),
+    }
 }
 
 /// Prints the status of each built-in system and each `[system.NAME]` table.

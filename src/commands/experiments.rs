@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{anyhow, bail, ensure};
 use labctl_core::collections::CollectBTree as _;
-use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints};
+use labctl_core::programs::shell_word;
+use labctl_run::discovery::{self, Discovered, DiscoveryError, Hints, Located};
 use tokio_util::sync::CancellationToken;
 
 use super::output::{self, note, say};
@@ -35,12 +36,10 @@ pub(super) fn read(paths: &Paths) -> anyhow::Result<Config> {
             "{FILE}: no such file, but a similar file exists: rename {similar} to {FILE}, or pass --config {similar}"
         );
     }
-    let labs = discovery::labs_below(Path::new("."), 2);
-    let unconfigured = labs.iter().find(|file| !file.with_file_name(FILE).exists());
-    match unconfigured.map(|file| file.strip_prefix(".").unwrap_or(file)) {
+    match discovery::locate(Path::new(".")).labs.iter().find(|file| !file.with_file_name(FILE).exists()) {
         Some(file) => note!(
-            "using the built-in experiments, not the nodes of {}; for those, run `labctl init` next to that file",
-            file.display()
+            "using the built-in experiments, not the nodes of {0}; for those, run `labctl init --compose {0}`",
+            shell_word(&file.to_string_lossy())
         ),
         None => note!("using the built-in experiments; run `labctl init --lab` to create an editable {FILE}"),
     }
@@ -52,14 +51,38 @@ pub(super) fn is_configured(paths: &Paths) -> bool {
     paths.config != Path::new(FILE) || paths.config.exists() || similar_file(Path::new(".")).is_some()
 }
 
-/// The Compose file whose nodes a command uses instead of the built-in experiments. `names` are the experiments and
+/// The Compose files that a command may use instead of the built-in experiments. `names` are the experiments and
 /// `backend` is the backend that the command line selects.
-pub(super) fn lab(paths: &Paths, names: &[&str], backend: Option<BackendChoice>) -> anyhow::Result<Option<PathBuf>> {
+pub(super) fn candidates(paths: &Paths, names: &[&str], backend: Option<BackendChoice>) -> Located {
     if is_configured(paths) || names.iter().any(|name| *name != discovery::NAME) || backend == Some(BackendChoice::Sim)
     {
-        return Ok(None);
+        return Located::default();
     }
-    let Some(file) = discovery::lab_in(Path::new("")) else { return Ok(None) };
+    discovery::locate(Path::new("."))
+}
+
+/// The Compose file whose nodes a command uses, if the [`candidates`] have exactly one lab.
+pub(super) fn lab(paths: &Paths, names: &[&str], backend: Option<BackendChoice>) -> anyhow::Result<Option<PathBuf>> {
+    only_lab(&candidates(paths, names, backend), backend)
+}
+
+/// Like [`lab`], but fails if the directory may have a lab. A verdict on the built-in node would be misleading there.
+pub(super) fn lab_to_check(
+    paths: &Paths,
+    names: &[&str],
+    backend: Option<BackendChoice>,
+) -> anyhow::Result<Option<PathBuf>> {
+    let located = candidates(paths, names, backend);
+    if located != Located::default()
+        && let Err(unclear) = located.clone().into_lab(Path::new("this directory"))
+    {
+        bail!("{unclear}\nto check labctl's built-in node instead, run `labctl conformance quorum`");
+    }
+    only_lab(&located, backend)
+}
+
+pub(super) fn only_lab(located: &Located, backend: Option<BackendChoice>) -> anyhow::Result<Option<PathBuf>> {
+    let [file] = &located.labs[..] else { return Ok(None) };
     let backend = backend.unwrap_or(BackendChoice::Auto);
     ensure!(
         matches!(backend, BackendChoice::Auto | BackendChoice::Compose),
@@ -67,11 +90,12 @@ pub(super) fn lab(paths: &Paths, names: &[&str], backend: Option<BackendChoice>)
          process with `labctl init --command COMMAND`, or name the experiment `quorum` to use labctl's own node",
         file.display()
     );
-    Ok(Some(file))
+    Ok(Some(file.clone()))
 }
 
 /// Discovers the mapping of the nodes in a Compose file, and prints it.
 pub(super) async fn discover(file: &Path, hints: &Hints, cancel: &CancellationToken) -> anyhow::Result<Discovered> {
+    note_unused_mapping(file);
     let found = match discovery::discover(file, hints, |text| note!("{text}"), cancel).await {
         Ok(found) => found,
         Err(DiscoveryError::Start { source, .. }) => return Err(source.context(file.display().to_string())),
@@ -79,6 +103,13 @@ pub(super) async fn discover(file: &Path, hints: &Hints, cancel: &CancellationTo
     };
     note!("found in {}:\n  {}", file.display(), found.summary.join("\n  "));
     Ok(found)
+}
+
+/// Points out the configuration of a lab in a subdirectory, which applies only to commands that run there.
+pub(super) fn note_unused_mapping(lab: &Path) {
+    if let Some(folder) = lab.parent().filter(|folder| *folder != Path::new("") && folder.join(FILE).exists()) {
+        note!("not using {}; to use it, run labctl in {}", folder.join(FILE).display(), folder.display());
+    }
 }
 
 /// The current definition of an experiment, whose limits are applied to its saved runs. An invalid configuration file

@@ -41,6 +41,12 @@ fn unavailable_docker_gives_advice() {
             "docker version "*) echo 20.10.24 ;;
             *) echo "docker: 'compose' is not a docker command." >&2; exit 1 ;;
         esac"#;
+    let podman = r#"
+        case "$*" in
+            "version --format "*) echo 5.8.0 ;;
+            *--short) echo 1.6.0 ;;
+            *) echo 'podman-compose version 1.6.0' ;;
+        esac"#;
     let cases = [
         (
             "echo 'permission denied while trying to connect to the Docker daemon socket' >&2; exit 1",
@@ -52,6 +58,12 @@ fn unavailable_docker_gives_advice() {
             "cannot reach a Docker engine: Cannot connect",
             "sudo systemctl start docker",
         ),
+        (
+            "echo; echo \"The command 'docker' could not be found in this WSL 2 distro.\"; echo 'Activate it.'; exit 1",
+            "could not be found in this WSL 2 distro. Activate it.",
+            "start Docker Desktop",
+        ),
+        (podman, "podman-compose is not supported", "install the Compose plug-in"),
         (no_compose, "no Docker Compose: docker: 'compose' is not a docker command.", "install the Compose plug-in"),
     ];
     for (responses, problem, advice) in cases {
@@ -86,7 +98,17 @@ fn docker_that_cannot_read_tmp_causes_a_fallback_or_names_the_remedy() {
 fn hung_engine_times_out() {
     let ended = run(&["sleep 600"], &["run", "all", "--backend", "compose"]);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    assert!(ended.stderr.contains("no response within 5 s; start the Docker engine"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("no response within 30 s; start the Docker engine"), "{}", ended.stderr);
+}
+
+#[test]
+#[ignore = "slow: waits for an engine"]
+fn a_waking_engine_is_awaited() {
+    let wakes = r#"case "$*" in "version "*) sleep 6 ;; esac"#;
+    let (lab, fake) = (Lab::new(SMALL), Fake::new(&[wakes, ENGINE]));
+    let ended: Ended = command(&lab, &fake, &["down"]).output().unwrap().into();
+    assert_eq!(ended.code, Some(0), "{}", ended.stderr);
+    assert!(ended.stderr.contains("waiting up to 30 s for the Docker engine"), "{}", ended.stderr);
 }
 
 #[test]
@@ -257,7 +279,7 @@ fn missing_temp_directory_is_not_blamed_on_docker() {
 #[ignore = "slow: waits for a timeout"]
 fn down_reports_an_unreachable_engine() {
     let cases = [
-        ("sleep 600", Some(3), "no response within 5 s"),
+        ("sleep 600", Some(3), "no response within 30 s"),
         ("echo 'permission denied while trying to connect' >&2; exit 1", Some(3), "this user cannot access"),
         ("echo 'Cannot connect to the Docker daemon.' >&2; exit 1", Some(0), "skipped the container cleanup"),
     ];

@@ -56,6 +56,34 @@ fn a_students_directory_never_falls_back_to_the_built_in_node() {
 }
 
 #[test]
+fn a_lab_in_a_subdirectory_is_used_unless_there_are_several() {
+    let lab = repository("");
+    lab.shell("mkdir lab4 && mv node.py settings.env lab4 && mv compose.yaml lab4/docker-compose.cluster.yml");
+    let expected = "would start the nodes of lab4/docker-compose.cluster.yml";
+    assert!(lab.ok(&["run", "all", "--dry-run"]).contains(expected));
+
+    lab.shell("cp -r lab4 old");
+    let candidates = ["lab4/docker-compose.cluster.yml", "old/docker-compose.cluster.yml"];
+    let checked = lab.run(&["conformance"]);
+    assert!(checked.code == Some(2) && checked.stderr.contains(&candidates.join(", ")), "{checked:?}");
+    let planned = lab.run(&["run", "all", "--dry-run"]);
+    let expected = format!("labctl's built-in node, not the services of {}", candidates.join(" or "));
+    assert!(planned.code == Some(0) && planned.stderr.lines().last().unwrap().contains(&expected), "{planned:?}");
+}
+
+#[test]
+fn the_built_in_node_is_checked_only_where_no_project_builds_services() {
+    let lab = repository("");
+    fs::write(lab.path("compose.yaml"), "services: {master: {build: .}, secondary1: {build: .}}").unwrap();
+    let check = ["conformance", "--only", "read-after-write", "--backend", "process"];
+    let refused = lab.run(&check);
+    assert!(refused.code == Some(2) && refused.stderr.contains("not recognized as a lab: compose.yaml"), "{refused:?}");
+    fs::remove_file(lab.path("compose.yaml")).unwrap();
+    let verdict = lab.ok(&check);
+    assert!(verdict.lines().last().unwrap().starts_with("labctl's built-in node, "), "{verdict}");
+}
+
+#[test]
 fn a_described_api_takes_its_services_and_port_from_the_compose_file() {
     let lab = repository("");
     lab.ok(&["init", "--compose", "compose.yaml", "--interface", "lab", "--followers", "2"]);

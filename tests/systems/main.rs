@@ -20,6 +20,7 @@ mod feedback;
 mod grade_files;
 mod http;
 mod http_containers;
+mod isolation;
 mod kills;
 mod mongodb;
 mod own_node_page;

@@ -46,6 +46,21 @@ pub trait Backend: Debug + Send + Sync {
     /// The name, followed by version information or the reason why `auto` chose the backend.
     fn describe(&self) -> String;
 
+    /// Builds the proxies' image, if the backend needs one. Otherwise the first cluster with proxies builds it silently.
+    ///
+    /// # Errors
+    /// If the build fails.
+    #[doc(hidden)]
+    fn prepare_proxies(&self, _tell: Notify, _cancel: &CancellationToken) -> Result<(), ClusterError> {
+        Ok(())
+    }
+
+    /// The parts of the user's project that the nodes run without.
+    #[doc(hidden)]
+    fn omissions(&self) -> Option<Omissions> {
+        None
+    }
+
     /// Creates a cluster without starting it.
     ///
     /// # Errors
@@ -89,6 +104,13 @@ pub trait Backend: Debug + Send + Sync {
         false
     }
 }
+
+/// Services and external resources that `docker compose up` provides and labctl does not. If the nodes do not work at
+/// all, one of them may be the cause.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("the nodes ran without {} (if they need a service, add it to their `depends_on`)", .0.join(", "))]
+pub struct Omissions(pub(crate) Vec<String>);
 
 /// The information needed to prepare a backend.
 pub struct BackendRequest<'a> {

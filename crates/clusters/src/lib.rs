@@ -14,6 +14,7 @@ mod compose;
 mod docker;
 mod error;
 mod folder;
+mod host;
 mod list;
 pub mod network;
 mod owner;
@@ -26,15 +27,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{PipeReader, PipeWriter};
 
 pub use backend::{
-    Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, REPLACE_ADVICE, Refusal, UpCluster,
+    Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Omissions, REPLACE_ADVICE, Refusal, UpCluster,
 };
 pub use compose::{
-    BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, Service, built_images,
-    images_built_from, projects_left, remove_images,
+    BuiltImage, ComposeCluster, Deployment, ExistingProject, OwnContainer, OwnImage, ProjectReader, Service,
+    built_images, check_builder, default_compose_file, dotenv, images_built_from, is_invalid_project, projects_left,
+    remove_images,
 };
 pub use docker::{Docker, DockerFacts, Programs, Unavailable, probe};
 pub use error::ClusterError;
-pub use list::{BACKENDS, choose, predict_backend};
+pub use list::{BACKENDS, choose, choose_isolated, predict_backend};
 pub use owner::{Owner, OwnerStatus};
 pub use process::{Orphans, ProcessCluster, Supervision, end_orphans, supervise, supervise_session};
 use tokio_util::sync::CancellationToken;
@@ -150,6 +152,16 @@ pub struct RemoteDriver {
     pub controls: BTreeMap<NodeId, String>,
 }
 
+/// Why a node did not start. It is added to the error as context, so that callers need not interpret the message.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum NodeFailure {
+    #[error("a node exited")]
+    Exited,
+    #[error("a node listens on the wrong address")]
+    WrongPort,
+}
+
 /// One leader and its followers, started fresh for one run.
 ///
 /// Every method blocks and has its own timeout, so call it through `spawn_blocking`. Dropping a cluster stops it, so an
@@ -161,7 +173,8 @@ pub trait Cluster: Send {
     /// If a node fails to start, or `cancel` is cancelled. [`Self::down`] removes the nodes that did start.
     fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError>;
 
-    /// Gives the nodes copies of the directories that they would mount from the user's project. Call it before `up`.
+    /// Starts only the nodes of a user's project and their dependencies, on copies of the files that they can write. Call
+    /// it before `up`.
     fn copy_mounts(&mut self) {}
 
     /// Applies actions to a node in order, and returns the current addresses. A restarted node may have a new address,
@@ -203,6 +216,12 @@ pub trait Cluster: Send {
     /// # Errors
     /// [`ClusterError::Node`], with the node's exit status and the end of its log.
     fn check(&mut self, cancel: &CancellationToken) -> Result<(), ClusterError>;
+
+    /// The kind of failure that is evident after a failed start, if any.
+    #[doc(hidden)]
+    fn failure(&mut self) -> Option<NodeFailure> {
+        None
+    }
 
     /// Explains why a running node is unreachable. Returns `None` if it is reachable or the cause is unknown.
     fn unreachable(&mut self, _node: NodeId) -> Option<String> {

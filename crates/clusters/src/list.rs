@@ -6,16 +6,17 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 use super::backend::{Backend, BackendKind, BackendRequest, Refusal, UpCluster};
+use super::compose::{ComposeKind, Isolation};
 use super::docker::set_variables;
+use super::host::Host;
 use super::{Cluster, ClusterError, ClusterSpec};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::BackendChoice;
 use labctl_core::model::{BackendFacts, Endpoints, Hosting, NodeAction, NodeId, NodeProgram, RunsAs};
-use labctl_core::platform;
 
 /// All backends, in the order in which `auto` tries those that are eligible.
 pub static BACKENDS: &[(BackendChoice, &dyn BackendKind)] = &[
-    (BackendChoice::Compose, &super::compose::ComposeKind),
+    (BackendChoice::Compose, &ComposeKind(Isolation::Partial)),
     (BackendChoice::Process, &super::process::ProcessKind),
     (BackendChoice::Sim, &super::sim::SimKind),
     (BackendChoice::Swarm, &super::swarm::SwarmKind),
@@ -27,6 +28,29 @@ pub static BACKENDS: &[(BackendChoice, &dyn BackendKind)] = &[
 /// # Errors
 /// If the backend, a program or an image is unavailable.
 pub fn choose(
+    choice: BackendChoice,
+    hosting: &Hosting,
+    request: &BackendRequest<'_>,
+) -> Result<Arc<dyn Backend>, ClusterError> {
+    choose_among(BACKENDS, choice, hosting, request)
+}
+
+/// Like [`choose`], but a user's Compose project runs only its nodes and their dependencies, on copies of their mounts.
+#[doc(hidden)]
+pub fn choose_isolated(
+    choice: BackendChoice,
+    hosting: &Hosting,
+    request: &BackendRequest<'_>,
+) -> Result<Arc<dyn Backend>, ClusterError> {
+    let mut backends = BACKENDS.to_vec();
+    for (_, kind) in backends.iter_mut().filter(|(choice, _)| *choice == BackendChoice::Compose) {
+        *kind = &ComposeKind(Isolation::Full);
+    }
+    choose_among(&backends, choice, hosting, request)
+}
+
+fn choose_among(
+    backends: &[Entry],
     choice: BackendChoice,
     hosting: &Hosting,
     request: &BackendRequest<'_>,
@@ -49,10 +73,10 @@ pub fn choose(
             ignored.join(", ")
         ));
     }
-    match BACKENDS.iter().find(|(named, _)| *named == choice) {
+    match backends.iter().find(|(named, _)| *named == choice) {
         Some(named) if !is_possible(named, hosting) => Err(ClusterError::Setup(impossible(named))),
         Some((_, kind)) => Ok(kind.prepare(request, None)?),
-        None => first_available(BACKENDS, hosting, request),
+        None => first_available(backends, Host::this(), hosting, request),
     }
 }
 
@@ -67,7 +91,7 @@ pub fn predict_backend(choice: BackendChoice, hosting: &Hosting, available: &[Ba
     let wanted = BACKENDS.iter().filter(is_asked_for);
     let (_, kind) = wanted
         .filter(|entry| is_possible(entry, hosting) && available.contains(&entry.0))
-        .min_by_key(|entry| needs_source_build(entry))?;
+        .min_by_key(|entry| may_need_source_build(entry, Host::this()))?;
     Some(kind.title())
 }
 
@@ -76,6 +100,7 @@ type Entry = (BackendChoice, &'static dyn BackendKind);
 /// Prepares the first available backend that `auto` may use. Returns the last error if there is none.
 fn first_available(
     backends: &[Entry],
+    host: Host,
     hosting: &Hosting,
     request: &BackendRequest<'_>,
 ) -> Result<Arc<dyn Backend>, ClusterError> {
@@ -89,14 +114,19 @@ fn first_available(
         }
         let others: Vec<&Entry> = untried.clone().collect();
         let is_last = !others.iter().any(|other| is_possible(other, hosting));
-        if !is_last && needs_source_build(entry) {
+        if !is_last && may_need_source_build(entry, host) {
             passed_over = Some(SOURCE_BUILD.to_owned());
             continue;
         }
         let only_one = || others.first().filter(|_| is_last).map(|other| impossible(other));
         let reason = passed_over.or_else(only_one).unwrap_or_else(|| entry.1.reason_for_auto().to_owned());
         match entry.1.prepare(request, Some(reason)) {
-            Err(Refusal::NotHere { found, .. }) if !is_last => passed_over = Some(found),
+            Err(Refusal::NotHere { found, error }) if !is_last => {
+                if let ClusterError::Unusable { advice, .. } = error {
+                    (request.tell)(&format!("to run the nodes in containers, {advice}"));
+                }
+                passed_over = Some(found);
+            }
             prepared => return Ok(prepared?),
         }
     }
@@ -104,12 +134,12 @@ fn first_available(
 }
 
 /// Why `auto` prefers local processes on macOS.
-const SOURCE_BUILD: &str =
-    "a macOS binary cannot run in a Linux container; `--backend compose` compiles the node in a container instead";
+const SOURCE_BUILD: &str = "this is the default on macOS; for containers, add `--backend compose`, which may first have to \
+                            compile labctl's node for Linux";
 
-/// Whether the backend would first have to pull a Rust image and compile the node, which takes minutes.
-fn needs_source_build((choice, _): &Entry) -> bool {
-    !platform::RUNS_IN_CONTAINERS && choice.runs_as() == Some(RunsAs::Containers)
+/// Whether the backend may first have to pull a Rust image and compile the node, which takes minutes.
+fn may_need_source_build((choice, _): &Entry, host: Host) -> bool {
+    host == Host::MacOs && choice.runs_as() == Some(RunsAs::Containers)
 }
 
 /// Whether the system can run on this backend.
@@ -252,6 +282,15 @@ mod tests {
         [Candidate { name: "containers", is_available: false }, Candidate { name: "processes", is_available: false }];
 
     fn chosen(containers: &'static Candidate, processes: &'static Candidate, hosting: &Hosting) -> String {
+        chosen_on(Host::Linux, containers, processes, hosting)
+    }
+
+    fn chosen_on(
+        host: Host,
+        containers: &'static Candidate,
+        processes: &'static Candidate,
+        hosting: &Hosting,
+    ) -> String {
         let never = CancellationToken::new();
         let request = BackendRequest {
             swarm: None,
@@ -267,7 +306,7 @@ mod tests {
             (BackendChoice::Process, processes),
             (BackendChoice::Sim, &super::super::sim::SimKind),
         ];
-        match first_available(&list, hosting, &request) {
+        match first_available(&list, host, hosting, &request) {
             Ok(backend) => backend.describe(),
             Err(error) => format!("error: {error}"),
         }
@@ -286,7 +325,14 @@ mod tests {
     }
 
     #[test]
-    #[cfg_attr(not(target_os = "linux"), ignore = "auto prefers processes on macOS")]
+    fn on_macos_auto_prefers_processes_and_says_how_to_get_containers() {
+        let [containers, processes] = &AVAILABLE;
+        let either = chosen_on(Host::MacOs, containers, processes, &hosting(true, true));
+        assert!(either.starts_with("processes: ") && either.contains("add `--backend compose`"), "{either}");
+        assert!(chosen_on(Host::MacOs, containers, processes, &hosting(false, true)).starts_with("containers: "));
+    }
+
+    #[test]
     fn auto_chooses_the_first_available_backend_and_gives_the_reason() {
         let [both, only_containers, only_processes, neither] =
             [(true, true), (false, true), (true, false), (false, false)].map(|(first, second)| hosting(first, second));
@@ -318,7 +364,7 @@ mod tests {
     fn the_prediction_matches_the_choice() {
         let (everywhere, here) = (hosting(true, true), hosting(true, false));
         let all = &[BackendChoice::Compose, BackendChoice::Process, BackendChoice::Sim];
-        let preferred = if platform::RUNS_IN_CONTAINERS { "Docker Compose" } else { "local processes" };
+        let preferred = if Host::this() == Host::MacOs { "local processes" } else { "Docker Compose" };
         assert_eq!(predict_backend(BackendChoice::Auto, &everywhere, all), Some(preferred));
         assert_eq!(predict_backend(BackendChoice::Auto, &here, all), Some("local processes"));
         assert_eq!(predict_backend(BackendChoice::Auto, &everywhere, &all[1..]), Some("local processes"));

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Network, SystemConfig};
-use labctl_core::model::{ContainerSpec, Distribution, Hosting, as_uniform_ms, uniform_ms};
+use labctl_core::model::{ContainerSpec, Distribution, Hosting, ProjectSpec, as_uniform_ms, uniform_ms};
 use labctl_core::suggestion::Suggestion;
 use labctl_run::discovery::find_lab;
 use labctl_run::systems::system_of;
@@ -202,8 +202,12 @@ fn containers(experiment: &Experiment) -> Option<ContainerSpec> {
 
 /// The submission's Compose file, unless the nodes run as local processes.
 pub(crate) fn compose_file(experiment: &Experiment) -> Option<PathBuf> {
+    compose_project(experiment).map(|project| project.file)
+}
+
+pub(crate) fn compose_project(experiment: &Experiment) -> Option<ProjectSpec> {
     match containers(experiment)? {
-        ContainerSpec::Project(project) if experiment.backend != BackendChoice::Process => Some(project.file),
+        ContainerSpec::Project(project) if experiment.backend != BackendChoice::Process => Some(project),
         _ => None,
     }
 }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
-use labctl_clusters::ClusterError;
+use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::model::SystemName;
 use labctl_run::discovery::{DiscoveryError, Hints, discover, find_lab};
@@ -89,11 +89,8 @@ impl Assignment<'_> {
 /// Only a failed build or a crash counts against the submission. Any other failure, such as a port that does not
 /// respond, may be due to a wrong guess by labctl.
 fn failed_start(error: &anyhow::Error, experiment: &Experiment) -> Finding {
-    let is_conclusive = match error.downcast_ref() {
-        Some(ClusterError::Failed { .. }) => true,
-        Some(ClusterError::Node { reason, .. }) => reason.contains("container is not running"),
-        _ => false,
-    };
+    let is_conclusive = matches!(error.downcast_ref(), Some(ClusterError::Failed { .. }))
+        || error.downcast_ref() == Some(&NodeFailure::Exited);
     match diagnose(error, experiment) {
         finding if finding.is_failure() && !is_conclusive => Finding::NotJudged(truncate_lines(&format!("{error:#}"))),
         finding => finding,
@@ -106,11 +103,8 @@ mod tests {
 
     #[test]
     fn a_crash_fails_but_a_node_that_labctl_cannot_reach_is_not_graded() {
-        for (reason, fails) in
-            [("its container is not running (exited)", true), ("nothing is reachable on port 80", false)]
-        {
-            let error = ClusterError::of_node("leader", reason, b"log").into();
-            assert_eq!(failed_start(&error, &Experiment::default()).is_failure(), fails, "{reason}");
-        }
+        let error = || anyhow::Error::from(ClusterError::of_node("leader", "any reason", b"log"));
+        assert!(failed_start(&error().context(NodeFailure::Exited), &Experiment::default()).is_failure());
+        assert!(!failed_start(&error(), &Experiment::default()).is_failure());
     }
 }

@@ -184,6 +184,11 @@ impl GradingRun<'_> {
 
     /// Withdraws a failure of the precondition if labctl may have started the submission incorrectly.
     fn excuse(&self, verdict: CheckVerdict) -> CheckVerdict {
+        if let CheckVerdict::Fails(broken) = &verdict
+            && let Some(omissions) = self.backend.as_ref().and_then(|backend| backend.omissions())
+        {
+            return CheckVerdict::not_judged(format!("the first write failed, but {omissions}\n{}", broken.got));
+        }
         let Candidate { experiment, obstacle, .. } = self.candidate;
         let is_local = obstacle.is_none() && compose_file(experiment).is_none();
         match (verdict, dockerfile::limitation(&experiment.system).filter(|_| is_local)) {

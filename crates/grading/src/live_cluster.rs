@@ -9,7 +9,7 @@ use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName, FaultAction, FaultEvent};
 use labctl_core::model::{NodeAction, NodeId, Quorum, StopRequest};
 use labctl_run::load::{Injector as _, await_ready};
-use labctl_run::nodes::{FaultInjector, SharedCluster, check_nodes, end_of_a_node, explain};
+use labctl_run::nodes::{FaultInjector, SharedCluster, check_nodes, end_of_a_node, explain_start};
 use labctl_run::systems::{Clock, system_of};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -64,7 +64,7 @@ impl LiveCluster {
                 Ok(Self { experiment, quorum, injector, clock, acks_unseen: capabilities.acks_unseen, written: 0 })
             }
             Err(error) => {
-                let error = if error.is::<ClusterError>() { error } else { explain(error, &cluster, cancel).await };
+                let error = explain_start(error, backend, &cluster, cancel).await;
                 cluster.with(|cluster| cluster.down()).await?;
                 Err(error)
             }
@@ -131,5 +131,9 @@ impl NodeControl for FaultInjector {
         };
         let action = FaultAction { node, event, detail: None, acts: vec![act] };
         async move { self.inject(&action).await.map_err(|error| error.to_string()) }.boxed()
+    }
+
+    fn apply_all<'a>(&'a self, nodes: &'a [NodeId], act: NodeAction) -> BoxFuture<'a, Result<(), String>> {
+        async move { self.inject_all(nodes, act).await.map_err(|error| error.to_string()) }.boxed()
     }
 }

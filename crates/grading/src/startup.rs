@@ -2,12 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use labctl_clusters::ClusterError;
+use labctl_clusters::{ClusterError, NodeFailure, Omissions, is_invalid_project};
 use labctl_core::config::Experiment;
 use labctl_core::input::{MIB, read_file, truncated};
-use labctl_run::systems::SessionError;
+use labctl_core::model::Quorum;
+use labctl_run::systems::{SessionError, system_of};
 
-use crate::candidate::compose_file;
+use crate::candidate::{compose_file, compose_project};
 use crate::finding::{Finding, START_REQUEST};
 use crate::mapping::setting;
 
@@ -20,8 +21,8 @@ const MANIFESTS: [&str; 5] = ["requirements.txt", "pyproject.toml", "Pipfile", "
 /// Packages that courses often provide, and that students therefore may not declare.
 const COMMON_PACKAGES: [&str; 10] =
     ["aiohttp", "axios", "dotenv", "express", "fastapi", "flask", "httpx", "pydantic", "requests", "uvicorn"];
-/// Lowercase output of a build that could not reach the network, the Docker engine or the disk.
-const INFRASTRUCTURE_ERRORS: [&str; 12] = [
+/// Lowercase output of a build that lacked the network, the Docker engine, disk space or a current builder.
+const INFRASTRUCTURE_ERRORS: [&str; 13] = [
     "dial tcp",
     "name resolution",
     "could not resolve",
@@ -34,6 +35,7 @@ const INFRASTRUCTURE_ERRORS: [&str; 12] = [
     "failed to resolve source",
     "connect to the docker",
     "no space left",
+    "requires buildkit",
 ];
 
 /// Classifies an error from building or starting the nodes.
@@ -46,6 +48,9 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
     let dockerfile = text("/start/dockerfile").map(|file| root.join(file));
     let script = text("/start/command/0").filter(|path| path.is_relative() && path.components().count() > 1);
 
+    if error.is::<Omissions>() {
+        return Finding::NotJudged(output);
+    }
     if let Some(module) = missing_module(&output) {
         if is_dependency(module, &[&root, &working_dir]) {
             return Finding::NotJudged(format!(
@@ -54,7 +59,7 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
         }
         return failure(&output).hint("a source file was not submitted, or a dependency is not declared");
     }
-    if is_port_conflict(&output) {
+    if is_port_conflict(&output) || error.downcast_ref() == Some(&NodeFailure::WrongPort) {
         // A fixed port is valid in a container. It conflicts only because labctl runs the Dockerfile's command directly.
         return match dockerfile {
             Some(_) => Finding::NotJudged(format!("the node has a fixed port, so it needs containers: {output}")),
@@ -68,10 +73,7 @@ pub(crate) fn diagnose(error: &anyhow::Error, experiment: &Experiment) -> Findin
         Some(ClusterError::Failed { command, .. }) => {
             command.ends_with(" build") && compose_file(experiment).is_some() && !is_infrastructure
         }
-        // Every error about the contents of a Compose file names the file.
-        Some(ClusterError::Setup(message)) => compose_file(experiment)
-            .and_then(|file| std::path::absolute(file).ok())
-            .is_some_and(|file| message.contains(&*file.to_string_lossy())),
+        Some(ClusterError::Setup(_)) => has_invalid_project(experiment),
         Some(ClusterError::Program(_)) => script.is_some(),
         _ => error.is::<SessionError>(),
     };
@@ -98,9 +100,14 @@ fn is_infrastructure_error(line: &str) -> bool {
     INFRASTRUCTURE_ERRORS.iter().any(|text| line.contains(text))
 }
 
-/// Whether a node could not bind its port, or listened on a different one.
+fn has_invalid_project(experiment: &Experiment) -> bool {
+    let (Some(project), Ok(system)) = (compose_project(experiment), system_of(experiment)) else { return false };
+    is_invalid_project(&project, &system.nodes(experiment, Quorum::constant(1)))
+}
+
+/// Whether a node's log says that it could not bind its port.
 pub(crate) fn is_port_conflict(output: &str) -> bool {
-    output.to_lowercase().contains("address already in use") || output.contains(", but on ")
+    output.to_lowercase().contains("address already in use")
 }
 
 pub(crate) fn truncate_lines(text: &str) -> String {
@@ -153,6 +160,14 @@ mod tests {
             assert_eq!(diagnose(&error, &experiment).is_failure(), fails, "{log}");
         }
         assert!(!diagnose(&ClusterError::Setup("no engine".into()).into(), &experiment).is_failure());
+    }
+
+    #[test]
+    fn a_wrong_port_is_recognized_by_its_type() {
+        let error = || anyhow::Error::from(ClusterError::of_node("f1", "exited", b"not on Monday, but on Friday"));
+        let has_hint = |error| format!("{:?}", diagnose(&error, &Experiment::default())).contains("fixed address");
+        assert!(!has_hint(error()));
+        assert!(has_hint(error().context(NodeFailure::WrongPort)));
     }
 
     #[test]

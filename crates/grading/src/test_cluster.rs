@@ -19,6 +19,17 @@ const ARRIVAL_POLL: Duration = Duration::from_millis(50);
 pub trait NodeControl: Sync {
     /// Applies `act` to a node. A resumed or restarted node responds by the time this returns.
     fn apply(&self, node: NodeId, act: NodeAction) -> BoxFuture<'_, Result<(), String>>;
+
+    /// Pauses or resumes several nodes.
+    #[doc(hidden)]
+    fn apply_all<'a>(&'a self, nodes: &'a [NodeId], act: NodeAction) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(async move {
+            for node in nodes {
+                self.apply(*node, act).await?;
+            }
+            Ok(())
+        })
+    }
 }
 
 /// A running cluster at one W, real or simulated.
@@ -157,9 +168,9 @@ impl TestCluster<'_> {
 
     /// Runs `step` with `nodes` paused, and resumes them whatever its result.
     pub(crate) async fn while_paused<T>(&self, nodes: &[NodeId], step: impl Future<Output = Checked<T>>) -> Checked<T> {
-        self.apply(nodes, NodeAction::Freeze).await?;
+        self.power.apply_all(nodes, NodeAction::Freeze).await.map_err(Finding::NotJudged)?;
         let result = step.await.map_err(|finding| finding.in_state(&format!("with {} paused", list(nodes))));
-        let resumed = self.apply(nodes, NodeAction::Thaw).await;
+        let resumed = self.power.apply_all(nodes, NodeAction::Thaw).await.map_err(Finding::NotJudged);
         result.and_then(|value| resumed.map(|()| value))
     }
 }

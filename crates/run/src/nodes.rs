@@ -10,7 +10,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::load::{Injector, RecordError};
 use crate::systems::{Presence, Session, SessionError, System, presence_of};
-use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Orphans, choose, end_orphans};
+use labctl_clusters::network::proxied_links;
+use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Orphans, choose, choose_isolated, end_orphans};
 use labctl_core::config::{Experiment, FaultAction, SwarmSettings};
 use labctl_core::data::LEADER;
 use labctl_core::model::{Endpoints, Hosting, NodeAction, NodeId, NodeSpec, RestartState, StopSignal, ignore_poison};
@@ -37,6 +38,8 @@ pub async fn choose_backend(
         notify(&warning);
     }
     let (hosting, nodes) = (system.hosting(experiment), nodes.to_vec());
+    let choose = if system.isolates_project() { choose_isolated } else { choose };
+    let has_proxies = !proxied_links(experiment, system.dialer(), system.capabilities().own_delays).is_empty();
     let (experiment, cancel) = (experiment.clone(), cancel.clone());
     let chosen = spawn_blocking(move || {
         end_processes().iter().for_each(|done| notify(done));
@@ -53,7 +56,11 @@ pub async fn choose_backend(
             tell: &notify,
             cancel: &cancel,
         };
-        choose(experiment.backend, &hosting, &request)
+        let backend = choose(experiment.backend, &hosting, &request)?;
+        if has_proxies {
+            backend.prepare_proxies(&notify, &cancel)?;
+        }
+        Ok::<_, ClusterError>(backend)
     });
     Ok(chosen.await.context("choosing the backend")??)
 }
@@ -176,6 +183,19 @@ impl Injector for FaultInjector {
 }
 
 impl FaultInjector {
+    /// Kills, pauses or resumes several nodes at once. Resumed nodes respond by the time this returns.
+    #[doc(hidden)]
+    pub async fn inject_all(&self, nodes: &[NodeId], act: NodeAction) -> Result<(), ClusterError> {
+        let (all, cancel) = (nodes.to_vec(), self.cancel.clone());
+        self.cluster.with(move |cluster| cluster.inject_all(&all, act, &cancel)).await?;
+        if act == NodeAction::Thaw {
+            for node in nodes {
+                self.await_response(*node).await?;
+            }
+        }
+        Ok(())
+    }
+
     async fn await_response(&self, node: NodeId) -> Result<(), ClusterError> {
         let deadline = Instant::now() + RECOVERY_TIMEOUT;
         while let Err(error) = self.session.ready(node).await {
@@ -224,6 +244,28 @@ pub async fn explain(error: anyhow::Error, cluster: &SharedCluster, cancel: &Can
         // External nodes have no log.
         None => ClusterError::of_node(&node, reason, b"").into(),
     }
+}
+
+/// Explains a failed start. The error's context has a [`labctl_clusters::NodeFailure`] if the cause is evident, and
+/// [`labctl_clusters::Omissions`] if the nodes ran without a part of their project.
+#[doc(hidden)]
+pub async fn explain_start(
+    error: anyhow::Error,
+    backend: &dyn Backend,
+    cluster: &SharedCluster,
+    cancel: &CancellationToken,
+) -> anyhow::Error {
+    let mut error = if error.is::<ClusterError>() { error } else { explain(error, cluster, cancel).await };
+    if !matches!(error.downcast_ref(), Some(ClusterError::Node { .. })) {
+        return error;
+    }
+    if let Some(failure) = cluster.with(|cluster| cluster.failure()).await {
+        error = error.context(failure);
+    }
+    if let Some(omissions) = backend.omissions() {
+        error = error.context(omissions);
+    }
+    error
 }
 
 /// Resolves when a node exits unexpectedly, so that callers can stop waiting for it to become ready.

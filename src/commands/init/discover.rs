@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
-use labctl_run::discovery::{Hints, compose_file_in, lab_in};
+use labctl_run::discovery::{Hints, compose_file_in, locate};
 use labctl_run::mapping::{Description, Dump, RequestText, Start};
 
 use super::ask::{delay_unit, delay_variables};
@@ -28,14 +28,17 @@ pub(super) fn compose_file(args: &Init) -> anyhow::Result<Option<PathBuf>> {
         || args.quorum == Some(QuorumTold::ByRequest) && args.set_quorum.is_none();
     let names_services =
         args.leader_service.is_some() || args.follower_services.is_some() || args.container_port.is_some();
-    let here = Path::new("");
     let file = match &args.compose {
         _ if is_described || configures_nodes => None,
         Some(file) => {
             ensure!(Path::new(file).is_file(), "--compose {file}: no such file");
             Some(file.into())
         }
-        None => lab_in(here).or_else(|| compose_file_in(here).filter(|_| names_services)),
+        None => match &locate(Path::new(".")).labs[..] {
+            [lab] => Some(lab.clone()),
+            _ if names_services => compose_file_in(Path::new("")),
+            _ => None,
+        },
     };
     ensure!(
         !names_services || file.is_some() || args.compose.is_some(),

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
-use labctl_run::discovery::Hints;
+use labctl_run::discovery::{Hints, Located};
 use tokio_util::sync::CancellationToken;
 
 use crate::commands::cli::{Exit, ExperimentSelection, Paths, Run};
@@ -12,21 +12,39 @@ use crate::commands::output::{note, say};
 use crate::commands::signals::Activity;
 use crate::config::{Config, Overrides};
 
-/// The Compose file whose nodes to measure, or `None` if the configuration or the catalog applies.
-pub(super) fn lab(paths: &Paths, args: &Run) -> anyhow::Result<Option<PathBuf>> {
+/// The Compose files that the command may use instead of the configuration or the catalog.
+pub(super) fn candidates(paths: &Paths, args: &Run) -> Located {
     let names: Vec<&str> = match &args.experiment {
-        _ if args.list => return Ok(None),
-        Some(ExperimentSelection::All) => return Ok(None),
+        _ if args.list => return Located::default(),
+        Some(ExperimentSelection::All) => return Located::default(),
         Some(ExperimentSelection::Some(names)) => names.iter().map(|name| name.as_str()).collect(),
         None => Vec::new(),
     };
-    let Some(file) = experiments::lab(paths, &names, args.backend)? else { return Ok(None) };
+    experiments::candidates(paths, &names, args.backend)
+}
+
+/// The Compose file whose nodes to measure, or `None` if the configuration or the catalog applies.
+pub(super) fn lab(candidates: &Located, args: &Run) -> anyhow::Result<Option<PathBuf>> {
+    let Some(file) = experiments::only_lab(candidates, args.backend)? else { return Ok(None) };
     ensure!(
         Overrides::from(args.overrides).followers.is_none(),
         "{} determines the number of followers; change that file instead of using --followers",
         file.display()
     );
     Ok(Some(file))
+}
+
+/// Says whose node the command uses, if the user may have expected one of the `candidates`.
+pub(super) fn note_built_in_node(candidates: &Located) {
+    let files = if candidates.labs.is_empty() { &candidates.others } else { &candidates.labs };
+    if candidates.labs.len() != 1 && !files.is_empty() {
+        let names: Vec<String> = files.iter().map(|file| file.display().to_string()).collect();
+        note!(
+            "this experiment measures labctl's built-in node, not the services of {}; to measure your own node, select \
+             its file with `labctl init --compose FILE`",
+            names.join(" or ")
+        );
+    }
 }
 
 /// The output of `--dry-run`, which must not start the nodes.

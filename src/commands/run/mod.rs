@@ -70,7 +70,8 @@ const STARTING: &str = "exiting";
 /// Runs the selected experiments one after the other.
 pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     let activity = Activity::new(STARTING);
-    let (config, cancel) = match discovered::lab(paths, args)? {
+    let candidates = discovered::candidates(paths, args);
+    let (config, cancel) = match discovered::lab(&candidates, args)? {
         Some(file) if args.dry_run => return Ok(discovered::describe(&file)),
         Some(file) => {
             let cancel = signals::cancel_on_signal(activity.clone())?;
@@ -96,6 +97,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     if args.dry_run {
         jobs.iter().filter(|_| args.resume).try_for_each(|job| job.check_saved_runs())?;
         jobs.iter().for_each(|job| say!("{}", job.describe(!args.no_report)));
+        discovered::note_built_in_node(&candidates);
         return Ok(Exit::Success);
     }
     machine::raise_open_files();
@@ -141,6 +143,7 @@ pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     if args.format == Format::Json {
         say_json(&finished)?;
     }
+    discovered::note_built_in_node(&candidates);
     let missed = finished.iter().any(|done| !done.expectations_missed.is_empty() || !done.nothing_written.is_empty());
     let limits = finished.iter().filter_map(|done| done.limits).min();
     Ok(if missed { Exit::Expectation } else { limits.unwrap_or(Exit::Success) })

@@ -126,7 +126,7 @@ fn each_node_is_a_service_with_the_environment_of_the_experiment() {
     let followers = leader["environment"]["FOLLOWERS"].as_str().unwrap();
     assert!(followers.starts_with("http://f1:8000,http://f2:8000,"), "{followers}");
     assert_eq!((&leader["image"], &leader["command"]), (&json!("sha256:abc"), &json!(["node"])));
-    assert_eq!(leader["ports"], json!(["127.0.0.1:0:8000"]));
+    assert_eq!(leader["ports"], json!(["127.0.0.1::8000"]));
     assert_eq!(leader["labels"]["labctl.owner"], Owner::this().to_string());
     // Compose needs `$$` for a literal dollar sign.
     assert_eq!(leader["labels"]["labctl.folder"], "/a $$b $${c}");
@@ -316,8 +316,8 @@ fn probe_reports_the_missing_component() {
 fn hung_engine_times_out() {
     let started = Instant::now();
     let error = Fake::new(&["sleep 600"]).probe();
-    assert_eq!(error.to_string(), "cannot reach a Docker engine: no response within 5 s");
-    assert!(started.elapsed() < Duration::from_secs(60));
+    assert_eq!(error.to_string(), "cannot reach a Docker engine: no response within 30 s");
+    assert!(started.elapsed() < Duration::from_secs(90));
 }
 
 #[test]

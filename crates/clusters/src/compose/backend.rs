@@ -9,8 +9,9 @@ use super::deployment::{Deployment, current_folder};
 use super::inside::OwnContainer;
 use super::orphans::{self, Keep, WorkingDir};
 use super::own_image::OwnImage;
-use super::{ComposeCluster, NAME};
-use crate::backend::{Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Refusal, UpCluster};
+use super::user_file::ResolvedFile;
+use super::{ComposeCluster, Isolation, NAME};
+use crate::backend::{Backend, BackendKind, BackendRequest, CleanupReport, DoctorLine, Omissions, Refusal, UpCluster};
 use crate::docker::{Docker, Programs, Unavailable, engine_variables, probe};
 use crate::{Cluster, ClusterError, ClusterSpec, Notify};
 use labctl_core::model::{ContainerSpec, ImageSource};
@@ -18,7 +19,7 @@ use labctl_core::model::{ContainerSpec, ImageSource};
 const CONTEXT_LIMIT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
-pub(crate) struct ComposeKind;
+pub(crate) struct ComposeKind(pub(crate) Isolation);
 
 impl BackendKind for ComposeKind {
     fn name(&self) -> &'static str {
@@ -58,8 +59,12 @@ impl BackendKind for ComposeKind {
         let containers = containers
             .ok_or_else(|| ClusterError::Setup("the system is not configured to run in containers".to_owned()))?;
         report_engine_variables(notify);
-        let docker = Docker::new(Programs::default(), cancel).map_err(|unavailable| match unavailable {
+        let docker = Docker::connect(Programs::default(), notify, cancel).map_err(|unavailable| match unavailable {
             Unavailable::Unasked(error) => error.into(),
+            unavailable @ Unavailable::NoCompose { .. } => {
+                ClusterError::Unusable { found: unavailable.to_string(), advice: unavailable.advice().to_owned() }
+                    .into()
+            }
             unavailable => Refusal::NotHere { found: unavailable.to_string(), error: unavailable.into() },
         })?;
         if let Some(engine) = remote_engine(&docker, cancel) {
@@ -72,13 +77,18 @@ impl BackendKind for ComposeKind {
         if matches!(&containers, ContainerSpec::Image(image) if image.source == ImageSource::Labctl) {
             own_image.get(&docker, notify, cancel).map_err(failed_build)?;
         }
-        let deployment = Deployment::prepare(docker, containers, nodes, own_image, notify, cancel)?;
-        Ok(Arc::new(Deployment { reason, ..deployment }))
+        let (deployment, file) =
+            Deployment::prepare_with(docker, containers, nodes, own_image, self.0, notify, cancel)?;
+        let deployment = Deployment { reason, ..deployment };
+        Ok(match file {
+            Some(file) if self.0 == Isolation::Full => Arc::new(IsolatedProject { deployment, file }),
+            _ => Arc::new(deployment),
+        })
     }
 
     fn remove_all(&self, notify: Notify, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
         report_engine_variables(notify);
-        match Docker::new(Programs::default(), cancel) {
+        match Docker::connect(Programs::default(), notify, cancel) {
             Ok(docker) => {
                 let here = WorkingDir::new(&current_folder()?, OwnContainer::find(&docker, cancel).as_ref());
                 orphans::remove(&docker, &here, Keep::Nothing, cancel)
@@ -134,6 +144,10 @@ impl Backend for Deployment {
         format!("{NAME}: Docker Engine {}, Compose {}", facts.engine, facts.compose)
     }
 
+    fn prepare_proxies(&self, notify: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        self.own_image.get(&self.docker, notify, cancel).map(drop)
+    }
+
     fn cluster(&self, spec: ClusterSpec) -> Result<Box<dyn Cluster>, ClusterError> {
         Ok(Box::new(ComposeCluster::new(self, spec)))
     }
@@ -161,6 +175,55 @@ impl Backend for Deployment {
         // Only labctl's own image contains a known executable.
         let is_lab = matches!(&self.containers, ContainerSpec::Image(image) if image.source == ImageSource::Labctl);
         self.own_image.program_sha256().filter(|_| is_lab)
+    }
+}
+
+/// A user's project whose clusters run with [`Isolation::Full`].
+#[derive(Debug)]
+struct IsolatedProject {
+    deployment: Deployment,
+    file: ResolvedFile,
+}
+
+impl Backend for IsolatedProject {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn describe(&self) -> String {
+        self.deployment.describe()
+    }
+
+    fn prepare_proxies(&self, notify: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        self.deployment.prepare_proxies(notify, cancel)
+    }
+
+    fn omissions(&self) -> Option<Omissions> {
+        self.file.omissions()
+    }
+
+    fn cluster(&self, spec: ClusterSpec) -> Result<Box<dyn Cluster>, ClusterError> {
+        let mut cluster = self.deployment.cluster(spec)?;
+        cluster.copy_mounts();
+        Ok(cluster)
+    }
+
+    fn play(&self, spec: ClusterSpec) -> Result<UpCluster, String> {
+        let mut up = self.deployment.play(spec)?;
+        up.cluster.copy_mounts();
+        Ok(up)
+    }
+
+    fn make_room(&self, replace: bool, notify: Notify, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        self.deployment.make_room(replace, notify, cancel)
+    }
+
+    fn remove_orphans(&self, cancel: &CancellationToken) -> Result<CleanupReport, ClusterError> {
+        self.deployment.remove_orphans(cancel)
+    }
+
+    fn only_one_at_a_time(&self) -> Option<&'static str> {
+        self.file.shared_resource()
     }
 }
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use super::ComposeCluster;
+use super::project::Container;
 use crate::ClusterError;
 use labctl_core::model::{ContainerSpec, NodeId};
 
@@ -23,7 +24,30 @@ impl ComposeCluster {
             ClusterError::Deadline { .. } => true,
             _ => false,
         };
+        if let ClusterError::Failed { .. } = error
+            && let Some((node, container)) = self.exited_node()
+        {
+            return self.not_running(node.to_string(), &container);
+        }
         if may_be_health { self.failed_check().unwrap_or(error) } else { error }
+    }
+
+    /// A node whose container has started and exited.
+    pub(super) fn exited_node(&self) -> Option<(NodeId, Container)> {
+        let containers = self.project.containers(&CancellationToken::new()).ok()?;
+        for container in containers.into_iter().filter(|container| container.state == "exited") {
+            for spec in &self.spec.nodes {
+                if self.deployment.containers.service_of(&spec.node.to_string()) == container.service {
+                    return Some((spec.node, container));
+                }
+            }
+        }
+        None
+    }
+
+    pub(super) fn not_running(&self, node: String, container: &Container) -> ClusterError {
+        let reason = format!("its container is not running ({})", container.state);
+        ClusterError::Node { node, reason, log: self.project.log_tail(&container.id) }
     }
 
     /// Finds a service with a failing health check. Returns `None` if there is none or the engine cannot be queried.
@@ -47,7 +71,12 @@ impl ComposeCluster {
         }
         let other = match &self.deployment.containers {
             ContainerSpec::Project(project) => {
-                format!("; also check that the program listens on the port set in {}", project.setting)
+                let limit_s = self.spec.nodes.first()?.start_limit.as_secs_f64();
+                format!(
+                    "; also check that the program listens on the port set in {}, and that it starts within \
+                     {limit_s} s (start_limit_s), which a busy machine can prevent",
+                    project.setting
+                )
             }
             ContainerSpec::Image(_) => String::new(),
         };

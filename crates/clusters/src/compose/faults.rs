@@ -63,7 +63,12 @@ impl ComposeCluster {
     }
 
     /// Runs one Docker command on the containers of all `nodes`.
-    fn on_containers(&self, command: &[&str], nodes: &[NodeId], cancel: &CancellationToken) -> Result<(), ClusterError> {
+    fn on_containers(
+        &self,
+        command: &[&str],
+        nodes: &[NodeId],
+        cancel: &CancellationToken,
+    ) -> Result<(), ClusterError> {
         if nodes.is_empty() {
             return Ok(());
         }

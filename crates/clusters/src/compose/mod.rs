@@ -9,10 +9,15 @@ mod libraries;
 mod orphans;
 mod own_image;
 mod project;
+mod pull;
 mod run_file;
+mod user_config;
 mod user_file;
+mod user_hosts;
+mod user_images;
 mod user_mounts;
 mod user_resources;
+mod user_review;
 mod user_run;
 mod user_services;
 mod yaml;
@@ -24,12 +29,14 @@ use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 pub(super) use backend::ComposeKind;
-pub use deployment::{Deployment, built_images, images_built_from, remove_images};
+pub use deployment::{Deployment, is_invalid_project};
 pub use inside::OwnContainer;
 pub use own_image::{BuiltImage, OwnImage};
 pub(super) use project::control_port;
 pub use project::{ExistingProject, projects_left};
 use tokio_util::sync::CancellationToken;
+pub use user_config::{ProjectReader, default_compose_file, dotenv};
+pub use user_images::{built_images, check_builder, images_built_from, remove_images};
 pub use user_services::Service;
 
 use self::orphans::{UP_PROJECT, WorkingDir};
@@ -38,10 +45,9 @@ use self::run_file::{ComposeSettings, ImageNodes, escaped};
 use self::user_file::{JoinedNetwork, ResolvedFile};
 use self::user_mounts::MountCopy;
 use self::user_run::{Additions, variables};
-use super::docker::Call;
 use super::folder::OwnedFolder;
 use super::network::{ProxiedLink, Proxies};
-use super::{Cluster, ClusterError, ClusterSpec, FIRST_PLAY_PORT, Owner, port_after};
+use super::{Cluster, ClusterError, ClusterSpec, FIRST_PLAY_PORT, NodeFailure, Owner, port_after};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{BackendFacts, ContainerSpec, Endpoints, NodeAction, NodeId, ProxyOrder};
 
@@ -50,6 +56,15 @@ const UP_LIMIT: Duration = Duration::from_mins(2);
 
 /// The name of this backend in files and messages.
 const NAME: &str = "compose";
+
+/// How far a run is separated from the user's own project. It always has its own names, ports, volumes and networks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Isolation {
+    /// Every service without a profile starts, and uses the original mounts.
+    Partial,
+    /// Only the nodes and their dependencies start, and they use copies of their writable mounts.
+    Full,
+}
 
 /// A Compose project with one container per node and proxy.
 #[derive(Debug)]
@@ -63,8 +78,9 @@ pub struct ComposeCluster {
     files: Option<OwnedFolder>,
     /// The networks of each node of a user's Compose file.
     networks: BTreeMap<NodeId, Vec<JoinedNetwork>>,
-    /// The directories to copy before the nodes start. `None` if the nodes mount the originals.
-    copies: Option<Vec<MountCopy>>,
+    isolation: Isolation,
+    /// The directories to copy before the nodes start.
+    copies: Vec<MountCopy>,
     /// Whether a service can write to a volume or directory that outlives the cluster.
     writes_user_data: bool,
     /// Container ids by node, and by proxy.
@@ -107,7 +123,8 @@ impl ComposeCluster {
             first_port,
             files: None,
             networks: BTreeMap::new(),
-            copies: None,
+            isolation: Isolation::Partial,
+            copies: Vec::new(),
             writes_user_data: false,
             containers: BTreeMap::new(),
             addresses: BTreeMap::new(),
@@ -130,12 +147,12 @@ impl ComposeCluster {
 
     /// Writes the Compose file without starting anything. The files that it refers to exist until `self` is dropped.
     pub(super) fn write_file(&mut self, cancel: &CancellationToken) -> Result<&Path, ClusterError> {
-        self.prepare_command(cancel)?;
+        self.write_files(cancel)?;
         Ok(&self.project.file)
     }
 
-    /// Writes the project's files and returns a Compose command that uses them.
-    fn prepare_command(&mut self, cancel: &CancellationToken) -> Result<Call, ClusterError> {
+    /// Writes the project's files, and returns the services to start.
+    fn write_files(&mut self, cancel: &CancellationToken) -> Result<Vec<String>, ClusterError> {
         let Deployment { docker, folder, containers, own_image, inside, .. } = &self.deployment;
         let here = WorkingDir::new(folder, inside.as_ref());
         let labels =
@@ -151,28 +168,32 @@ impl ComposeCluster {
             first_port: self.first_port,
             inside: inside.as_ref(),
         };
+        // The files must be in a directory that the engine can access.
+        let is_seen = inside.as_ref().is_none_or(|inside| inside.host_path(&env::temp_dir()).is_some());
+        let files = if is_seen { OwnedFolder::new() } else { OwnedFolder::new_in(folder) };
+        let files = self.files.insert(files.map_err(ClusterError::temporary)?).path();
         match containers {
             ContainerSpec::Image(image) => {
-                // The files must be in a directory that the engine can access.
-                let is_seen = inside.as_ref().is_none_or(|inside| inside.host_path(&env::temp_dir()).is_some());
-                let files = if is_seen { OwnedFolder::new() } else { OwnedFolder::new_in(folder) };
-                let files = self.files.insert(files.map_err(ClusterError::temporary)?);
-                let nodes = ImageNodes { run, image, image_id: &self.deployment.image, files: files.path() };
-                nodes.write(&self.project.file)?;
+                ImageNodes { run, image, image_id: &self.deployment.image, files }.write(&self.project.file)?;
+                Ok(self.names())
             }
             ContainerSpec::Project(project) => {
                 let (name, variables) = (&self.project.name, variables(project, &self.spec.nodes, Some(&self.spec)));
-                let mut file = ResolvedFile::read(docker, project, name, &variables, cancel)?;
-                if let Some(copies) = &mut self.copies {
-                    *copies = file.replace_mounts();
+                let mut file = ResolvedFile::read(docker, project, name, &variables, self.isolation, cancel)?;
+                let services = file.services().map(|(name, _)| name.to_owned());
+                let services = services.chain(self.spec.links.iter().map(ProxiedLink::name)).collect();
+                if self.isolation == Isolation::Full {
+                    self.copies =
+                        file.replace_mounts(files, &project.service(NodeId::Leader), &self.deployment.image)?;
                 }
-                self.writes_user_data = file.user_resources.is_written();
+                self.writes_user_data = !project.keep_volumes.is_empty()
+                    || self.isolation == Isolation::Partial && file.user_resources.has_writable_mounts();
                 file.write(&self.project.file, &Additions { run, project, images: &self.deployment.user_images })?;
                 let networks = project.services.iter().map(|(node, service)| (*node, file.networks(service, name)));
                 self.networks = networks.collect_btree();
+                Ok(services)
             }
         }
-        Ok(self.project.compose(UP_LIMIT))
     }
 
     /// Returns the containers of all nodes and proxies without an injected fault. Fails if one is not running.
@@ -187,9 +208,7 @@ impl ComposeCluster {
                 return Err(ClusterError::Node { node, reason, log: String::new() });
             };
             if container.state != "running" {
-                let reason = format!("its container is not running ({})", container.state);
-                let log = self.project.log_tail(&container.id);
-                return Err(ClusterError::Node { node, reason, log });
+                return Err(self.not_running(node, &container));
             }
             running.insert(node, container);
         }
@@ -238,14 +257,10 @@ impl ComposeCluster {
 
 impl Cluster for ComposeCluster {
     fn up(&mut self, cancel: &CancellationToken) -> Result<Endpoints, ClusterError> {
-        let call = self.prepare_command(cancel)?.args(["up", "--detach", "--no-build"]);
+        let services = self.write_files(cancel)?;
         self.progress = Progress::Starting;
-        user_mounts::fill(&self.project, self.copies.as_deref().unwrap_or_default(), cancel)?;
-        let call = match &self.deployment.containers {
-            // Also start the services in the user's file that are not nodes.
-            ContainerSpec::Project(_) => call,
-            ContainerSpec::Image(_) => call.args(self.names()),
-        };
+        user_mounts::fill(&self.project, &self.copies, cancel)?;
+        let call = self.project.compose(UP_LIMIT).args(["up", "--detach", "--no-build"]).args(services);
         call.read(cancel).map_err(|error| self.failed_start(error))?;
         self.progress = Progress::Started;
         let mut running = self.running(cancel)?;
@@ -262,7 +277,7 @@ impl Cluster for ComposeCluster {
     }
 
     fn copy_mounts(&mut self) {
-        self.copies = Some(Vec::new());
+        self.isolation = Isolation::Full;
     }
 
     fn inject(
@@ -279,7 +294,12 @@ impl Cluster for ComposeCluster {
         self.locate(&running)
     }
 
-    fn inject_all(&mut self, nodes: &[NodeId], act: NodeAction, cancel: &CancellationToken) -> Result<(), ClusterError> {
+    fn inject_all(
+        &mut self,
+        nodes: &[NodeId],
+        act: NodeAction,
+        cancel: &CancellationToken,
+    ) -> Result<(), ClusterError> {
         self.apply(nodes, act, cancel)
     }
 
@@ -289,6 +309,10 @@ impl Cluster for ComposeCluster {
 
     fn check(&mut self, cancel: &CancellationToken) -> Result<(), ClusterError> {
         self.running(cancel).map(drop)
+    }
+
+    fn failure(&mut self) -> Option<NodeFailure> {
+        self.exited_node().map(|_| NodeFailure::Exited)
     }
 
     fn unreachable(&mut self, node: NodeId) -> Option<String> {

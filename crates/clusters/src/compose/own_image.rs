@@ -15,6 +15,7 @@ use super::libraries;
 use crate::checksum::executable_sha256;
 use crate::docker::{Call, Docker};
 use crate::folder::OwnedFolder;
+use crate::host::Host;
 use crate::{ClusterError, Notify};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::platform;
@@ -29,8 +30,8 @@ const SOURCE_LIMIT: Duration = Duration::from_mins(30);
 /// The file to which the client writes the ID of the built image.
 const IMAGE_ID: &str = "image-id";
 
-/// A directory that contains this file is a source checkout.
-const RECIPE: &str = "node/Dockerfile";
+/// A directory that contains these files is a source checkout. A student's repository may well have the first.
+const CHECKOUT_FILES: [&str; 2] = ["node/Dockerfile", "crates/clusters/Cargo.toml"];
 
 /// The image for labnode and the proxies. It is built on first use.
 #[derive(Debug, Clone)]
@@ -64,10 +65,9 @@ impl OwnImage {
         if let Some(built) = self.built.get() {
             return Ok(built.clone());
         }
-        let built = if platform::RUNS_IN_CONTAINERS {
-            from_executable(&self.program, docker, cancel)?
-        } else {
-            from_source(docker, notify, cancel)?
+        let built = match Host::this() {
+            Host::Linux | Host::Wsl => from_executable(&self.program, docker, cancel)?,
+            Host::MacOs => from_source(docker, notify, cancel)?,
         };
         Ok(self.built.get_or_init(|| built).clone())
     }
@@ -88,7 +88,7 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
         let libraries = libraries::needed(&loader, program).map_err(|error| file_error(&loader, error))?;
         let folders: BTreeSet<_> = libraries.iter().filter_map(|file| file.parent()?.to_str()).collect_btree();
         let folders: Vec<_> = folders.into_iter().collect();
-        search_path = format!("ENV LD_LIBRARY_PATH={}\n", folders.join(":"));
+        search_path = format!("ENV LD_LIBRARY_PATH={}\n", quoted(&folders.join(":")));
         files.extend(libraries.into_iter().chain([loader]).map(|file| (file.clone(), file)));
     }
     let context = OwnedFolder::new().map_err(ClusterError::temporary)?;
@@ -112,6 +112,11 @@ fn from_executable(program: &Path, docker: &Docker, cancel: &CancellationToken) 
         built => drop(built?),
     }
     Ok(BuiltImage { id: built_id(docker)?, program_sha256: Some(executable_sha256(&content)) })
+}
+
+/// Quotes a value for a Dockerfile's `ENV` instruction.
+fn quoted(value: &str) -> String {
+    format!("\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\"").replace('$', "\\$"))
 }
 
 /// Compiles the node from the checkout inside a container. This is needed where labctl is not a Linux executable.
@@ -159,5 +164,25 @@ fn checkout() -> Option<PathBuf> {
 
 /// The nearest ancestor of `start` that is a checkout, including `start` itself.
 pub(super) fn checkout_around(start: &Path) -> Option<PathBuf> {
-    start.ancestors().find(|folder| folder.join(RECIPE).is_file()).map(Path::to_owned)
+    start.ancestors().find(|folder| CHECKOUT_FILES.iter().all(|file| folder.join(file).is_file())).map(Path::to_owned)
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_library_path_is_one_literal_value() {
+        assert_eq!(quoted(r#"/opt/my libs:/a"$b\"#), r#""/opt/my libs:/a\"\$b\\""#);
+    }
+
+    #[test]
+    fn a_students_node_directory_is_not_a_checkout() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::create_dir(folder.path().join("node")).unwrap();
+        fs::write(folder.path().join("node/Dockerfile"), "").unwrap();
+        assert_eq!(checkout_around(folder.path()), None);
+        assert!(checkout_around(Path::new(env!("CARGO_MANIFEST_DIR"))).is_some());
+    }
 }

@@ -20,6 +20,9 @@ use labctl_core::model::{ImageSpec, Lifecycle, NodeId, NodeSpec, Place, Text};
 // runc copies its mode to the tmpfs, which makes the tmpfs unwritable for other users.
 const FOLDER: &str = "/dev/labctl";
 
+/// Exists if SELinux is enabled.
+const SELINUX: &str = "/sys/fs/selinux/enforce";
+
 /// The labels that let a later labctl process find orphaned resources.
 pub(super) type Labels = BTreeMap<&'static str, String>;
 
@@ -38,16 +41,17 @@ pub(super) struct ComposeSettings<'a> {
 impl ComposeSettings<'_> {
     /// The `ports` entry that publishes a node's container port on loopback.
     pub(super) fn published(&self, node: NodeId, port: u16) -> String {
-        let host_port = self.first_port.map_or(0, |first| port_after(first, node));
+        // An empty host port selects a free one. Podman rejects 0.
+        let host_port = self.first_port.map(|first| port_after(first, node).to_string()).unwrap_or_default();
         format!("127.0.0.1:{host_port}:{port}")
     }
 
     /// The service for a proxy that listens on `port` and forwards to the same port on host `to`.
     pub(super) fn proxy(&self, link: &ProxiedLink, to: &str, port: u16) -> Value {
         let control = control_port(port);
-        let mut ports = vec![format!("127.0.0.1:0:{control}")];
+        let mut ports = vec![format!("127.0.0.1::{control}")];
         // Clients reach the leader through this proxy, so its data port is published too.
-        ports.extend(link.is_for_clients().then(|| format!("127.0.0.1:0:{port}")));
+        ports.extend(link.is_for_clients().then(|| format!("127.0.0.1::{port}")));
         let mut service = common(&self.proxy_id, &self.labels, &ports);
         service["command"] = json!([PROXY_COMMAND]);
         let (to, listen) = (format!("{to}:{port}"), format!("0.0.0.0:{port}"));
@@ -149,9 +153,9 @@ impl ImageNodes<'_> {
             let source = file
                 .to_str()
                 .ok_or_else(|| ClusterError::Setup(format!("{}: Compose requires UTF-8 paths", file.display())))?;
-            // Use the long syntax: with the short syntax, the engine creates a directory if the file is missing.
             let target = format!("{FOLDER}/{}", escaped(name));
-            volumes.push(json!({ "type": "bind", "source": escaped(source), "target": target, "read_only": true }));
+            let needs_label = self.run.inside.is_none() && Path::new(SELINUX).exists();
+            volumes.push(file_mount(&escaped(source), &target, needs_label));
         }
         if storage.is_some() {
             volumes.push(json!({ "type": "volume", "source": volume(node), "target": self.image.storage }));
@@ -204,6 +208,16 @@ impl ImageNodes<'_> {
             }
         })
     }
+}
+
+/// A read-only mount of one file. Under SELinux, a container can read only files that have been labelled for it.
+fn file_mount(source: &str, target: &str, needs_label: bool) -> Value {
+    if needs_label {
+        // Only the short syntax has this option in every version of Compose.
+        return json!(format!("{source}:{target}:ro,z"));
+    }
+    // With the long syntax, a missing file is an error. With the short one, the engine creates a directory.
+    json!({ "type": "bind", "source": source, "target": target, "read_only": true })
 }
 
 /// The container port for traffic between nodes, given the client port.

@@ -6,19 +6,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use serde_json::{Map, Value};
 use tokio_util::sync::CancellationToken;
 
+use super::Isolation;
+use super::user_config::{ConfigError, config_call, read_config};
+use super::user_hosts::{addresses, host_names, words};
 use super::user_resources::UserResources;
-use super::yaml;
+use super::user_services::Service;
 use crate::ClusterError;
 use crate::docker::{Call, Docker};
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::ProjectSpec;
-
-/// `compose config` does not contact the engine, but Compose 1.x is a Python program and can start slowly.
-pub(super) const CONFIG_LIMIT: Duration = Duration::from_secs(30);
 
 /// The network of services that do not specify one.
 pub(super) const DEFAULT_NETWORK: &str = "default";
@@ -28,6 +28,8 @@ pub(super) const DEFAULT_NETWORK: &str = "default";
 pub(super) struct ResolvedFile {
     pub(super) file: PathBuf,
     pub(super) content: Map<String, Value>,
+    /// The services that were removed from `content`, although `docker compose up` would start them with the nodes.
+    pub(super) left_out: Map<String, Value>,
     pub(super) user_resources: UserResources,
 }
 
@@ -51,6 +53,7 @@ impl ResolvedFile {
         project: &ProjectSpec,
         name: &str,
         variables: &BTreeMap<String, String>,
+        isolation: Isolation,
         cancel: &CancellationToken,
     ) -> Result<Self, ClusterError> {
         let file = std::path::absolute(&project.file).unwrap_or_else(|_| project.file.clone());
@@ -58,29 +61,18 @@ impl ResolvedFile {
         if !file.is_file() {
             return Err(ClusterError::Setup(no_file(&file, &folder, project)));
         }
-        let call = docker.compose_with_env_file(CONFIG_LIMIT).args(["-p", name]);
-        let call = call.args(["-f".into(), file.clone(), "--project-directory".into(), folder.clone()]);
-        let call =
-            variables.iter().fold(call.args(["config"]).dir(folder), |call, (name, value)| call.env(name, value));
-        let read = |call: &Call| {
-            let printed = call.read(cancel).map_err(|error| match error {
-                ClusterError::Failed { stderr, .. } => invalid_file(&file, project, &error_summary(&stderr)),
-                other => other,
-            })?;
-            match yaml::parse(&printed).map_err(|error| invalid_file(&file, project, &error))? {
-                Value::Object(content) => {
-                    Ok(Self { file: file.clone(), content, user_resources: UserResources::default() })
-                }
-                _ => Err(invalid_file(&file, project, "it is empty")),
-            }
-        };
-        let mut resolved = read(&call)?;
+        let mut call = config_call(docker, &file, name);
+        for (variable, value) in variables {
+            call = call.env(variable, value);
+        }
+        let mut resolved = Self::from_call(&call, &file, project, cancel)?;
         if project.services.values().any(|service| resolved.service(service).is_none()) {
             // The plugin omits services whose profile is inactive.
-            resolved = read(&call.env("COMPOSE_PROFILES", "*"))?;
+            resolved = Self::from_call(&call.env("COMPOSE_PROFILES", "*"), &file, project, cancel)?;
         }
         resolved.check(project)?;
-        resolved.remove_optional_services(project);
+        resolved.keep_container_names();
+        resolved.select_services(project, isolation);
         resolved.user_resources = UserResources::separate(&mut resolved.content, name, project).map_err(|what| {
             let (file, setting) = (file.display(), &project.setting);
             ClusterError::Setup(format!("{file} (set in {setting}): {what}"))
@@ -88,29 +80,77 @@ impl ResolvedFile {
         Ok(resolved)
     }
 
-    /// Removes services that have a profile, unless they are nodes or dependencies. The remaining services lose their
-    /// profiles, so that they start.
-    fn remove_optional_services(&mut self, project: &ProjectSpec) {
-        let always = self.services().filter(|(_, service)| !service.contains_key("profiles"));
-        let mut found: Vec<String> = always.map(|(name, _)| name.to_owned()).collect();
-        found.extend(project.services.values().cloned());
-        let mut running = BTreeSet::new();
-        while let Some(name) = found.pop() {
-            found.extend(self.service(&name).filter(|_| !running.contains(&name)).into_iter().flat_map(needs));
-            running.insert(name);
-        }
-        if let Some(services) = self.content.get_mut("services").and_then(Value::as_object_mut) {
-            services.retain(|name, _| running.contains(name));
-            services.values_mut().filter_map(Value::as_object_mut).for_each(|service| drop(service.remove("profiles")));
+    fn from_call(
+        call: &Call,
+        file: &Path,
+        project: &ProjectSpec,
+        cancel: &CancellationToken,
+    ) -> Result<Self, ClusterError> {
+        match read_config(call, cancel) {
+            Ok(Value::Object(content)) => Ok(Self::new(file, content)),
+            Ok(_) => Err(invalid_file(file, project, "it is empty")),
+            Err(ConfigError::Invalid(why)) => Err(invalid_file(file, project, &why)),
+            Err(ConfigError::Other(error)) => Err(error),
         }
     }
 
-    pub(super) fn services(&self) -> impl Iterator<Item = (&str, &Map<String, Value>)> {
+    fn new(file: &Path, content: Map<String, Value>) -> Self {
+        Self { file: file.to_owned(), content, left_out: Map::new(), user_resources: UserResources::default() }
+    }
+
+    /// Keeps the nodes and their dependencies and, without full isolation, every service that has no profile. The
+    /// remaining services lose their profiles, so that they start.
+    fn select_services(&mut self, project: &ProjectSpec, isolation: Isolation) {
+        let mut wanted: Vec<String> = project.services.values().cloned().collect();
+        let nodes = wanted.iter().filter_map(|name| self.service(name));
+        let profiles: Vec<String> = nodes.flat_map(|node| words(&node["profiles"])).collect();
+        if isolation == Isolation::Partial {
+            let always = self.services().filter(|(_, service)| service["profiles"].is_null());
+            wanted.extend(always.map(|(name, _)| name.to_owned()));
+        }
+        let running = self.with_dependencies(wanted, isolation);
+        let Some(Value::Object(services)) = self.content.get_mut("services") else { return };
+        for (name, mut service) in std::mem::take(services) {
+            let own = service.as_object_mut().and_then(|service| service.remove("profiles"));
+            if running.contains(&name) {
+                services.insert(name, service);
+            } else if own.is_none_or(|own| words(&own).iter().any(|profile| profiles.contains(profile))) {
+                self.left_out.insert(name, service);
+            }
+        }
+    }
+
+    /// Adds the services that `wanted` depend on. With full isolation, that includes those whose address they are given.
+    pub(super) fn with_dependencies(&self, mut wanted: Vec<String>, isolation: Isolation) -> BTreeSet<String> {
+        let mut found = BTreeSet::new();
+        while let Some(name) = wanted.pop() {
+            let Some(service) = self.service(&name) else { continue };
+            if !found.insert(name.clone()) {
+                continue;
+            }
+            wanted.extend(declared_dependencies(service));
+            if isolation == Isolation::Full {
+                let addresses = addresses(&Service::new(&name, service)).into_iter();
+                let hosts: BTreeSet<String> =
+                    addresses.filter(|one| one.is_certain).map(|one| one.host).collect_btree();
+                let addressed = self.services().filter(|(name, other)| !host_names(name, other).is_disjoint(&hosts));
+                wanted.extend(addressed.map(|(name, _)| name.to_owned()));
+            }
+        }
+        found
+    }
+
+    pub(super) fn services(&self) -> impl Iterator<Item = (&str, &Value)> {
         let services = self.content.get("services").and_then(Value::as_object).into_iter().flatten();
-        services.filter_map(|(name, service)| Some((name.as_str(), service.as_object()?)))
+        services.filter(|(_, service)| service.is_object()).map(|(name, service)| (name.as_str(), service))
     }
 
-    pub(super) fn service(&self, name: &str) -> Option<&Map<String, Value>> {
+    pub(super) fn services_mut(&mut self) -> impl Iterator<Item = (&str, &mut Value)> {
+        let services = self.content.get_mut("services").and_then(Value::as_object_mut).into_iter().flatten();
+        services.filter(|(_, service)| service.is_object()).map(|(name, service)| (name.as_str(), service))
+    }
+
+    pub(super) fn service(&self, name: &str) -> Option<&Value> {
         self.services().find(|(service, _)| *service == name).map(|(_, service)| service)
     }
 
@@ -124,24 +164,26 @@ impl ResolvedFile {
                 return Err(ClusterError::Setup(format!("{what}; its services are {}", available.join(", "))));
             };
             if let Some(mode) = found.get("network_mode").and_then(Value::as_str) {
-                let what = format!("the service {service} of {file} has network_mode {mode}");
-                return Err(ClusterError::Setup(format!(
-                    "{what}, which prevents publishing its ports; remove network_mode"
-                )));
+                return Err(ClusterError::Unusable {
+                    found: format!(
+                        "the service {service} of {file} has network_mode {mode}, which prevents publishing its ports"
+                    ),
+                    advice: "remove network_mode".to_owned(),
+                });
             }
         }
         Ok(())
     }
 
-    /// The name, `build` section and optional image name of each service that is built.
+    /// The name, `build` section and optional image name of each service that has one, even if it is left out.
     pub(super) fn built(&self) -> impl Iterator<Item = (&str, &Value, Option<&str>)> {
-        let built = self.services().filter_map(|(name, service)| Some((name, service.get("build")?, service)));
-        built.map(|(name, build, service)| (name, build, service.get("image").and_then(Value::as_str)))
+        let all = self.services().chain(self.left_out.iter().map(|(name, service)| (name.as_str(), service)));
+        all.filter_map(|(name, service)| Some((name, service.get("build")?, service["image"].as_str())))
     }
 
     /// The name and image of each service that is not built.
     pub(super) fn images(&self) -> impl Iterator<Item = (&str, &str)> {
-        let others = self.services().filter(|(_, service)| !service.contains_key("build"));
+        let others = self.services().filter(|(_, service)| service["build"].is_null());
         others.filter_map(|(name, service)| Some((name, service.get("image")?.as_str()?)))
     }
 
@@ -163,26 +205,18 @@ impl ResolvedFile {
     }
 }
 
-/// A service's dependencies. The result may include values that are not service names, such as `host`.
-fn needs(service: &Map<String, Value>) -> Vec<String> {
-    let words = |key: &str| match service.get(key) {
-        Some(Value::Object(table)) => table.keys().cloned().collect(),
-        Some(Value::Array(list)) => list.iter().filter_map(|word| Some(word.as_str()?.to_owned())).collect(),
-        Some(Value::String(word)) => vec![word.clone()],
-        _ => Vec::new(),
-    };
-    let words = ["depends_on", "links", "volumes_from", "network_mode", "ipc", "pid"].into_iter().flat_map(words);
+/// The result may include values that are not service names, such as `host`.
+fn declared_dependencies(service: &Value) -> Vec<String> {
+    let keys = ["depends_on", "links", "volumes_from", "network_mode", "ipc", "pid"];
+    let words = keys.into_iter().flat_map(|key| words(&service[key]));
     // `service:db`, `db:alias`, `service:db:ro`
     let names = words.filter_map(|word| Some(word.trim_start_matches("service:").split(':').next()?.to_owned()));
     names.collect()
 }
 
-pub(super) fn network_keys(service: &Map<String, Value>) -> Vec<String> {
-    match service.get("networks") {
-        Some(Value::Object(networks)) if !networks.is_empty() => networks.keys().cloned().collect(),
-        Some(Value::Array(networks)) => networks.iter().filter_map(|key| Some(key.as_str()?.to_owned())).collect(),
-        _ => vec![DEFAULT_NETWORK.to_owned()],
-    }
+pub(super) fn network_keys(service: &Value) -> Vec<String> {
+    let keys = words(&service["networks"]);
+    if keys.is_empty() { vec![DEFAULT_NETWORK.to_owned()] } else { keys }
 }
 
 fn no_file(file: &Path, folder: &Path, project: &ProjectSpec) -> String {
@@ -202,41 +236,50 @@ fn invalid_file(file: &Path, project: &ProjectSpec, why: &str) -> ClusterError {
     ClusterError::Setup(format!("Compose cannot parse {file} (set in {setting}): {why}"))
 }
 
-/// Joins Compose's error output into one line, without the warnings.
-pub(super) fn error_summary(output: &str) -> String {
-    let lines = output.lines().map(str::trim).filter(|line| !line.is_empty() && !line.contains("level=warning"));
-    lines.collect::<Vec<_>>().join(" ")
-}
-
 #[cfg(test)]
-#[expect(clippy::unwrap_used, reason = "tests may panic")]
-mod tests {
+pub(super) mod tests {
     use serde_json::json;
 
     use super::*;
     use labctl_core::model::NodeId;
 
-    #[test]
-    fn services_with_a_profile_run_only_if_needed() {
-        let services = json!({
-            "leader": { "profiles": ["lab"], "depends_on": { "db": {} }, "links": ["cache:c"] },
-            "db": { "profiles": ["lab"], "network_mode": "service:net" }, "cache": { "profiles": ["x"] },
-            "net": { "profiles": ["y"], "volumes_from": ["service:disk:ro"] }, "disk": { "profiles": ["y"] },
-            "ui": {}, "admin": { "profiles": ["lab"], "depends_on": ["db"] },
-        });
-        let content = json!({ "services": services }).as_object().unwrap().clone();
-        let mut file = ResolvedFile { file: "compose.yml".into(), content, user_resources: UserResources::default() };
-        let project = ProjectSpec {
-            file: file.file.clone(),
+    pub(in crate::compose) fn file(services: Value) -> ResolvedFile {
+        ResolvedFile::new(Path::new("compose.yml"), Map::from_iter([("services".to_owned(), services)]))
+    }
+
+    /// A project whose only node is the service `leader`.
+    pub(in crate::compose) fn project() -> ProjectSpec {
+        ProjectSpec {
+            file: "compose.yml".into(),
             services: [(NodeId::Leader, "leader".to_owned())].into(),
             ports: BTreeMap::new(),
             keep_volumes: BTreeSet::new(),
             keep_networks: BTreeSet::new(),
             setting: String::new(),
-        };
-        file.remove_optional_services(&project);
-        let running: Vec<&str> = file.services().map(|(name, _)| name).collect();
-        assert_eq!(running, ["cache", "db", "disk", "leader", "net", "ui"]);
-        assert!(file.services().all(|(_, service)| !service.contains_key("profiles")));
+        }
+    }
+
+    #[test]
+    fn the_isolation_decides_which_services_run() {
+        let services = json!({
+            "leader": {
+                "profiles": ["lab"], "depends_on": { "db": {} }, "links": ["cache:c"],
+                "environment": { "QUEUE": "amqp://me@kv-queue/ui", "LOG_HOST": "log", "MODE": "ui" },
+            },
+            "db": { "profiles": ["lab"], "network_mode": "service:net" }, "cache": { "profiles": ["x"] },
+            "net": { "profiles": ["y"], "volumes_from": ["service:disk:ro"] }, "disk": { "profiles": ["y"] },
+            "queue": { "container_name": "kv-queue" }, "log": {},
+            "ui": {}, "admin": { "profiles": ["lab"], "depends_on": ["db"] }, "debug": { "profiles": ["z"] },
+        });
+        for (isolation, running, left_out) in [
+            (Isolation::Partial, "cache db disk leader log net queue ui", "admin"),
+            (Isolation::Full, "cache db disk leader log net queue", "admin ui"),
+        ] {
+            let mut file = file(services.clone());
+            file.select_services(&project(), isolation);
+            assert_eq!(Vec::from_iter(file.services().map(|(name, _)| name)).join(" "), running);
+            assert_eq!(Vec::from_iter(file.left_out.keys().cloned()).join(" "), left_out);
+            assert!(file.services().all(|(_, service)| service["profiles"].is_null()));
+        }
     }
 }

@@ -1,9 +1,11 @@
-//! Replaces the bind mounts of a user's project with copies, so that the nodes cannot modify the project's directory.
+//! Replaces the writable bind mounts of a user's project with copies, so that the nodes cannot modify the originals.
 //!
-//! The copies are volumes, because files that a container creates on the host may belong to root, and labctl could
-//! then not remove them.
+//! Directories are copied to volumes, because files that a container creates on the host may belong to root, and labctl
+//! could then not remove them.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
+use std::fs;
+use std::os::unix::fs::{MetadataExt as _, chown};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -11,77 +13,218 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::project::Project;
+use super::run_file::escaped;
 use super::user_file::ResolvedFile;
 use crate::ClusterError;
+use crate::host::Host;
+use labctl_core::input::MIB;
 
-const COPY_LIMIT: Duration = Duration::from_mins(2);
+const COPY_LIMIT: Duration = Duration::from_mins(5);
+/// The limits for all copies of one cluster together.
+const MAX_MIB: u64 = 1_024;
+const MAX_FILES: usize = 100_000;
 
-/// A directory to copy into a volume, through one of the services that mount the volume.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct MountCopy {
-    source: PathBuf,
-    service: String,
+/// A service that mounts all copies, so that they can be filled. It is created, but never started.
+const COPIER: &str = "labctl-copier";
+
+/// Directories whose contents are not ordinary files.
+const KERNEL_FOLDERS: [&str; 3] = ["/dev", "/proc", "/sys"];
+
+pub(super) struct BindMount {
+    pub(super) source: PathBuf,
     target: String,
+    pub(super) is_read_only: bool,
 }
 
-/// The source and target of a bind mount, and whether it is read-only.
-fn bind_mount(mount: &Value) -> Option<(PathBuf, String, bool)> {
-    let (source, target, is_read_only) = match mount.as_str() {
-        // docker-compose 1.x prints the short syntax, `/source:/target:ro`.
-        Some(text) => {
-            let mut parts = text.split(':');
-            (parts.next()?, parts.next()?, parts.any(|mode| mode.split(',').any(|option| option == "ro")))
-        }
-        None if mount["type"] == "bind" => {
-            (mount["source"].as_str()?, mount["target"].as_str()?, mount["read_only"] == true)
-        }
-        None => return None,
-    };
-    Some((source.replace("$$", "$").into(), target.to_owned(), is_read_only))
-}
-
-impl ResolvedFile {
-    /// Replaces each writable directory below the Compose file with a volume, and makes single files read-only.
-    pub(super) fn replace_mounts(&mut self) -> Vec<MountCopy> {
-        let folder = self.file.parent().unwrap_or(Path::new("/")).to_owned();
-        let mut volumes: BTreeMap<PathBuf, (String, MountCopy)> = BTreeMap::new();
-        for (service, settings) in self.content.get_mut("services").and_then(Value::as_object_mut).into_iter().flatten()
-        {
-            for mount in settings.get_mut("volumes").and_then(Value::as_array_mut).into_iter().flatten() {
-                let Some((source, target, is_read_only)) = bind_mount(mount) else { continue };
-                // The engine would create a missing source, even for a read-only mount.
-                if !source.starts_with(&folder) || is_read_only && source.exists() {
-                    continue;
-                }
-                if source.exists() && !source.is_dir() {
-                    let source = source.to_string_lossy().replace('$', "$$");
-                    *mount = json!({ "type": "bind", "source": source, "target": target, "read_only": true });
-                    continue;
-                }
-                let name = format!("labctl-copy-{}", volumes.len());
-                let copy = MountCopy { source: source.clone(), service: service.clone(), target: target.clone() };
-                let (name, _) = volumes.entry(source).or_insert((name, copy));
-                *mount = json!({ "type": "volume", "source": name, "target": target, "volume": { "nocopy": true } });
+impl BindMount {
+    /// Reads an entry of a service's `volumes`. Returns `None` for other kinds of mounts.
+    pub(super) fn parse(mount: &Value) -> Option<Self> {
+        let (source, target, is_read_only) = match mount.as_str() {
+            // docker-compose 1.x prints the short syntax, `/source:/target:ro`.
+            Some(text) if text.starts_with('/') => {
+                let mut parts = text.split(':');
+                (parts.next()?, parts.next()?, parts.any(|mode| mode.split(',').any(|option| option == "ro")))
             }
-        }
-        for (name, _) in volumes.values() {
-            self.content.entry("volumes").or_insert(Value::Null)[name] = json!({});
-        }
-        volumes.into_values().map(|(_, copy)| copy).filter(|copy| copy.source.is_dir()).collect()
+            None if mount["type"] == "bind" => {
+                (mount["source"].as_str()?, mount["target"].as_str()?, mount["read_only"] == true)
+            }
+            _ => return None,
+        };
+        Some(Self { source: source.replace("$$", "$").into(), target: target.to_owned(), is_read_only })
+    }
+
+    /// Whether the source must be replaced. The engine would create a missing source, even for a read-only mount.
+    fn needs_copy(&self) -> bool {
+        let Ok(source) = self.source.metadata() else { return true };
+        let is_kernel = KERNEL_FOLDERS.iter().any(|folder| self.source.starts_with(folder));
+        !self.is_read_only && !is_kernel && (source.is_dir() || source.is_file())
     }
 }
 
-/// Creates the project's containers without starting them, and fills their volumes.
+/// A directory to copy into a volume.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct MountCopy {
+    source: PathBuf,
+    /// The directory of the [`COPIER`] in which the volume has the same name as the source.
+    parent: String,
+}
+
+impl ResolvedFile {
+    /// The files and directories that [`Self::replace_mounts`] replaces.
+    ///
+    /// # Errors
+    /// If they exceed the limits.
+    pub(super) fn copied_sources(&self) -> Result<BTreeSet<PathBuf>, ClusterError> {
+        let mounts = self.services().filter_map(|(_, service)| service["volumes"].as_array()).flatten();
+        let mut sources = BTreeSet::new();
+        sources.extend(mounts.filter_map(BindMount::parse).filter(BindMount::needs_copy).map(|mount| mount.source));
+        check_size(&sources, MAX_MIB * MIB, MAX_FILES)?;
+        Ok(sources)
+    }
+
+    /// Makes the services mount copies. Single files are copied to `files` now, and directories by [`fill`]. The
+    /// [`COPIER`] gets the image and the user of the service `like`.
+    pub(super) fn replace_mounts(
+        &mut self,
+        files: &Path,
+        like: &str,
+        image: &str,
+    ) -> Result<Vec<MountCopy>, ClusterError> {
+        let mut copies = Vec::new();
+        let mut copier_mounts = Vec::new();
+        for (index, source) in self.copied_sources()?.into_iter().enumerate() {
+            let name = format!("labctl-copy-{index}");
+            let replacement = if source.is_file() {
+                let copy = files.join(&name);
+                copy_file(&source, &copy)?;
+                json!({ "type": "bind", "source": escaped(&copy.to_string_lossy()) })
+            } else {
+                self.content.entry("volumes").or_insert(Value::Null)[&name] = json!({});
+                json!({ "type": "volume", "source": name, "volume": { "nocopy": true } })
+            };
+            self.replace_source(&source, &replacement);
+            if let Some(source) = source.canonicalize().ok().filter(|source| source.is_dir()) {
+                let (parent, own_name) = (format!("/{name}"), source.file_name().unwrap_or_default().to_string_lossy());
+                let mut mount = replacement;
+                mount["target"] = json!(format!("{parent}/{}", escaped(&own_name)));
+                copier_mounts.push(mount);
+                copies.push(MountCopy { source, parent });
+            }
+        }
+        if !copies.is_empty() {
+            let mut copier =
+                json!({ "image": image, "command": ["none"], "network_mode": "none", "volumes": copier_mounts });
+            if let Some(user) = self.service(like).and_then(|service| service.get("user")) {
+                copier["user"] = user.clone();
+            }
+            self.content["services"][COPIER] = copier;
+        }
+        Ok(copies)
+    }
+
+    /// Read-only mounts are replaced too, so that a service still sees what another one writes.
+    fn replace_source(&mut self, source: &Path, replacement: &Value) {
+        for mount in self.services_mut().filter_map(|(_, service)| service.get_mut("volumes")?.as_array_mut()).flatten()
+        {
+            if let Some(original) = BindMount::parse(mount).filter(|original| original.source == source) {
+                *mount = replacement.clone();
+                mount["target"] = original.target.into();
+                mount["read_only"] = original.is_read_only.into();
+            }
+        }
+    }
+}
+
+fn copy_file(source: &Path, copy: &Path) -> Result<(), ClusterError> {
+    let original = fs::copy(source, copy).and_then(|_| source.metadata()).map_err(|error| ClusterError::Unusable {
+        found: format!("cannot copy the mounted file {}: {error}", source.display()),
+        advice: "make it readable, or mount it read-only (`:ro`)".to_owned(),
+    })?;
+    // Only root can give a file away. Other users usually own the original anyway.
+    let _ = chown(copy, Some(original.uid()), Some(original.gid()));
+    Ok(())
+}
+
+/// Stops at the first file beyond a limit, so that a huge directory is refused quickly.
+fn check_size(sources: &BTreeSet<PathBuf>, max_bytes: u64, max_files: usize) -> Result<(), ClusterError> {
+    let (mut bytes, mut files) = (0, 0);
+    for source in sources {
+        let mut pending = Vec::from_iter(source.canonicalize());
+        while let Some(path) = pending.pop() {
+            let Ok(metadata) = path.symlink_metadata() else { continue };
+            if metadata.is_dir() {
+                pending.extend(fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
+            } else {
+                bytes += metadata.len();
+            }
+            files += 1;
+            if bytes > max_bytes || files > max_files {
+                return Err(ClusterError::Unusable {
+                    found: format!(
+                        "with {}, the writable mounts exceed the limit for copies, {} MiB or {max_files} files",
+                        source.display(),
+                        max_bytes / MIB
+                    ),
+                    advice: "mount it read-only (`:ro`), or mount only the directory that the nodes write".to_owned(),
+                });
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Creates the volumes and copies the directories into them.
 pub(super) fn fill(project: &Project, copies: &[MountCopy], cancel: &CancellationToken) -> Result<(), ClusterError> {
     if copies.is_empty() {
         return Ok(());
     }
-    project.compose(COPY_LIMIT).args(["up", "--no-start", "--no-build"]).read(cancel)?;
-    let containers = project.containers(cancel)?;
-    for MountCopy { source, service, target } in copies {
-        let Some(container) = containers.iter().find(|container| container.service == *service) else { continue };
-        let call = project.docker.client(COPY_LIMIT).args(["cp", "--archive"]).args([source.join(".")]);
-        call.args([format!("{}:{target}", container.id)]).read(cancel)?;
+    project.compose(COPY_LIMIT).args(["up", "--no-start", "--no-build", COPIER]).read(cancel)?;
+    let copier = project.containers(cancel)?.into_iter().find(|container| container.service == COPIER);
+    let copier = copier.ok_or_else(|| ClusterError::Setup(format!("no container found for {COPIER}")))?;
+    for MountCopy { source, parent } in copies {
+        let call = project.docker.client(COPY_LIMIT).args(copy_command(Host::this()).iter().copied()).args([source]);
+        call.args([format!("{}:{parent}", copier.id)]).read(cancel)?;
     }
     Ok(())
+}
+
+/// `cp` keeps the files' owners, as a bind mount does on Linux. On macOS, any user of a container can write to a bind
+/// mount, so `--archive` gives the files to that user.
+fn copy_command(host: Host) -> &'static [&'static str] {
+    if host == Host::MacOs { &["cp", "--archive"] } else { &["cp"] }
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
+mod tests {
+    use super::super::user_file::tests::file;
+    use super::*;
+
+    #[test]
+    fn writable_files_and_directories_are_replaced_wherever_they_are_mounted() {
+        let (project, files) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let path = |name: &str| project.path().join(name).display().to_string();
+        fs::create_dir(path("data")).unwrap();
+        fs::write(path("store.json"), "mine").unwrap();
+        let mut file = file(json!({
+            "leader": { "volumes": [path("data") + ":/a", path("store.json") + ":/b", "/dev/null:/c", "named:/d"] },
+            "reader": { "volumes": [path("data") + ":/a:ro", path("") + ":/b:ro"] },
+        }));
+        assert_eq!(file.replace_mounts(files.path(), "leader", "image").unwrap().len(), 1);
+        let [leader, reader] = ["leader", "reader"].map(|name| &file.service(name).unwrap()["volumes"]);
+        assert_eq!([&leader[0]["source"], &reader[0]["source"]], ["labctl-copy-0"; 2]);
+        assert_eq!([&leader[0]["read_only"], &leader[1]["read_only"], &reader[0]["read_only"]], [false, false, true]);
+        assert_eq!(leader[1]["source"], files.path().join("labctl-copy-1").to_str().unwrap());
+        assert_eq!(fs::read_to_string(files.path().join("labctl-copy-1")).unwrap(), "mine");
+        assert_eq!([&leader[2], &leader[3], &reader[1]], ["/dev/null:/c", "named:/d", &(path("") + ":/b:ro")]);
+    }
+
+    #[test]
+    fn mounts_beyond_a_limit_are_refused() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("a"), "12345").unwrap();
+        for (max_bytes, max_files, fits) in [(5, 2, true), (4, 2, false), (5, 1, false)] {
+            assert_eq!(check_size(&[folder.path().to_owned()].into(), max_bytes, max_files).is_ok(), fits);
+        }
+    }
 }

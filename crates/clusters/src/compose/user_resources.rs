@@ -5,11 +5,12 @@
 //! which Compose never removes.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value, json};
 use tokio_util::sync::CancellationToken;
 
+use super::user_mounts::BindMount;
 use crate::ClusterError;
 use crate::docker::Docker;
 use labctl_core::model::ProjectSpec;
@@ -19,8 +20,12 @@ use labctl_core::model::ProjectSpec;
 pub(super) struct UserResources {
     /// Volumes and networks that each run replaces with new ones.
     replaced: Vec<String>,
+    /// The replaced volumes and networks that exist outside the project, and may have contents that the nodes need.
+    pub(super) external: Vec<String>,
     /// The engine's names for the volumes listed in `keep_volumes`.
     volumes: BTreeSet<String>,
+    /// The engine's names for the networks listed in `keep_networks`.
+    networks: BTreeSet<String>,
     /// Writable bind mounts.
     written: BTreeSet<String>,
     /// Read-only mounts.
@@ -56,10 +61,13 @@ impl UserResources {
                         )
                     })?;
                     *entry = json!({ "external": true, "name": external_name });
-                    found.volumes.extend((kind == "volume").then_some(external_name));
+                    if kind == "volume" { &mut found.volumes } else { &mut found.networks }.insert(external_name);
                 } else if let Some(external_name) = external_name.or_else(|| place_of_data(entry)) {
                     if is_external(entry) {
                         free_addresses(content, key);
+                    }
+                    if is_external(entry) || place_of_data(entry).is_some() {
+                        found.external.push(format!("the {kind} {external_name}"));
                     }
                     *entry = renewed(entry, kind);
                     found.replaced.push(format!("{kind} {key} ({external_name})"));
@@ -74,14 +82,43 @@ impl UserResources {
         Ok(found)
     }
 
-    pub(super) fn is_written(&self) -> bool {
-        !self.volumes.is_empty() || !self.written.is_empty()
+    /// Forgets the mounts that runs replace with copies.
+    pub(super) fn exclude_copies(&mut self, copied: &BTreeSet<PathBuf>) {
+        self.written.retain(|source| !copied.contains(Path::new(source)));
+        self.read.retain(|source| !copied.contains(Path::new(source)));
+    }
+
+    /// A running container on a kept network that has one of the `names` of the project's services.
+    pub(super) fn namesake(
+        &self,
+        docker: &Docker,
+        names: &BTreeSet<String>,
+        cancel: &CancellationToken,
+    ) -> Result<Option<String>, ClusterError> {
+        for network in &self.networks {
+            let call = docker.query().args(["ps", "--filter", &format!("network={network}"), "--format"]);
+            let listing = call.args([r#"{{.Names}} {{.Label "com.docker.compose.service"}}"#]).read(cancel)?;
+            if let Some(name) = listing.split_whitespace().find(|name| names.contains(*name)) {
+                return Ok(Some(format!("another container has the name {name} on the network {network}")));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether all runs use some of the same resources.
+    pub(super) fn is_shared(&self) -> bool {
+        !self.volumes.is_empty() || !self.networks.is_empty() || self.has_writable_mounts()
+    }
+
+    pub(super) fn has_writable_mounts(&self) -> bool {
+        !self.written.is_empty()
     }
 
     /// Records a service's mounts. Volumes borrowed from a container outside the project are made read-only.
     fn add_mounts(&mut self, service: &mut Value) {
-        for (source, is_read_only) in service["volumes"].as_array().into_iter().flatten().filter_map(folder_mount) {
-            if is_read_only { &mut self.read } else { &mut self.written }.insert(source.to_owned());
+        for mount in service["volumes"].as_array().into_iter().flatten().filter_map(BindMount::parse) {
+            if mount.is_read_only { &mut self.read } else { &mut self.written }
+                .insert(mount.source.display().to_string());
         }
         for source in service.get_mut("volumes_from").and_then(Value::as_array_mut).into_iter().flatten() {
             let container = source.as_str().and_then(|source| source.strip_prefix("container:")?.split(':').next());
@@ -181,18 +218,6 @@ fn free_addresses(content: &mut Map<String, Value>, network: &str) {
             joined.retain(|key, _| !["ipv4_address", "ipv6_address", "link_local_ips"].contains(&key.as_str()));
         }
     }
-}
-
-/// The source of a bind mount and whether it is read-only. Returns `None` for other mounts.
-fn folder_mount(mount: &Value) -> Option<(&str, bool)> {
-    if let Some(text) = mount.as_str() {
-        // docker-compose 1.x prints the short syntax, `/source:/target:ro`.
-        let (source, target) = text.split_once(':')?;
-        let mode = target.split_once(':').map_or("", |(_, mode)| mode);
-        return source.starts_with('/').then(|| (source, mode.split(',').any(|option| option == "ro")));
-    }
-    let is_folder = mount["type"] == json!("bind");
-    is_folder.then(|| Some((mount["source"].as_str()?, mount["read_only"] == json!(true))))?
 }
 
 #[cfg(test)]

@@ -61,8 +61,8 @@ impl ResolvedFile {
         let mut content = self.content.clone();
         // labctl sets the project name. Without `version`, standalone Compose follows the Compose Specification.
         content.retain(|key, _| key != "name" && key != "version");
-        let uses_default = services.values().filter_map(Value::as_object).any(|service| {
-            !service.contains_key("network_mode") && network_keys(service).iter().any(|key| key == DEFAULT_NETWORK)
+        let uses_default = services.values().any(|service| {
+            service["network_mode"].is_null() && network_keys(service).iter().any(|key| key == DEFAULT_NETWORK)
         });
         for (section, implied) in [("networks", uses_default.then_some(DEFAULT_NETWORK)), ("volumes", None)] {
             change(&mut content, section, |entries| {
@@ -77,6 +77,9 @@ impl ResolvedFile {
                 }
             });
         }
+        for node in project.services.values().filter_map(|name| self.service(name)) {
+            open_a_network(&mut content, &network_keys(node));
+        }
         content.insert("services".into(), Value::Object(services));
         Ok(content)
     }
@@ -84,8 +87,8 @@ impl ResolvedFile {
 
 impl Additions<'_> {
     /// Labels a service and removes the settings that could conflict with another cluster.
-    fn isolated_service(&self, name: &str, service: &Map<String, Value>) -> Map<String, Value> {
-        let mut service = service.clone();
+    fn isolated_service(&self, name: &str, service: &Value) -> Map<String, Value> {
+        let mut service = service.as_object().cloned().unwrap_or_default();
         // Another run or the user's own cluster may be using the same host ports and container names.
         service.retain(|key, _| !["ports", "container_name", "build"].contains(&key.as_str()));
         if let Some(image) = self.images.get(name) {
@@ -153,6 +156,14 @@ fn fill(project: &ProjectSpec, cluster: Option<&ClusterSpec>, node: NodeId, text
             .and_then(|cluster| cluster.proxied_link(node, other))
             .map_or_else(|| project.service(other), ProxiedLink::name),
     })
+}
+
+/// Makes one of a node's networks reachable if all are `internal`, because the engine would publish no port otherwise.
+fn open_a_network(content: &mut Map<String, Value>, keys: &[String]) {
+    let Some(networks) = content.get_mut("networks") else { return };
+    if keys.iter().all(|key| networks[key]["internal"] == true) {
+        networks[&keys[0]]["internal"] = false.into();
+    }
 }
 
 /// Edits the table at `key`, creating it if necessary.

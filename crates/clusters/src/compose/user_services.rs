@@ -6,10 +6,9 @@ use std::path::Path;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::user_file::{CONFIG_LIMIT, error_summary};
+use super::user_config::ProjectReader;
 use super::yaml;
 use crate::ClusterError;
-use crate::docker::{Docker, Programs, Unavailable};
 use labctl_core::collections::CollectBTree as _;
 
 /// A service of a user's Compose file.
@@ -38,32 +37,15 @@ impl Service {
         Some(services.map(|(name, service)| Self::new(name, service)).collect())
     }
 
-    /// Resolves a file with `compose config`, which applies `.env` and `env_file`. Blocks until Compose exits.
+    /// Resolves a project with `compose config`, which applies override files, `.env` and `env_file`. This blocks.
     ///
     /// # Errors
     /// If Docker is unavailable, or the file is invalid.
     pub fn resolve_all(file: &Path, cancel: &CancellationToken) -> Result<Vec<Self>, ClusterError> {
-        let docker = Docker::new(Programs::default(), cancel).map_err(|unavailable| match unavailable {
-            Unavailable::Unasked(error) => error,
-            unavailable => ClusterError::Unusable {
-                found: format!("{} needs Docker, but {unavailable}", file.display()),
-                advice: "see `labctl doctor`, or run the nodes as local processes with `labctl init --command COMMAND`"
-                    .to_owned(),
-            },
-        })?;
-        let file = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
-        let folder = file.parent().unwrap_or(Path::new("/")).to_owned();
-        let invalid = |why: &str| ClusterError::Setup(format!("Compose cannot parse {}: {why}", file.display()));
-        let call = docker.compose_with_env_file(CONFIG_LIMIT).args(["-p", "labctl-discovery"]);
-        let call = call.args(["-f".into(), file.clone(), "--project-directory".into(), folder.clone()]);
-        match call.args(["config"]).dir(folder).read(cancel) {
-            Ok(printed) => Self::parse_all(&printed).ok_or_else(|| invalid("its output is not valid YAML")),
-            Err(ClusterError::Failed { stderr, .. }) => Err(invalid(&error_summary(&stderr))),
-            Err(error) => Err(error),
-        }
+        ProjectReader::for_running(file, &|_| {}, cancel)?.services(file, |_| true)
     }
 
-    fn new(name: &str, service: &Value) -> Self {
+    pub(super) fn new(name: &str, service: &Value) -> Self {
         let environment = match &service["environment"] {
             Value::Object(variables) => {
                 variables.iter().map(|(name, value)| (name.clone(), text(value))).collect_btree()

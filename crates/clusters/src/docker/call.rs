@@ -41,6 +41,7 @@ pub(crate) struct Call {
     env: BTreeMap<OsString, OsString>,
     dir: Option<PathBuf>,
     limit: Duration,
+    first_progress: Duration,
     merged: bool,
 }
 
@@ -64,6 +65,7 @@ impl Call {
             env: std::env::vars_os().collect_btree(),
             dir: None,
             limit,
+            first_progress: FIRST_PROGRESS,
             merged: false,
         }
     }
@@ -88,6 +90,12 @@ impl Call {
     /// Runs the program in this folder.
     pub(crate) fn dir(mut self, dir: impl Into<PathBuf>) -> Self {
         self.dir = Some(dir.into());
+        self
+    }
+
+    /// Replaces [`FIRST_PROGRESS`].
+    pub(crate) fn first_progress(mut self, delay: Duration) -> Self {
+        self.first_progress = delay;
         self
     }
 
@@ -143,12 +151,13 @@ impl Call {
         let handle = self.expression(&stdout, &stderr).map_err(spawn_error)?.start().map_err(spawn_error)?;
         let ended = self.watch(&handle, progress, cancel).map_err(spawn_error)?;
         let stderr = contents(&mut stderr).map_err(spawn_error)?;
+        let stdout = contents(&mut stdout).map_err(spawn_error)?;
         match ended {
-            Ok(status) if status.success() => {
-                Ok(Printed { stdout: contents(&mut stdout).map_err(spawn_error)?, stderr })
-            }
+            Ok(status) if status.success() => Ok(Printed { stdout, stderr }),
             Ok(status) => {
-                Err(ClusterError::Failed { command: self.line(), status: status_text(status), stderr: tail(&stderr) })
+                // The `docker` script that Docker Desktop leaves in WSL prints its remedy on stdout.
+                let output = if stderr.trim_ascii().is_empty() { stdout } else { stderr };
+                Err(ClusterError::Failed { command: self.line(), status: status_text(status), stderr: tail(&output) })
             }
             Err(Stopped::Cancelled) => Err(ClusterError::Interrupted),
             Err(Stopped::TimedOut) => {
@@ -185,7 +194,7 @@ impl Call {
         cancel: &CancellationToken,
     ) -> io::Result<Result<ExitStatus, Stopped>> {
         let started = Instant::now();
-        let mut next_progress = FIRST_PROGRESS;
+        let mut next_progress = self.first_progress;
         let mut pause = Duration::from_millis(1);
         loop {
             if let Some(output) = handle.try_wait()? {

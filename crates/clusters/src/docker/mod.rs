@@ -12,11 +12,13 @@ use std::time::Duration;
 pub(super) use call::{Call, tail};
 use tokio_util::sync::CancellationToken;
 
-use super::ClusterError;
 use super::folder::OwnedFolder;
+use super::host::Host;
+use super::{ClusterError, Notify};
 
-/// The timeout for querying the engine's version.
-const PROBE_LIMIT: Duration = Duration::from_secs(5);
+/// The timeout for querying the engine's version. Docker Desktop stops an idle engine, and needs about 10 s to wake it.
+const PROBE_LIMIT: Duration = Duration::from_secs(30);
+const PROBE_NOTICE: Duration = Duration::from_secs(2);
 
 /// Compose 1.x is a Python program, and can start slowly on a busy machine.
 const COMPOSE_PROBE_LIMIT: Duration = Duration::from_secs(30);
@@ -129,7 +131,20 @@ pub enum Unavailable {
 impl Unavailable {
     /// The remedy as an imperative clause, or an empty string.
     pub fn advice(&self) -> &'static str {
+        self.advice_on(Host::this())
+    }
+
+    fn advice_on(&self, host: Host) -> &'static str {
         match self {
+            Self::NoClient(_) | Self::NoCompose { .. } if host != Host::Linux => {
+                "install Docker Desktop, which includes Compose, or use the `process` backend"
+            }
+            Self::NoEngine(_) | Self::Silent(_) if host == Host::MacOs => {
+                "start Docker Desktop, or use the `process` backend"
+            }
+            Self::NoEngine(output) if host == Host::Wsl || output.contains("WSL") => {
+                "start Docker Desktop and turn on its WSL integration for this distribution, or use the `process` backend"
+            }
             Self::NoClient(_) => "install Docker Engine with its Compose plug-in, or use the `process` backend",
             Self::Denied(_) => {
                 "add the user to the group `docker` (`sudo usermod -aG docker $USER`) and log in again, \
@@ -139,8 +154,8 @@ impl Unavailable {
                 "update the Docker client or the Docker engine, whichever is older, or use the `process` backend"
             }
             Self::NoEngine(_) | Self::Silent(_) => {
-                "start the Docker engine (`sudo systemctl start docker`), check DOCKER_HOST, or use the `process` \
-                 backend"
+                "start the Docker engine (`sudo systemctl start docker`, or Docker Desktop), check DOCKER_HOST, or use \
+                 the `process` backend"
             }
             Self::NoCompose { .. } => {
                 "install the Compose plug-in (package docker-compose-plugin, docker-compose-v2 or docker-compose, \
@@ -162,20 +177,21 @@ impl From<Unavailable> for ClusterError {
 
 /// Detects the versions of the engine and Compose.
 pub fn probe(programs: &Programs, cancel: &CancellationToken) -> Result<DockerFacts, Unavailable> {
-    let engine = probe_engine(programs, cancel)?;
+    let engine = probe_engine(programs, &|_| {}, cancel)?;
     probe_compose(programs, engine, cancel)
 }
 
-fn probe_engine(programs: &Programs, cancel: &CancellationToken) -> Result<String, Unavailable> {
+fn probe_engine(programs: &Programs, notify: Notify, cancel: &CancellationToken) -> Result<String, Unavailable> {
     let call = tool(&programs.docker, PROBE_LIMIT).args(["version", "--format", "{{.Server.Version}}"]);
-    match call.read(cancel) {
+    let progress = |_| notify(&format!("waiting up to {} s for the Docker engine to respond", PROBE_LIMIT.as_secs()));
+    match call.first_progress(PROBE_NOTICE).read_with_progress(&progress, cancel) {
         Ok(version) if !version.is_empty() => Ok(version),
         Ok(_) => Err(Unavailable::NoEngine("no version was reported".into())),
         Err(ClusterError::Spawn { source, .. }) if source.kind() == std::io::ErrorKind::NotFound => {
             Err(Unavailable::NoClient(programs.docker.to_string_lossy().into_owned()))
         }
         Err(ClusterError::Failed { stderr, status, .. }) => {
-            let output = stderr.lines().last().map_or(status, str::to_owned);
+            let output = if stderr.is_empty() { status } else { error_summary(&stderr) };
             Err(if output.to_lowercase().contains("permission denied") {
                 Unavailable::Denied(output)
             } else if output.contains("client version") {
@@ -190,14 +206,17 @@ fn probe_engine(programs: &Programs, cancel: &CancellationToken) -> Result<Strin
 }
 
 fn probe_compose(programs: &Programs, engine: String, cancel: &CancellationToken) -> Result<DockerFacts, Unavailable> {
-    let plugin = tool(&programs.docker, COMPOSE_PROBE_LIMIT).args(["compose", "version", "--short"]);
-    let standalone = tool(&programs.standalone, COMPOSE_PROBE_LIMIT).args(["version", "--short"]);
+    let plugin = tool(&programs.docker, COMPOSE_PROBE_LIMIT).args(["compose", "version"]);
+    let standalone = tool(&programs.standalone, COMPOSE_PROBE_LIMIT).args(["version"]);
     let mut seen = String::new();
     for (call, plugin) in [(plugin, true), (standalone, false)] {
-        match call.read(cancel) {
+        match call.clone().args(["--short"]).read(cancel) {
             Ok(version) if new_enough(&version) => {
                 let compose = version.trim_start_matches('v').to_owned();
                 return Ok(DockerFacts { engine, compose, plugin });
+            }
+            Ok(_) if is_podman_compose(&call, cancel) => {
+                seen = "podman-compose is not supported, but Docker Compose also works with Podman".to_owned();
             }
             Ok(version) => seen = format!("version {version} is too old"),
             // Either the plug-in or the separate program is enough.
@@ -216,6 +235,17 @@ fn probe_compose(programs: &Programs, engine: String, cancel: &CancellationToken
     Err(Unavailable::NoCompose { engine, detail: seen })
 }
 
+/// podman-compose has its own version numbers, and only the long form of `version` names the program.
+fn is_podman_compose(version: &Call, cancel: &CancellationToken) -> bool {
+    version.read(cancel).is_ok_and(|output| output.contains("podman-compose"))
+}
+
+/// Joins the error output of Docker or Compose into one line, without the warnings.
+pub(crate) fn error_summary(output: &str) -> String {
+    let lines = output.lines().map(str::trim).filter(|line| !line.is_empty() && !line.contains("level=warning"));
+    lines.collect::<Vec<_>>().join(" ")
+}
+
 /// Whether a Compose version, such as `2.26.1-4` or `v2.10.0`, is supported.
 fn new_enough(version: &str) -> bool {
     let mut parts = version.trim_start_matches('v').split('.').map(str::parse::<u32>);
@@ -229,7 +259,22 @@ fn new_enough(version: &str) -> bool {
 impl Docker {
     /// Runs [`probe`] and creates the temporary directory.
     pub fn new(programs: Programs, cancel: &CancellationToken) -> Result<Self, Unavailable> {
-        let facts = probe(&programs, cancel)?;
+        Self::connect(programs, &|_| {}, cancel)
+    }
+
+    /// Like [`Self::new`], but reports a long wait for the engine.
+    pub(super) fn connect(programs: Programs, notify: Notify, cancel: &CancellationToken) -> Result<Self, Unavailable> {
+        let engine = probe_engine(&programs, notify, cancel)?;
+        Self::with_engine(programs, engine, cancel)
+    }
+
+    /// Finds Compose without contacting the engine, whose version is `engine`.
+    pub(super) fn with_engine(
+        programs: Programs,
+        engine: String,
+        cancel: &CancellationToken,
+    ) -> Result<Self, Unavailable> {
+        let facts = probe_compose(&programs, engine, cancel)?;
         let made = OwnedFolder::new().and_then(|files| fs::write(files.path().join(NO_VARIABLES), "").map(|()| files));
         let files = made.map_err(|source| Unavailable::Unasked(ClusterError::temporary(source)))?;
         Ok(Self { programs, facts, files: Arc::new(files) })
@@ -304,6 +349,17 @@ mod tests {
         for version in ["1.9.0", "1.26.2", "", "Usage: docker [OPTIONS] COMMAND"] {
             assert!(!new_enough(version), "{version}");
         }
+    }
+
+    #[test]
+    fn the_advice_fits_the_platform() {
+        let stopped = Unavailable::NoEngine("Cannot connect to the Docker daemon".to_owned());
+        assert!(stopped.advice_on(Host::Linux).contains("systemctl"));
+        assert!(stopped.advice_on(Host::MacOs).starts_with("start Docker Desktop, "));
+        assert!(stopped.advice_on(Host::Wsl).contains("WSL integration"));
+        assert!(
+            Unavailable::NoClient("docker".to_owned()).advice_on(Host::MacOs).starts_with("install Docker Desktop")
+        );
     }
 
     #[test]

@@ -34,7 +34,7 @@ use self::running::Running;
 use super::folder::write_node_file;
 use super::network::{self, ProxiedLink, Proxies, ProxyError};
 use super::setup::{StepWriter, shell_arguments};
-use super::{Cluster, ClusterError, ClusterSpec, port_after};
+use super::{Cluster, ClusterError, ClusterSpec, NodeFailure, port_after};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{
     BackendFacts, Endpoints, NodeAction, NodeId, NodeProgram, NodeSpec, Place, ProxyOrder, Readiness, Text,
@@ -354,6 +354,10 @@ impl Cluster for ProcessCluster {
 
     fn check(&mut self, _: &CancellationToken) -> Result<(), ClusterError> {
         self.running.values_mut().try_for_each(Running::check)
+    }
+
+    fn failure(&mut self) -> Option<NodeFailure> {
+        self.running.values().any(|node| node.has_wrong_address).then_some(NodeFailure::WrongPort)
     }
 
     fn logs(&mut self) -> BTreeMap<String, Vec<u8>> {

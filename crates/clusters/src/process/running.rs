@@ -31,6 +31,8 @@ pub(super) struct Running {
     /// `None` before the start and after a deliberate stop.
     process: Option<Box<dyn Child>>,
     is_paused: bool,
+    /// Whether the start timed out while the process was listening on another address.
+    pub(super) has_wrong_address: bool,
     /// The listening address, once known. It is preserved across restarts.
     pub(super) address: Option<SocketAddr>,
     /// The address for replication traffic, if that uses a separate port.
@@ -53,6 +55,7 @@ impl Running {
             name,
             process: None,
             is_paused: false,
+            has_wrong_address: false,
             address,
             peer_address: None,
             control: None,
@@ -116,6 +119,7 @@ impl Running {
                 Ok(None) => {
                     let place = self.address.map(|address| format!(" on {address}")).unwrap_or_default();
                     let (limit, others) = (format_duration(program.start_limit), self.listens_elsewhere());
+                    self.has_wrong_address = !others.is_empty();
                     return Err(self.startup_error(format!("the process did not listen{place} within {limit}{others}")));
                 }
                 Ok(Some(status)) => {

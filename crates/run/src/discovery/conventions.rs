@@ -1,7 +1,5 @@
 //! The names that discovery recognizes. To support another convention, add it here. Earlier entries are preferred.
 
-/// The files that Compose itself looks for.
-pub(super) const COMPOSE_FILES: &[&str] = &["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
 /// Directories that are not searched for a lab.
 pub(super) const IGNORED_FOLDERS: &[&str] = &["node_modules", "venv", "target", "vendor", "__MACOSX", "__pycache__"];
 
@@ -12,6 +10,8 @@ pub(super) const FOLLOWERS: &[&str] = &["follower", "replica", "slave", "seconda
 pub(super) const NUMBERED_FOLLOWERS: &[&str] = &["f"];
 /// Words of services that accompany a node, such as `leader-db`.
 pub(super) const HELPERS: &[&str] = &["db", "test", "tests", "tester", "client", "proxy", "ui", "exporter"];
+/// Words of a service that is a database server, unless it has a quorum variable.
+pub(super) const DATABASES: &[&str] = &["db", "database", "pg", "postgres", "mysql", "mariadb", "mongo", "redis"];
 /// Variables whose value is a role, and variables that are true on the leader.
 pub(super) const ROLE_VARIABLES: &[&str] = &["ROLE", "NODE_ROLE", "NODE_TYPE", "SERVER_ROLE", "SERVER_TYPE", "MODE"];
 pub(super) const LEADER_FLAGS: &[&str] = &["IS_LEADER", "LEADER"];

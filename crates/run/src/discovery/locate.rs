@@ -1,39 +1,60 @@
-//! Finds the Compose file of a lab, without Docker.
+//! Finds the Compose project of a lab. The functions block while Compose resolves each candidate.
 
+use std::cell::LazyCell;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::conventions::{COMPOSE_FILES, FOLLOWERS, IGNORED_FOLDERS, LEADERS};
+use super::conventions::{DATABASES, FOLLOWERS, IGNORED_FOLDERS, LEADERS, has_word};
 use super::error::{DiscoveryError, Incomplete};
 use super::hints::Hints;
-use super::services::{Nodes, Role, with_role};
+use super::services::{Nodes, Role, has_nodes, with_role};
 use super::variables::{Variables, text_of};
 use crate::mapping::Compose;
-use labctl_clusters::Service;
+use labctl_clusters::{ProjectReader, Service, default_compose_file};
 
 /// The deepest level of subdirectories that is searched, and the most directories per level.
 const MAX_DEPTH: usize = 5;
 const MAX_FOLDERS: usize = 500;
-const MAX_ENV_FILES: usize = 16;
+/// The most files that Compose is asked to resolve in one search.
+const MAX_FILES: usize = 50;
 
-/// The Compose files in `folder`, in the order in which Compose prefers them.
-fn compose_files(folder: &Path) -> impl Iterator<Item = PathBuf> {
-    COMPOSE_FILES.iter().map(|name| folder.join(name)).filter(|file| file.is_file())
+/// The result of searching a directory and its subdirectories.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Located {
+    /// The labs on the highest level that has any.
+    pub labs: Vec<PathBuf>,
+    /// The Compose files that build services, but are not recognized as labs.
+    pub others: Vec<PathBuf>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Lab,
+    /// Compose is missing or rejects the file, but the text names a leader and followers. Discovery reports the error.
+    UnreadableLab,
+    Builds,
+    Unrelated,
 }
 
 /// The Compose file that Compose would use in `folder`, whatever its services are.
 pub fn compose_file_in(folder: &Path) -> Option<PathBuf> {
-    compose_files(folder).next()
+    default_compose_file(folder)
 }
 
-/// The Compose file in `folder` that runs a leader and its followers, if there is one.
+/// The Compose file in `folder` that runs a leader and its followers, if there is exactly one.
 pub fn lab_in(folder: &Path) -> Option<PathBuf> {
-    compose_files(folder).find(|file| is_lab(&text_of(file), folder))
+    <[PathBuf; 1]>::try_from(labs_below(folder, 0)).ok().map(|[file]| file)
 }
 
-/// The services and ports of the nodes, if the file's text is enough to identify them.
+/// The services and ports of the nodes, if their settings are enough to identify them.
 pub fn nodes_in(file: &Path) -> Option<Compose> {
-    let services = Service::parse_all(&text_of(file))?;
+    let services = match ProjectReader::offline() {
+        Some(reader) => reader.services(file, has_nodes).ok(),
+        None => None,
+    };
+    // A mapping can be written on a machine without Docker.
+    let services = services.or_else(|| Service::parse_all(&text_of(file)))?;
     Some(Nodes::find(&services, &Hints::default()).ok()?.compose(&file.to_string_lossy()))
 }
 
@@ -42,31 +63,98 @@ pub fn nodes_in(file: &Path) -> Option<Compose> {
 /// # Errors
 /// [`DiscoveryError::Incomplete`] if there is no such file, or several are equally close.
 pub fn find_lab(folder: &Path) -> Result<PathBuf, DiscoveryError> {
-    let (missing, remedy) = match &labs_below(folder, MAX_DEPTH)[..] {
-        [file] => return Ok(file.clone()),
-        [] => (
-            format!("cannot find a Compose file with a leader and followers in {}", folder.display()),
-            "add one, or write a mapping with `labctl init`",
-        ),
-        files => {
-            let names: Vec<String> = files.iter().map(|file| file.display().to_string()).collect();
-            (format!("cannot tell which Compose file is the lab: {}", names.join(", ")), "select one with --in DIR")
-        }
-    };
-    Err(Incomplete::new(missing, remedy).into())
+    Ok(search(folder, MAX_DEPTH, |_| true).into_lab(folder)?)
 }
 
 /// The labs on the highest level that has any, at most `depth` levels below `folder`. Symbolic links are not followed.
 pub fn labs_below(folder: &Path, depth: usize) -> Vec<PathBuf> {
+    search(folder, depth, |_| true).labs
+}
+
+/// Searches the user's own directory. Other repositories below it are not part of their project, and neither are the
+/// subdirectories of their home directory.
+#[doc(hidden)]
+pub fn locate(folder: &Path) -> Located {
+    let home = std::env::home_dir().and_then(|home| home.canonicalize().ok());
+    let is_general = folder.canonicalize().is_ok_and(|folder| folder.parent().is_none() || Some(folder) == home);
+    search(folder, if is_general { 0 } else { MAX_DEPTH }, |below| !below.join(".git").exists())
+}
+
+impl Located {
+    /// The only lab. `folder` is the directory that was searched.
+    pub fn into_lab(mut self, folder: &Path) -> Result<PathBuf, Incomplete> {
+        if self.labs.len() == 1 {
+            return Ok(self.labs.remove(0));
+        }
+        if !self.labs.is_empty() {
+            let missing = format!("cannot tell which Compose file is the lab: {}", list(&self.labs));
+            return Err(Incomplete::new(missing, "select one with --in DIR, or with `labctl init --compose FILE`"));
+        }
+        let missing = format!("cannot find a Compose file with a leader and followers in {}", folder.display());
+        if self.others.is_empty() {
+            return Err(Incomplete::new(missing, "add one, or write a mapping with `labctl init`"));
+        }
+        let missing = format!("{missing}; not recognized as a lab: {}", list(&self.others));
+        Err(Incomplete::new(missing, "if one of these is the lab, describe it with `labctl init --compose FILE`"))
+    }
+}
+
+fn list(files: &[PathBuf]) -> String {
+    files.iter().map(|file| file.display().to_string()).collect::<Vec<_>>().join(", ")
+}
+
+fn search(folder: &Path, depth: usize, may_enter: fn(&Path) -> bool) -> Located {
+    // Most directories have no Compose file, and then Docker is not needed.
+    let reader = LazyCell::new(ProjectReader::offline);
+    let mut located = Located::default();
+    let mut files_left = MAX_FILES;
     let mut level = vec![folder.to_owned()];
     for remaining in (0..=depth).rev() {
-        let labs: Vec<PathBuf> = level.iter().filter_map(|folder| lab_in(folder)).collect();
-        if !labs.is_empty() || remaining == 0 {
-            return labs;
+        for folder in &level {
+            let (default, named) = compose_files(folder);
+            let mut found = Vec::new();
+            for file in default.iter().chain(&named).take(files_left) {
+                files_left -= 1;
+                found.push((classify(reader.as_ref(), file), file));
+                // The other files are variants of the project that `docker compose up` runs.
+                if default.is_some() && matches!(found[0].0, Kind::Lab | Kind::UnreadableLab) {
+                    break;
+                }
+            }
+            // A file that extends another one is not valid alone.
+            let best = if found.iter().any(|(kind, _)| *kind == Kind::Lab) { Kind::Lab } else { Kind::UnreadableLab };
+            for (kind, file) in found {
+                let file = file.strip_prefix(".").unwrap_or(file).to_owned();
+                if kind == best {
+                    located.labs.push(file);
+                } else if kind == Kind::Builds {
+                    located.others.push(file);
+                }
+            }
         }
-        level = level.iter().flat_map(|folder| subfolders(folder)).take(MAX_FOLDERS).collect();
+        if !located.labs.is_empty() || remaining == 0 {
+            break;
+        }
+        let below = level.iter().flat_map(|folder| subfolders(folder));
+        level = below.filter(|folder| may_enter(folder)).take(MAX_FOLDERS).collect();
     }
-    Vec::new()
+    located
+}
+
+/// The default file of `folder`, and those that need `-f`, such as `docker-compose.cluster.yml`.
+fn compose_files(folder: &Path) -> (Option<PathBuf>, Vec<PathBuf>) {
+    let default = default_compose_file(folder);
+    let mut named = Vec::new();
+    for entry in fs::read_dir(Path::new(".").join(folder)).into_iter().flatten().flatten() {
+        let (name, file) = (entry.file_name().to_string_lossy().to_lowercase(), folder.join(entry.file_name()));
+        let is_compose = name.contains("compose") && (name.ends_with(".yml") || name.ends_with(".yaml"));
+        let is_part = name.starts_with('.') || name.contains(".override.") || default.as_ref() == Some(&file);
+        if is_compose && !is_part && file.is_file() {
+            named.push(file);
+        }
+    }
+    named.sort();
+    (default, named)
 }
 
 fn subfolders(folder: &Path) -> Vec<PathBuf> {
@@ -79,24 +167,88 @@ fn subfolders(folder: &Path) -> Vec<PathBuf> {
     folders
 }
 
-/// Distinguishes a lab from an application with a replicated database, such as `redis-master` and `redis-replica`.
-pub(super) fn is_lab(compose: &str, folder: &Path) -> bool {
-    let text = compose.to_lowercase();
-    let uses_lab_terms = text.contains(LEADERS[0]) && text.contains(FOLLOWERS[0]);
-    // A lab with a syntax error is still a lab, and Compose will explain the error.
-    let Some(services) = Service::parse_all(compose) else { return uses_lab_terms };
-    let (leaders, followers) = (with_role(&services, Role::Leader), with_role(&services, Role::Follower));
-    if leaders.is_empty() || followers.is_empty() {
-        // The services have unusual names, which `labctl init` can supply.
-        let all: Vec<&Service> = services.iter().collect();
-        return uses_lab_terms && has_quorum(&all, compose, folder);
+fn classify(reader: Option<&ProjectReader>, file: &Path) -> Kind {
+    match reader.and_then(|reader| reader.services(file, has_nodes).ok()) {
+        Some(services) if is_lab(&services, file) => Kind::Lab,
+        Some(services) if services.iter().any(|service| service.is_built) => Kind::Builds,
+        Some(_) => Kind::Unrelated,
+        None => match text_of(file) {
+            text if uses_lab_terms(&text) => Kind::UnreadableLab,
+            text if text.contains("build:") || text.contains("include:") => Kind::Builds,
+            _ => Kind::Unrelated,
+        },
     }
-    let is_built = leaders.iter().any(|leader| leader.is_built);
-    [uses_lab_terms, is_built, has_quorum(&leaders, compose, folder)].into_iter().filter(|sign| *sign).count() >= 2
 }
 
-fn has_quorum(services: &[&Service], compose: &str, folder: &Path) -> bool {
-    let files = services.iter().flat_map(|service| &service.env_files).map(String::as_str).chain([".env"]);
-    let texts: Vec<String> = files.take(MAX_ENV_FILES).map(|file| text_of(&folder.join(file))).collect();
-    Variables::new(services, compose, &texts.join("\n")).has_quorum()
+fn uses_lab_terms(text: &str) -> bool {
+    let text = text.to_lowercase();
+    text.contains(LEADERS[0]) && text.contains(FOLLOWERS[0])
+}
+
+/// Distinguishes a lab from an application with a replicated database, such as `redis-master` and `redis-replica`.
+fn is_lab(services: &[Service], file: &Path) -> bool {
+    let mut words = String::new();
+    for service in services {
+        words.extend([&service.name, &service.command].map(String::as_str));
+        words.extend(service.environment.iter().flat_map(|(name, value)| [name.as_str(), value]));
+    }
+    let has_terms = uses_lab_terms(&words);
+    if !has_nodes(services) {
+        // The services have unusual names, which `labctl init` can supply.
+        return has_terms && Variables::new(&Vec::from_iter(services), file).has_quorum();
+    }
+    let leaders = with_role(services, Role::Leader);
+    let is_built = leaders.iter().any(|leader| leader.is_built);
+    let is_database = leaders.iter().all(|leader| has_word(&leader.name, DATABASES));
+    has_terms && is_built && !is_database || (has_terms || is_built) && Variables::new(&leaders, file).has_quorum()
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unrelated_compose_files_are_not_labs() {
+        for (services, expected) in [
+            ("leader: {build: .}, follower1: {build: .}", true),
+            ("leader: {image: kv, environment: [WRITE_QUORUM=1]}, follower1: {image: kv}", true),
+            ("master: {build: ., environment: [QUORUM=1]}, slave1: {build: .}", true),
+            ("db-leader: {build: ., environment: [QUORUM=1]}, db-follower: {build: .}", true),
+            ("web: {build: .}, db-leader: {build: db}, db-follower: {build: db}", false),
+            ("web: {build: .}, db: {image: postgres}", false),
+            ("web: {build: .}, redis-leader: {image: redis}, redis-follower: {image: redis}", false),
+            ("pg-primary: {build: db}, pg-replica: {build: db}", false),
+            ("redis-master: {build: .}, redis-replica: {}, sentinel: {environment: [SENTINEL_QUORUM=2]}", false),
+        ] {
+            let parsed = Service::parse_all(&format!("services: {{{services}}}")).unwrap();
+            assert_eq!(is_lab(&parsed, Path::new("/nowhere/compose.yml")), expected, "{services}");
+        }
+    }
+
+    #[test]
+    fn the_closest_lab_in_the_same_repository_wins() {
+        let root = tempfile::tempdir().unwrap();
+        let root = root.path();
+        let add = |file: &str, services: &str| {
+            fs::create_dir_all(root.join(file).parent().unwrap()).unwrap();
+            fs::write(root.join(file), format!("services: {{{services}}}")).unwrap();
+        };
+        let lab = "leader: {build: .}, follower1: {build: .}";
+        add("labs/lab1/compose.yaml", "web: {build: .}");
+        let error = find_lab(root).unwrap_err().to_string();
+        assert!(error.starts_with("cannot find a Compose file") && error.contains("lab1/compose.yaml"), "{error}");
+        for file in ["labs/lab4/docker-compose.cluster.yml", "labs/lab4/test/compose.yml", ".git/compose.yml"] {
+            add(file, lab);
+        }
+        assert_eq!(find_lab(root).unwrap(), root.join("labs/lab4/docker-compose.cluster.yml"));
+        add("labs/lab4/docker-compose.yml", lab);
+        assert_eq!(find_lab(root).unwrap(), root.join("labs/lab4/docker-compose.yml"));
+        assert_eq!(lab_in(root), None);
+        // A lab with a syntax error is still a lab.
+        add("labs/lab4-old/compose.yml", "leader: {build: ., followers: [");
+        assert!(find_lab(root).unwrap_err().to_string().starts_with("cannot tell which Compose file"));
+        fs::create_dir(root.join("labs/lab4-old/.git")).unwrap();
+        assert_eq!(locate(root).labs, [root.join("labs/lab4/docker-compose.yml")]);
+    }
 }

@@ -27,11 +27,11 @@ use tokio_util::sync::CancellationToken;
 pub use self::error::{DiscoveryError, Incomplete};
 pub use self::hints::Hints;
 use self::http::Http;
-pub use self::locate::{compose_file_in, find_lab, lab_in, labs_below, nodes_in};
+pub use self::locate::{Located, compose_file_in, find_lab, lab_in, labs_below, locate, nodes_in};
 use self::outcome::{Learner, Outcomes};
 use self::requests::Search;
 use self::services::Nodes;
-use self::variables::{Variables, text_of};
+use self::variables::Variables;
 use crate::mapping::{
     Api, Compose, DelayUnit, Delays, Description, Dump, FollowerServices, QuorumSetting, RequestText, Start, render,
 };
@@ -40,7 +40,7 @@ use crate::probe::observe::{at_full_quorum, at_small_quorum, experiments};
 use crate::probe::writes::Writes;
 use crate::probe::{Effects, Subject, Trial, Verdict};
 use crate::systems::{KINDS, system_of};
-use labctl_clusters::{Backend, Service};
+use labctl_clusters::{Backend, ProjectReader, Service};
 use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName};
 use labctl_core::model::{Followers, Millis, Quorum, ignore_poison};
 
@@ -91,8 +91,12 @@ pub async fn discover(
     cancel: &CancellationToken,
 ) -> Result<Discovered, DiscoveryError> {
     let discovery = Discovery { file: compose_file, hints, cancel };
-    let (file, stop) = (compose_file.to_owned(), cancel.clone());
-    let resolved = spawn_blocking(move || Service::resolve_all(&file, &stop)).await.context("reading the services");
+    let (file, given, stop) = (compose_file.to_owned(), hints.clone(), cancel.clone());
+    let resolved = spawn_blocking(move || {
+        let reader = ProjectReader::for_running(&file, &notify, &stop)?;
+        reader.services(&file, |services| Nodes::find(services, &given).is_ok())
+    });
+    let resolved = resolved.await.context("reading the services");
     let services = resolved.and_then(|services| Ok(services?)).map_err(|error| discovery.unresolved(error))?;
     let (draft, other_unit, found) = discovery.draft(&services)?;
     let (_, _, experiment) = discovery.configure(&draft)?;
@@ -101,7 +105,10 @@ pub async fn discover(
         let system = system_of(&experiment)?;
         let nodes = system.nodes(&experiment, Quorum::constant(1));
         let backend = choose_backend(system.as_ref(), &experiment, &nodes, None, notify, cancel).await?;
-        let first = discovery.search(backend.as_ref(), draft.clone(), &found).await;
+        let mut first = discovery.search(backend.as_ref(), draft.clone(), &found).await;
+        if let Some(incomplete) = first.as_mut().err().and_then(|error| error.downcast_mut::<Incomplete>()) {
+            incomplete.found.extend(backend.omissions().map(|omissions| omissions.to_string()));
+        }
         let is_confirmed = |found: &Discovered| found.effects.verdict(Subject::Delay) == Some(Verdict::Confirmed);
         let may_be_wrong_unit = match &first {
             Ok(found) => found.ignores_delays() || found.effects.replicates_at.is_none() && !is_confirmed(found),
@@ -140,7 +147,7 @@ impl Discovery<'_> {
         let followers = Followers::try_from(nodes.followers.len() as i64)
             .map_err(|why| Incomplete::new(format!("too many followers: {why}"), "remove some of the services"))?;
         let all = [&[nodes.leader], &nodes.followers[..]].concat();
-        let variables = Variables::new(&all, &text_of(self.file), &text_of(&self.file.with_file_name(".env")));
+        let variables = Variables::new(&all, self.file);
         let write = self.hints.write.as_ref().map(describe_request).unwrap_or_default();
         let quorum = match write.contains("{quorum") {
             true => QuorumSetting::PerWrite,
@@ -209,7 +216,7 @@ impl Discovery<'_> {
         name: &ExperimentName,
         experiment: &Experiment,
     ) -> anyhow::Result<(Trial, Http)> {
-        let trial = Trial::start_with(backend, name, experiment, |cluster| cluster.copy_mounts(), self.cancel).await?;
+        let trial = Trial::start(backend, name, experiment, self.cancel).await?;
         let http = Http::new(&trial, experiment.quorums.first().map_or(1, |quorum| quorum.get()))?;
         Ok((trial, http))
     }

@@ -63,6 +63,10 @@ pub(super) fn with_role(services: &[Service], wanted: Role) -> Vec<&Service> {
     found
 }
 
+pub(super) fn has_nodes(services: &[Service]) -> bool {
+    !with_role(services, Role::Leader).is_empty() && !with_role(services, Role::Follower).is_empty()
+}
+
 fn names<'a>(services: impl IntoIterator<Item = &'a Service>) -> String {
     services.into_iter().map(|service| service.name.as_str()).collect::<Vec<_>>().join(", ")
 }

@@ -6,7 +6,6 @@ use serde_json::Value;
 
 use super::filters::{dump_entries, read_value};
 use super::http::Response;
-use super::locate::is_lab;
 use super::*;
 
 /// The facts that a Compose file yields, or the error.
@@ -81,44 +80,6 @@ fn an_error_names_the_findings_the_missing_fact_and_its_flag() {
         let error = found(&format!("services: {{{services}}}"));
         assert!(error.contains(expected), "{error}");
     }
-}
-
-#[test]
-fn unrelated_compose_files_are_not_labs() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("kv.env"), "WRITE_QUORUM=3").unwrap();
-    for (services, expected) in [
-        ("leader: {build: .}, follower1: {build: .}", true),
-        ("leader: {image: kv, environment: [WRITE_QUORUM=1]}, follower1: {image: kv}", true),
-        ("leader: {image: kv, env_file: [kv.env]}, follower1: {image: kv}", true),
-        ("master: {build: ., environment: [QUORUM=1]}, slave1: {build: .}", true),
-        ("leader: {build: ., followers: [", true),
-        ("web: {build: .}, db: {image: postgres}", false),
-        ("web: {build: .}, redis-leader: {image: redis}, redis-follower: {image: redis}", false),
-        ("pg-primary: {build: db}, pg-replica: {build: db}", false),
-        ("redis-master: {build: .}, redis-replica: {}, sentinel: {environment: [SENTINEL_QUORUM=2]}", false),
-        ("web: [", false),
-    ] {
-        assert_eq!(is_lab(&format!("services: {{{services}}}"), folder.path()), expected, "{services}");
-    }
-}
-
-#[test]
-fn the_closest_lab_in_a_subfolder_wins() {
-    let root = tempfile::tempdir().unwrap();
-    let add = |folder: &str, services: &str| {
-        fs::create_dir_all(root.path().join(folder)).unwrap();
-        fs::write(root.path().join(folder).join("docker-compose.yml"), format!("services: {{{services}}}")).unwrap();
-    };
-    add("labs/lab1", "web: {build: .}");
-    assert!(find_lab(root.path()).unwrap_err().to_string().starts_with("cannot find a Compose file"));
-    for folder in ["labs/lab4", "labs/lab4/test", ".git"] {
-        add(folder, "leader: {build: .}, follower1: {}");
-    }
-    assert_eq!(find_lab(root.path()).unwrap(), root.path().join("labs/lab4/docker-compose.yml"));
-    assert_eq!(lab_in(root.path()), None);
-    add("labs/lab4-old", "leader: {build: .}, follower1: {}");
-    assert!(find_lab(root.path()).unwrap_err().to_string().starts_with("cannot tell which Compose file"));
 }
 
 #[test]

@@ -9,8 +9,7 @@ use super::conventions::{
 use super::error::Incomplete;
 use super::hints::Hints;
 use crate::mapping::{DelayUnit, Delays, QuorumSetting};
-use labctl_clusters::Service;
-use labctl_core::collections::CollectBTree as _;
+use labctl_clusters::{ProjectReader, Service, dotenv};
 use labctl_core::input::{MIB, read_file};
 
 type Scope = BTreeMap<String, String>;
@@ -37,14 +36,6 @@ fn interpolated(text: &str) -> Scope {
     scope
 }
 
-fn dotenv(text: &str) -> Scope {
-    let lines = text.lines().map(|line| line.trim().trim_start_matches("export "));
-    let assignments = lines.filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('='));
-    let unquoted =
-        |value: &str| value.split('#').next().unwrap_or_default().trim().trim_matches(['"', '\'']).to_owned();
-    assignments.map(|(name, value)| (name.trim().to_owned(), unquoted(value))).collect_btree()
-}
-
 fn is_quorum(name: &str) -> bool {
     (has_word(name, QUORUM) || name.to_lowercase().ends_with(QUORUM[0])) && !has_word(name, NOT_QUORUM)
 }
@@ -54,12 +45,19 @@ fn is_delay(name: &str, bound: &[&str]) -> bool {
 }
 
 impl Variables {
-    /// `nodes` starts with the leader. `compose` and `env_file` are the texts of the Compose file and of `.env`.
-    pub(super) fn new(nodes: &[&Service], compose: &str, env_file: &str) -> Self {
-        let mut scopes: Vec<Scope> = nodes.iter().map(|service| service.environment.clone()).collect();
+    /// `nodes` starts with the leader, and `file` is their Compose file.
+    pub(super) fn new(nodes: &[&Service], file: &Path) -> Self {
+        let mut variables = Self(nodes.iter().map(|service| service.environment.clone()).collect());
         // A program that loads `.env` itself prefers a variable that is already set.
-        scopes.extend([dotenv(env_file), interpolated(compose)]);
-        Self(scopes)
+        variables.0.push(dotenv(&text_of(&file.with_file_name(".env"))));
+        let has_delays =
+            [MINIMUM, MAXIMUM].iter().all(|bound| !variables.matching(|name| is_delay(name, bound)).is_empty());
+        if !variables.has_quorum() || !has_delays {
+            // Some versions of Compose cannot skip the interpolation of a port or a path.
+            let merged = ProjectReader::offline().and_then(|reader| reader.uninterpolated(file));
+            variables.0.push(interpolated(&merged.unwrap_or_else(|| text_of(file))));
+        }
+        variables
     }
 
     fn matching(&self, is_match: impl Fn(&str) -> bool) -> Vec<&str> {

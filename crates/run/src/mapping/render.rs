@@ -168,7 +168,7 @@ fn compose_keys(Compose { file, leader, followers, port, follower_ports }: &Comp
         [] => format!("port = {port}"),
         ports => format!("leader_port = {port}, port = {ports:?}"),
     };
-    format!("file = {}, leader = {}, followers = {followers}, {ports}", quoted(file), quoted(leader))
+    format!("file = {}, leader = {}, followers = {followers}, {ports}, isolate = true", quoted(file), quoted(leader))
 }
 
 fn environment(text: &mut String, name: &str, system: &Description) {

@@ -6,9 +6,9 @@ use anyhow::Context;
 use tokio_util::sync::CancellationToken;
 
 use crate::load::await_ready;
-use crate::nodes::{SharedCluster, end_of_a_node, explain};
+use crate::nodes::{SharedCluster, end_of_a_node, explain_start};
 use crate::systems::{Clock, Session, system_of};
-use labctl_clusters::{Backend, Cluster, ClusterError, ClusterSpec};
+use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{Endpoints, Followers, NodeAction, NodeId};
 
@@ -33,24 +33,11 @@ impl Trial {
         experiment: &Experiment,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
-        Self::start_with(backend, name, experiment, |_| {}, cancel).await
-    }
-
-    /// Like [`Self::start`], but calls `configure` before the nodes start.
-    pub(crate) async fn start_with(
-        backend: &dyn Backend,
-        name: &ExperimentName,
-        experiment: &Experiment,
-        configure: fn(&mut dyn Cluster),
-        cancel: &CancellationToken,
-    ) -> anyhow::Result<Self> {
         let quorum = experiment.quorums.first().copied().context("the experiment has no quorum")?;
         let (system, clock, followers) = (system_of(experiment)?, Clock::monotonic(), experiment.followers);
         let (nodes, own_delays) = (system.nodes(experiment, quorum), system.capabilities().own_delays);
-        let mut cluster =
-            backend.cluster(ClusterSpec::new(name, experiment, quorum, nodes, system.dialer(), own_delays))?;
-        configure(cluster.as_mut());
-        let cluster = SharedCluster::new(cluster);
+        let spec = ClusterSpec::new(name, experiment, quorum, nodes, system.dialer(), own_delays);
+        let cluster = SharedCluster::new(backend.cluster(spec)?);
         let connect = async {
             let endpoints = cluster.up(cancel).await?;
             let session = system.connect(&endpoints, experiment, quorum, clock)?;
@@ -68,7 +55,7 @@ impl Trial {
                 Ok(Self { session, clock, endpoints, followers, cluster, cancel: cancel.clone() })
             }
             Err(error) => {
-                let error = if error.is::<ClusterError>() { error } else { explain(error, &cluster, cancel).await };
+                let error = explain_start(error, backend, &cluster, cancel).await;
                 // The cause of the failed start matters more, and dropping the cluster logs a failed cleanup.
                 let _ = cluster.with(|cluster| cluster.down()).await;
                 Err(error)
@@ -88,10 +75,7 @@ impl Trial {
 
     /// Kills the followers with these zero-based indices.
     pub(super) async fn kill(&self, followers: std::ops::Range<u32>) -> Result<(), ClusterError> {
-        for index in followers {
-            let (node, cancel) = (NodeId::Follower(index), self.cancel.clone());
-            self.cluster.with(move |cluster| cluster.inject(node, &[NodeAction::Kill], &cancel)).await?;
-        }
-        Ok(())
+        let (nodes, cancel) = (Vec::from_iter(followers.map(NodeId::Follower)), self.cancel.clone());
+        self.cluster.with(move |cluster| cluster.inject_all(&nodes, NodeAction::Kill, &cancel)).await
     }
 }

@@ -98,6 +98,12 @@ pub trait System: Debug + Send + Sync {
         Vec::new()
     }
 
+    /// Whether a user's Compose project runs only the nodes and their dependencies, on copies of their mounts.
+    #[doc(hidden)]
+    fn isolates_project(&self) -> bool {
+        false
+    }
+
     /// A known reason why the nodes may fail on this machine, with the remedy.
     fn platform_warning(&self) -> Option<String> {
         None

@@ -178,6 +178,10 @@ impl System for Adapter {
         start.nodes(environment, experiment, quorum.as_counted(*counts_leader))
     }
 
+    fn isolates_project(&self) -> bool {
+        self.settings.start.isolates_project()
+    }
+
     fn hosting(&self, experiment: &Experiment) -> Hosting {
         if self.settings.start.is_given() {
             return self.settings.start.hosting(experiment);

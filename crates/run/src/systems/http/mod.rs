@@ -121,6 +121,10 @@ impl System for Http {
         nodes
     }
 
+    fn isolates_project(&self) -> bool {
+        self.settings.start.isolates_project()
+    }
+
     fn hosting(&self, experiment: &Experiment) -> Hosting {
         self.settings.start.hosting(experiment)
     }

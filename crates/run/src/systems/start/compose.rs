@@ -10,7 +10,7 @@ use toml::de::DeValue;
 use super::placeholders::identity_value;
 use super::template::Template;
 use labctl_core::collections::CollectBTree as _;
-use labctl_core::config::{Fields, Problems, Setting};
+use labctl_core::config::{Fields, Problems, Setting, is_default};
 use labctl_core::model::{Accepted, Followers, NodeId, ProjectSpec, ranged_integer};
 
 ranged_integer!(
@@ -38,6 +38,9 @@ pub(crate) struct ComposeStart {
     /// Networks to use as they are, instead of creating fresh ones per run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) keep_networks: Vec<String>,
+    /// Whether to start only the nodes and their dependencies, on copies of their writable mounts.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) isolate: bool,
 }
 
 impl ComposeStart {
@@ -126,9 +129,10 @@ pub(super) fn read_compose(
     let leader_port = table.optional("leader_port", problems).value;
     let keep_volumes = Vec::read(&mut table, "keep_volumes", Vec::new(), problems);
     let keep_networks = Vec::read(&mut table, "keep_networks", Vec::new(), problems);
+    let isolate = table.located("isolate", false, problems).value;
     table.finish(problems);
     let (Some(port), Some(followers)) = (port, followers) else { return default };
-    Some(ComposeStart { file, leader, followers, port, leader_port, keep_volumes, keep_networks })
+    Some(ComposeStart { file, leader, followers, port, leader_port, keep_volumes, keep_networks, isolate })
 }
 
 fn read_ports(table: &mut Fields<'_>, problems: &mut Problems<'_>) -> Option<NodePorts> {

@@ -69,6 +69,10 @@ impl StartSettings {
         self.runs_processes() || self.compose.is_some() || self.urls.is_some()
     }
 
+    pub(in crate::systems) fn isolates_project(&self) -> bool {
+        self.compose.as_ref().is_some_and(|compose| compose.isolate)
+    }
+
     /// Whether nodes can run as local processes.
     fn runs_processes(&self) -> bool {
         !self.command.is_empty() || self.dockerfile.is_some()

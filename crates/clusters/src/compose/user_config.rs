@@ -1,0 +1,206 @@
+//! Asks Compose for the configuration of a user's project, with its override files, includes and variables applied.
+
+use std::collections::BTreeMap;
+use std::env;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use serde_json::Value;
+use tokio_util::sync::CancellationToken;
+
+use super::user_hosts::{addresses, host_names, is_generated_name};
+use super::user_services::Service;
+use super::yaml;
+use crate::ClusterError;
+use crate::Notify;
+use crate::docker::{Call, Docker, Programs, Unavailable, error_summary, set_variables};
+use labctl_core::input::{MIB, read_file};
+
+/// `compose config` does not contact the engine, but Compose 1.x is a Python program and can start slowly.
+const CONFIG_LIMIT: Duration = Duration::from_secs(30);
+
+/// The files that Compose looks for, in its order of preference.
+const DEFAULT_FILES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
+
+/// Exported variables that select the files and services of the project in the current directory.
+const PROJECT_VARIABLES: [&str; 3] = ["COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR", "COMPOSE_PROFILES"];
+
+/// The first file that `docker compose up` reads in `folder`. labctl refers to the whole project by this file, because
+/// `compose config` does not list the files that it has read.
+#[doc(hidden)]
+pub fn default_compose_file(folder: &Path) -> Option<PathBuf> {
+    let Some(files) = project_variable(folder, "COMPOSE_FILE") else {
+        return DEFAULT_FILES.iter().map(|name| folder.join(name)).find(|file| file.is_file());
+    };
+    let separator = project_variable(folder, "COMPOSE_PATH_SEPARATOR").unwrap_or_else(|| ":".to_owned());
+    let first = files.split(&separator).next()?;
+    Some(folder.join(first.trim_start_matches("./")))
+}
+
+/// The value of a variable that is exported or set in the `.env` of `folder`.
+fn project_variable(folder: &Path, name: &str) -> Option<String> {
+    if let Some((_, value)) = exported_variables(folder).into_iter().find(|(exported, _)| *exported == name) {
+        return Some(value);
+    }
+    let file = folder.join(".env");
+    let bytes = if file.is_file() { read_file(&file, MIB).ok()? } else { return None };
+    dotenv(&String::from_utf8_lossy(&bytes)).remove(name).filter(|value| !value.is_empty())
+}
+
+/// The assignments in the text of a `.env` file.
+#[doc(hidden)]
+pub fn dotenv(text: &str) -> BTreeMap<String, String> {
+    let mut variables = BTreeMap::new();
+    for line in text.trim_start_matches('\u{feff}').lines().map(str::trim).filter(|line| !line.starts_with('#')) {
+        if let Some((name, value)) = line.trim_start_matches("export ").split_once('=') {
+            let value = value.split('#').next().unwrap_or_default().trim().trim_matches(['"', '\'']);
+            variables.insert(name.trim().to_owned(), value.to_owned());
+        }
+    }
+    variables
+}
+
+fn exported_variables(folder: &Path) -> Vec<(&'static str, String)> {
+    let is_current = env::current_dir().ok() == Path::new(".").join(folder).canonicalize().ok();
+    if is_current { set_variables(PROJECT_VARIABLES).collect() } else { Vec::new() }
+}
+
+/// The `compose config` command for the project that the absolute path `file` refers to.
+pub(super) fn config_call(docker: &Docker, file: &Path, name: &str) -> Call {
+    let mut call = docker.compose_with_env_file(CONFIG_LIMIT).args(["-p", name]);
+    let default_in = file.ancestors().skip(1).find(|folder| default_compose_file(folder).as_deref() == Some(file));
+    let folder = default_in.or(file.parent()).unwrap_or(Path::new("/"));
+    // `-f` would turn off override files and COMPOSE_FILE.
+    if default_in.is_none() {
+        call = call.args(["-f".into(), file.to_owned()]);
+    }
+    for (variable, value) in exported_variables(folder) {
+        call = call.env(variable, value);
+    }
+    call.args(["config"]).dir(folder).env("PWD", folder)
+}
+
+/// Why `compose config` gave no configuration.
+pub(super) enum ConfigError {
+    /// Compose rejects the project for this reason.
+    Invalid(String),
+    Other(ClusterError),
+}
+
+/// Runs a [`config_call`] and parses its output.
+pub(super) fn read_config(call: &Call, cancel: &CancellationToken) -> Result<Value, ConfigError> {
+    match call.read(cancel) {
+        Ok(printed) => yaml::parse(&printed).map_err(ConfigError::Invalid),
+        Err(ClusterError::Failed { stderr, .. }) => Err(ConfigError::Invalid(error_summary(&stderr))),
+        Err(error) => Err(ConfigError::Other(error)),
+    }
+}
+
+/// Reads users' projects without starting them. Every method blocks until Compose exits.
+#[doc(hidden)]
+pub struct ProjectReader {
+    docker: Docker,
+    cancel: CancellationToken,
+}
+
+impl ProjectReader {
+    /// Needs only the Compose program, and does not contact the engine.
+    pub fn offline() -> Option<Self> {
+        let cancel = CancellationToken::new();
+        Some(Self { docker: Docker::with_engine(Programs::default(), String::new(), &cancel).ok()?, cancel })
+    }
+
+    /// Also checks that there is an engine on which `file` can run.
+    pub fn for_running(file: &Path, notify: Notify, cancel: &CancellationToken) -> Result<Self, ClusterError> {
+        match Docker::connect(Programs::default(), notify, cancel) {
+            Ok(docker) => Ok(Self { docker, cancel: cancel.clone() }),
+            Err(Unavailable::Unasked(error)) => Err(error),
+            Err(unavailable) => Err(ClusterError::Unusable {
+                found: format!("{} needs Docker, but {unavailable}", file.display()),
+                advice: "see `labctl doctor`, or run the nodes as local processes with `labctl init --command COMMAND`"
+                    .to_owned(),
+            }),
+        }
+    }
+
+    /// The services that `docker compose up` starts or, if those are not `enough`, the services of all profiles. Their
+    /// settings refer to other services by service name, even where the project uses a container name or an alias.
+    pub fn services(&self, file: &Path, enough: impl Fn(&[Service]) -> bool) -> Result<Vec<Service>, ClusterError> {
+        let call = self.call(file);
+        let active = self.read_services(file, &call)?;
+        if enough(&active) {
+            return Ok(active);
+        }
+        Ok(self.read_services(file, &call.env("COMPOSE_PROFILES", "*")).unwrap_or(active))
+    }
+
+    /// The merged configuration as YAML, with its `${...}` references intact.
+    pub fn uninterpolated(&self, file: &Path) -> Option<String> {
+        self.call(file).env("COMPOSE_PROFILES", "*").args(["--no-interpolate"]).read(&self.cancel).ok()
+    }
+
+    fn call(&self, file: &Path) -> Call {
+        config_call(&self.docker, &std::path::absolute(file).unwrap_or_else(|_| file.to_owned()), "labctl-discovery")
+    }
+
+    fn read_services(&self, file: &Path, call: &Call) -> Result<Vec<Service>, ClusterError> {
+        match read_config(call, &self.cancel) {
+            Ok(content) => Ok(with_service_names(&content["services"])),
+            Err(ConfigError::Invalid(why)) => {
+                Err(ClusterError::Setup(format!("Compose cannot parse {}: {why}", file.display())))
+            }
+            Err(ConfigError::Other(error)) => Err(error),
+        }
+    }
+}
+
+/// Converts the `services` table, and replaces each `ALIAS:PORT` in the settings with `SERVICE:PORT`.
+fn with_service_names(table: &Value) -> Vec<Service> {
+    let table: Vec<(&String, &Value)> = table.as_object().into_iter().flatten().collect();
+    let mut services: Vec<Service> = table.iter().map(|(name, settings)| Service::new(name, settings)).collect();
+    for service in &mut services {
+        for address in addresses(service) {
+            let owner = table.iter().find(|(name, settings)| {
+                host_names(name, settings).contains(&address.host) || is_generated_name(&address.host, name)
+            });
+            let (Some((name, _)), Some(port)) = (owner, address.port) else { continue };
+            if **name != address.host {
+                for text in service.environment.values_mut().chain([&mut service.command]) {
+                    *text = text.replace(&format!("{}:{port}", address.host), &format!("{name}:{port}"));
+                }
+            }
+        }
+    }
+    services
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "tests may panic")]
+mod tests {
+    use std::fs;
+
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_default_file_follows_compose_file_in_dotenv() {
+        let folder = tempfile::tempdir().unwrap();
+        let folder = folder.path();
+        assert_eq!(default_compose_file(folder), None);
+        fs::write(folder.join("docker-compose.yaml"), "").unwrap();
+        assert_eq!(default_compose_file(folder), Some(folder.join("docker-compose.yaml")));
+        fs::write(folder.join(".env"), "\u{feff}COMPOSE_FILE=\"./deploy/a.yml;b.yml\"\r\nCOMPOSE_PATH_SEPARATOR=;\r\n")
+            .unwrap();
+        assert_eq!(default_compose_file(folder), Some(folder.join("deploy/a.yml")));
+    }
+
+    #[test]
+    fn addresses_are_reported_with_service_names() {
+        let services = with_service_names(&json!({
+            "a": { "environment": { "PEERS": "http://kv-b:1,lab-c-1:2,elsewhere:3" } },
+            "b": { "container_name": "kv-b" }, "c": {},
+        }));
+        assert_eq!(services[0].environment["PEERS"], "http://b:1,c:2,elsewhere:3");
+    }
+}
