@@ -23,6 +23,7 @@ pub const BUILT_IN: &[(&str, &str)] = embed![
     "sections/reads.md",
     "sections/latency.md",
     "sections/consistency.md",
+    "sections/match.md",
     "sections/durability.md",
     "sections/checks.md",
     "sections/conclusions.md",

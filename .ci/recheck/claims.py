@@ -57,8 +57,8 @@ class Ending:
         replaced, _ = durability.replaced(account)
         why = mechanism(run)
         modelled = not run.config.get("faults") and run.config["network"].get("catch_up") != "snapshot"
-        differs = verdict == "inconsistent" and diverged > 0 or replaced > 0
-        return Ending(run.quorum, verdict, diverged, replaced, why, differs or modelled and why is None)
+        differs = diverged > 0 or replaced > 0 or modelled and why is None
+        return Ending(run.quorum, verdict, diverged, replaced, why, differs and consistency.is_compared(run))
 
     @property
     def had_to_match(self) -> bool:
@@ -67,16 +67,23 @@ class Ending:
 
 
 def inconsistent_below_n(below: list[Ending]) -> str:
-    """Followers are inconsistent for W < N."""
-    if any(ending.had_to_match for ending in below) and all(ending.verdict != "inconsistent" for ending in below):
+    """Followers are inconsistent for W < N: one counterexample shows it."""
+    if any(ending.might_differ for ending in below):
+        return "confirmed"
+    return "refuted" if any(ending.had_to_match for ending in below) else "not_testable"
+
+
+def only_at_n(below: list[Ending], followers: int) -> str:
+    """W = N is necessary: a guarantee at a smaller W refutes it, and a counterexample at each smaller W shows it."""
+    if inconsistent_below_n(below) == "refuted":
         return "refuted"
-    shown = below and all(ending.verdict != "unknown" and ending.might_differ for ending in below)
-    return "confirmed" if shown else "not_testable"
+    differing = {ending.quorum for ending in below if ending.might_differ}
+    return "confirmed" if differing and differing >= set(range(1, followers)) else "not_testable"
 
 
 def consistent_at_n(ending: Ending | None) -> str:
     """Followers are consistent at W = N: one run that matched is no proof, a mechanism is."""
-    if ending is None or ending.verdict == "unknown":
+    if ending is None:
         return "not_testable"
     if ending.might_differ:
         return "refuted"
@@ -90,13 +97,20 @@ def of(accounts: list[Account]) -> dict[str, Value]:
     below = [ending for ending in endings if ending.quorum < followers]
     at_n = [ending for ending in endings if ending.quorum == followers]
     below_n, guaranteed = inconsistent_below_n(below), consistent_at_n(at_n[0] if at_n else None)
-    # Guaranteed at W = N only: any counterexample refutes it, and nothing else shows it.
-    only_at_n = "refuted" if "refuted" in (below_n, guaranteed) else "not_testable"
     found: dict[str, Value] = {
         "claims[3].finding": below_n,
         "claims[4].finding": guaranteed,
-        "claims[5].finding": only_at_n,
+        "claims[5].finding": only_at_n(below, followers),
     }
+    for index, (account, ending) in enumerate(zip(accounts, endings)):
+        is_compared = consistency.is_compared(account.run)
+        matched = "guaranteed" if ending.had_to_match else "matched"
+        state = "unknown" if not is_compared else "diverged" if ending.diverged else matched
+        found |= {
+            f"rows[{index}].consistency.state": state,
+            f"rows[{index}].consistency.divergent": ending.diverged,
+            f"rows[{index}].failed_writes": len(account.run.writes) - len(account.run.acknowledged),
+        }
     for claim, of_claim in ((3, below), (4, at_n)):
         for index, ending in enumerate(of_claim):
             at = f"claims[{claim}].evidence.runs[{index}]"

@@ -56,6 +56,11 @@ def cause(account: Account, pair: Pair) -> str:
     return "overtaken" if (pair.follower, newest) in account.replaced_alive else "erased"
 
 
+def is_compared(run: Run) -> bool:
+    """Whether replication finished, and the leader and at least one follower were read."""
+    return run.manifest["settled"] and LEADER in run.settled and any(name in run.settled for name in run.followers)
+
+
 def verdict(run: Run) -> str:
     """Whether the followers ended as their leader did: unknown where something was in flight, or
     where a node could not be asked and no other differs."""

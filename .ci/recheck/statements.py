@@ -244,11 +244,11 @@ def unknown_latency(_: re.Match, of: Runs) -> Wrong:
 
 
 def rises(found: re.Match, of: Runs) -> Wrong:
-    """Whether the mean is higher at each comparable W than at the one before."""
-    tested = [run for run in of.runs if int(found[1]) <= run.quorum <= int(found[2]) and steps.is_comparable(run)]
-    for low, high in zip(tested, tested[1:]):
-        if mean_ms(high) <= mean_ms(low):
-            yield f"it does not from W = {low.quorum} to W = {high.quorum}"
+    """Whether the mean rose by this much between two comparable quorums."""
+    low, high = of.at(found[1]).run, of.at(found[2]).run
+    if not (steps.is_comparable(low) and steps.is_comparable(high) and mean_ms(high) > mean_ms(low)):
+        yield f"it does not from W = {low.quorum} to W = {high.quorum}"
+    yield from differs("the rise", found[3], mean_ms(high) - mean_ms(low))
 
 
 def left_out(found: re.Match, _: Runs) -> Wrong:
@@ -327,7 +327,7 @@ ELSEWHERE: list[tuple[str, Callable[[re.Match, Runs], Wrong]]] = [
     (r"was saturated[^.]*\.", never),
     (r"The slowest write, at W = (\d+), took ([\d.]+) ms(?:: it waited for (f\d+))?", slowest),
     (r"Too few quorums can be compared|These runs do not allow a comparison of W = 1", unknown_latency),
-    (r"Mean latency rises at every step from W = (\d+) to W = (\d+)", rises),
+    (r"From W = (\d+) to W = (\d+), the mean rose by ([\d.]+) ms", rises),
     (r"(?m)^There is no usable trace at ([W=\d, and]+) so [^\n]*\n\n(?:(?!##)[^\n]*\n)*", left_out),
     (r"an older write may have overwritten it", replaced),
     (r"Acknowledged writes that at least one follower never received: [^.*]*", never_everywhere),

@@ -203,6 +203,18 @@ def judge(steps: list[Step]) -> str:
     return "confirmed" if directions and "unclear" not in directions else "not_testable"
 
 
+def judge_extremes(whole: Step, steps: list[Step]) -> str:
+    """The whole range has to rise. Of the steps to and from the other quorums, a tie is no objection, a significant
+    fall refutes, and any other that is not a rise leaves the statement open."""
+    if judge([whole]) != "confirmed":
+        return judge([whole])
+    intervals = [rise_us(step)[1] for step in steps]
+    if any(upper is not None and upper < 0 for _, upper in intervals):
+        return "refuted"
+    holds = all(interval == (0, 0) or judge([step]) == "confirmed" for step, interval in zip(steps, intervals))
+    return "confirmed" if holds else "not_testable"
+
+
 def claims(runs: list[Run]) -> dict[str, Value]:
     """What became of the statements on latency, by their paths in summary.json: it rises with W,
     and W = 1 has the lowest and W = N the highest."""
@@ -216,8 +228,9 @@ def claims(runs: list[Run]) -> dict[str, Value]:
         between = [run for run in tested if 1 < run.quorum < highest[0].quorum]
         extremes += [Step.between(run, highest[0]) for run in between]
     found: dict[str, Value] = {}
+    found["claims[0].finding"] = judge([Step.between(tested[0], tested[-1])] if neighbours else [])
+    found["claims[1].finding"] = judge_extremes(Step.between(lowest[0], highest[0]), extremes) if extremes else judge([])
     for claim, of_claim in ((0, neighbours), (1, extremes)):
-        found[f"claims[{claim}].finding"] = judge(of_claim)
         shown = [(step, rise_us(step)) for step in of_claim]
         for index, (step, (rise, interval)) in enumerate(shown):
             at = f"claims[{claim}].evidence.steps[{index}]"

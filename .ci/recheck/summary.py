@@ -26,7 +26,7 @@ def check_row(run: Run, row: dict[str, str]) -> Iterator[str]:
         for name, p in (("median", "0.5"), ("p95", "0.95"), ("p99", "0.99")):
             yield from differs(name, row[f"{name} (ms)"], Fraction(quantile(latencies, p)) / 1000)
     expected = {"W": str(run.quorum), "Divergent values": "n/a"}
-    if consistency.verdict(run) != "unknown":
+    if consistency.is_compared(run):
         mismatches = [pair.state != "match" for pair in consistency.pairs(run, run.settled)]
         expected["Divergent values"] = f"{sum(mismatches):,}/{len(mismatches):,}"
     if run.failover:

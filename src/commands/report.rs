@@ -36,21 +36,30 @@ pub(super) fn report(paths: &Paths, args: &ReportArgs) -> anyhow::Result<Exit> {
     for saved in all {
         let is_default = saved.folder.path() == paths.data;
         let folder = if is_default { paths.report.clone() } else { paths.report.join(saved.name.as_str()) };
+        let data = saved.folder.path().to_owned();
         let (rendered, files) = write(saved, paths, &folder, presentation.clone())?;
         written.extend(files);
         exits.extend(limits_exit(&rendered.answer));
-        summaries.push(rendered.terminal);
+        summaries.push(summary(&rendered, &data, &folder));
     }
     match args.format {
         Format::Json => say_json(&written.iter().map(|path| path.to_string_lossy()).collect::<Vec<_>>())?,
-        Format::Text => {
-            written.iter().for_each(|path| say!("{}", path.display()));
-            summaries.iter().for_each(|summary| say!("\n{summary}"));
-        }
+        Format::Text => say!("{}", summaries.join("\n\n")),
     }
     integrity?;
     complete?;
     Ok(exits.into_iter().min().unwrap_or(Exit::Success))
+}
+
+/// The summary for the terminal, followed by the locations of the data and the report.
+pub(super) fn summary(rendered: &Rendered, data: &Path, report: &Path) -> String {
+    format!(
+        "{}\n\nReport:  {}\nDetails: {}\nData:    {}",
+        rendered.terminal,
+        report.join("report.html").display(),
+        report.join("details.html").display(),
+        data.display()
+    )
 }
 
 /// Loads the templates. Call this before a run, so that a syntax error does not waste it.
@@ -97,8 +106,11 @@ pub(super) fn write(
     (presentation.title, presentation.author) = (cover.title.clone(), cover.author.clone());
     presentation.locate(folder, saved.folder.path());
     let rounds = saved::rounds(&saved, AnalysedRun::of)?;
-    let SavedRuns { name, runs, unsound: contradicted, left_out, .. } = saved;
-    let (runs, impossible) = reachable(runs, |run| &run.figures);
+    let SavedRuns { name, runs, unsound: contradicted, left_out, one_key, .. } = saved;
+    let (mut runs, impossible) = reachable(runs, |run| &run.figures);
+    for run in &mut runs {
+        run.set_one_key(one_key);
+    }
     impossible.iter().for_each(|sentence| note!("{sentence}"));
     let notes: Vec<String> = left_out
         .into_iter()

@@ -28,7 +28,6 @@ pub(super) struct SavedRuns<R = RunData> {
     /// Messages about runs that were excluded because their conditions differ.
     pub(super) left_out: Vec<String>,
     /// The result of the `one-key` check, if the integration tests of a user's node were run.
-    #[expect(dead_code, reason = "the report does not use it yet")]
     pub(super) one_key: Option<OneKey>,
 }
 

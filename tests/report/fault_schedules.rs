@@ -140,8 +140,8 @@ fn check_divergence(dir: &Path, summary_row: &Record) {
     let values = leader["store"].as_object().unwrap();
     let mismatches = |dump: &Value| values.iter().filter(|(key, value)| dump["store"][key] != **value).count();
     let divergent: usize = followers.iter().map(mismatches).sum();
-    let is_conclusive = divergent > 0 || followers.len() == 3;
-    assert_eq!(summary_row["divergent_values"], if is_conclusive { divergent.to_string() } else { String::new() });
+    assert_eq!(summary_row["divergent_values"], divergent.to_string());
+    assert_eq!(summary_row["compared_values"], (followers.len() * values.len()).to_string());
 }
 
 #[test]

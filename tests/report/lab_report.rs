@@ -39,18 +39,24 @@ fn the_report_has_the_required_content_and_the_details_have_the_appendices() {
         "topology-figure",
         "PUT /kv/",
         "semi-synchronous",
-        "labctl run ",
+        "random, with a uniform distribution",
+        "a new delay for each message",
+        "Integration tests</h2>",
         "Interpretation",
+        "one-write-figure",
         "Final values",
         "overtaking-figure",
-        "(estimated)",
-        "Correctness checks",
+        "is no guarantee</h3>",
         "A single quorum cannot show",
+        "labctl run ",
     ] {
         visible = visible.split_once(expected).unwrap_or_else(|| panic!("`{expected}` is missing or out of order")).1;
     }
     assert!(!rendered.html.contains("<details") && !rendered.html.to_lowercase().contains("appendix"));
-    assert!(rendered.details_html.contains("<h2>Appendix B. Method") && rendered.html.contains("\"details.html\""));
+    assert!(rendered.details_html.contains(". Method</h2>") && rendered.html.contains("\"details.html\""));
+    for moved in ["(estimated)", "Correctness checks</h2>", "Hypothesis", "distribution-figure"] {
+        assert!(rendered.details_html.contains(moved) && !rendered.html.contains(moved), "{moved}");
+    }
 }
 
 #[test]
@@ -73,6 +79,12 @@ fn a_template_saved_on_windows_replaces_one_section() {
     let rendered = with_template("sections/conclusions.md", template.as_bytes()).unwrap();
     assert!(rendered.markdown.contains(". Discussion\n\nWe used 3 followers.\n"));
     assert!(rendered.html.contains("<p>We used 3 followers.</p>") && rendered.html.contains("1. Summary"));
+}
+
+#[test]
+fn a_replacement_decides_whether_its_section_is_an_appendix() {
+    let rendered = with_template("sections/conclusions.md", b"## Hypotheses\n\n:: table claims\n").unwrap();
+    assert!(rendered.markdown.contains("| Hypothesis |") && !rendered.details_markdown.contains("| Hypothesis |"));
 }
 
 #[test]

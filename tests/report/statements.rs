@@ -1,8 +1,8 @@
 //! Statements that depend on the system under test or on the kind of experiment.
 
-use labctl::data::{RunData, WriteOutcome};
+use labctl::data::{OneKey, RunData, WriteOutcome};
 use labctl::model::{ReplicationOrder, Version};
-use labctl::report::{self, Rendered};
+use labctl::report::{self, Extras, Rendered, ReportedRuns};
 
 use crate::networks::{rendered, simulated};
 use crate::{edge, sample};
@@ -31,6 +31,21 @@ fn the_order_and_the_simulations_of_labnode_are_not_attributed_to_another_node()
 }
 
 #[test]
+fn the_one_key_test_names_the_cause_for_an_untraced_node() {
+    for (order, result, expected) in [
+        (ReplicationOrder::Arrival, OneKey::Diverged, "by cause: probably out-of-order arrival ("),
+        (ReplicationOrder::Arrival, OneKey::Converged, "so out-of-order arrival is unlikely"),
+        (ReplicationOrder::Arrival, OneKey::Inconclusive, "by cause: unknown ("),
+        (ReplicationOrder::Version, OneKey::Converged, "probably because they keep the newest write"),
+    ] {
+        let mut all = ReportedRuns::new(&own_node(order), &[]);
+        all.runs[0].set_one_key(Some(result));
+        let text = report::render_analysed(all, Extras::default()).unwrap().markdown;
+        assert!(text.contains(expected) && !text.contains("simulated"), "{text}");
+    }
+}
+
+#[test]
 fn row_locks_are_named_if_postgres_writers_share_keys() {
     for (kind, keys, is_named) in [("postgres", 2, true), ("postgres", 100, false), ("redis", 2, false)] {
         let mut experiment = edge::with_quorums(&[1]);
@@ -46,8 +61,8 @@ fn row_locks_are_named_if_postgres_writers_share_keys() {
 fn the_summary_of_a_read_experiment_starts_with_the_reads() {
     let Rendered { answer, terminal, markdown, .. } = rendered("sticky-reads");
     assert!(answer.sentence.starts_with("No read violated monotonic reads. Some "), "{}", answer.sentence);
-    assert!(terminal.find("Monotonic reads").unwrap() < terminal.find("Write latency").unwrap(), "{terminal}");
-    assert!(markdown.find("| Monotonic reads |").unwrap() < markdown.find("| mean (ms) |").unwrap());
+    assert!(terminal.find("Non-monotonic reads").unwrap() < terminal.find("Write latency").unwrap(), "{terminal}");
+    assert!(markdown.find("| Non-monotonic reads |").unwrap() < markdown.find("| mean (ms) |").unwrap());
 }
 
 #[test]

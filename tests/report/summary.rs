@@ -111,8 +111,8 @@ fn a_best_effort_store_is_not_described_as_guaranteeing_durability() {
 fn an_unavailable_value_has_a_reason() {
     let rendered = edge::render(&untraced());
     let reason = rendered.summary[0].lost_writes.reason().unwrap();
-    assert!(reason.starts_with("`store` provides no replication trace") && rendered.markdown.contains(reason));
-    assert!(rendered.markdown.contains("before the client received the response. | not checked |"));
+    assert!(reason.starts_with("`store` provides no replication trace") && rendered.details_markdown.contains(reason));
+    assert!(rendered.details_markdown.contains("before the client received the response. | not checked |"));
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! Computes latency, consistency, staleness and durability metrics from recorded runs.
 //!
 //! Start with [`RunFigures`], which collects the metrics of one [`RunData`](labctl_core::data::RunData), and
-//! [`ExperimentFigures`], which combines the runs of an experiment. [`AllRounds`] adds the later rounds.
+//! [`ExperimentFigures`], which combines the runs of an experiment. [`AllRounds`] adds the later rounds, and
+//! computes the findings from which every verdict is rendered.
 //!
 //! [`Latency`] and [`Overhead`] describe write latency, and [`Prediction`] gives its theoretical value.
 //! [`RunConsistency`] compares the followers with the leader. [`Lag`] and [`Staleness`] describe how far behind the
@@ -25,6 +26,7 @@ mod early;
 mod evidence;
 mod faults;
 mod figures;
+mod findings;
 mod latency;
 mod limits;
 mod loss;
@@ -59,6 +61,10 @@ pub use early::EarlyFollower;
 pub use evidence::{Need, NothingWritten, Withheld};
 pub use faults::{AffectedWrites, FaultFigures, FaultPeriod, LostCopies, RecoveredFollower, Spread, faults_left_out};
 pub use figures::{CostPerAck, ExperimentFigures};
+#[doc(hidden)]
+pub use findings::{
+    Convergence, ConvergenceState, FailureCause, LatencyTrend, MissingEvidence, Spacing, WriteFailures,
+};
 pub use latency::change::{Direction, LatencyChange};
 pub use latency::distribution::{Latency, ok_latencies};
 pub use latency::open_loop::{LATE_MS, OpenLoop};

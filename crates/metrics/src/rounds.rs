@@ -1,6 +1,7 @@
 //! All rounds of an experiment, from which conclusions across quorums are drawn.
 
 use crate::figures::ExperimentFigures;
+use crate::findings::{Convergence, LatencyTrend};
 use crate::latency::change::LatencyChange;
 use crate::latency::pooled::{LatencySamples, PooledLatency};
 use crate::run_figures::RunFigures;
@@ -47,6 +48,25 @@ impl<'a> AllRounds<'a> {
         }
     }
 
+    /// The finding on latency. `None` unless at least two quorums can be compared.
+    #[doc(hidden)]
+    pub fn latency_trend(&self) -> Option<LatencyTrend> {
+        let steps = self.comparable().windows(2).map(|pair| self.change(pair[0], pair[1])).collect();
+        Some(LatencyTrend { whole: self.latency_change()?, steps })
+    }
+
+    /// The finding on convergence at each quorum, in order of W.
+    #[doc(hidden)]
+    pub fn convergence(&self) -> Vec<Convergence> {
+        let mut findings = Vec::new();
+        for first in &self.first.runs {
+            let later = self.later.iter().copied().filter(|run| run.quorum() == first.quorum());
+            let rounds: Vec<Convergence> = [first].into_iter().chain(later).map(Convergence::of_figures).collect();
+            findings.extend(Convergence::of_rounds(&rounds));
+        }
+        findings
+    }
+
     /// The latencies that may be used for a trend.
     pub(crate) fn comparable(&self) -> Vec<&PooledLatency> {
         let followers = self.first.followers();
@@ -56,10 +76,5 @@ impl<'a> AllRounds<'a> {
     pub(crate) fn change(&self, low: &PooledLatency, high: &PooledLatency) -> LatencyChange {
         let pair = self.first.pair(low.quorum, high.quorum).filter(|_| low.rounds == 1 && high.rounds == 1);
         LatencyChange::between(low, high, pair)
-    }
-
-    /// Every round at one quorum.
-    pub(crate) fn at(&self, quorum: u32) -> Vec<&'a RunFigures> {
-        self.first.runs.iter().chain(self.later.iter().copied()).filter(|run| run.quorum() == quorum).collect()
     }
 }

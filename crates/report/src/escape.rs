@@ -39,6 +39,17 @@ pub(crate) fn markdown_literal(text: &str) -> String {
     escaped
 }
 
+/// Like [`markdown_literal`], for text that starts a line, where a marker could begin a list, a quotation or a rule.
+pub(crate) fn markdown_line(text: &str) -> String {
+    let mut escaped = markdown_literal(text.trim_start());
+    let digits = escaped.bytes().take_while(u8::is_ascii_digit).count();
+    let markers: &[char] = if digits == 0 { &['-', '+', '=', '>', ':'] } else { &['.', ')'] };
+    if escaped[digits..].starts_with(markers) {
+        escaped.insert(digits, '\\');
+    }
+    escaped
+}
+
 /// Applies `code` to the contents of each pair of backticks, and `text` to everything else.
 fn convert(prose: &str, text: impl Fn(&str) -> String, code: impl Fn(&str) -> String) -> String {
     // Markdown pairs runs of backticks differently, which could expose the unescaped contents of a span.
@@ -68,6 +79,14 @@ pub(crate) fn url(path: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_line_cannot_start_a_block() {
+        let lines = ["- item", "  + item", "12. item", "1) item", "> quote", "===", "FAF-221", "2 students"];
+        let expected =
+            [r"\- item", r"\+ item", r"12\. item", r"1\) item", r"\> quote", r"\===", "FAF-221", "2 students"];
+        assert_eq!(lines.map(markdown_line), expected);
+    }
 
     #[test]
     fn pairs_of_backticks_become_code() {

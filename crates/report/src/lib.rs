@@ -3,7 +3,8 @@
 //!
 //! Start reading at [`render_with`], which runs the pipeline. `model` reduces each run to an [`AnalysedRun`] and
 //! combines the runs into a [`Report`]. `summary` computes one [`SummaryRow`] per write quorum, in which each result is
-//! [`Sourced`]: measured, estimated, documented or unavailable.
+//! [`Sourced`]: measured, estimated, documented or unavailable. The rows contain the findings over all rounds, which
+//! decide every verdict. `first_round` has the released outputs that cover only the first round.
 //!
 //! The prose comes from [`Templates`], whose variables are defined in `facts`. `topics` generates the tables and
 //! figures, using the plot types in [`charts`]. `outline` merges both into a [`document::Document`], which [`page`]
@@ -11,13 +12,13 @@
 
 mod answer;
 pub mod charts;
-mod digest;
 pub mod document;
 mod escape;
 mod exhibits;
 mod facts;
 pub mod figures;
 pub mod files;
+mod first_round;
 pub mod labels;
 mod method;
 mod metric_files;

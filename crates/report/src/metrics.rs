@@ -258,7 +258,9 @@ fn between(range: Bounds<f64>, samples: u64) -> MetricValue {
 /// Returns a missing value, with the reason why the required evidence is unavailable.
 pub(super) fn without(run: &RunReport, needs: &[Need]) -> MetricValue {
     let why = run.withheld(needs).map(ToString::to_string);
-    let why = why.unwrap_or_else(|| "the run has no usable record of arrival times".to_owned());
+    let otherwise =
+        if run.latency.n == 0 { "no write was acknowledged" } else { "the run has no usable record of arrival times" };
+    let why = why.unwrap_or_else(|| otherwise.to_owned());
     MetricValue { why_not: Some(why), ..MetricValue::default() }
 }
 

@@ -1,4 +1,4 @@
-//! Warnings that the measured node does not behave as the assignment requires. They also appear in the terminal.
+//! Warnings that the measured node does not behave as the assignment requires.
 
 use labctl_core::data::{IntegrationTests, Manifest, TestResult};
 use labctl_metrics::{Need, Symptom, latency_mismatch};

@@ -7,20 +7,20 @@ use labctl_core::data::RunData;
 use tera::{Context, Tera, TeraResult};
 
 use super::answer::Answer;
-use super::digest::{Digest, total_failures};
 use super::document::{Document, Link};
 use super::exhibits::Exhibits;
 use super::facts::Facts;
 use super::figures::Figures;
-use super::metric_files::{metrics_csv, summary_csv};
+use super::first_round::{FirstRound, summary_csv};
+use super::metric_files::metrics_csv;
 use super::model::{Report, ReportedRuns};
-use super::node_warnings::node_warnings;
 use super::options::Presentation;
 use super::recipe::{RECIPE, recipe};
 use super::summary::{SummaryRow, SummaryTable, answer_csv, check_limits, summarize, terminal_reads, terminal_text};
 use super::templates::{HTML, MARKDOWN};
 use super::topic::Inputs;
 use super::topics::TOPICS;
+use super::warnings::{total_failures, warnings};
 use super::{ReportError, files, method, outline, page, summary_json};
 
 const DEFAULT_TITLE: &str = "Write quorum, latency and consistency in a replicated store";
@@ -121,9 +121,12 @@ pub fn render_with(
     if let Some(current) = extras.today {
         report.limits = check_limits(&report, &summary, current);
     }
-    let digest = Digest::new(&report, extras.notes, presentation);
+    let first_round = FirstRound::new(&report, presentation);
+    let run_warnings = warnings(&report);
+    let mut all_warnings: Vec<String> = extras.notes.iter().map(|note| format!("{note}.")).collect();
+    all_warnings.extend_from_slice(&run_warnings);
     let reads: Vec<_> = details.iter().flat_map(|run| &run.reads).collect();
-    let facts = Facts::new(&report, &summary, &reads, &digest).ok_or(ReportError::NoRuns)?;
+    let facts = Facts::new(&report, &summary, &details, &reads, &first_round).ok_or(ReportError::NoRuns)?;
     let prose = Prose::render(&presentation.templates.prose()?, &facts)?;
 
     let recipe = report.runs.first().and_then(|run| recipe(&run.manifest, extras.today, presentation).ok());
@@ -133,13 +136,13 @@ pub fn render_with(
         Inputs { summary: &summary, details: &details, reads: &reads, presentation, recipe: recipe.as_deref() },
         &mut figures,
     )?;
-    let mut document = front_matter(&report, &digest, presentation);
+    let mut document = front_matter(&report, &all_warnings, presentation);
     outline::assemble(&mut document, &prose.outline, |directive| exhibits.take(directive))?;
     let appendices = document.split_off_details();
     let templates = &presentation.templates;
 
-    let defects = node_warnings(&report).into_iter().map(|warning| format!("Warning: {warning}"));
-    let terminal_findings: Vec<String> = prose.findings.into_iter().chain(defects).collect();
+    let mut terminal_findings = prose.findings;
+    terminal_findings.extend(run_warnings.iter().map(|warning| format!("Warning: {warning}")));
     let table = SummaryTable::new(&report, &summary);
     Ok(Rendered {
         html: page::render(templates, HTML, &document, Some(link("Details", "details.html")))?,
@@ -147,7 +150,7 @@ pub fn render_with(
         details_html: page::render(templates, HTML, &appendices, Some(link("Report", "report.html")))?,
         details_markdown: page::render(templates, MARKDOWN, &appendices, Some(link("Report", "report.md")))?,
         csv: summary_csv(&report),
-        json: summary_json::json(&digest, &report, &reads)?,
+        json: summary_json::json(&report, &prose.headline, &summary, &all_warnings, &first_round, &reads)?,
         metrics: metrics_csv(&report),
         recipe: recipe.as_ref().map(|text| format!("{text}\n")),
         terminal: terminal_text(&prose.headline, terminal_reads(&reads), &table, &terminal_findings),
@@ -168,12 +171,12 @@ fn link(text: &str, file: &str) -> Link {
     Link { text: text.to_owned(), href: Some(file.to_owned()) }
 }
 
-fn front_matter(report: &Report, digest: &Digest, presentation: &Presentation) -> Document {
+fn front_matter(report: &Report, warnings: &[String], presentation: &Presentation) -> Document {
     Document {
         title: presentation.title.clone().unwrap_or_else(|| DEFAULT_TITLE.to_owned()),
         author: presentation.author.clone(),
         subtitle: method::subtitle(report),
-        warnings: total_failures(report, presentation).chain(digest.warnings.iter().cloned()).collect(),
+        warnings: total_failures(report, presentation).chain(warnings.iter().cloned()).collect(),
         ..Document::default()
     }
 }
@@ -187,7 +190,6 @@ struct Prose {
 
 impl Prose {
     fn render(tera: &Tera, facts: &Facts<'_>) -> TeraResult<Self> {
-        let one_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
         let mut context = Context::from_serialize(facts)?;
         let headline = one_line(&tera.render("sections/headline.md", &context)?);
         let list = format!("\n{}", tera.render("sections/findings.md", &context)?);
@@ -196,6 +198,10 @@ impl Prose {
         context.insert("findings", &findings);
         Ok(Self { headline, findings, outline: tera.render("outline.md", &context)? })
     }
+}
+
+fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 impl Rendered {

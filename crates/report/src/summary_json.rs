@@ -7,10 +7,11 @@ use labctl_metrics::ClientReads;
 use serde::Serialize;
 use serde_json::ser::{Formatter, PrettyFormatter, Serializer};
 
-use super::digest::Digest;
+use super::first_round::FirstRound;
 use super::model::Report;
 #[cfg(all(test, feature = "schema"))]
 use super::schema;
+use super::summary::SummaryRow;
 
 /// Version of `summary.json`.
 pub const SCHEMA: u32 = 3;
@@ -26,13 +27,17 @@ pub(super) struct SummaryFile<'a> {
     /// Version of this format.
     #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "schema::version"))]
     schema: u32,
+    /// The result over all rounds, as the terminal and the report state it.
+    headline: &'a str,
+    /// The rows of the summary table with their findings, over all rounds.
+    rows: &'a [SummaryRow],
     /// The main results of the first round, in one paragraph.
     answer: String,
     /// A paragraph on confidence intervals, the workload and clocks.
     method: &'a str,
     /// Caveats that affect how the results should be read.
     warnings: &'a [String],
-    /// Each topic's result, in one sentence.
+    /// Each topic's result in the first round, in one sentence.
     #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "schema::findings"))]
     findings: &'a BTreeMap<&'static str, Option<String>>,
     #[serde(flatten)]
@@ -44,12 +49,16 @@ pub(super) struct SummaryFile<'a> {
 
 /// Returns the contents of `summary.json`, with fields in declaration order.
 pub(super) fn json(
-    digest: &Digest,
     report: &Report,
+    headline: &str,
+    rows: &[SummaryRow],
+    warnings: &[String],
+    first_round: &FirstRound,
     client_reads: &[&ClientReads],
 ) -> Result<String, serde_json::Error> {
-    let Digest { answer, method, warnings, findings } = digest;
-    to_json(&SummaryFile { schema: SCHEMA, answer: answer.join(" "), method, warnings, findings, report, client_reads })
+    let FirstRound { answer, method, findings } = first_round;
+    let answer = answer.join(" ");
+    to_json(&SummaryFile { schema: SCHEMA, headline, rows, answer, method, warnings, findings, report, client_reads })
 }
 
 fn to_json(value: &impl Serialize) -> Result<String, serde_json::Error> {

@@ -85,6 +85,7 @@ impl Templates {
         tera.register_filter("inline", |text: &str, _: Kwargs, _: &State<'_>| Value::safe_string(&escape::html(text)));
         tera.register_filter("prose", |text: &str, _: Kwargs, _: &State<'_>| escape::markdown(text));
         tera.register_filter("literal", |text: &str, _: Kwargs, _: &State<'_>| escape::markdown_literal(text));
+        tera.register_filter("line", |text: &str, _: Kwargs, _: &State<'_>| escape::markdown_line(text));
         tera.register_filter("cell", |text: &str, _: Kwargs, _: &State<'_>| escape::markdown_cell(text));
         tera.add_raw_template(name, &self.0[name])?;
         Ok(tera)

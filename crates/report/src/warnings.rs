@@ -4,34 +4,62 @@ use std::collections::BTreeSet;
 
 use super::model::{Report, RunReport};
 use super::node_warnings::node_warnings;
-use super::number::{count, grouped, listed, ms, percent};
+use super::number::{count, grouped, listed, ms, percent, range};
+use super::options::Presentation;
+use super::recipe::RECIPE;
 use super::several_runs::group_quorums;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{GapKind, Manifest, RunFile, Unreadable};
 use labctl_core::model::{NodeId, TimeSpan};
-use labctl_metrics::{CLIENT_BOUND, LATE_MS, MACHINE_SATURATED};
+use labctl_core::suggestion::Suggestion;
+use labctl_metrics::{CLIENT_BOUND, DriverCost, LATE_MS, MACHINE_SATURATED, OpenLoop};
 
 /// Maximum number of contradictions listed per run.
 const MAX_CONTRADICTIONS: usize = 3;
 
 /// Returns warnings about CPU saturation, quorum violations, defects of the nodes, incomplete data and mixed conditions.
+/// They cover all rounds, and each kind of warning appears once.
 #[must_use]
 pub fn warnings(report: &Report) -> Vec<String> {
-    let runs = &report.runs;
-    let breaches = runs.iter().filter_map(|run| run.durability()?.breach).map(|breach| format!("{breach}."));
-    let busy = merge_by_quorum(runs, |run| saturated(run).into_iter().collect());
-    busy.into_iter()
-        .chain(breaches)
-        .chain(node_warnings(report))
-        .chain(merge_by_quorum(runs, run_warnings))
-        .chain(mixed(runs))
-        .collect()
+    let runs: Vec<&RunReport> = report.all_rounds().collect();
+    let mut warnings = Vec::from_iter(saturated(&runs));
+    warnings.extend(runs.iter().filter_map(|run| run.durability()?.breach).map(|breach| format!("{breach}.")));
+    warnings.extend(node_warnings(report));
+    let per_run = runs.iter().flat_map(|run| run_warnings(run).into_iter().map(|text| (run.quorum, text)));
+    for (text, quorums) in group_quorums(per_run) {
+        warnings.push(format!("{}, {text}", at_quorums(quorums)));
+    }
+    warnings.extend(pauses(&runs, GapKind::Stalled, "labctl stalled"));
+    warnings.extend(pauses(&runs, GapKind::Suspended, "the machine was suspended"));
+    warnings.extend(late_writes(&runs));
+    warnings.extend(client_bound(&runs));
+    warnings.extend(mixed(&report.runs));
+    warnings
 }
 
-/// Collects per-run warnings, merging those that are identical at several quorums.
-fn merge_by_quorum(runs: &[RunReport], run_warnings: fn(&RunReport) -> Vec<String>) -> Vec<String> {
-    let all = runs.iter().flat_map(|run| run_warnings(run).into_iter().map(|text| (run.quorum, text)));
-    group_quorums(all).into_iter().map(|(text, quorums)| format!("At W = {}, {text}", listed(quorums))).collect()
+/// `At W = 1 and 3`, naming each quorum once.
+fn at_quorums(quorums: impl IntoIterator<Item = u32>) -> String {
+    format!("At W = {}", listed(quorums.into_iter().collect_btree::<BTreeSet<u32>>()))
+}
+
+/// Describes the runs in which every write failed unexpectedly.
+pub(super) fn total_failures(report: &Report, presentation: &Presentation) -> impl Iterator<Item = String> {
+    // The recipe defines the experiment, whichever file it came from.
+    let (recipe, place) = match &presentation.report_dir {
+        Some(folder) => (folder.join(RECIPE), ""),
+        None => (RECIPE.into(), " in the report's directory"),
+    };
+    let probe = Suggestion::new("probe").arg(&report.experiment).path("--config", &recipe);
+    let failures = report.runs.iter().filter_map(|run| Some((run.quorum, run.nothing_written.as_ref()?)));
+    group_quorums(failures).into_iter().map(move |(failure, quorums)| {
+        format!(
+            "At W = {} none of {} succeeded. The first error was `{}`. Run `{probe}`{place} to inspect one write and \
+             its response.",
+            listed(quorums),
+            count(failure.writes, "write"),
+            failure.reason,
+        )
+    })
 }
 
 fn run_warnings(run: &RunReport) -> Vec<String> {
@@ -55,8 +83,6 @@ fn run_warnings(run: &RunReport) -> Vec<String> {
     for step in &run.faults_left_out {
         warnings.push(format!("the workload finished before `{step}`, so that step was skipped."));
     }
-    warnings.extend(gaps(run));
-    warnings.extend(load_limits(run));
     warnings.extend(leader_changes(manifest));
     for early in run.outside.iter().flat_map(|polling| &polling.early) {
         warnings.push(format!(
@@ -98,64 +124,82 @@ fn contradicted(run: &RunReport) -> Option<String> {
 }
 
 /// Warns that labctl stalled or the machine was suspended.
-fn gaps(run: &RunReport) -> Vec<String> {
-    let describe = |kind, text: &str| {
-        let lengths_us = run.manifest.gaps.iter().filter(|gap| gap.kind == kind).map(|gap| gap.length_us);
-        let (number, total_us) = lengths_us.fold((0, TimeSpan::ZERO), |(n, sum), us| (n + 1, sum + us));
-        let times = if number == 1 { "once".to_owned() } else { format!("{} times", grouped(number)) };
-        let affected = count(run.summary.writes_in_gaps, "write");
-        (number > 0).then(|| {
-            format!(
-                "{text} {times}, for {} ms in total, with {affected} in flight. The run's latency, overhead and lag \
-                 may be inflated.",
-                ms(total_us.as_ms())
-            )
-        })
+fn pauses(runs: &[&RunReport], kind: GapKind, event: &str) -> Option<String> {
+    let mut quorums = Vec::new();
+    let mut total_us = TimeSpan::ZERO;
+    let mut affected = 0;
+    for run in runs {
+        let gaps: Vec<_> = run.manifest.gaps.iter().filter(|gap| gap.kind == kind).collect();
+        if !gaps.is_empty() {
+            affected += run.summary.writes_in_gaps;
+        }
+        for gap in gaps {
+            quorums.push(run.quorum);
+            total_us += gap.length_us;
+        }
+    }
+    let times = match quorums.len() {
+        0 => return None,
+        1 => "once".to_owned(),
+        number => format!("{} times", grouped(number as u64)),
     };
-    let stalled = describe(GapKind::Stalled, "labctl stalled");
-    stalled.into_iter().chain(describe(GapKind::Suspended, "the machine was suspended")).collect()
+    Some(format!(
+        "{}, {event} {times}, for {} ms in total, with {} in flight. Latency, overhead and lag may be inflated.",
+        at_quorums(quorums),
+        ms(total_us.as_ms()),
+        count(affected, "write")
+    ))
+}
+
+/// Warns that an open-loop workload fell behind its schedule.
+fn late_writes(runs: &[&RunReport]) -> Option<String> {
+    let late: Vec<(&RunReport, OpenLoop)> = runs.iter().filter_map(|run| Some((*run, run.late_writes()?))).collect();
+    let (first, OpenLoop { rate_per_s, .. }) = late.first()?;
+    let blocked = match late.iter().map(|(_, stats)| stats.held_up).sum() {
+        0 => String::new(),
+        number => format!(
+            ", {} of them because the `concurrency` limit of {} was reached",
+            grouped(number),
+            grouped(first.manifest.config.workload.concurrency.get().into())
+        ),
+    };
+    Some(format!(
+        "{}, writes were sent late: {} of {} started more than {LATE_MS} ms behind schedule (up to {} ms){blocked}. \
+         Their latency includes this wait. The cluster or labctl cannot sustain {} writes/s.",
+        at_quorums(late.iter().map(|(run, _)| run.quorum)),
+        grouped(late.iter().map(|(_, stats)| stats.late).sum()),
+        count(late.iter().map(|(run, _)| run.course.writes).sum(), "write"),
+        ms(late.iter().map(|(_, stats)| stats.late_max_ms).fold(0.0, f64::max)),
+        grouped((*rate_per_s).into())
+    ))
 }
 
 /// Warns that the load generator may have been the bottleneck.
-fn load_limits(run: &RunReport) -> Vec<String> {
-    let Some(load) = &run.load else { return Vec::new() };
-    let open_loop = load.open_loop.filter(|stats| stats.is_late).map(|stats| {
-        let blocked = match stats.held_up {
-            0 => String::new(),
-            number => format!(
-                ", {} of them because the `concurrency` limit of {} was reached",
-                grouped(number),
-                grouped(u64::from(run.manifest.config.workload.concurrency.get()))
-            ),
-        };
-        format!(
-            "writes were sent late: {} of {} started more than {LATE_MS} ms behind schedule (up to {} ms){blocked}. \
-             Their latency includes this wait. The cluster or labctl cannot sustain {} writes/s.",
-            grouped(stats.late),
-            count(run.course.writes, "write"),
-            ms(stats.late_max_ms),
-            grouped(u64::from(stats.rate_per_s))
-        )
-    });
-    let driver = load.driver;
-    let bound = driver.filter(|stats| stats.is_bound).map(|stats| {
-        format!(
-            "labctl's single-threaded load generator used {} of one CPU core (the warning threshold is {}), so the \
-             client may have limited throughput and inflated latency.",
-            percent(stats.of_a_processor),
-            percent(CLIENT_BOUND)
-        )
-    });
-    open_loop.into_iter().chain(bound).collect()
+fn client_bound(runs: &[&RunReport]) -> Option<String> {
+    let drivers = runs.iter().filter_map(|run| Some((run.quorum, run.load?.driver?)));
+    let bound: Vec<(u32, DriverCost)> = drivers.filter(|(_, driver)| driver.is_bound).collect();
+    let used = range(bound.iter().map(|(_, driver)| driver.of_a_processor), percent)?;
+    Some(format!(
+        "{}, labctl's single-threaded load generator used {used} of one CPU core (the warning threshold is {}), so the \
+         client may have limited throughput and inflated latency.",
+        at_quorums(bound.iter().map(|(quorum, _)| *quorum)),
+        percent(CLIENT_BOUND)
+    ))
 }
 
-/// Warns that the machine's CPUs were saturated.
-fn saturated(run: &RunReport) -> Option<String> {
-    let driver = run.load.and_then(|load| load.driver).filter(|stats| stats.is_machine_saturated == Some(true))?;
+/// Warns that the machine's CPUs were saturated. The advice never changes the workload, which an assignment fixes.
+fn saturated(runs: &[&RunReport]) -> Option<String> {
+    let busy: Vec<&RunReport> = runs.iter().copied().filter(|run| run.was_machine_busy()).collect();
+    let utilization = range(busy.iter().filter_map(|run| run.load?.driver?.machine_busy), percent)?;
+    let remedy = if busy.iter().any(|run| run.manifest.jobs.is_some()) {
+        "run one W at a time with `--jobs 1`"
+    } else {
+        "use a machine with more CPU cores"
+    };
     Some(format!(
-        "CPU utilization on this machine was {} (the warning threshold is {}). The nodes and labctl competed for \
-         CPU time, so latency may be too high and throughput too low.",
-        percent(driver.machine_busy?),
+        "{}, CPU utilization on this machine was {utilization} (the warning threshold is {}). The nodes and labctl \
+         competed for CPU time, so latency may be too high and throughput too low. Close other programs, or {remedy}.",
+        at_quorums(busy.iter().map(|run| run.quorum)),
         percent(MACHINE_SATURATED)
     ))
 }

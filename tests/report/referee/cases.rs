@@ -4,8 +4,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use labctl::config;
-use labctl::data::RunData;
-use labctl::report::{self, AnalysedRun, Extras, ReportedRuns};
+use labctl::data::{LoadCost, RunData};
+use labctl::model::TimeSpan;
+use labctl::report::{self, AnalysedRun, Extras, Rendered, ReportedRuns};
 use labctl::sim::simulate;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -38,6 +39,9 @@ pub(super) struct Case {
     /// Replaces `delay` with a constant 20 ms for f1, 40 ms for f2, and so on.
     pub(super) has_graded_delays: bool,
     pub(super) timeout_s: f64,
+    pub(super) request_timeout_s: f64,
+    /// Whether the runs record a saturated machine, which a simulation cannot produce by itself.
+    pub(super) is_machine_busy: bool,
     pub(super) order: &'static str,
     pub(super) link: &'static str,
     pub(super) fault: Option<Fault>,
@@ -89,6 +93,8 @@ impl Case {
             delay: UNIFORM,
             has_graded_delays: false,
             timeout_s: 2.0,
+            request_timeout_s: 5.0,
+            is_machine_busy: false,
             order: "arrival",
             link: "independent",
             fault: None,
@@ -104,7 +110,7 @@ impl Case {
             quorums.remove(rng.random_range(0..quorums.len()));
         }
         let writes = pick(rng, &[1, 8, 20, 20, 20, 30, 30, 80]);
-        Self {
+        let mut case = Self {
             seed: number,
             followers,
             quorums,
@@ -119,18 +125,34 @@ impl Case {
             order: pick(rng, &["arrival", "arrival", "version"]),
             link: pick(rng, &["independent", "independent", "independent", "ordered"]),
             fault: (writes > 1 && rng.random_bool(0.3)).then(|| Fault::draw(rng, writes)),
+            ..Self::small_lab()
+        };
+        // Any eight consecutive cases contain each of these conditions alone, and one mixture of them.
+        let mut has = |residue| number % 8 == residue || (number % 8 == 4 && rng.random_bool(0.5));
+        if has(1) {
+            case.pacing = "open";
         }
+        if has(5) {
+            case.fault = Some(Fault { node: "f1", kind: "kill", at: 0, until: None, is_promoted: false });
+        }
+        case.is_machine_busy = has(6);
+        if has(7) {
+            case.request_timeout_s = 0.3;
+        }
+        case
     }
 
     pub(super) fn toml(&self) -> String {
         let Self { seed, followers, quorums, writes, keys, concurrency, pacing, delay, timeout_s, order, link, .. } =
             self;
+        let rate = if *pacing == "open" { ", rate_per_s = 20" } else { "" };
         let mut text = format!(
             "default = 'x'\n[experiment.x]\nseed = {seed}\nfollowers = {followers}\nquorums = {quorums:?}\n\
-             workload = {{ writes = {writes}, keys = {keys}, concurrency = {concurrency}, pacing = '{pacing}' }}\n\
+             workload = {{ writes = {writes}, keys = {keys}, concurrency = {concurrency}, pacing = '{pacing}'{rate} }}\n\
              network.delay = {delay}\nnetwork.replication_timeout_s = {timeout_s:?}\n\
              network.order = '{order}'\nnetwork.link = '{link}'\n"
         );
+        text += &format!("network.global_request_timeout_s = {:?}\n", self.request_timeout_s);
         for number in (1..=*followers).filter(|_| self.has_graded_delays) {
             text += &format!("network.follower.f{number}.delay = {{ kind = 'constant', ms = {} }}\n", 20 * number);
         }
@@ -142,7 +164,7 @@ impl Case {
     }
 
     /// Simulates every run, saves it below `root`, and returns the report on the saved files.
-    pub(super) fn report(&self, root: &Path) -> String {
+    pub(super) fn report(&self, root: &Path) -> Rendered {
         let config =
             config::parse(&self.toml(), &|_| Err(io::ErrorKind::NotFound.into()), &labctl::systems::KINDS).unwrap();
         let mut experiment = config.experiments[&config.default].clone();
@@ -150,12 +172,17 @@ impl Case {
         for round in 1..=self.rounds {
             for quorum in &experiment.quorums {
                 let dir = Self::run_dir(root, round, quorum.get());
-                simulate(&config.default, &experiment, *quorum, &CancellationToken::new()).unwrap().save(&dir).unwrap();
+                let mut data = simulate(&config.default, &experiment, *quorum, &CancellationToken::new()).unwrap();
+                if self.is_machine_busy {
+                    let machine_busy = Some(0.9 + f64::from(quorum.get()) / 100.0);
+                    data.manifest.load_cost = Some(LoadCost { cpu_us: TimeSpan::ZERO, machine_busy });
+                }
+                data.save(&dir).unwrap();
                 let run = AnalysedRun::of(&RunData { round, ..RunData::load(&dir).unwrap() });
                 if round == 1 { &mut all.runs } else { &mut all.rounds }.push(run);
             }
             experiment.seed += 1;
         }
-        report::render_analysed(all, Extras::default()).unwrap().markdown
+        report::render_analysed(all, Extras::default()).unwrap()
     }
 }

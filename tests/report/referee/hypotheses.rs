@@ -15,14 +15,21 @@ pub(super) fn check(results: &Results, table: &[Vec<&str>]) {
         assert!(is_known || is_explanation(results, sentence), "no check recognizes: {sentence}");
     }
     let comparable = results.comparable();
-    check_rises(results, &rows[0], &comparable.windows(2).map(|pair| (pair[0], pair[1])).collect::<Vec<_>>());
+    check_rises(results, &rows[0], whole_range(&comparable).as_slice());
     let synchronous: Vec<&Level> = comparable.into_iter().filter(|level| level.quorum > 0).collect();
     check_rises(results, &rows[1], &extreme_steps(results, &synchronous));
     check_tails(&rows[2], &synchronous);
     check_convergence(results, rows);
 }
 
-/// The pairs of quorums that must rise if W = 1 is the fastest and W = N the slowest.
+fn whole_range<'a>(levels: &[&'a Level]) -> Option<(&'a Level, &'a Level)> {
+    match levels {
+        [low, .., high] => Some((low, high)),
+        _ => None,
+    }
+}
+
+/// The pairs of quorums that must not fall if W = 1 is the fastest and W = N the slowest.
 fn extreme_steps<'a>(results: &Results, levels: &[&'a Level]) -> Vec<(&'a Level, &'a Level)> {
     match levels {
         [low, between @ .., high] if (low.quorum, high.quorum) == (1, results.case.followers as usize) => {
@@ -33,13 +40,15 @@ fn extreme_steps<'a>(results: &Results, levels: &[&'a Level]) -> Vec<(&'a Level,
 }
 
 fn check_rises(results: &Results, row: &[&str], steps: &[(&Level, &Level)]) {
-    let all_rose = !steps.is_empty() && steps.iter().all(|(low, high)| high.mean_ms() > low.mean_ms() + ROUNDING_MS);
-    let is_evident = all_rose && steps.iter().all(|(low, high)| high.is_wholly_slower_than(low));
+    let rises = || steps.iter().map(|(low, high)| high.mean_ms() - low.mean_ms());
+    // The last pair is the whole range, which must rise. The others may be tied.
+    let rose = rises().next_back().is_some_and(|rise| rise > ROUNDING_MS) && rises().all(|rise| rise > -ROUNDING_MS);
+    let is_evident = rose && steps.iter().all(|(low, high)| high.is_wholly_slower_than(low));
     let is_right = match row[1] {
-        "confirmed" => all_rose,
-        "refuted" => !steps.is_empty() && (!all_rose || row[2].contains("whereas the injected delays predict")),
-        "observed but inconclusive" => all_rose && !(is_evident && results.is_separation_conclusive()),
-        "inconclusive" => !all_rose,
+        "confirmed" => rose,
+        "refuted" => !steps.is_empty() && (!rose || row[2].contains("whereas the injected delays predict")),
+        "observed but inconclusive" => rose && !(is_evident && results.is_separation_conclusive()),
+        "inconclusive" => !rose,
         _ => false,
     };
     assert!(is_right, "{row:?}");
@@ -64,29 +73,44 @@ fn check_tails(row: &[&str], levels: &[&Level]) {
     assert!(is_right, "{row:?}");
 }
 
+fn has_fully_matched(level: &Level) -> bool {
+    level.has_matched() && !level.has_absent_follower()
+}
+
+fn can_diverge(level: &Level) -> bool {
+    level.has_diverged() || (level.has_matched() && level.overwritten() > 0)
+}
+
 fn check_convergence(results: &Results, rows: &[Vec<&str>]) {
     let (below, at_n): (Vec<&Level>, Vec<&Level>) =
         results.levels.iter().partition(|level| level.quorum < results.case.followers as usize);
-    let all_diverged = !below.is_empty() && below.iter().all(|level| level.has_diverged());
+    let has_counterexample = below.iter().any(|level| can_diverge(level));
     let is_right = match rows[3][1] {
-        "confirmed" => !below.is_empty() && below.iter().all(|level| level.divergence().is_some()),
-        "refuted" => !below.iter().any(|level| level.has_diverged()) && rows[3][2].contains("This is guaranteed"),
-        "inconclusive" => !all_diverged,
+        "confirmed" => has_counterexample || rows[3][2].contains("simulated runs with other delays diverged"),
+        "refuted" => !has_counterexample && rows[3][2].contains("This is guaranteed"),
+        "inconclusive" => !has_counterexample,
         _ => false,
     };
     assert!(is_right, "{:?}", rows[3]);
     let is_right = match (rows[4][1], at_n.first()) {
-        ("refuted", Some(level)) => level.has_diverged(),
-        ("observed but not guaranteed", Some(level)) => level.has_matched(),
-        ("confirmed" | "observed but inconclusive", Some(level)) => level.has_matched() && level.overwritten() == 0,
-        ("inconclusive", level) => level.is_none_or(|level| level.divergence().is_none()),
+        ("refuted", Some(level)) => level.has_diverged() || (can_diverge(level) && level.has_absent_follower()),
+        ("observed but not guaranteed", Some(level)) => has_fully_matched(level),
+        ("confirmed" | "observed but inconclusive", Some(level)) => has_fully_matched(level) && !can_diverge(level),
+        ("inconclusive", level) => level.is_none_or(|level| !can_diverge(level) && !has_fully_matched(level)),
         _ => false,
     };
     assert!(is_right, "{:?}", rows[4]);
-    let is_refuted = rows[3][1] == "refuted" || ["refuted", "observed but not guaranteed"].contains(&rows[4][1]);
-    assert_eq!(rows[5][1], if is_refuted { "refuted" } else { "inconclusive" });
+    // W = N is unnecessary exactly if a smaller W is enough, whatever happens at W = N.
+    assert_eq!(rows[5][1] == "refuted", rows[3][1] == "refuted", "{:?}", rows[5]);
+    let is_complete = (1..results.case.followers as usize).all(|w| below.iter().any(|level| level.quorum == w));
+    let is_shown = is_complete && !below.is_empty() && below.iter().all(|level| can_diverge(level));
+    assert!(
+        if rows[5][1] == "confirmed" { is_complete && rows[3][1] == "confirmed" } else { !is_shown },
+        "{:?}",
+        rows[5]
+    );
     if let Some(row) = rows.get(6) {
-        let all_matched = results.levels.iter().all(Level::has_matched);
+        let all_matched = results.levels.iter().all(has_fully_matched);
         let verdicts: &[&str] =
             if all_matched { &["confirmed", "observed but inconclusive"] } else { &["inconclusive"] };
         assert!(verdicts.contains(&row[1]), "{row:?}");
@@ -114,17 +138,14 @@ fn is_near(printed: f64, value: f64) -> bool {
 
 fn check_latency(results: &Results, sentence: &str) -> bool {
     let comparable = results.comparable();
-    if let Some([first, last]) = fields(sentence, "Mean latency rises at every step from W = {} to W = {}") {
-        let ends = [comparable[0].quorum, comparable[comparable.len() - 1].quorum];
-        assert_eq!([results.at(first).quorum, results.at(last).quorum], ends, "{sentence}");
-    } else if let Some([low, high, amount]) = fields(sentence, "The smallest step, from W = {} to W = {}, is {}") {
+    if let Some([low, high, amount]) = fields(sentence, "The smallest step, from W = {} to W = {}, is {}") {
         check_amount(results, [low, high], amount, sentence);
         let smallest = results.at(high).mean_ms() - results.at(low).mean_ms() - ROUNDING_MS;
         assert!(comparable.windows(2).all(|pair| pair[1].mean_ms() - pair[0].mean_ms() >= smallest), "{sentence}");
     } else if let Some([low, high, change]) = fields(sentence, "From W = {} to W = {}, the mean {}") {
         check_change(results, [low, high], change, sentence);
     } else if let Some([quorums]) = fields(sentence, "The mean at W = {} was between these two") {
-        let range = results.at("1").mean_ms()..results.at(&results.case.followers.to_string()).mean_ms();
+        let range = results.at("1").mean_ms()..=results.at(&results.case.followers.to_string()).mean_ms();
         assert!(integers(quorums).iter().all(|w| range.contains(&results.at(&w.to_string()).mean_ms())), "{sentence}");
     } else if let Some([quorums, reason]) = fields(sentence, "Latency at W = {} is excluded because {}") {
         assert_eq!(integers(quorums), results.quorums(|level| level.exclusion() == Some(reason)), "{sentence}");
@@ -164,8 +185,12 @@ fn check_consistency(results: &Results, sentence: &str) -> bool {
     let followers = results.case.followers as usize;
     if let Some([quorums]) = fields(sentence, "Followers diverged at W = {}") {
         assert_eq!(integers(quorums), results.quorums(|level| level.quorum < followers && level.has_diverged()));
-    } else if let Some([quorums, rest]) = fields(sentence, "At W = {}, every follower matched the leader{}") {
-        integers(quorums).iter().for_each(|w| check_match(results, results.at(&w.to_string()), rest, sentence));
+    } else if let Some([quorums, rest]) = fields(sentence, "At W = {}, every follower {}") {
+        let (qualifier, clause) = rest.split_once("matched the leader").unwrap();
+        for level in integers(quorums).iter().map(|w| results.at(&w.to_string())) {
+            assert_eq!(qualifier == "that could be read ", level.has_absent_follower(), "{sentence}");
+            check_match(results, level, clause, sentence);
+        }
     } else if let Some([quorum, divergent, compared]) = fields(sentence, "At W = {}, {} of {} follower values diverged")
     {
         assert_eq!(results.at(quorum).divergence(), Some((integers(divergent)[0], integers(compared)[0])));
@@ -173,12 +198,14 @@ fn check_consistency(results: &Results, sentence: &str) -> bool {
         assert_eq!(results.at(quorum).divergence(), Some((1, 1)));
     } else if let Some([reason]) = fields(sentence, "This is guaranteed once every message has arrived, because {}") {
         check_mechanism(results, reason);
-    } else if let Some([quorums]) = fields(sentence, "The final state of the followers at W = {} is unknown") {
+    } else if let Some([quorums]) = fields(sentence, "At W = {}, the final state of the followers is unknown") {
         assert!(integers(quorums).iter().all(|w| results.at(&w.to_string()).divergence().is_none()), "{sentence}");
-    } else if let Some([verb, quorum]) = fields(sentence, "W = N is not sufficient: in `x`, followers {} at W = {}") {
-        assert_eq!((results.at(quorum).quorum, results.at(quorum).has_diverged()), (followers, verb == "diverged"));
+    } else if let Some([quorums]) =
+        fields(sentence, "With this configuration, followers can diverge at W = {}, so no W below N is enough")
+    {
+        assert!(integers(quorums).iter().all(|w| results.at(&w.to_string()).divergence().is_some()), "{sentence}");
     } else if let Some([quorum, reason]) =
-        fields(sentence, "W = N is not necessary: in `x`, even W = {} is enough, since {}")
+        fields(sentence, "W = N is not necessary: in this experiment, even W = {} is enough, since {}")
     {
         assert!(results.at(quorum).has_matched() && results.at(quorum).quorum < followers, "{sentence}");
         check_mechanism(results, reason);
@@ -242,7 +269,9 @@ fn is_explanation(results: &Results, sentence: &str) -> bool {
         "Too few quorums can be compared to test this hypothesis"
         | "These runs do not allow a comparison of W = 1 with W = N"
         | "The confidence intervals overlap"
-        | "These runs contain no counterexample, but other conditions may produce one" => true,
+        | "This does not mean that W = N is enough"
+        | "These runs do not establish whether a W below N is enough" => true,
+        _ if sentence.starts_with("The machine's CPUs were saturated, ") => case.is_machine_busy,
         _ if sentence.ends_with("so percentiles have no confidence interval") => sentence.contains("correlated"),
         _ if sentence.ends_with("requires independent rounds (`--rounds`)") => case.rounds == 1,
         _ if sentence.ends_with("these rounds do not give a confidence interval") => {

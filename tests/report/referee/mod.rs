@@ -1,4 +1,5 @@
-//! Property test: every sentence of the summary, the hypotheses and the conclusions agrees with the raw files.
+//! Property test: every sentence of the summary, the hypotheses and the conclusions agrees with the raw files,
+//! all statements about one finding agree with each other, and every failed write and every match has a stated cause.
 //!
 //! `raw` recomputes the results without labctl's analysis. A sentence that no check recognizes fails the test, so a new
 //! sentence needs a new check. Predictions and simulated probabilities cannot be recomputed from the files, so only the
@@ -6,7 +7,9 @@
 //!
 //! `LABCTL_REFEREE_CASES=0..2000` selects a range of cases.
 
+mod agreement;
 mod cases;
+mod causes;
 mod hypotheses;
 mod intervals;
 mod losses;
@@ -16,6 +19,8 @@ mod text;
 
 use std::ops::Range;
 use std::panic::catch_unwind;
+
+use labctl::report::Rendered;
 
 use self::cases::Case;
 use self::raw::Results;
@@ -32,22 +37,37 @@ fn selected_cases() -> Vec<u64> {
     (first.parse().unwrap()..end.parse().unwrap()).collect()
 }
 
-/// Simulates a case and returns the results of its raw files, with the Markdown of its report.
-fn run(case: &Case) -> (Results, String) {
-    let dir = tempfile::tempdir().unwrap();
-    let markdown = case.report(dir.path());
-    (Results::read(case, dir.path()), markdown)
+/// The outputs that state findings. The two pages are in Markdown.
+struct Pages {
+    report: String,
+    details: String,
+    terminal: String,
+    json: String,
 }
 
-/// Panics at the first statement that the raw files contradict.
-fn check(results: &Results, markdown: &str) {
-    let summary = text::section(markdown, "Summary");
+/// Simulates a case and returns the results of its raw files, with its report.
+fn run(case: &Case) -> (Results, Pages) {
+    let dir = tempfile::tempdir().unwrap();
+    let Rendered { markdown, details_markdown, terminal, json, .. } = case.report(dir.path());
+    (Results::read(case, dir.path()), Pages { report: markdown, details: details_markdown, terminal, json })
+}
+
+/// Panics at the first statement that the raw files or another statement contradict.
+fn check(results: &Results, pages: &Pages) {
+    let summary = text::section(&pages.report, "Summary");
     sentences::check_table(results, &text::table(summary));
-    for section in [summary, text::section(markdown, "Conclusions")] {
+    // The conclusions name the quorums of a match in the sentence before its cause.
+    let conclusions = causes::with_quorums(text::section(&pages.report, "Conclusions"));
+    for section in [summary, &conclusions] {
         text::sentences(section).iter().for_each(|sentence| sentences::check(results, sentence));
     }
     sentences::check_omissions(results, summary);
-    hypotheses::check(results, &text::table(text::section(markdown, "The lab's hypotheses")));
+    let both = format!("{}\n{}", pages.report, pages.details);
+    sentences::check_estimates(results, &text::table(text::section(&both, "Durability and stale reads")));
+    hypotheses::check(results, &text::table(text::section(&pages.details, "The lab's hypotheses")));
+    causes::check_matches(results, summary, text::section(&pages.report, "Consistency"));
+    causes::check_failures(results, summary, text::section(&pages.report, "Write latency"));
+    agreement::check(results, pages);
 }
 
 #[test]
@@ -56,8 +76,8 @@ fn every_statement_agrees_with_the_raw_files() {
     for number in selected_cases() {
         let case = Case::draw(number);
         let outcome = catch_unwind(|| {
-            let (results, markdown) = run(&case);
-            check(&results, &markdown);
+            let (results, pages) = run(&case);
+            check(&results, &pages);
         });
         if outcome.is_err() {
             eprintln!("case {number} failed, with --rounds {}:\n{}", case.rounds, case.toml());
@@ -67,10 +87,12 @@ fn every_statement_agrees_with_the_raw_files() {
     assert!(failures.is_empty(), "the report is wrong in cases {failures:?}");
 }
 
-/// Whether the referee rejects the report after `correct` has been replaced by `wrong`.
-fn rejects((results, markdown): &(Results, String), correct: &str, wrong: &str) -> bool {
-    assert!(markdown.contains(correct), "`{correct}` is not in {markdown}");
-    catch_unwind(|| check(results, &markdown.replace(correct, wrong))).is_err()
+/// Whether the referee rejects the report after `correct` has been replaced by `wrong` everywhere.
+fn rejects((results, pages): &(Results, Pages), correct: &str, wrong: &str) -> bool {
+    let Pages { report, details, terminal, json } = pages;
+    assert!(report.contains(correct) || details.contains(correct), "`{correct}` is not in {report}{details}");
+    let [report, details, terminal, json] = [report, details, terminal, json].map(|text| text.replace(correct, wrong));
+    catch_unwind(|| check(results, &Pages { report, details, terminal, json })).is_err()
 }
 
 #[test]
@@ -92,11 +114,27 @@ fn the_referee_rejects_a_loss_of_zero_at_w_zero_and_a_verdict_from_the_first_rou
     let report = run(&Case { quorums: vec![0, 3], rounds: 3, ..Case::small_lab() });
     check(&report.0, &report.1);
     let estimate = report.0.levels[0].estimated_loss().unwrap();
-    assert!(rejects(&report, &format!("lose is {estimate:.1} at W = 0"), "lose is 0.0 at W = 0"));
+    assert!(rejects(&report, &format!("| {estimate:.1} (estimated)"), "| 0.0 (estimated)"));
     assert!(rejects(
         &report,
         "guaranteed to converge | refuted",
         "guaranteed to converge | observed but not guaranteed"
     ));
+}
+
+#[test]
+fn the_referee_rejects_disagreement_and_a_missing_or_wrong_cause() {
+    let report = run(&Case { order: "version", request_timeout_s: 0.8, ..Case::small_lab() });
+    check(&report.0, &report.1);
+    let conclusion = report.1.report.lines().find(|line| line.starts_with("- A larger write quorum")).unwrap();
+    assert!(rejects(
+        &report,
+        conclusion,
+        "- These runs do not establish that a larger write quorum increases latency."
+    ));
+    let explanation = report.1.report.lines().find(|line| line.starts_with("- At W = 1, 2 and 3, the f")).unwrap();
+    assert!(rejects(&report, explanation, ""));
+    assert!(rejects(&report, "request timeouts (", "replication timeouts ("));
+    assert!(rejects(&report, "### Failed writes", "### Other writes"));
     assert!(rejects(&report, "each additional acknowledgement", "every other acknowledgement"));
 }

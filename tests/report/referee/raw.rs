@@ -14,8 +14,12 @@ use super::cases::Case;
 pub(super) struct Write {
     pub(super) key: String,
     pub(super) version: Option<u64>,
+    value: String,
     start_us: i64,
+    #[serde(default)]
+    sent_us: Option<i64>,
     latency_us: i64,
+    http_status: Option<u16>,
     outcome: String,
 }
 
@@ -114,6 +118,45 @@ impl Run {
         self.writes.iter().filter(|write| write.outcome == "ok")
     }
 
+    pub(super) fn responses_with(&self, status: u16) -> usize {
+        self.writes.iter().filter(|write| write.http_status == Some(status)).count()
+    }
+
+    /// The failed writes whose value is in a final dump.
+    pub(super) fn stored_failures(&self) -> usize {
+        let dumps: Vec<&Dump> = self.followers.iter().flat_map(|(_, dump)| dump).chain(&self.leader).collect();
+        let failed = self.writes.iter().filter(|write| write.outcome != "ok");
+        failed.filter(|write| dumps.iter().any(|dump| dump.store.get(&write.key) == Some(&write.value))).count()
+    }
+
+    /// The times between consecutive writes to one key.
+    pub(super) fn gaps_ms(&self) -> Vec<f64> {
+        let mut sent: Vec<_> =
+            self.writes.iter().map(|write| (&write.key, write.sent_us.unwrap_or(write.start_us))).collect();
+        sent.sort();
+        let pairs = sent.windows(2).filter(|pair| pair[0].0 == pair[1].0);
+        pairs.map(|pair| (pair[1].1 - pair[0].1) as f64 / 1000.0).collect()
+    }
+
+    pub(super) fn took_time(&self) -> bool {
+        self.writes.iter().any(|write| write.end_us() > 0)
+    }
+
+    /// Whether a write started more than 5 ms late. A case has at most 100 writes, so one is enough for a warning.
+    pub(super) fn is_behind_schedule(&self) -> bool {
+        self.writes.iter().any(|write| write.sent_us.is_some_and(|sent_us| sent_us > write.start_us + 5000))
+    }
+
+    /// The messages that reached a follower after a newer write to their key.
+    fn overtaken(&self) -> usize {
+        let mut overtaken = 0;
+        for (index, row) in self.arrivals.iter().enumerate() {
+            let mut earlier = self.arrivals[..index].iter().filter(|other| other.follower == row.follower);
+            overtaken += usize::from(earlier.any(|other| other.key == row.key && other.version > row.version));
+        }
+        overtaken
+    }
+
     /// Whether a write that failed was in flight when a fault began.
     fn is_interrupted(&self) -> bool {
         let mut starts = self.faults.iter().filter(|event| !["restart", "resume", "heal"].contains(&&*event.kind));
@@ -147,8 +190,8 @@ impl Run {
         }
     }
 
-    fn is_fully_compared(&self) -> bool {
-        self.is_settled && self.leader.is_some() && self.followers.iter().all(|(_, dump)| dump.is_some())
+    fn is_compared(&self) -> bool {
+        self.is_settled && self.leader.is_some() && self.followers.iter().any(|(_, dump)| dump.is_some())
     }
 
     /// The number of acknowledged writes that an older write overwrote on some follower.
@@ -225,10 +268,10 @@ impl Level {
         self.runs.iter().flat_map(Run::comparisons).flatten().collect()
     }
 
-    /// The divergent and the compared values. `None` if none diverged but not all were compared.
+    /// The divergent and the compared values. `None` if none diverged but some round could not be compared.
     pub(super) fn divergence(&self) -> Option<(usize, usize)> {
         let divergent = self.causes().len();
-        (divergent > 0 || self.runs.iter().all(Run::is_fully_compared))
+        (divergent > 0 || self.runs.iter().all(Run::is_compared))
             .then(|| (divergent, self.sum(|run| run.comparisons().len())))
     }
 
@@ -238,6 +281,14 @@ impl Level {
 
     pub(super) fn has_matched(&self) -> bool {
         matches!(self.divergence(), Some((0, _)))
+    }
+
+    pub(super) fn has_absent_follower(&self) -> bool {
+        self.runs.iter().flat_map(|run| &run.followers).any(|(_, dump)| dump.is_none())
+    }
+
+    pub(super) fn overtaken(&self) -> usize {
+        self.sum(Run::overtaken)
     }
 
     pub(super) fn overwritten(&self) -> usize {
@@ -273,10 +324,12 @@ impl Results {
     }
 
     /// Whether a complete separation of two runs' latencies must be reported as a rise. A run on ordered links with
-    /// random delays may contain only a few independent samples, and a run with a fault has no prediction.
+    /// random delays may contain only a few independent samples, and a run with a fault or a queue has no prediction.
     pub(super) fn is_separation_conclusive(&self) -> bool {
         let case = &self.case;
-        case.fault.is_none() && (case.link != "ordered" || case.has_graded_delays || case.delay.contains("constant"))
+        case.fault.is_none()
+            && case.pacing != "open"
+            && (case.link != "ordered" || case.has_graded_delays || case.delay.contains("constant"))
     }
 
     /// The number of divergent values with each cause.

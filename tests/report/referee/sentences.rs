@@ -1,5 +1,6 @@
 //! Checks the summary table, and the sentences of the summary and the conclusions.
 
+use super::causes::{check_failure_causes, check_match};
 use super::raw::{Level, Results, Run};
 use super::text::{assert_number, fields, integers};
 
@@ -11,7 +12,7 @@ const GENERAL: [&str; 11] = [
     "Lost writes (measured): acknowledged writes missing from",
     "Latency there covers only the others",
     "Other fault schedules may give other results",
-    "Version checks do not prevent this loss",
+    "A failed write is not rolled back",
     "In general, choosing W is a trade-off",
     "A small W responds quickly",
     "A large W stores each write on more followers",
@@ -43,14 +44,14 @@ pub(super) fn check_table(results: &Results, table: &[Vec<&str>]) {
 pub(super) fn check_omissions(results: &Results, summary: &str) {
     let has_lost = results.levels.iter().any(|level| level.measured_loss() > Some(0));
     assert_eq!(summary.contains("Acknowledged writes were lost"), has_lost, "{summary}");
-    let names_cause = summary.contains("by cause: ") || summary.contains("Followers diverged because");
+    let names_cause = summary.contains("Divergent values by cause: ") || summary.contains("Followers diverged because");
     assert_eq!(names_cause, !results.causes().is_empty(), "{summary}");
     let has_timeouts = timeouts(results)[0] > 0 && results.case.fault.is_none();
     assert!(!has_timeouts || summary.contains("exceeded the replication timeout"), "{summary}");
 }
 
 pub(super) fn check(results: &Results, sentence: &str) {
-    let checks = [latency, availability, divergence, causes, durability, notes];
+    let checks = [latency, availability, divergence, check_match, causes, durability, notes];
     let is_known = checks.iter().any(|check| check(results, sentence));
     assert!(is_known || GENERAL.iter().any(|start| sentence.starts_with(start)), "no check recognizes: {sentence}");
 }
@@ -83,6 +84,13 @@ fn assert_means(results: &Results, list: &str, sentence: &str) {
     }
 }
 
+/// Whether each step adds between a half and one and a half times the average per acknowledgement.
+fn has_even_steps(results: &Results) -> bool {
+    let slope = |low: &Level, high: &Level| (high.mean_ms() - low.mean_ms()) / (high.quorum - low.quorum) as f64;
+    let (first, last) = ends(results).unwrap();
+    results.comparable().windows(2).all(|pair| (0.5..=1.5).contains(&(slope(pair[0], pair[1]) / slope(first, last))))
+}
+
 fn latency(results: &Results, sentence: &str) -> bool {
     const INCREASED: &str =
         "A larger write quorum increased latency: the mean was {} ms higher at W = {} than at W = {}";
@@ -101,6 +109,20 @@ fn latency(results: &Results, sentence: &str) -> bool {
     } else if let Some([step]) = fields(sentence, ADDED) {
         let (low, high) = ends(results).unwrap();
         assert_number(step, (high.mean_ms() - low.mean_ms()) / (high.quorum - low.quorum) as f64, sentence);
+        assert!(has_even_steps(results), "{sentence}");
+    } else if let Some([smallest, largest]) = fields(sentence, "Latency rose unevenly: by only {}, but by {}") {
+        assert!(!has_even_steps(results), "{sentence}");
+        let rises: Vec<f64> =
+            results.comparable().windows(2).map(|pair| pair[1].mean_ms() - pair[0].mean_ms()).collect();
+        for (step, extreme) in [(smallest, f64::min as fn(f64, f64) -> f64), (largest, f64::max)] {
+            let [amount, low, high] = fields(step, "{} ms from W = {} to {}").unwrap();
+            assert_number(amount, results.at(high).mean_ms() - results.at(low).mean_ms(), sentence);
+            assert_number(amount, rises.iter().copied().reduce(extreme).unwrap(), sentence);
+        }
+    } else if sentence == "These runs contradict the expectation that a larger write quorum increases latency" {
+        assert!(ends(results).is_some() && !is_evident, "{sentence}");
+    } else if sentence == "The latencies within a run are correlated, so a verdict needs several rounds (`--rounds`)" {
+        assert_eq!(results.case.rounds, 1, "{sentence}");
     } else if sentence == "These runs do not establish that a larger write quorum increases latency" {
         assert!(ends(results).is_some() && !is_evident, "{sentence}");
     } else if sentence == "Too few quorums can be compared to show how latency depends on W" {
@@ -135,6 +157,10 @@ fn availability(results: &Results, sentence: &str) -> bool {
     {
         assert_eq!(integers(share), timeouts(results), "{sentence}");
         assert_number(limit, results.case.timeout_s, sentence);
+    } else if let Some([list]) =
+        fields(sentence, "Failed writes by cause: {}").or(fields(sentence, "The failures were caused by {}"))
+    {
+        check_failure_causes(results, &results.levels.iter().collect::<Vec<_>>(), list);
     } else if let Some([description]) = fields(sentence, "Injected faults: {}") {
         let fault = results.case.fault.unwrap();
         assert!(description.contains(fault.kind) && description.contains(fault.node), "{sentence}");
@@ -147,7 +173,7 @@ fn availability(results: &Results, sentence: &str) -> bool {
 fn divergence(results: &Results, sentence: &str) -> bool {
     const MATCHED: [&str; 4] = [
         "Every follower matched the leader at W = {}",
-        "The followers converged to the leader's values at W = {}",
+        "Every follower that could be read matched the leader at W = {}",
         "Version checks prevented divergence: every follower matched the leader at W = {}",
         "With ordered replication, every follower matched the leader at W = {}",
     ];
@@ -163,12 +189,21 @@ fn divergence(results: &Results, sentence: &str) -> bool {
     } else if let Some([quorums]) = MATCHED.iter().find_map(|pattern| fields(sentence, pattern)) {
         assert_eq!(integers(quorums), results.quorums(Level::has_matched), "{sentence}");
         assert!(results.causes().is_empty(), "{sentence}");
+        let is_partial = results.levels.iter().any(|level| level.has_matched() && level.has_absent_follower());
+        assert_eq!(sentence.contains("that could be read"), is_partial, "{sentence}");
         assert!(!sentence.starts_with("Version") || results.case.order == "version", "{sentence}");
         assert!(!sentence.starts_with("With ordered") || results.case.link == "ordered", "{sentence}");
     } else if let Some([quorum, _]) =
         fields(sentence, "W = {} is no guarantee of consistency: {} simulated runs diverged")
     {
         assert!(results.at(quorum).has_matched() && results.case.fault.is_none(), "{sentence}");
+    } else if let Some([quorums]) = fields(sentence, "Convergence was guaranteed at W = {}") {
+        for level in integers(quorums).iter().map(|w| results.at(&w.to_string())) {
+            let is_complete = !level.has_lost_messages() && !level.has_absent_follower();
+            assert!(level.has_matched() && is_complete && level.overwritten() == 0, "{sentence}");
+        }
+    } else if let Some([quorums]) = fields(sentence, "The match at W = {} does not establish a guarantee") {
+        assert!(integers(quorums).iter().all(|w| results.at(&w.to_string()).has_matched()), "{sentence}");
     } else if sentence == "The write quorum did not keep the followers consistent" {
         assert!(!results.causes().is_empty(), "{sentence}");
     } else {
@@ -179,7 +214,7 @@ fn divergence(results: &Results, sentence: &str) -> bool {
 
 fn causes(results: &Results, sentence: &str) -> bool {
     const ONLY_REORDERING: [&str; 2] = [
-        "Followers diverged because concurrent writes to a key arrived out of order",
+        "Followers diverged because writes to a key arrived out of order",
         "The cause was out-of-order arrival, which version checks or ordered replication prevent",
     ];
     let counts = results.causes();
@@ -205,11 +240,14 @@ fn has_leader_failed(level: &Level) -> bool {
     level.runs.iter().any(Run::has_leader_failed)
 }
 
-fn assert_estimate(level: &Level, printed: &str, sentence: &str) {
-    assert!(level.failed() <= level.acknowledged(), "{sentence}");
-    match level.estimated_loss() {
-        Some(loss) => assert_number(printed, loss, sentence),
-        None => assert!(integers(printed)[0] <= level.acknowledged(), "{sentence}"),
+/// Checks the estimates in the table on durability.
+pub(super) fn check_estimates(results: &Results, table: &[Vec<&str>]) {
+    for row in table.iter().skip(1) {
+        let (level, Some(printed)) = (results.at(row[0]), row[2].strip_suffix(" (estimated)")) else { continue };
+        match level.estimated_loss() {
+            Some(loss) => assert_number(printed, loss, &format!("{row:?}")),
+            None => assert!(integers(printed)[0] <= level.acknowledged(), "{row:?}"),
+        }
     }
 }
 
@@ -219,7 +257,7 @@ fn durability(results: &Results, sentence: &str) -> bool {
         "No acknowledged write was lost at W = {}",
         "One acknowledgement was enough: no acknowledged write was lost at W = {}",
     ];
-    const DOCUMENTED: &str = "Documented, but not tested here: at W = {}, a leader failure loses no acknowledged write \
+    const DOCUMENTED: &str = "By design, at W = {}, a leader failure loses no acknowledged write \
         if the most up-to-date follower is promoted";
     let lost = shares(results, |level| Some((level.measured_loss().filter(|lost| *lost > 0)?, level.acknowledged())));
     if let Some([list]) = LOST.iter().find_map(|pattern| fields(sentence, pattern)) {
@@ -227,23 +265,13 @@ fn durability(results: &Results, sentence: &str) -> bool {
     } else if let Some([quorums]) = NONE_LOST.iter().find_map(|pattern| fields(sentence, pattern)) {
         assert_eq!(integers(quorums), results.quorums(|level| level.measured_loss() == Some(0)), "{sentence}");
         assert!(!sentence.starts_with("One") || results.at("1").acknowledged() > 0, "{sentence}");
-    } else if let Some([list]) =
-        fields(sentence, "The estimated number of acknowledged writes that it would lose is {}")
-    {
-        for [loss, quorum] in list.split(" and ").map(|item| fields(item, "{} at W = {}").unwrap()) {
-            assert_estimate(results.at(quorum), loss, sentence);
-        }
     } else if let Some([quorums]) = fields(sentence, DOCUMENTED) {
         assert!(
             integers(quorums).iter().all(|w| results.at(&w.to_string()).estimated_loss() == Some(0.0)),
             "{sentence}"
         );
-    } else if sentence
-        == "According to the estimates, a leader failure would lose fewer acknowledged writes at a larger W"
-    {
-        let usable = results.levels.iter().filter(|level| level.failed() <= level.acknowledged());
-        let losses: Vec<f64> = usable.filter_map(Level::estimated_loss).collect();
-        assert!(results.case.fault.is_some() || losses[0] > losses[losses.len() - 1], "{losses:?}: {sentence}");
+    } else if sentence == "`details.html` estimates how many acknowledged writes it would lose" {
+        assert!(results.levels.iter().any(|level| level.acknowledged() > 0), "{sentence}");
     } else if sentence == "An acknowledgement did not guarantee durability" {
         assert!(!lost.is_empty(), "{sentence}");
     } else if ["The leader failed during the workload", "A leader failure was not tested"].contains(&sentence) {
@@ -269,6 +297,13 @@ fn notes(results: &Results, sentence: &str) -> bool {
         fields(sentence, "Latency at W = {} covers only the writes acknowledged before {}")
     {
         assert_eq!(integers(quorums), results.quorums(|level| level.is_interrupted() && level.exclusion().is_some()));
+    } else if let Some([quorums, state]) = fields(sentence, "At W = {}, f1 {}, so only the other followers are counted")
+    {
+        assert_eq!(
+            integers(quorums),
+            results.quorums(|level| level.divergence().is_some() && level.has_absent_follower())
+        );
+        assert_eq!(state == "was down", results.case.fault.unwrap().kind == "kill", "{sentence}");
     } else if let Some([subject, quorums, _]) = fields(sentence, "{} is unknown at W = {}: {}") {
         for level in integers(quorums).iter().map(|w| results.at(&w.to_string())) {
             let is_unknown = match subject {

@@ -66,7 +66,11 @@ impl fmt::Display for Clients {
             (ReadTarget::Single, _) => f.write_str("follower f1"),
             (ReadTarget::Random, [ReadQuorum::ONE]) => f.write_str("a random follower"),
             (ReadTarget::Random, [quorum]) => write!(f, "{quorum} random followers"),
-            (ReadTarget::Random, _) => f.write_str("R random followers"),
+            (ReadTarget::Random, [quorums @ .., last]) => {
+                let quorums: Vec<String> = quorums.iter().map(ToString::to_string).collect();
+                write!(f, "{} or {last} random followers", quorums.join(", "))
+            }
+            (ReadTarget::Random, []) => f.write_str("random followers"),
         }?;
         if let Some(level) = &self.read_level {
             write!(f, " at level {level:?}")?;

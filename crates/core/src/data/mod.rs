@@ -70,6 +70,14 @@ pub type Snapshot = BTreeMap<NodeId, StoreDump>;
 /// The leader's name in files, services and figures.
 pub const LEADER: &str = "leader";
 
+/// The log with an excerpt of a user's Compose file, which the report quotes.
+#[doc(hidden)]
+pub const COMPOSE_LOG: &str = "compose-excerpt";
+
+/// The log with one write to a user's node and its response, which the report quotes.
+#[doc(hidden)]
+pub const EXAMPLE_WRITE_LOG: &str = "example-write";
+
 /// The contents of one run directory.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunData {
@@ -94,7 +102,7 @@ pub struct RunData {
     pub at_last_ack: Snapshot,
     /// The nodes' stores after replication finished.
     pub settled: Snapshot,
-    /// Each node's log. Logs are saved but not loaded, because no analysis uses them.
+    /// Each node's log. Logs are saved but not loaded, except for the two that the report quotes.
     pub logs: BTreeMap<String, Vec<u8>>,
     /// Inconsistencies between the run's files. Filled in by [`RunData::without_contradicted`].
     pub contradictions: Vec<Contradiction>,

@@ -1,6 +1,7 @@
 //! Loads and validates a run directory. All of its contents are treated as untrusted.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
 use std::path::Path;
 
 use labctl_history::Kind;
@@ -9,8 +10,8 @@ use super::cross_check::MessageIndex;
 use super::files::{invalid, read_csv, read_json, read_rows};
 use super::manifest::OLDEST_SCHEMA;
 use super::{
-    ArrivalRow, ClientHistory, DataError, FailoverRecord, FaultRow, HistoryRow, Manifest, ReadRow, ReplicationRow,
-    RunData, SCHEMA, Snapshot, WriteRow, at_once,
+    ArrivalRow, COMPOSE_LOG, ClientHistory, DataError, EXAMPLE_WRITE_LOG, FailoverRecord, FaultRow, HistoryRow,
+    Manifest, ReadRow, ReplicationRow, RunData, SCHEMA, Snapshot, WriteRow, at_once,
 };
 use crate::model::{Micros, NodeId, Packed, RowIndex, TIME_LIMIT, TimeSpan};
 
@@ -37,7 +38,7 @@ impl RunData {
             writes,
             replication,
             arrivals,
-            logs: BTreeMap::new(),
+            logs: quoted_logs(folder),
             contradictions: Vec::new(),
         };
         run.sort_rows();
@@ -45,6 +46,22 @@ impl RunData {
         run.remove_credentials();
         Ok(run)
     }
+}
+
+/// Reads the logs that the report quotes. They are optional, so one that is unreadable or too large is skipped.
+fn quoted_logs(folder: &Path) -> BTreeMap<String, Vec<u8>> {
+    const MAX_BYTES: u64 = 64 << 10;
+    let mut logs = BTreeMap::new();
+    for name in [COMPOSE_LOG, EXAMPLE_WRITE_LOG] {
+        let path = folder.join(format!("logs/{name}.log"));
+        // A symbolic link could copy any file into the report.
+        if fs::symlink_metadata(&path).is_ok_and(|file| file.is_file() && file.len() <= MAX_BYTES)
+            && let Ok(log) = fs::read(&path)
+        {
+            logs.insert(name.to_owned(), log);
+        }
+    }
+    logs
 }
 
 impl Manifest {

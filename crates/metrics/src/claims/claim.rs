@@ -160,7 +160,7 @@ pub struct Divergence {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum Counterexample {
-    /// Followers can diverge even at W = N.
+    /// Followers can diverge even at W = N. This is no longer reported, because it does not refute the claim.
     DivergedAtN {
         experiment: ExperimentName,
         /// How its writes were paced.

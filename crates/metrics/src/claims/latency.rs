@@ -2,6 +2,7 @@
 
 use super::claim::ClaimFinding::{self, Confirmed, NotTestable, Refuted};
 use super::claim::{Claim, Evidence, Step, TailShape, duration, quorum_list};
+use crate::findings::LatencyTrend;
 use crate::latency::change::{Direction, LatencyChange};
 use crate::latency::pooled::{Correlation, Exclusion, PooledLatency};
 use crate::rounds::AllRounds;
@@ -71,37 +72,36 @@ fn exclusions(experiment: &AllRounds<'_>) -> String {
     text
 }
 
-/// Returns the change that decides a claim that all of them are rises. Among rises, this is the smallest.
-fn decisive(changes: &[LatencyChange]) -> Option<&LatencyChange> {
-    changes.iter().min_by(|a, b| a.direction.cmp(&b.direction).then(a.rise.value_ms.total_cmp(&b.rise.value_ms)))
+const fn verdict(change: &LatencyChange) -> ClaimFinding {
+    match change.direction {
+        Direction::Rise => Confirmed,
+        Direction::Equal | Direction::NoRise => Refuted,
+        Direction::Unknown | Direction::Unclear => NotTestable,
+    }
 }
 
-fn claim_of_rises(statement: &'static str, changes: &[LatencyChange], sentence: String) -> Claim {
-    let finding = match decisive(changes).map(|change| change.direction) {
-        Some(Direction::Rise) => Confirmed,
-        Some(Direction::Equal | Direction::NoRise) => Refuted,
-        Some(Direction::Unknown | Direction::Unclear) | None => NotTestable,
-    };
-    let steps = changes.iter().map(Step::from).collect();
-    Claim { statement, finding, sentence, evidence: Evidence::Steps { steps } }
+fn claim(statement: &'static str, finding: ClaimFinding, sentence: String, changes: &[LatencyChange]) -> Claim {
+    Claim {
+        statement,
+        finding,
+        sentence,
+        evidence: Evidence::Steps { steps: changes.iter().map(Step::from).collect() },
+    }
 }
 
 pub(super) fn rises(experiment: &AllRounds<'_>) -> Claim {
-    let latencies = experiment.comparable();
-    let changes: Vec<_> = latencies.windows(2).map(|pair| experiment.change(pair[0], pair[1])).collect();
-    let sentence = match (decisive(&changes), changes.as_slice()) {
-        (None, _) => NOTHING_TO_COMPARE.to_owned(),
-        (Some(smallest), [first, .., last]) if smallest.direction == Direction::Rise => format!(
-            "Mean latency rises at every step from W = {} to W = {}. The smallest step, from W = {} to W = {}, is {}.",
-            first.from,
-            last.to,
-            smallest.from,
-            smallest.to,
-            amount(smallest)
-        ),
-        (Some(change), _) => describe(change),
+    const STATEMENT: &str = "Latency rises with the write quorum W";
+    let Some(LatencyTrend { whole, steps }) = experiment.latency_trend() else {
+        return claim(STATEMENT, NotTestable, format!("{NOTHING_TO_COMPARE}{}", exclusions(experiment)), &[]);
     };
-    claim_of_rises("Latency rises with the write quorum W", &changes, sentence + &exclusions(experiment))
+    let mut sentence = describe(&whole);
+    let smallest = steps.iter().min_by(|a, b| a.rise.value_ms.total_cmp(&b.rise.value_ms));
+    if let Some(step) = smallest
+        && steps.len() > 1
+    {
+        sentence += &format!(" The smallest step, from W = {} to W = {}, is {}.", step.from, step.to, amount(step));
+    }
+    claim(STATEMENT, verdict(&whole), sentence + &exclusions(experiment), &steps)
 }
 
 /// The latencies at W = 1 and above. The lab's hypotheses on extremes and tails assume that a write waits for a follower.
@@ -116,7 +116,7 @@ pub(super) fn extremes(experiment: &AllRounds<'_>) -> Claim {
         [lowest, between @ .., highest] if (lowest.quorum, highest.quorum) == (1, followers) => {
             (lowest, between, highest)
         }
-        _ => return claim_of_rises(STATEMENT, &[], format!("{NO_EXTREMES}{}", exclusions(experiment))),
+        _ => return claim(STATEMENT, NotTestable, format!("{NO_EXTREMES}{}", exclusions(experiment)), &[]),
     };
     let whole = experiment.change(lowest, highest);
     let mut changes: Vec<_> = between.iter().map(|latency| experiment.change(lowest, latency)).collect();
@@ -124,18 +124,23 @@ pub(super) fn extremes(experiment: &AllRounds<'_>) -> Claim {
     changes.extend(between.iter().map(|latency| experiment.change(latency, highest)));
 
     let mut sentence = describe(&whole);
-    match decisive(&changes) {
-        Some(change) if change.direction != whole.direction => sentence += &format!(" {}", describe(change)),
-        _ if whole.direction == Direction::Rise && !between.is_empty() => {
+    let mut finding = verdict(&whole);
+    if finding == Confirmed {
+        // A tie leaves W = 1 the lowest and W = N the highest.
+        let fall = changes.iter().find(|change| change.rise.interval_ms.upper.is_some_and(|upper| upper < 0.0));
+        let doubt = changes.iter().find(|change| !matches!(change.direction, Direction::Rise | Direction::Equal));
+        if let Some(change) = fall.or(doubt) {
+            finding = if fall.is_some() { Refuted } else { NotTestable };
+            sentence += &format!(" {}", describe(change));
+        } else if !between.is_empty() {
             let quorums: Vec<u32> = between.iter().map(|latency| latency.quorum).collect();
             sentence += &format!(" The mean at {} was between these two.", quorum_list(&quorums));
         }
-        _ => {}
     }
     if experiment.first.at(0).is_some() {
         sentence += " W = 0 waits for no follower and is not part of this hypothesis.";
     }
-    claim_of_rises(STATEMENT, &changes, sentence + &exclusions(experiment))
+    claim(STATEMENT, finding, sentence + &exclusions(experiment), &changes)
 }
 
 fn ratio(a: f64, b: f64) -> Option<f64> {

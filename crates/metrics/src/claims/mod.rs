@@ -1,4 +1,4 @@
-//! Tests the lab assignment's claims against the data.
+//! States the findings as verdicts on the lab assignment's claims.
 
 use self::consistency::{consistent_at_n, guaranteed_only_at_n, inconsistent_below_n, never_diverge};
 use self::latency::{extremes, rises, tails};
@@ -23,14 +23,19 @@ impl AllRounds<'_> {
     /// Evaluates the lab's six claims, plus a seventh if links are ordered. Experiments on the same system in `others`
     /// can supply counterexamples to general claims.
     pub fn claims(&self, others: &[AllRounds<'_>]) -> Vec<Claim> {
-        let lab_claims = [
+        let findings = self.convergence();
+        let followers = self.first.followers();
+        let below_n: Vec<_> = findings.iter().filter(|finding| finding.quorum < followers).collect();
+        let at_n = findings.iter().find(|finding| finding.quorum == followers);
+        let mut claims = vec![
             rises(self),
             extremes(self),
             tails(self),
-            inconsistent_below_n(self),
-            consistent_at_n(self),
-            guaranteed_only_at_n(self, others),
+            inconsistent_below_n(&below_n),
+            consistent_at_n(at_n, followers),
+            guaranteed_only_at_n(self, &below_n, others),
         ];
-        lab_claims.into_iter().chain(never_diverge(self)).collect()
+        claims.extend(never_diverge(self.first, &findings));
+        claims
     }
 }

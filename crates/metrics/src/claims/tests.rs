@@ -56,7 +56,7 @@ fn findings(experiment: &ExperimentFigures, others: &[ExperimentFigures]) -> Vec
 fn the_lab_confirms_the_latency_claims_and_refutes_the_consistency_guarantee() {
     use ClaimFinding::{Confirmed, Refuted};
     let found = findings(&quorum(), &[]);
-    assert_eq!(found, [Confirmed, Confirmed, Confirmed, Confirmed, Refuted, Refuted]);
+    assert_eq!(found, [Confirmed, Confirmed, Confirmed, Confirmed, Refuted, Confirmed]);
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn a_barrier_makes_w_n_consistent() {
         "At W = 5, every follower matched the leader. This is guaranteed once every message has arrived, \
          because each write to a key starts only after the previous one has reached every follower."
     );
-    assert_eq!(claims[GUARANTEE].finding, ClaimFinding::NotTestable);
+    assert_eq!(claims[GUARANTEE].finding, ClaimFinding::Confirmed);
 }
 
 /// The two highest quorums under one seed.
@@ -98,7 +98,7 @@ fn no_verdict_on_consistency_depends_on_the_seed() {
         (0..seeds).map(evaluate).collect()
     };
     let window = found(|_| {});
-    assert!(window.iter().all(|(found, _)| found[..] == [Confirmed, Refuted, Refuted]), "{window:?}");
+    assert!(window.iter().all(|(found, _)| found[..] == [Confirmed, Refuted, NotTestable]), "{window:?}");
     // The outcome of an individual run does depend on the seed.
     eprintln!("{} of {seeds} held", window.iter().filter(|(_, held)| *held == Some(true)).count());
     assert!([true, false].into_iter().all(|is| window.iter().any(|(_, held)| *held == Some(is))), "{window:?}");
@@ -122,7 +122,7 @@ fn a_single_consistent_run_is_inconclusive() {
     // Even a temporary overwrite by an older write refutes the claim.
     matched.runs[1].replaced = Some(3);
     let found = claims(&matched, &[]);
-    assert_eq!((found[AT_N].finding, found[GUARANTEE].finding), (ClaimFinding::Refuted, ClaimFinding::Refuted));
+    assert_eq!(found[AT_N].finding, ClaimFinding::Refuted);
     assert!(
         found[AT_N].sentence.contains("older writes temporarily replaced 3 newer ones"),
         "{}",
@@ -139,25 +139,28 @@ fn divergence_at_w_n_refutes_the_guarantee() {
         |drawn| LeaderAnswer { cancelled: vec![4], ..right_leader(drawn) },
     );
     let claims = claims(&lossy, &[]);
-    assert_eq!((claims[AT_N].finding, claims[GUARANTEE].finding), (ClaimFinding::Refuted, ClaimFinding::Refuted));
+    assert_eq!(claims[AT_N].finding, ClaimFinding::Refuted);
     assert_eq!(claims[AT_N].sentence, "At W = 5, 10 of 50 follower values diverged.");
 }
 
 #[test]
-fn other_experiments_refute_the_guarantee_from_both_sides() {
+fn only_a_guarantee_below_n_refutes_that_w_n_is_necessary() {
+    assert_eq!(claims(&barrier(), &[quorum()])[GUARANTEE].finding, ClaimFinding::Confirmed);
     let claim = &claims(&barrier(), &[quorum(), versioned()])[GUARANTEE];
     assert_eq!(claim.finding, ClaimFinding::Refuted);
     let Evidence::Counterexamples { examples } = &claim.evidence else { panic!("{:?}", claim.evidence) };
-    assert!(
-        matches!(&examples[0], Counterexample::DivergedAtN { experiment, run, .. } if (experiment.as_str(), run.quorum) == ("quorum", 5))
-    );
-    assert!(matches!(&examples[1], Counterexample::ConsistentBelowN { quorums, .. } if quorums == &[1, 2, 3, 4]));
-    assert!(
-        claim.sentence.contains("`quorum`, followers diverged at W = 5")
-            && claim.sentence.contains("`versioned`, even W = 1 is enough"),
-        "{}",
-        claim.sentence
-    );
+    assert!(matches!(&examples[..], [Counterexample::ConsistentBelowN { quorums, .. }] if quorums == &[1, 2, 3, 4]));
+    assert!(claim.sentence.contains("the experiment `versioned`, even W = 1 is enough"), "{}", claim.sentence);
+}
+
+#[test]
+fn one_counterexample_confirms_that_convergence_is_not_guaranteed() {
+    let mut lab = quorum();
+    for run in &mut lab.runs[1..] {
+        (run.consistency.settled.total.stale, run.replaced, run.expected) = (0, None, None);
+    }
+    let claim = &claims(&lab, &[])[BELOW_N];
+    assert_eq!((claim.finding, claim.sentence.as_str()), (ClaimFinding::Confirmed, "Followers diverged at W = 1."));
 }
 
 #[test]
@@ -166,13 +169,8 @@ fn accidental_consistency_is_reported_as_not_guaranteed() {
         .map(|seed| with_seed(seed, |_| {}))
         .find(|lab| lab.at(5).is_some_and(|run| run.consistency.verdict == Verdict::Consistent))
         .unwrap();
-    for others in [&[][..], &[versioned()]] {
-        let claims = claims(&lucky, others);
-        let sentence = &claims[AT_N].sentence;
-        assert!(sentence.contains("matched the leader, but older writes temporarily replaced"), "{sentence}");
-        let sentence = &claims[GUARANTEE].sentence;
-        assert!(sentence.contains("followers can diverge at W = 5."), "{sentence}");
-    }
+    let sentence = &claims(&lucky, &[])[AT_N].sentence;
+    assert!(sentence.contains("matched the leader, but older writes temporarily replaced"), "{sentence}");
 }
 
 #[test]
@@ -191,7 +189,13 @@ fn a_leader_that_waits_for_everyone_refutes_that_latency_rises() {
     let flat = lab("quorum", 1..=5, |_| {}, |drawn| LeaderAnswer::after(drawn.sorted_us[4]));
     let claims = claims(&flat, &[]);
     assert_eq!((claims[RISES].finding, claims[EXTREMES].finding), (ClaimFinding::Refuted, ClaimFinding::Refuted));
-    assert_eq!(claims[RISES].sentence, "From W = 1 to W = 2, the mean did not change.");
+    assert!(claims[RISES].sentence.starts_with("From W = 1 to W = 5, the mean did not change."));
+}
+
+#[test]
+fn a_tie_between_two_quorums_refutes_no_latency_claim() {
+    let tied = lab("quorum", 1..=5, |_| {}, |drawn| LeaderAnswer::after(drawn.sorted_us[drawn.quorum.max(2) - 1]));
+    assert_eq!(findings(&tied, &[])[RISES..=EXTREMES], [ClaimFinding::Confirmed; 2]);
 }
 
 #[test]
@@ -275,12 +279,11 @@ fn steps_use_paired_writes() {
 #[test]
 fn correlated_latencies_are_inconclusive() {
     let mut lab = quorum();
-    lab.runs[2].latency.dependence.is_dependent = true;
+    lab.runs.drain(..3);
+    lab.runs[1].latency.dependence.is_dependent = true;
     let found = claims(&lab, &[]);
-    assert_eq!(found[RISES].finding, ClaimFinding::NotTestable);
+    assert_eq!((found[RISES].finding, found[TAILS].finding), (ClaimFinding::NotTestable, ClaimFinding::NotTestable));
     assert!(found[RISES].sentence.contains("requires independent rounds"), "{}", found[RISES].sentence);
-    lab.runs[4].latency.dependence.is_dependent = true;
-    assert_eq!(claims(&lab, &[])[TAILS].finding, ClaimFinding::NotTestable);
 }
 
 #[test]
@@ -288,7 +291,7 @@ fn correlation_is_attributed_to_load_only_when_saturated() {
     let mut lab = quorum();
     lab.runs[4].latency.dependence.is_dependent = true;
     let mentions = |lab: &ExperimentFigures, with: &str| {
-        for claim in &claims(lab, &[])[RISES..=TAILS] {
+        for claim in &claims(lab, &[])[EXTREMES..=TAILS] {
             assert!(claim.sentence.contains(with), "{}", claim.sentence);
         }
     };

@@ -102,6 +102,7 @@ impl Cause {
 }
 
 /// The number of divergent values with each cause.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct CauseCounts {

@@ -137,8 +137,8 @@ pub(crate) fn undisturbed(run: &RunData) -> impl Fn(&WriteRow) -> bool {
 }
 
 /// A fault's injection event and the time of its recovery.
-struct Span<'a> {
-    row: &'a FaultRow,
+pub(crate) struct Span<'a> {
+    pub(crate) row: &'a FaultRow,
     ended_us: Option<Micros>,
 }
 
@@ -150,14 +150,14 @@ impl Span<'_> {
 
     /// Whether a write was in flight during the fault. An acknowledged write that only touches the fault's boundary
     /// does not count: in virtual time, a response can trigger a fault in the same microsecond.
-    fn affects(&self, row: &WriteRow) -> bool {
+    pub(crate) fn affects(&self, row: &WriteRow) -> bool {
         let only_touches = row.end() == self.row.begun_us || Some(row.start_us) == self.ended_us;
         self.overlaps(row.start_us, row.end()) && !(row.outcome == WriteOutcome::Ok && only_touches)
     }
 }
 
 /// Pairs each fault with the next matching recovery event on the same node.
-fn fault_spans(run: &RunData) -> Vec<Span<'_>> {
+pub(crate) fn fault_spans(run: &RunData) -> Vec<Span<'_>> {
     let rows = &run.faults;
     let end = |after: usize, node: NodeId, kind| {
         rows.iter().skip(after + 1).find(|row| row.node == node && row.kind == kind).map(|row| row.ended_us)

@@ -4,7 +4,7 @@ use super::pooled::{Correlation, PooledLatency, interval_of_rounds};
 use crate::comparison::paired::Paired;
 use crate::statistics::descriptive::{Difference, Interval};
 
-/// The direction of a [`LatencyChange`]. If a claim needs several rises, the variant listed first decides it.
+/// The direction of a [`LatencyChange`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Direction {
     /// Latencies are correlated, and there are too few rounds for a confidence interval.

@@ -110,13 +110,22 @@ impl Chart {
     }
 
     pub(crate) fn scene_of_width(&self, width: u32, title: Option<(&str, &str)>) -> Scene {
+        let (height, label_space) = if width < WIDE { (450, 140.0) } else { (550, 160.0) };
+        self.draw((width, height), label_space, title)
+    }
+
+    /// Draws a lower chart, with room for longer names.
+    pub(crate) fn low_scene(&self, width: u32, title: Option<(&str, &str)>) -> Scene {
+        self.draw((width, 350), 165.0, title)
+    }
+
+    fn draw(&self, (width, height): (u32, u32), label_space: f64, title: Option<(&str, &str)>) -> Scene {
         let measured = self.series.iter().flat_map(|series| series.measured.iter().map(|point| point.quorum));
         let predicted = self.series.iter().flat_map(|series| series.predicted.iter().map(|(quorum, _)| *quorum));
         let quorums: BTreeSet<u32> = measured.chain(predicted).collect();
         if quorums.is_empty() {
             return placeholder(title);
         }
-        let (height, label_space) = if width < WIDE { (450, 140.0) } else { (550, 160.0) };
         let (mut scene, frame) = framed((width, height), f64::from(width) - label_space, title);
         let x = quorum_axis(&mut scene, frame, &quorums, (0.075, width as usize / 45), "Write quorum W");
         let high = self.highest();

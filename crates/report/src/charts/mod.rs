@@ -9,6 +9,7 @@ pub(crate) mod copies;
 pub(crate) mod grid;
 pub(crate) mod heat_map;
 pub(crate) mod intervals;
+pub(crate) mod quorum_timeline;
 pub(crate) mod rows;
 mod scene;
 pub(crate) mod shares;

@@ -1,6 +1,6 @@
 //! The results of the correctness checks that were applied to the recorded data.
 
-use labctl_metrics::{Bounds, Verdict};
+use labctl_metrics::{Bounds, Convergence, ConvergenceState};
 use serde::Serialize;
 
 use crate::model::{Report, RunReport};
@@ -20,6 +20,10 @@ pub(super) struct Checks {
     failover: Option<String>,
     /// The quorums at which a write was acknowledged before W followers had received it.
     quorum_violated_at: String,
+    /// The checks that failed at some W, such as `quorum`.
+    failed: Vec<&'static str>,
+    /// Whether the measurements reveal a defect of the leader.
+    has_diagnoses: bool,
 }
 
 /// Ordered from best to worst. The worst round decides the result at each W.
@@ -57,35 +61,63 @@ impl Outcome {
 
 impl Checks {
     pub(super) fn new(report: &Report) -> Self {
-        let failover =
-            |run: &RunReport| Outcome::from_violations(run.failover.as_ref().and_then(|failover| failover.lost));
-        let violations = outcomes(report, quorum).filter(|(_, outcome)| *outcome == Outcome::Failed);
+        let all = [
+            ("acknowledged", outcomes(report, acknowledged)),
+            ("quorum", outcomes(report, quorum)),
+            ("drained", outcomes(report, drained)),
+            ("retained", outcomes(report, retained)),
+            ("no_foreign_values", outcomes(report, no_foreign_values)),
+            ("converged", report.convergence.iter().map(|finding| (finding.quorum, converged(finding))).collect()),
+            ("failover", outcomes(report, failover)),
+        ];
+        let failed =
+            all.iter().filter(|(_, outcomes)| !failed_at(outcomes).is_empty()).map(|(name, _)| *name).collect();
+        let [acknowledged, quorum, drained, retained, no_foreign_values, converged, failover] =
+            all.map(|(_, outcomes)| outcomes);
+        let has_failover = report.all_rounds().any(|run| run.failover.is_some());
         Self {
-            acknowledged: describe(report, |run| Outcome::passed_if(run.latency.n == run.course.writes)),
-            quorum: describe(report, quorum),
-            drained: describe(report, drained),
-            retained: describe(report, retained),
-            no_foreign_values: describe(report, no_foreign_values),
-            converged: describe(report, converged),
-            failover: report.all_rounds().any(|run| run.failover.is_some()).then(|| describe(report, failover)),
-            quorum_violated_at: listed(violations.map(|(quorum, _)| quorum)),
+            acknowledged: describe(&acknowledged),
+            quorum: describe(&quorum),
+            drained: describe(&drained),
+            retained: describe(&retained),
+            no_foreign_values: describe(&no_foreign_values),
+            converged: describe(&converged),
+            failover: if has_failover { Some(describe(&failover)) } else { None },
+            quorum_violated_at: listed(failed_at(&quorum)),
+            failed,
+            has_diagnoses: !report.diagnoses.is_empty(),
         }
     }
 }
 
-fn outcomes(report: &Report, check: fn(&RunReport) -> Outcome) -> impl Iterator<Item = (u32, Outcome)> {
-    report.runs.iter().filter_map(move |first| {
-        Some((first.quorum, report.all_rounds().filter(|run| run.quorum == first.quorum).map(check).max()?))
-    })
+fn outcomes(report: &Report, check: fn(&RunReport) -> Outcome) -> Vec<(u32, Outcome)> {
+    let mut outcomes = Vec::new();
+    for first in &report.runs {
+        let worst = report.all_rounds().filter(|run| run.quorum == first.quorum).map(check).max();
+        outcomes.extend(worst.map(|outcome| (first.quorum, outcome)));
+    }
+    outcomes
 }
 
-fn describe(report: &Report, check: fn(&RunReport) -> Outcome) -> String {
-    let groups = group_quorums(outcomes(report, check));
+fn failed_at(outcomes: &[(u32, Outcome)]) -> Vec<u32> {
+    outcomes.iter().filter(|(_, outcome)| *outcome == Outcome::Failed).map(|(quorum, _)| *quorum).collect()
+}
+
+fn describe(outcomes: &[(u32, Outcome)]) -> String {
+    let groups = group_quorums(outcomes.iter().copied());
     if let [(outcome, _)] = groups.as_slice() {
         return outcome.label().to_owned();
     }
     let parts = groups.iter().map(|(outcome, quorums)| format!("{} at W = {}", outcome.label(), listed(quorums)));
     parts.collect::<Vec<_>>().join("; ")
+}
+
+const fn acknowledged(run: &RunReport) -> Outcome {
+    Outcome::passed_if(run.latency.n == run.course.writes)
+}
+
+fn failover(run: &RunReport) -> Outcome {
+    Outcome::from_violations(run.failover.as_ref().and_then(|failover| failover.lost))
 }
 
 fn quorum(run: &RunReport) -> Outcome {
@@ -119,11 +151,14 @@ fn no_foreign_values(run: &RunReport) -> Outcome {
     }
 }
 
-fn converged(run: &RunReport) -> Outcome {
-    match run.consistency.verdict {
-        Verdict::Consistent => Outcome::Passed,
-        Verdict::Inconsistent => Outcome::Failed,
-        Verdict::Unknown if run.consistency.settled.total.pairs() == 0 => Outcome::NotChecked,
-        Verdict::Unknown => Outcome::Inconclusive,
+fn converged(finding: &Convergence) -> Outcome {
+    if finding.state == ConvergenceState::Diverged {
+        Outcome::Failed
+    } else if finding.has_matched() && finding.absent.is_empty() {
+        Outcome::Passed
+    } else if finding.compared == 0 {
+        Outcome::NotChecked
+    } else {
+        Outcome::Inconclusive
     }
 }

@@ -5,9 +5,9 @@ use labctl_core::model::SystemName;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::user_text::code;
+use super::user_text::{code, code_in_paragraph};
 use super::variables::{Variable, of_labnode, of_mapping};
-use crate::model::Report;
+use crate::model::{Report, RunDetails};
 use crate::number::listed;
 
 /// The report names this many source files, and counts the rest.
@@ -34,6 +34,9 @@ pub(super) struct Deployment {
     compose: Option<Compose>,
     /// The source files of a user's node.
     sources: String,
+    /// Whether the topics `compose` and `request` have a listing, which comes from the run at the lowest W.
+    has_compose_listing: bool,
+    has_request_listing: bool,
 }
 
 #[derive(Serialize)]
@@ -51,7 +54,7 @@ struct Compose {
 }
 
 impl Deployment {
-    pub(super) fn new(report: &Report, manifest: &Manifest) -> Self {
+    pub(super) fn new(report: &Report, manifest: &Manifest, details: &RunDetails) -> Self {
         let settings: Value = manifest.config.system.settings.parse().unwrap_or_default();
         let is_http = manifest.config.system.kind.as_str() == "http";
         let variables = if manifest.system_name() == SystemName::LABNODE {
@@ -66,6 +69,8 @@ impl Deployment {
             variables,
             compose: compose(&settings["start"]["compose"], manifest).filter(|_| manifest.backend.name == "compose"),
             sources: sources(&manifest.sources),
+            has_compose_listing: details.listings.compose.is_some(),
+            has_request_listing: details.listings.request.is_some(),
         }
     }
 }
@@ -108,6 +113,6 @@ fn service(pattern: &str, index: u32) -> String {
 
 fn sources(files: &[String]) -> String {
     let more = files.len().saturating_sub(MAX_SOURCES);
-    let named = files.iter().take(MAX_SOURCES).map(|file| code(file).replace("\\|", "|"));
+    let named = files.iter().take(MAX_SOURCES).map(|file| code_in_paragraph(file));
     listed(named.chain((more > 0).then(|| format!("{more} more"))))
 }

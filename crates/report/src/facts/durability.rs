@@ -30,6 +30,8 @@ pub(super) struct Durability {
     estimated: String,
     /// Whether the estimated loss is clearly lower at the highest W than at the lowest.
     estimate_falls: bool,
+    /// Whether the estimated loss is above zero even at W = N.
+    is_at_risk_at_n: bool,
     documented_at: String,
     /// The estimated stale reads at the lowest and the highest W.
     stale: String,
@@ -76,6 +78,7 @@ impl Durability {
                 && rows.iter().filter(|row| row.quorum > 0).all(lost_none),
             estimated: extremes(&per_quorum(rows, estimate), "and"),
             estimate_falls: matches!(estimates.as_slice(), [first, .., last] if first.lower > last.upper + 0.1),
+            is_at_risk_at_n: rows.iter().any(is_at_risk_at_n),
             documented_at: quorums(rows, |row| matches!(row.lost_writes, Sourced::Documented(_))),
             stale: extremes(&per_quorum(rows, stale_reads), "and"),
             reasons: reasons.flatten().map(str::to_owned).collect(),
@@ -103,6 +106,10 @@ impl DurabilityRow {
 /// Returns whether the upper bound of an estimate is more than twice the lower bound, and more than half a write above it.
 fn is_too_wide(lost: &Sourced<LostWrites>) -> bool {
     matches!(lost, Sourced::Estimated(LostWrites { writes, .. }) if writes.upper - writes.lower > writes.lower.max(0.5))
+}
+
+fn is_at_risk_at_n(row: &SummaryRow) -> bool {
+    row.failures_tolerated.value() == Some(&0) && comparable_estimate(row).is_some_and(|lost| lost.lower > 0.0)
 }
 
 fn has_wide_estimate(row: &SummaryRow) -> bool {

@@ -1,10 +1,13 @@
-//! Template variables that describe write latency and availability.
+//! Template variables that describe write latency.
 
+use std::collections::BTreeSet;
+
+use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::store::StoreModel;
-use labctl_metrics::{ClaimFinding, Direction, Evidence, Exclusion, LatencyChange, PooledLatency};
+use labctl_metrics::{ClaimFinding, Direction, Evidence, Exclusion, LatencyChange, LatencyTrend, PooledLatency};
 use serde::Serialize;
 
-use super::lists::{extremes, per_quorum, quorums};
+use super::lists::total_share;
 use crate::model::{Report, RunReport};
 use crate::number::{NONE, compact_ms, grouped, listed, maybe};
 use crate::summary::SummaryRow;
@@ -18,9 +21,18 @@ pub(super) struct Latency {
     is_comparable: bool,
     /// Whether the mean is significantly higher at `last` than at `first`.
     rises: bool,
+    /// Whether the runs show that the mean does not rise, as opposed to leaving it open.
+    is_flat: bool,
+    /// Whether correlated latencies leave the trend open, which more rounds would resolve.
+    needs_rounds: bool,
     /// The change in the mean from `first` to `last`, in total and per additional acknowledgement.
     change_ms: String,
     step_ms: String,
+    /// Whether latency rises in similar steps, so that `step_ms` describes each of them.
+    has_even_steps: bool,
+    /// For example, `17 ms from W = 1 to 2`. Present only if latency rises in several steps that are not similar.
+    smallest_step: Option<String>,
+    largest_step: Option<String>,
     /// The change per acknowledgement that the injected delays and the timeouts predict.
     predicted_step_ms: Option<String>,
     /// Whether the hypothesis that the median approaches the tail was confirmed.
@@ -28,6 +40,8 @@ pub(super) struct Latency {
     /// Whether a fault interrupted writes at any W.
     is_before_fault: bool,
     machine_was_busy: bool,
+    /// The quorums at which an open-loop workload fell behind its schedule.
+    late_at: String,
     /// For example, `61 of 200`: the writes that waited for a row lock. Empty if there were none.
     blocked: String,
     /// The largest number of round trips that the system needs for one write.
@@ -53,7 +67,10 @@ struct LatencyAt {
 
 impl Latency {
     pub(super) fn new(report: &Report, rows: &[SummaryRow]) -> Option<Self> {
-        let (all, change, run) = (&report.latencies, report.latency_change, report.runs.first()?);
+        let all = &report.latencies;
+        let run = report.runs.first()?;
+        let trend = report.latency_trend.as_ref();
+        let change = trend.map(|trend| trend.whole);
         let comparable = all.iter().find(|latency| latency.exclusion.is_none());
         let (first, last) = match (change, comparable) {
             (Some(change), _) => (report.latency_at(change.from)?, report.latency_at(change.to)?),
@@ -62,14 +79,23 @@ impl Latency {
         };
         let change_ms = last.mean.value_ms - first.mean.value_ms;
         let acknowledgements = f64::from((last.quorum - first.quorum).max(1));
-        let predicted_ms = change.and_then(|change| change.predicted_rise_ms).filter(|_| run.has_delays());
+        let predicted_ms = if run.has_delays() { change.and_then(|change| change.predicted_rise_ms) } else { None };
+        let uneven_steps = trend.map(uneven_steps).unwrap_or_default();
+        let late = report.all_rounds().filter(|run| run.late_writes().is_some());
         let mut tails = report.claims.iter().filter(|claim| matches!(claim.evidence, Evidence::Tails { .. }));
         let store = StoreModel::named(run.manifest.config.system.kind.as_str());
         Some(Self {
             first: LatencyAt::new(first),
             last: LatencyAt::new(last),
             is_comparable: comparable.is_some(),
-            rises: matches!(change, Some(LatencyChange { direction: Direction::Rise, .. })),
+            rises: trend.is_some_and(LatencyTrend::rises),
+            is_flat: change.is_some_and(|change| matches!(change.direction, Direction::Equal | Direction::NoRise)),
+            needs_rounds: report.rounds.is_empty()
+                && change.is_some_and(|change| change.direction == Direction::Unknown),
+            has_even_steps: trend.and_then(LatencyTrend::slope_ms).is_some(),
+            smallest_step: uneven_steps.first().map(describe_step),
+            largest_step: uneven_steps.last().map(describe_step),
+            late_at: listed(late.map(|run| run.quorum).collect_btree::<BTreeSet<u32>>()),
             change_ms: compact_ms(change_ms),
             step_ms: compact_ms(change_ms / acknowledgements),
             predicted_step_ms: predicted_ms.map(|total_ms| compact_ms(total_ms / acknowledgements)),
@@ -83,6 +109,20 @@ impl Latency {
             table: all.iter().map(LatencyAt::new).collect(),
         })
     }
+}
+
+/// The steps from the smallest to the largest. Empty unless latency rises in several steps that are not similar.
+fn uneven_steps(trend: &LatencyTrend) -> Vec<LatencyChange> {
+    if !trend.rises() || trend.slope_ms().is_some() || trend.steps.len() < 2 {
+        return Vec::new();
+    }
+    let mut steps = trend.steps.clone();
+    steps.sort_by(|a, b| a.rise.value_ms.total_cmp(&b.rise.value_ms));
+    steps
+}
+
+fn describe_step(step: &LatencyChange) -> String {
+    format!("{} ms from W = {} to {}", compact_ms(step.rise.value_ms), step.from, step.to)
 }
 
 impl LatencyAt {
@@ -101,44 +141,6 @@ impl LatencyAt {
             p99: compact_ms(p99.value_ms),
             interval,
             predicted_mean: maybe(latency.predicted, |predicted| compact_ms(predicted.mean_ms)),
-        }
-    }
-}
-
-/// Sums a part and its whole over all rows, as `3 of 50`. Returns an empty string if the part is zero.
-fn total_share(rows: &[SummaryRow], counts: fn(&SummaryRow) -> (u64, u64)) -> String {
-    match rows.iter().map(counts).fold((0, 0), |(parts, wholes), (part, whole)| (parts + part, wholes + whole)) {
-        (0, _) => String::new(),
-        (part, whole) => format!("{} of {}", grouped(part), grouped(whole)),
-    }
-}
-
-#[derive(Serialize)]
-pub(super) struct Availability {
-    /// For example, `37 of 100 at W = 5`. Quorums at which every write failed are not included.
-    failed: String,
-    all_failed_at: String,
-    none_failed_at: String,
-    /// The follower failures tolerated at the lowest and the highest W.
-    tolerated: String,
-    /// For example, `833 of 2,500`: the replication messages that timed out. Empty if there were none.
-    timed_out: String,
-    replication_timeout_s: String,
-}
-
-impl Availability {
-    pub(super) fn new(run: &RunReport, rows: &[SummaryRow]) -> Self {
-        let failed = |row: &SummaryRow| {
-            let is_partial = (1..row.writes).contains(&row.failed_writes);
-            is_partial.then(|| format!("{} of {}", grouped(row.failed_writes), grouped(row.writes)))
-        };
-        Self {
-            failed: listed(per_quorum(rows, failed)),
-            all_failed_at: quorums(rows, |row| row.failed_writes == row.writes),
-            none_failed_at: quorums(rows, |row| row.failed_writes == 0),
-            tolerated: extremes(&per_quorum(rows, |row| row.failures_tolerated.value().map(u32::to_string)), "and"),
-            timed_out: total_share(rows, |row| (row.timed_out_messages, row.messages)),
-            replication_timeout_s: run.manifest.config.network.replication_timeout_s.secs().to_string(),
         }
     }
 }

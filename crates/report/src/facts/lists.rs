@@ -1,6 +1,6 @@
 //! Formats lists of quorums and of their results.
 
-use crate::number::listed;
+use crate::number::{grouped, listed};
 use crate::summary::SummaryRow;
 
 /// Lists the quorums that satisfy a condition: `1, 2 and 4`.
@@ -19,4 +19,11 @@ pub(super) fn extremes(items: &[String], separator: &str) -> String {
         [first, .., last] => format!("{first} {separator} {last}"),
         _ => items.concat(),
     }
+}
+
+/// Sums a part and its whole over all rows, as `3 of 50`. Returns an empty string if the part is zero.
+pub(super) fn total_share(rows: &[SummaryRow], counts: fn(&SummaryRow) -> (u64, u64)) -> String {
+    let part: u64 = rows.iter().map(|row| counts(row).0).sum();
+    let whole: u64 = rows.iter().map(|row| counts(row).1).sum();
+    if part == 0 { String::new() } else { format!("{} of {}", grouped(part), grouped(whole)) }
 }

@@ -3,6 +3,7 @@
 //! Every condition is decided here from typed results, so that a template only chooses its wording. Numbers and lists
 //! are already formatted, and a list with no items is an empty string.
 
+mod availability;
 mod checks;
 mod consistency;
 mod deployment;
@@ -10,6 +11,7 @@ mod durability;
 mod integration;
 mod latency;
 mod lists;
+mod matches;
 mod reads;
 mod setup;
 mod user_text;
@@ -21,8 +23,8 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_metrics::ClientReads;
 use serde::Serialize;
 
-use crate::digest::Digest;
-use crate::model::Report;
+use crate::first_round::FirstRound;
+use crate::model::{Report, RunDetails};
 use crate::summary::SummaryRow;
 use crate::topics::TOPICS;
 use crate::verdicts::limits_sentence;
@@ -33,7 +35,7 @@ pub(crate) struct Facts<'a> {
     rows: &'a [SummaryRow],
     setup: setup::Setup,
     latency: Option<latency::Latency>,
-    availability: latency::Availability,
+    availability: availability::Availability,
     consistency: consistency::Consistency,
     durability: durability::Durability,
     reads: Option<reads::Reads>,
@@ -53,26 +55,27 @@ impl<'a> Facts<'a> {
     pub(crate) fn new(
         report: &Report,
         rows: &'a [SummaryRow],
+        details: &[RunDetails],
         reads: &[&ClientReads],
-        digest: &'a Digest,
+        first_round: &'a FirstRound,
     ) -> Option<Self> {
         Some(Self {
             rows,
             setup: setup::Setup::new(report, report.runs.first()?),
             latency: latency::Latency::new(report, rows),
-            availability: latency::Availability::new(report.runs.first()?, rows),
+            availability: availability::Availability::new(report.runs.first()?, rows),
             consistency: consistency::Consistency::new(report, rows),
             durability: durability::Durability::new(rows),
             reads: reads::Reads::new(report, reads),
             checks: checks::Checks::new(report),
-            deployment: deployment::Deployment::new(report, &report.runs.first()?.manifest),
+            deployment: deployment::Deployment::new(report, &report.runs.first()?.manifest, details.first()?),
             tests: integration::Tests::new(report),
             recommendation: limits_sentence(&report.limits),
             details: TOPICS
                 .iter()
                 .map(|topic| (topic.id, topic.main_results(report).unwrap_or_default()))
                 .collect_btree(),
-            method: &digest.method,
+            method: &first_round.method,
         })
     }
 }

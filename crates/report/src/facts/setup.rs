@@ -1,6 +1,6 @@
 //! Template variables that describe the system, the network and the workload.
 
-use labctl_core::config::Pacing;
+use labctl_core::config::{KeyOrder, Pacing, Workload};
 use labctl_core::model::store::StoreModel;
 use labctl_core::model::{Capabilities, LinkOrder, ReplicationOrder, SystemName, as_uniform_ms};
 use serde::Serialize;
@@ -28,12 +28,17 @@ pub(super) struct Setup {
     rounds: usize,
     writes: String,
     keys: String,
+    /// The number of writes after which a key is written again. `None` unless keys repeat in rotation.
+    rotation: Option<String>,
     concurrency: u32,
     pacing: Pacing,
     /// The arrival process of an open-loop workload.
     arrivals: String,
     /// The injected delay, if any.
     delay: Option<String>,
+    /// Whether the delay varies, and whether the network-wide delay has a uniform distribution.
+    delay_is_random: bool,
+    delay_is_uniform: bool,
     /// Whether a user's node injects the delay itself, so that labctl knows only the setting.
     injects_own_delays: bool,
     /// The expected latency per acknowledgement, if all messages have independent delays from one uniform distribution
@@ -73,10 +78,14 @@ impl Setup {
             rounds: report.round_count(),
             writes: count(config.workload.writes.get().into(), "write"),
             keys: labels::keys(&config.workload),
+            rotation: rotation(&config.workload),
             concurrency: config.workload.concurrency.get(),
             pacing: config.workload.pacing,
             arrivals: labels::arrivals(&config.workload),
             delay: run.has_delays().then(|| config.network.delays_in_words(config.followers)),
+            delay_is_random: !config.network.has_constant_delays(run.followers()),
+            delay_is_uniform: config.network.has_common_delays(config.followers)
+                && config.network.delay.as_uniform_ms().is_some_and(|(min, max)| min < max),
             injects_own_delays: kind != SystemName::LABNODE && manifest.capabilities().own_delays,
             uniform_step_ms: uniform_step_ms(run).map(compact_ms),
             ordered_links: config.link_order() == LinkOrder::Ordered,
@@ -88,6 +97,12 @@ impl Setup {
             system_notes: method::system(&report.runs).unwrap_or_default(),
         }
     }
+}
+
+fn rotation(workload: &Workload) -> Option<String> {
+    let keys = workload.keys.get();
+    let repeats = workload.key_order == KeyOrder::Rotation && (2..workload.writes.get()).contains(&keys);
+    if repeats { Some(count(keys.into(), "write")) } else { None }
 }
 
 fn uniform_step_ms(run: &RunReport) -> Option<f64> {

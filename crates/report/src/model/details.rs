@@ -3,9 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use labctl_core::collections::CollectBTree as _;
+use labctl_core::data::OneKey;
 use labctl_core::data::{Manifest, ReplicationOutcome, RunData, WriteRow};
 use labctl_core::model::NodeId;
-use labctl_metrics::{CauseCounts, ClientReads, Consistency, Mechanism, RunFigures};
+use labctl_metrics::{ClientReads, Consistency, RunFigures, Spacing, WriteFailures};
+
+use super::listings::Listings;
+use super::traced_write::TracedWrite;
+use crate::number::abbreviate;
 
 /// Size limits of a value table. The node dumps contain the rest.
 const MAX_KEYS: usize = 12;
@@ -14,15 +19,17 @@ const MAX_CHARACTERS: usize = 24;
 
 #[derive(Debug, Default)]
 pub(crate) struct RunDetails {
-    /// The causes of the divergent values. All counts are zero if replication did not finish.
-    pub(crate) causes: CauseCounts,
+    pub(crate) failures: WriteFailures,
+    pub(crate) spacing: Spacing,
     /// The number of traced replication messages, and of those that timed out.
     pub(crate) messages: u64,
     pub(crate) timed_out_messages: u64,
     /// Writes that started while an earlier write to their key was in flight. Counted only if such writes wait for a lock.
     pub(crate) blocked_writes: u64,
     pub(crate) values: FinalValues,
-    pub(crate) mechanism: Option<Mechanism>,
+    pub(crate) first_writes: Vec<TracedWrite>,
+    pub(crate) listings: Listings,
+    pub(crate) one_key: Option<OneKey>,
     pub(crate) reads: Vec<ClientReads>,
 }
 
@@ -48,12 +55,15 @@ impl RunDetails {
         let settled = &figures.consistency.settled;
         let timed_out = run.replication.iter().filter(|row| row.outcome == ReplicationOutcome::Timeout);
         Self {
-            causes: CauseCounts::of(settled.differing().filter(|_| figures.summary.diverged.is_some())),
+            failures: WriteFailures::of(run),
+            spacing: Spacing::of(run),
             messages: run.replication.len() as u64,
             timed_out_messages: timed_out.count() as u64,
             blocked_writes: if has_row_locks(&run.manifest) { overlapping_writes(&run.writes) } else { 0 },
             values: FinalValues::new(run, settled),
-            mechanism: figures.mechanism,
+            first_writes: TracedWrite::first_of(run),
+            listings: Listings::of(run),
+            one_key: None,
             reads: ClientReads::from_run(run),
         }
     }
@@ -93,10 +103,10 @@ impl FinalValues {
         let dumps = || run.settled.iter().take(MAX_NODES);
         let row = |key: &str| {
             let values = dumps().map(|(node, dump)| FinalValue {
-                value: dump.store.get(key).map(|value| abbreviate(value)),
+                value: dump.store.get(key).map(|value| abbreviate(value, MAX_CHARACTERS)),
                 is_divergent: divergent.contains(&(*node, key)),
             });
-            (abbreviate(key), values.collect())
+            (abbreviate(key, MAX_CHARACTERS), values.collect())
         };
         Self {
             nodes: dumps().map(|(node, _)| *node).collect(),
@@ -110,11 +120,4 @@ impl FinalValues {
 fn first_distinct<'a>(keys: impl Iterator<Item = &'a str>, limit: usize) -> Vec<&'a str> {
     let mut seen = BTreeSet::new();
     keys.filter(|key| seen.insert(*key)).take(limit).collect()
-}
-
-fn abbreviate(text: &str) -> String {
-    match text.char_indices().nth(MAX_CHARACTERS) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
-    }
 }

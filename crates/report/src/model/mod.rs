@@ -3,22 +3,26 @@
 use serde::Serialize;
 
 use labctl_core::config::{ExperimentName, Pacing};
+use labctl_core::data::OneKey;
 use labctl_core::data::RunData;
 use labctl_core::model::{LinkOrder, ReplicationOrder, SystemName, as_uniform_ms};
 use labctl_metrics::{
-    AllRounds, Cause, Claim, CostPerAck, Diagnosis, ExperimentFigures, JudgedQuorums, LatencyChange, Mechanism, Need,
-    Paired, PooledLatency, RunFigures, SideBySide, SteadyLoad, Verdict, diagnose,
+    AllRounds, Claim, Convergence, CostPerAck, Diagnosis, Expected, ExperimentFigures, JudgedQuorums, LatencyTrend,
+    Mechanism, Need, Paired, PooledLatency, RunFigures, SideBySide, SteadyLoad, Verdict, diagnose,
 };
 
 mod details;
 mod excerpts;
+mod listings;
 mod ordering;
 mod run;
+mod traced_write;
 
 pub(crate) use details::{FinalValues, RunDetails};
 pub use excerpts::{ConsistencyReport, DistributionCurves, DistributionPoint, MomentReport, PlottedWrite, WriteSeries};
 pub(crate) use ordering::FollowerOrder;
 pub use run::{AnalysedRun, FaultReport, OverheadReport, RunReport};
+pub(crate) use traced_write::TracedWrite;
 
 /// The input runs of a report.
 #[derive(Debug, Default)]
@@ -82,9 +86,18 @@ pub struct Report {
     /// The latency over all rounds, at each W that has one.
     #[serde(skip)]
     pub(crate) latencies: Vec<PooledLatency>,
-    /// The change in mean latency from the lowest to the highest W that can be compared.
+    /// The finding on latency. `None` unless two quorums can be compared.
     #[serde(skip)]
-    pub(crate) latency_change: Option<LatencyChange>,
+    pub(crate) latency_trend: Option<LatencyTrend>,
+    /// The finding on convergence over all rounds, with one entry for each of `runs`.
+    #[serde(skip)]
+    pub(crate) convergence: Vec<Convergence>,
+    /// The simulated mean number of divergent values at each W if the followers compared versions.
+    #[serde(skip)]
+    pub(crate) with_version_checks: Vec<(u32, f64)>,
+    /// Whether a user's node converged after concurrent writes to one key.
+    #[serde(skip)]
+    pub(crate) one_key: Option<OneKey>,
 }
 
 /// An experiment in the comparison table.
@@ -170,13 +183,18 @@ impl Report {
             SideBySide::of(&systems, &first.chain(later).collect::<Vec<_>>())
         };
         let beside = if other_figures.is_empty() { None } else { Some(&figures) };
+        let convergence = all_rounds.convergence();
+        let has_reordering = runs.len() > 1 && convergence.iter().any(|finding| finding.causes.reordered > 0);
         let report = Self {
             paired: figures.steps().cloned().collect(),
             diagnoses: diagnoses(&figures, &runs),
             experiments: beside.into_iter().chain(&other_figures).map(ComparedExperiment::from_figures).collect(),
-            steady: steady(&figures, &runs, &rounds),
+            steady: if has_reordering { steady(&figures, &runs, &rounds) } else { None },
+            with_version_checks: if has_reordering { with_version_checks(&runs) } else { Vec::new() },
+            one_key: details.iter().find_map(|run| run.one_key),
+            convergence,
             latencies: all_rounds.latencies().to_vec(),
-            latency_change: all_rounds.latency_change(),
+            latency_trend: all_rounds.latency_trend(),
             claims: all_rounds.claims(&others),
             experiment: figures.name.clone(),
             rounds,
@@ -189,10 +207,9 @@ impl Report {
         Some((report.with_guarantee(None), details))
     }
 
-    /// Returns whether an older write was observed to overwrite a newer one in a final value.
+    /// Returns whether an older write was observed to overwrite a newer one, in a final value or in the `one-key` test.
     pub(crate) fn has_observed_reordering(&self) -> bool {
-        let mut divergent = self.all_rounds().flat_map(|run| &run.consistency.settled.differing);
-        divergent.any(|cell| matches!(cell.cause, Some(Cause::Overtaken { .. })))
+        self.one_key == Some(OneKey::Diverged) || self.convergence.iter().any(|finding| finding.causes.reordered > 0)
     }
 
     /// Returns the order in which the followers apply writes.
@@ -245,12 +262,25 @@ fn diagnoses(figures: &ExperimentFigures, runs: &[RunReport]) -> Vec<Diagnosis> 
     diagnose(&figures.config, &runs.iter().map(|run| run.evidence).collect::<Vec<_>>())
 }
 
-/// Simulates labnode at the mean write rate of the lowest W, if any write arrived out of order.
+/// Simulates labnode at the mean write rate of the lowest W.
 fn steady(figures: &ExperimentFigures, runs: &[RunReport], rounds: &[RunReport]) -> Option<SteadyLoad> {
-    let has_reordering = runs.iter().any(|run| run.overtaking.is_some()) && runs.len() > 1;
-    let first = runs.first().filter(|first| has_reordering && first.expected.is_some())?;
+    let first = runs.first().filter(|first| first.expected.is_some())?;
     let lowest: Vec<&RunReport> = runs.iter().chain(rounds).filter(|run| run.quorum == first.quorum).collect();
     SteadyLoad::of(&figures.config, mean_write_rate(&lowest)?)
+}
+
+/// Simulates labnode with version checks at each W that the model applies to.
+fn with_version_checks(runs: &[RunReport]) -> Vec<(u32, f64)> {
+    let mut means = Vec::new();
+    for run in runs {
+        let Some(expected) = &run.expected else { continue };
+        let mut config = run.manifest.config.clone();
+        config.network.order = ReplicationOrder::Version;
+        // A mean needs fewer trials than the probability that `expected` estimates.
+        let simulated = Expected::simulate(&config, run.manifest.quorum, expected.trials / 10);
+        means.push((run.quorum, simulated.diverged.mean));
+    }
+    means
 }
 
 /// Returns the acknowledged writes per second, averaged over the rounds of one W.

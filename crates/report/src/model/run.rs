@@ -4,10 +4,11 @@ use serde::Serialize;
 
 use super::details::RunDetails;
 use super::excerpts::{ConsistencyReport, DistributionCurves, PlottedWrite, WriteSeries, downsample};
+use labctl_core::data::OneKey;
 use labctl_core::data::{Contradiction, Manifest, RunData};
 use labctl_metrics::{
     ArrivalFigures, Durability, Expected, FailoverFigures, FaultFigures, Lag, Latency, LatencySamples, LeaderEvidence,
-    Load, Need, NothingWritten, Overhead, Overtaking, PollingResults, ReplicationHistory, RunFigures, Sample,
+    Load, Need, NothingWritten, OpenLoop, Overhead, Overtaking, PollingResults, ReplicationHistory, RunFigures, Sample,
     Staleness, Summary, Survival, Withheld, WriteTimeline, keeps_order, ok_latencies, write_lives, write_overheads,
 };
 
@@ -210,6 +211,11 @@ impl RunReport {
         self.load.and_then(|load| load.driver?.is_machine_saturated) == Some(true)
     }
 
+    /// Returns the statistics of an open-loop workload that fell behind its schedule.
+    pub(crate) fn late_writes(&self) -> Option<OpenLoop> {
+        self.load?.open_loop.filter(|stats| stats.is_late)
+    }
+
     /// Returns whether the leader was killed or stopped.
     pub(crate) fn leader_failed(&self) -> bool {
         let mut periods = self.faults.iter().flat_map(|faults| &faults.figures.spells);
@@ -262,6 +268,12 @@ impl AnalysedRun {
             details,
             latencies: LatencySamples::of(run),
         }
+    }
+
+    /// Adds the result of the experiment's `one-key` test, which is not stored with the run.
+    #[doc(hidden)]
+    pub const fn set_one_key(&mut self, result: Option<OneKey>) {
+        self.details.one_key = result;
     }
 
     /// Analyses another experiment's run in just enough detail to compare it with this run.

@@ -8,6 +8,7 @@ use crate::metrics::{LOST, LOST_RANDOM, Metric};
 use crate::model::{Report, RunReport};
 
 /// Acknowledged writes that were lost, or that a leader failure would have lost.
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct LostWrites {
     /// A total over all rounds if measured, and a mean per leader failure if estimated.
@@ -18,6 +19,7 @@ pub struct LostWrites {
 }
 
 /// The nodes that must lack a write for it to count as lost.
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LossScope {

@@ -5,6 +5,7 @@
 mod csv;
 mod limits;
 mod loss;
+mod match_cause;
 mod reads;
 mod row;
 mod sourced;
@@ -14,6 +15,7 @@ mod terminal;
 pub(crate) use csv::answer_csv;
 pub(crate) use limits::check_limits;
 pub use loss::{LossScope, LostWrites};
+pub(crate) use match_cause::MatchCause;
 pub(crate) use reads::{GUARANTEE_HEADINGS, observation, read_table, terminal_reads};
 pub(crate) use row::summarize;
 pub use row::{Divergence, LatencySummary, SummaryRow};

@@ -8,9 +8,9 @@ use crate::number::{grouped, maybe, ms};
 const LEGEND: &str = "Counts are violating reads / reads that could have shown a violation.\n\
     * marks a documented guarantee. Finding no violation does not prove that a guarantee holds.";
 
-/// The column heading for each of [`Guarantee::ALL`].
+/// The column heading for each of [`Guarantee::ALL`]. A column of counts is named after the violation that it counts.
 pub(crate) const GUARANTEE_HEADINGS: [&str; 4] =
-    ["Linearizable", "No stale reads", "Read-your-writes", "Monotonic reads"];
+    ["Linearizable", "Stale reads", "Missed own writes", "Non-monotonic reads"];
 
 /// Builds a header and rows that start with W, R and, if there are several, the round.
 pub(crate) fn read_table(

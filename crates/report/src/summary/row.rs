@@ -4,15 +4,20 @@ use std::collections::BTreeSet;
 
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::store::Rules;
-use labctl_metrics::{Bounds, CauseCounts, FailoverFigures, Mechanism, Need, PooledLatency, Verdict, quantile_ranks};
+use labctl_metrics::{
+    Bounds, CauseCounts, Convergence, FailoverFigures, Mechanism, Need, PooledLatency, Spacing, WriteFailures,
+    quantile_ranks,
+};
 use serde::Serialize;
 
 use super::loss::{LostWrites, lost_with_random_successor, lost_writes, sum};
+use super::match_cause::MatchCause;
 use super::sourced::Sourced;
 use crate::metrics::without;
 use crate::model::{Report, RunDetails, RunReport, mean_write_rate};
 
 /// The results of one write quorum over all rounds.
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct SummaryRow {
@@ -50,9 +55,17 @@ pub struct SummaryRow {
     pub has_durability_guarantee: bool,
     /// The probability that a read from a random follower is stale at the moment a write is acknowledged.
     pub stale_reads: Sourced<Bounds<f64>>,
+    /// The finding on convergence, from which `divergence`, `causes` and `convergence` are taken.
+    pub(crate) consistency: Convergence,
+    /// Why the followers matched. `None` if they did not.
+    pub(crate) match_cause: Option<MatchCause>,
+    pub(crate) spacing: Spacing,
+    /// The finding on failed writes.
+    pub(crate) failures: WriteFailures,
 }
 
 /// The latency of acknowledged writes.
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct LatencySummary {
     pub mean_ms: f64,
@@ -65,6 +78,7 @@ pub struct LatencySummary {
 }
 
 /// Follower values that differ from the leader's after replication has finished.
+#[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema), schemars(rename = "DivergentValues"))]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Divergence {
     pub divergent: u64,
@@ -93,36 +107,41 @@ impl SummaryRow {
 
 /// Returns one row per W. `details` has one entry per run, in the order of [`Report::all_rounds`].
 pub(crate) fn summarize(report: &Report, details: &[RunDetails]) -> Vec<SummaryRow> {
-    let row = |first: &RunReport| {
-        let (rounds, details): (Vec<_>, Vec<_>) =
-            report.all_rounds().zip(details).filter(|(run, _)| run.quorum == first.quorum).unzip();
-        let is_consistent = rounds.iter().all(|run| run.consistency.verdict == Verdict::Consistent);
-        let mechanism = details.first().and_then(|run| run.mechanism);
-        let lost_writes = lost_writes(report, &rounds);
-        SummaryRow {
-            quorum: first.quorum,
-            rounds: rounds.len(),
-            writes: rounds.iter().map(|run| run.course.writes).sum(),
-            failed_writes: rounds.iter().map(|run| run.latency.failed + run.latency.unknown).sum(),
-            latency: latency(report.latency_at(first.quorum), &rounds),
-            writes_per_s: mean_write_rate(&rounds),
-            divergence: divergence(&rounds),
-            causes: details.iter().map(|run| run.causes).sum(),
-            behind_at_last_ack: rounds.iter().map(|run| run.summary.behind_at_last_ack).sum(),
-            messages: details.iter().map(|run| run.messages).sum(),
-            timed_out_messages: details.iter().map(|run| run.timed_out_messages).sum(),
-            blocked_writes: details.iter().map(|run| run.blocked_writes).sum(),
-            convergence: mechanism.filter(|_| is_consistent && details.iter().all(|run| run.mechanism == mechanism)),
-            failures_tolerated: failures_tolerated(first, &rounds),
-            leader_failed: rounds.iter().any(|run| run.leader_failed()),
-            lost_with_random_successor: lost_with_random_successor(&rounds, &lost_writes),
-            lost_writes,
-            has_durability_guarantee: report.none_lost_from(first).is_some_and(|minimum| first.quorum >= minimum)
-                || first.failover.as_ref().is_some_and(FailoverFigures::promises_none_lost),
-            stale_reads: stale_reads(&rounds),
-        }
-    };
-    report.runs.iter().map(row).collect()
+    report.runs.iter().zip(&report.convergence).map(|(first, finding)| row(report, details, first, finding)).collect()
+}
+
+fn row(report: &Report, details: &[RunDetails], first: &RunReport, finding: &Convergence) -> SummaryRow {
+    let (rounds, details): (Vec<_>, Vec<_>) =
+        report.all_rounds().zip(details).filter(|(run, _)| run.quorum == first.quorum).unzip();
+    let failures = WriteFailures::total(details.iter().map(|run| &run.failures));
+    let spacing = Spacing::total(details.iter().map(|run| run.spacing));
+    let lost_writes = lost_writes(report, &rounds);
+    SummaryRow {
+        quorum: first.quorum,
+        rounds: rounds.len(),
+        writes: rounds.iter().map(|run| run.course.writes).sum(),
+        failed_writes: failures.count(),
+        latency: latency(report.latency_at(first.quorum), &rounds),
+        writes_per_s: mean_write_rate(&rounds),
+        divergence: divergence(finding),
+        causes: if finding.missing.is_none() { finding.causes } else { CauseCounts::default() },
+        behind_at_last_ack: finding.behind_at_last_ack,
+        messages: details.iter().map(|run| run.messages).sum(),
+        timed_out_messages: details.iter().map(|run| run.timed_out_messages).sum(),
+        blocked_writes: details.iter().map(|run| run.blocked_writes).sum(),
+        convergence: finding.guarantee(),
+        failures_tolerated: failures_tolerated(first, &rounds),
+        leader_failed: rounds.iter().any(|run| run.leader_failed()),
+        lost_with_random_successor: lost_with_random_successor(&rounds, &lost_writes),
+        lost_writes,
+        has_durability_guarantee: report.none_lost_from(first).is_some_and(|minimum| first.quorum >= minimum)
+            || first.failover.as_ref().is_some_and(FailoverFigures::promises_none_lost),
+        stale_reads: stale_reads(&rounds),
+        consistency: finding.clone(),
+        match_cause: MatchCause::of(report, first, finding, spacing),
+        spacing,
+        failures,
+    }
 }
 
 fn latency(pooled: Option<&PooledLatency>, rounds: &[&RunReport]) -> Sourced<LatencySummary> {
@@ -141,22 +160,11 @@ fn latency(pooled: Option<&PooledLatency>, rounds: &[&RunReport]) -> Sourced<Lat
     }
 }
 
-fn divergence(rounds: &[&RunReport]) -> Sourced<Divergence> {
-    let conclusive = || rounds.iter().filter(|run| run.summary.diverged.is_some());
-    let divergent = conclusive().filter_map(|run| run.summary.diverged).sum();
-    let compared = conclusive().map(|run| run.consistency.settled.total.pairs()).sum();
-    // A count of zero proves nothing unless every node was compared in every round.
-    let Some(run) = rounds.iter().find(|run| divergent == 0 && run.consistency.verdict == Verdict::Unknown) else {
-        return Sourced::Measured(Divergence { divergent, compared });
-    };
-    let reason = if run.consistency.settled.absent.iter().any(|node| node.is_leader()) {
-        "the leader's final values could not be read"
-    } else if !run.manifest.settled {
-        "replication had not finished at the deadline"
-    } else {
-        "not every follower could be compared with the leader"
-    };
-    Sourced::Unavailable(reason.to_owned())
+fn divergence(finding: &Convergence) -> Sourced<Divergence> {
+    match finding.missing {
+        Some(missing) => Sourced::Unavailable(missing.reason().to_owned()),
+        None => Sourced::Measured(Divergence { divergent: finding.divergent, compared: finding.compared }),
+    }
 }
 
 fn failures_tolerated(first: &RunReport, rounds: &[&RunReport]) -> Sourced<u32> {

@@ -1,5 +1,6 @@
 //! Formats the summary as the table that the terminal and both reports share.
 
+use labctl_core::model::NodeId;
 use labctl_metrics::Exclusion;
 
 use super::loss::{LossScope, LostWrites};
@@ -33,7 +34,7 @@ impl SummaryTable {
         }
         table.explain_gaps("Latency", summary, |row| row.latency.reason());
         table.column("Failed\nwrites", summary, |row| grouped(row.failed_writes));
-        table.add_divergence(summary);
+        table.add_divergence(report, summary);
         table.column("Follower failures\ntolerated", summary, |row| {
             maybe(row.failures_tolerated.value(), u32::to_string)
         });
@@ -63,7 +64,7 @@ impl SummaryTable {
         }
     }
 
-    fn add_divergence(&mut self, summary: &[SummaryRow]) {
+    fn add_divergence(&mut self, report: &Report, summary: &[SummaryRow]) {
         self.column("Divergent\nvalues", summary, |row| {
             maybe(row.divergence.value(), |values| {
                 format!("{}/{}", grouped(values.divergent), grouped(values.compared))
@@ -73,6 +74,10 @@ impl SummaryTable {
             let note =
                 "Divergent values: follower values that differ from the leader's after replication has finished.";
             self.notes.push(note.to_owned());
+        }
+        let counted = summary.iter().filter(|row| row.divergence.value().is_some());
+        for (absence, quorums) in group_quorums(counted.filter_map(|row| Some((row.quorum, absence(report, row)?)))) {
+            self.notes.push(format!("At W = {}, {absence}, so only the other followers are counted.", listed(quorums)));
         }
         self.explain_gaps("Divergence", summary, |row| row.divergence.reason());
     }
@@ -102,6 +107,21 @@ impl SummaryTable {
         self.notes.push(note.to_owned());
         self.explain_gaps("Staleness", summary, |row| row.stale_reads.reason());
     }
+}
+
+/// Names the followers that a row's comparison lacks, as in `f3 was down`.
+fn absence(report: &Report, row: &SummaryRow) -> Option<String> {
+    let absent = &row.consistency.absent;
+    let rounds = report.all_rounds().filter(|run| run.quorum == row.quorum);
+    let faults = rounds.flat_map(|run| &run.faults).flat_map(|faults| &faults.figures.spells);
+    let ended: Vec<NodeId> = faults.filter(|fault| fault.kind.ends_the_node()).map(|fault| fault.node).collect();
+    let state = match absent.len() {
+        0 => return None,
+        _ if absent.iter().any(|node| !ended.contains(node)) => "could not be read",
+        1 => "was down",
+        _ => "were down",
+    };
+    Some(format!("{} {state}", listed(absent)))
 }
 
 impl LostWrites {

@@ -74,7 +74,12 @@ fn mechanism_table(experiments: &[ComparedExperiment]) -> Option<Table> {
 /// Returns whether the hypothesis held in all of these runs. A run alone cannot demonstrate a guarantee.
 fn was_observed(evidence: &Evidence) -> bool {
     match evidence {
-        Evidence::Steps { steps } => !steps.is_empty() && steps.iter().all(|step| step.rise.value_ms > 0.0),
+        Evidence::Steps { steps } => {
+            let (Some(first), Some(last)) = (steps.first(), steps.last()) else { return false };
+            // Consecutive steps describe a trend, which only its ends decide. Otherwise, they compare the extremes.
+            let is_trend = steps.is_sorted_by(|a, b| a.to == b.from);
+            last.to_mean_ms > first.from_mean_ms && (is_trend || steps.iter().all(|step| step.rise.value_ms >= 0.0))
+        }
         Evidence::Tails { shapes } => {
             matches!(shapes.as_slice(), [low, high] if high.median_to_p95 > low.median_to_p95)
         }

@@ -34,6 +34,9 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     );
     let quorums: Vec<QuorumMaps> = evenly(runs, MAX_QUORUMS).into_iter().map(quorum_maps).collect();
     let headings = ["When the last write was acknowledged", last_heading(is_drained(runs))];
+    if !report.rounds.is_empty() {
+        page.set_caption(format!("First round. {}", page.finding()));
+    }
     let legend = page.picture(&subtitle, |title, subtitle| grid::scene(&quorums, headings, title, subtitle));
     let (id, caption, file) = (legend.id, legend.caption, legend.file);
     let maps = Maps { id, caption, reading: reading(runs), file, letters, quorums };
@@ -101,7 +104,6 @@ fn totals(runs: &[RunReport]) -> Table {
             maybe(run.summary.diverged, grouped),
             maybe(expected, |e| format!("{} ({} to {})", fixed(e.diverged.mean, 1), e.diverged.low, e.diverged.high)),
             maybe(expected, |e| percent(e.chance_of_any)),
-            labels::verdict(run.consistency.verdict).to_owned(),
         ]
     };
     let trials = runs.iter().find_map(|run| run.expected.as_ref()).map(|expected| {
@@ -118,7 +120,6 @@ fn totals(runs: &[RunReport]) -> Table {
     ))
     .numbers(&["W", "values", "behind", "behind, expected"])
     .numbers(&["divergent", "divergent, expected", "runs that diverge, expected"])
-    .text(&["verdict"])
     .rows(runs.iter().map(row))
 }
 

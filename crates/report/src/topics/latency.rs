@@ -28,7 +28,12 @@ fn blocks(report: &Report, page: &mut Page<'_>) -> Blocks {
     let runs = &report.runs;
     let statistics: Vec<Statistics> = runs.iter().map(Statistics::from_latency).collect();
     let mut blocks = vec![figure(report, &statistics, page)?];
-    blocks.extend([table(runs, &statistics), intervals(&statistics, "Write latency")].map(Block::Table));
+    blocks.push(Block::Table(table(runs, &statistics)));
+    if runs.iter().any(RunReport::was_machine_busy) {
+        blocks.push(Block::paragraph("Confidence intervals are omitted, because the machine's CPUs were saturated."));
+        return Ok(blocks);
+    }
+    blocks.push(Block::Table(intervals(&statistics, "Write latency")));
     blocks.extend(Block::details("Paired comparison of quorums", pairs(&report.paired)));
     let withheld = runs.iter().find_map(|run| run.withheld(&[Need::Delays, Need::IndependentWrites]));
     let not_paired =
@@ -69,7 +74,9 @@ fn finding(runs: &[RunReport]) -> String {
 
 fn main_results(report: &Report) -> Option<String> {
     let runs = &report.runs;
-    let cost = report.cost_per_ack.as_ref().map(per_acknowledgement);
+    let has_slope = report.latency_trend.as_ref().is_some_and(|trend| trend.slope_ms().is_some());
+    let is_quotable = has_slope && !runs.iter().any(RunReport::was_machine_busy);
+    let cost = if is_quotable { report.cost_per_ack.as_ref().map(per_acknowledgement) } else { None };
     let bias_note = quorums_where(runs, is_biased);
     let bias_note = (!bias_note.is_empty())
         .then(|| format!("At {bias_note} the latency covers only the writes that succeeded despite the faults."));

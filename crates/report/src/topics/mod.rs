@@ -9,6 +9,7 @@ mod durability;
 mod faults;
 mod lag;
 mod latency;
+mod one_write;
 mod overhead;
 mod overtaking;
 mod overview;
@@ -30,6 +31,8 @@ pub(super) const TOPICS: &[Topic] = &[
     overview::SUMMARY,
     latency::TOPIC,
     overview::TOPOLOGY,
+    overview::COMPOSE,
+    overview::REQUEST,
     overview::VALUES,
     faults::TOPIC,
     survival::FAILOVER,
@@ -40,6 +43,7 @@ pub(super) const TOPICS: &[Topic] = &[
     checks::CLAIMS,
     checks::MECHANISMS,
     diagnosis::TOPIC,
+    one_write::TOPIC,
     writes::DISTRIBUTION,
     writes::LATENCY_OVER_TIME,
     writes::TIMELINES,

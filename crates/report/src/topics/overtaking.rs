@@ -1,15 +1,14 @@
-//! An example of two writes that arrived out of order, and the effect of the write rate on divergence.
+//! An example of two writes that arrived out of order, and the plot of divergence against W.
 
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured, PHONE, WIDE};
 use crate::charts::copies::{Crossing, CrossingCopy};
 use crate::document::Table;
 use crate::figures::with_phone_version;
-use crate::metrics::DIVERGENT;
-use crate::model::{Report, RunReport};
+use crate::model::Report;
 use crate::number::{fixed, grouped, maybe, ms};
 use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
-use labctl_metrics::{Need, Overtaking, RacingCopy, SteadyLoad};
+use labctl_metrics::{ConvergenceState, Need, Overtaking, RacingCopy, SteadyLoad};
 
 pub(super) const REORDERING: Topic = Topic {
     file: Some("overtaking.png"),
@@ -23,17 +22,13 @@ pub(super) const REORDERING: Topic = Topic {
 
 pub(super) const CONSTANT_RATE: Topic = Topic {
     file: Some("constant_rate.png"),
-    finding: Finding::IfAny(|report| {
-        let SteadyLoad { rate_per_s, wrong } = report.steady?;
-        let (rate, wrong) = (grouped(rate_per_s.into()), fixed(wrong, 0));
-        Some(format!("At a constant {rate} writes/s, about {wrong} values would diverge at every W"))
-    }),
-    ..Topic::new("constant-rate", "Divergence at a constant write rate", Chapter::Consistency, constant_rate)
+    finding: Finding::IfAny(divergence_caption),
+    ..Topic::new("constant-rate", "Divergence against W", Chapter::Consistency, divergence)
 };
 
-/// Returns the example from the lowest W that has one.
+/// Returns the example from the earliest round and the lowest W that has one.
 fn example(report: &Report) -> Option<(u32, &Overtaking)> {
-    report.runs.iter().find_map(|run| Some((run.quorum, run.overtaking.as_ref()?)))
+    report.all_rounds().find_map(|run| Some((run.quorum, run.overtaking.as_ref()?)))
 }
 
 fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
@@ -57,23 +52,73 @@ fn overtaking(report: &Report, page: &mut Page<'_>) -> Blocks {
     Ok(vec![with_phone_version(figure, &crossing.scene(PHONE, None))?])
 }
 
-fn constant_rate(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let Some(SteadyLoad { wrong, .. }) = report.steady else { return Ok(Vec::new()) };
-    let measured =
-        |run: &RunReport| Some(Measured { quorum: run.quorum, value: DIVERGENT.measure(run).value?, interval: None });
-    let line =
-        |name: &str, hue, measured, predicted| Line { name: name.to_owned(), hue: Some(hue), measured, predicted };
-    let series = vec![
-        line("measured", Hue::Blue, report.runs.iter().filter_map(measured).collect(), Vec::new()),
-        line("constant rate", Hue::Vermillion, Vec::new(), report.runs.iter().map(|run| (run.quorum, wrong)).collect()),
-    ];
-    let chart = Chart::new("Divergent values", "", series);
-    let reading = "In a closed-loop workload, a larger W lowers the write rate, so fewer writes overlap. At a \
-        constant write rate, W has no effect on divergence, as the dashed line shows (the mean of 200 simulated \
-        runs). The experiment `constant-rate` demonstrates this.";
-    let subtitle = "Solid: measured with this workload. Dashed: the same writes simulated at a constant rate.";
-    let row = |run: &RunReport| vec![run.quorum.to_string(), maybe(run.summary.diverged, grouped), fixed(wrong, 1)];
-    let table =
-        Table::new("Divergent values.").numbers(&["W", "measured", "constant rate"]).rows(report.runs.iter().map(row));
-    Ok(vec![page.figure(reading, subtitle, table, |title| chart.scene(title))?])
+/// Returns `None` unless followers diverged and there are at least two points to plot.
+fn divergence_caption(report: &Report) -> Option<String> {
+    let has_diverged = report.convergence.iter().any(|finding| finding.state == ConvergenceState::Diverged);
+    if !has_diverged || measured(report).len() < 2 {
+        return None;
+    }
+    let Some(SteadyLoad { rate_per_s, wrong }) = report.steady else {
+        return Some("Divergent values at each W".to_owned());
+    };
+    let rate = grouped(rate_per_s.into());
+    Some(format!("At a constant {rate} writes/s, about {} values would diverge at every W", fixed(wrong, 0)))
+}
+
+/// The mean number of divergent values per run, at each W that could be compared.
+fn measured(report: &Report) -> Vec<Measured> {
+    let mut points = Vec::new();
+    for finding in report.convergence.iter().filter(|finding| finding.missing.is_none()) {
+        let rounds = report.all_rounds().filter(|run| run.quorum == finding.quorum && run.summary.diverged.is_some());
+        let value = finding.divergent as f64 / rounds.count() as f64;
+        points.push(Measured { quorum: finding.quorum, value, interval: None });
+    }
+    points
+}
+
+fn simulated(name: &str, hue: Hue, predicted: Vec<(u32, f64)>) -> Line {
+    Line { name: name.to_owned(), hue: Some(hue), measured: Vec::new(), predicted }
+}
+
+fn divergence(report: &Report, page: &mut Page<'_>) -> Blocks {
+    let mut reading = "The solid line is measured.".to_owned();
+    let mut series = vec![Line {
+        name: "measured".to_owned(),
+        hue: Some(Hue::Blue),
+        measured: measured(report),
+        predicted: Vec::new(),
+    }];
+    let mut changes = Vec::new();
+    if let Some(steady) = report.steady {
+        let points = report.runs.iter().map(|run| (run.quorum, steady.wrong)).collect();
+        series.push(simulated("constant rate", Hue::Vermillion, points));
+        changes.push("at a constant write rate");
+    }
+    if !report.with_version_checks.is_empty() {
+        series.push(simulated("version checks", Hue::Green, report.with_version_checks.clone()));
+        changes.push("with version checks");
+    }
+    if !changes.is_empty() {
+        reading += &format!(" Dashed lines are simulated: the mean of the same workload {}.", changes.join(", and "));
+    }
+    let table = divergence_table(&series);
+    let chart = Chart::new("Divergent values per run", "", series);
+    let figure = page.figure(&reading, &reading, table, |title| chart.low_scene(WIDE, title))?;
+    Ok(vec![with_phone_version(figure, &chart.low_scene(PHONE, None))?])
+}
+
+/// Tabulates the measured line, which comes first, beside the simulated lines.
+fn divergence_table(series: &[Line]) -> Table {
+    let mut headings = vec!["W".to_owned(), series[0].name.clone()];
+    headings.extend(series[1..].iter().map(|line| format!("{} (simulated)", line.name)));
+    let mut rows = Vec::new();
+    for point in &series[0].measured {
+        let mut row = vec![point.quorum.to_string(), fixed(point.value, 1)];
+        for line in &series[1..] {
+            let simulated = line.predicted.iter().find(|(quorum, _)| *quorum == point.quorum);
+            row.push(maybe(simulated, |(_, mean)| fixed(*mean, 1)));
+        }
+        rows.push(row);
+    }
+    Table::new("Divergent values per run.").numbers(&headings).rows(rows)
 }

@@ -1,4 +1,4 @@
-//! The summary table, the topology diagram and the tables of final values.
+//! The summary table, the topology diagram, the listings and the tables of final values.
 
 use std::path::Path;
 
@@ -25,7 +25,19 @@ pub(super) const SUMMARY: Topic =
 pub(super) const TOPOLOGY: Topic =
     Topic { file: Some("topology.png"), ..Topic::new("topology", "Topology", Chapter::Overview, topology) };
 
+pub(super) const COMPOSE: Topic = Topic::new("compose", "Compose file", Chapter::Overview, |_, page| {
+    Ok(listing("yaml", page.inputs.details.first().and_then(|run| run.listings.compose.clone())))
+});
+
+pub(super) const REQUEST: Topic = Topic::new("request", "Example request", Chapter::Overview, |_, page| {
+    Ok(listing("text", page.inputs.details.first().and_then(|run| run.listings.request.clone())))
+});
+
 pub(super) const VALUES: Topic = Topic::new("values", "Final values", Chapter::Overview, values);
+
+fn listing(language: &'static str, text: Option<String>) -> Vec<Block> {
+    text.into_iter().map(|text| Block::Code { language, text }).collect()
+}
 
 fn summary(report: &Report, page: &mut Page<'_>) -> Blocks {
     // answer.png is a compact version of the latency plot, for slides and READMEs.
@@ -56,8 +68,13 @@ fn topology(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 fn values(report: &Report, page: &mut Page<'_>) -> Blocks {
-    let runs = report.runs.iter().zip(page.inputs.details);
-    let runs: Vec<_> = runs.filter(|(_, details)| !details.values.rows.is_empty()).collect();
+    let mut runs = Vec::new();
+    for first in &report.runs {
+        let rounds = report.all_rounds().zip(page.inputs.details).filter(|(run, _)| run.quorum == first.quorum);
+        let with_values = rounds.filter(|(_, details)| !details.values.rows.is_empty());
+        // A table without a divergent value must not represent a W at which some round diverged.
+        runs.extend(with_values.min_by_key(|(run, _)| (run.summary.diverged.unwrap_or(0) == 0, run.round)));
+    }
     let data_dir = page.inputs.presentation.data_dir.as_deref();
     let shown = evenly(&runs, MAX_VALUE_TABLES).into_iter();
     let tables: Vec<_> = shown.map(|(run, details)| value_table(run, &details.values, data_dir)).collect();
@@ -67,6 +84,8 @@ fn values(report: &Report, page: &mut Page<'_>) -> Blocks {
 }
 
 fn value_table(run: &RunReport, values: &FinalValues, data_dir: Option<&Path>) -> ValueTable {
+    // Later rounds are saved in another directory.
+    let data_dir = if run.round == 1 { data_dir } else { None };
     let link = |node: &NodeId| Link {
         text: node.to_string(),
         href: data_dir.map(|dir| escape::url(&dir.join(format!("W{}/{node}.json", run.quorum)))),
@@ -87,9 +106,12 @@ fn value_table(run: &RunReport, values: &FinalValues, data_dir: Option<&Path>) -
 
 fn value_caption(run: &RunReport, values: &FinalValues) -> String {
     let settled = &run.consistency.settled;
-    let mut caption = match settled.total.pairs() {
-        0 => format!("W = {}: not compared.", run.quorum),
-        pairs => format!("W = {}: {} of {} divergent.", run.quorum, grouped(settled.total.differing()), grouped(pairs)),
+    let round = if run.round == 1 { String::new() } else { format!(", round {}", run.round) };
+    let mut caption = format!("W = {}{round}: ", run.quorum);
+    caption += &match (settled.total.pairs(), run.summary.diverged) {
+        (0, _) => "not compared.".to_owned(),
+        (pairs, Some(divergent)) => format!("{} of {} divergent.", grouped(divergent), grouped(pairs)),
+        (pairs, None) => format!("{} of {} differ, not final.", grouped(settled.total.differing()), grouped(pairs)),
     };
     if values.rows.len() < values.total_keys {
         caption += &format!(" Excerpt: {} of {} keys.", values.rows.len(), grouped(values.total_keys as u64));

@@ -1,0 +1,209 @@
+//! Whether the followers converged at one quorum, and whether they had to.
+
+use serde::Serialize;
+
+use crate::consistency::{CauseCounts, Mechanism, RunConsistency, Verdict};
+use crate::run_figures::RunFigures;
+use labctl_core::data::{Manifest, RunData};
+use labctl_core::model::NodeId;
+
+/// How the followers that could be read compare with the leader after replication has finished.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum ConvergenceState {
+    /// Every follower matched, and a mechanism allows no other outcome.
+    Guaranteed,
+    /// No value diverged, but nothing is known to guarantee this.
+    Matched,
+    /// No value is known to have diverged, but some round could not be compared.
+    Unknown,
+    /// At least one value diverged.
+    Diverged,
+}
+
+/// Why a run's final values cannot be compared.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum MissingEvidence {
+    Leader,
+    Followers,
+    EndOfReplication,
+    SoundFiles,
+}
+
+impl MissingEvidence {
+    /// Describes the reason in a clause that can follow "because".
+    pub const fn reason(self) -> &'static str {
+        match self {
+            Self::Leader => "the leader's final values could not be read",
+            Self::Followers => "no follower's final values could be read",
+            Self::EndOfReplication => "replication had not finished at the deadline",
+            Self::SoundFiles => "the files of the run contradict each other",
+        }
+    }
+}
+
+/// The finding on convergence at one quorum.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct Convergence {
+    /// W.
+    pub quorum: u32,
+    pub state: ConvergenceState,
+    /// Why the state is unknown.
+    pub missing: Option<MissingEvidence>,
+    /// The follower values that differed from the leader's at the end. They are not final if the state is unknown.
+    pub divergent: u64,
+    /// The follower values that were compared.
+    pub compared: u64,
+    pub causes: CauseCounts,
+    /// The follower values that differed when the last write completed. `None` unless every round has a count.
+    pub behind_at_last_ack: Option<u64>,
+    /// The followers that could not be read in some round. The counts do not include them.
+    pub absent: Vec<NodeId>,
+    /// The mechanism that should guarantee convergence in every round, whatever was measured.
+    pub mechanism: Option<Mechanism>,
+    /// Acknowledged writes that an older write overwrote on a follower, even temporarily. `None` without a trace.
+    pub overwritten: Option<u64>,
+    /// The fraction of simulated runs that diverge. `None` if the model does not apply.
+    pub simulated_probability: Option<f64>,
+    /// The number of simulated runs.
+    pub simulated_runs: Option<u32>,
+}
+
+impl Convergence {
+    /// The finding for one run, without the trace's overwrites or a simulation.
+    pub fn of_run(run: &RunData, consistency: &RunConsistency) -> Self {
+        Self::new(&run.manifest, consistency, run.contradictions.is_empty(), Mechanism::of(run), None)
+    }
+
+    pub(crate) fn of_figures(run: &RunFigures) -> Self {
+        let is_sound = run.summary.diverged.is_some();
+        Self {
+            behind_at_last_ack: run.summary.behind_at_last_ack,
+            simulated_probability: run.expected.as_ref().map(|model| model.chance_of_any),
+            simulated_runs: run.expected.as_ref().map(|model| model.trials),
+            ..Self::new(&run.manifest, &run.consistency, is_sound, run.mechanism, run.replaced)
+        }
+    }
+
+    fn new(
+        manifest: &Manifest,
+        consistency: &RunConsistency,
+        is_sound: bool,
+        mechanism: Option<Mechanism>,
+        overwritten: Option<u64>,
+    ) -> Self {
+        let RunConsistency { quorum, at_last_ack, settled, .. } = consistency;
+        let missing = missing_evidence(manifest, consistency, is_sound);
+        let state = if missing.is_some() {
+            ConvergenceState::Unknown
+        } else if settled.total.differing() > 0 {
+            ConvergenceState::Diverged
+        } else if mechanism.is_some() && settled.absent.is_empty() && overwritten.unwrap_or(0) == 0 {
+            ConvergenceState::Guaranteed
+        } else {
+            ConvergenceState::Matched
+        };
+        Self {
+            quorum: *quorum,
+            state,
+            missing,
+            divergent: settled.total.differing(),
+            compared: settled.total.pairs(),
+            causes: CauseCounts::of(settled.differing()),
+            behind_at_last_ack: if at_last_ack.has_leader() { Some(at_last_ack.total.differing()) } else { None },
+            absent: settled.absent.iter().copied().filter(|node| !node.is_leader()).collect(),
+            mechanism,
+            overwritten,
+            simulated_probability: None,
+            simulated_runs: None,
+        }
+    }
+
+    /// Combines the rounds of one quorum, starting with the first. One divergent round decides the state, whereas a
+    /// match needs every round. Returns `None` if there are no rounds.
+    pub fn of_rounds(rounds: &[Self]) -> Option<Self> {
+        let first = rounds.first()?;
+        let mut state = rounds.iter().map(|round| round.state).max()?;
+        let mechanism =
+            if rounds.iter().all(|round| round.mechanism == first.mechanism) { first.mechanism } else { None };
+        if state == ConvergenceState::Guaranteed && mechanism.is_none() {
+            state = ConvergenceState::Matched;
+        }
+        let mut counted: Vec<&Self> = rounds.iter().collect();
+        if state == ConvergenceState::Diverged {
+            counted.retain(|round| round.missing.is_none());
+        }
+        let mut absent: Vec<NodeId> = counted.iter().flat_map(|round| round.absent.iter().copied()).collect();
+        absent.sort_unstable();
+        absent.dedup();
+        Some(Self {
+            state,
+            missing: counted.iter().find_map(|round| round.missing),
+            divergent: counted.iter().map(|round| round.divergent).sum(),
+            compared: counted.iter().map(|round| round.compared).sum(),
+            causes: counted.iter().map(|round| round.causes).sum(),
+            behind_at_last_ack: counted.iter().map(|round| round.behind_at_last_ack).sum(),
+            absent,
+            mechanism,
+            overwritten: counted.iter().map(|round| round.overwritten).sum(),
+            ..*first
+        })
+    }
+
+    /// Whether every follower that could be read matched the leader.
+    pub const fn has_matched(&self) -> bool {
+        matches!(self.state, ConvergenceState::Guaranteed | ConvergenceState::Matched)
+    }
+
+    /// The verdict on all followers. An absent follower prevents a verdict of consistent.
+    pub fn verdict(&self) -> Verdict {
+        if self.state == ConvergenceState::Diverged {
+            Verdict::Inconsistent
+        } else if self.has_matched() && self.absent.is_empty() {
+            Verdict::Consistent
+        } else {
+            Verdict::Unknown
+        }
+    }
+
+    /// The mechanism that guarantees convergence, provided that the runs agree with it.
+    pub fn guarantee(&self) -> Option<Mechanism> {
+        if self.state == ConvergenceState::Guaranteed { self.mechanism } else { None }
+    }
+
+    /// Whether there is a counterexample to convergence: a divergent value, an overwrite, or a simulated run.
+    pub fn can_diverge(&self) -> bool {
+        match self.state {
+            ConvergenceState::Diverged => true,
+            ConvergenceState::Matched => self.overwritten > Some(0) || self.diverges_in_simulation(),
+            ConvergenceState::Guaranteed | ConvergenceState::Unknown => false,
+        }
+    }
+
+    /// Whether some simulated runs diverge, and no mechanism is known that would have prevented it in these runs.
+    pub fn diverges_in_simulation(&self) -> bool {
+        self.mechanism.is_none() && self.simulated_probability > Some(0.0)
+    }
+}
+
+fn missing_evidence(manifest: &Manifest, consistency: &RunConsistency, is_sound: bool) -> Option<MissingEvidence> {
+    let settled = &consistency.settled;
+    if !settled.has_leader() {
+        Some(MissingEvidence::Leader)
+    } else if !manifest.settled {
+        Some(MissingEvidence::EndOfReplication)
+    } else if !is_sound {
+        Some(MissingEvidence::SoundFiles)
+    } else if settled.followers.iter().all(|follower| follower.counts.is_none()) {
+        Some(MissingEvidence::Followers)
+    } else {
+        None
+    }
+}

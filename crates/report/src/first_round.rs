@@ -1,0 +1,86 @@
+//! The released outputs that describe only the first round: `summary.csv`, and the sentences in `summary.json`.
+//!
+//! Add nothing here. A new result belongs in [`SummaryRow`](crate::SummaryRow), which covers all rounds.
+
+use std::collections::BTreeMap;
+
+use labctl_core::collections::CollectBTree as _;
+
+use super::method::method;
+use super::metric_files::field;
+use super::metrics::{
+    ACKNOWLEDGED, BEHIND, DIVERGENT, FAILED, IN_GAPS, MEAN, MEDIAN, Metric, OVERHEAD_MEDIAN, OVERHEAD_P99, P95, P99,
+    UNANSWERED, WALL,
+};
+use super::model::Report;
+use super::options::Presentation;
+use super::topic::Finding;
+use super::topics::{FORMER_TOPICS, TOPICS};
+use super::warnings::total_failures;
+
+#[derive(Debug)]
+pub(super) struct FirstRound {
+    /// The main results, one item per topic.
+    pub(super) answer: Vec<String>,
+    /// A paragraph on confidence intervals, the workload and clocks.
+    pub(super) method: String,
+    /// Each topic's finding, by topic ID.
+    pub(super) findings: BTreeMap<&'static str, Option<String>>,
+}
+
+impl FirstRound {
+    pub(super) fn new(report: &Report, presentation: &Presentation) -> Self {
+        let with_finding = TOPICS.iter().filter(|topic| !matches!(topic.finding, Finding::None));
+        let findings = with_finding.map(|topic| (topic.id, topic.finding(report)));
+        Self {
+            answer: total_failures(report, presentation)
+                .chain(TOPICS.iter().filter_map(|topic| topic.main_results(report)))
+                .collect(),
+            method: method(&report.runs),
+            findings: findings.chain(FORMER_TOPICS.map(|id| (id, None))).collect_btree(),
+        }
+    }
+}
+
+/// The part of a metric that a column of `summary.csv` contains.
+enum Content {
+    /// The measured value, with the given number of decimals. Five decimals are exact for the mean or a percentile of
+    /// 100 integer microseconds, so recomputing from `writes.csv` gives the same digits.
+    Value(usize),
+    Prediction,
+}
+
+/// The columns of `summary.csv` after `quorum`.
+const SUMMARY: &[(&str, Metric, Content)] = &[
+    ("n", ACKNOWLEDGED, Content::Value(0)),
+    ("failed", FAILED, Content::Value(0)),
+    ("unknown", UNANSWERED, Content::Value(0)),
+    ("mean_ms", MEAN, Content::Value(5)),
+    ("median_ms", MEDIAN, Content::Value(5)),
+    ("p95_ms", P95, Content::Value(5)),
+    ("p99_ms", P99, Content::Value(5)),
+    ("predicted_mean_ms", MEAN, Content::Prediction),
+    ("predicted_median_ms", MEDIAN, Content::Prediction),
+    ("predicted_p95_ms", P95, Content::Prediction),
+    ("predicted_p99_ms", P99, Content::Prediction),
+    ("overhead_p50_ms", OVERHEAD_MEDIAN, Content::Value(5)),
+    ("overhead_p99_ms", OVERHEAD_P99, Content::Value(5)),
+    ("behind_at_last_ack", BEHIND, Content::Value(0)),
+    ("diverged", DIVERGENT, Content::Value(0)),
+    ("wall_s", WALL, Content::Value(3)),
+    ("writes_in_gaps", IN_GAPS, Content::Value(0)),
+];
+
+/// Returns the contents of `summary.csv`. An unavailable value is an empty field.
+pub(super) fn summary_csv(report: &Report) -> String {
+    let names: Vec<&str> = SUMMARY.iter().map(|(name, ..)| *name).collect();
+    let mut csv = format!("quorum,{}\n", names.join(","));
+    for run in &report.runs {
+        let fields = SUMMARY.iter().map(|(_, metric, content)| match *content {
+            Content::Value(decimals) => field(metric.measure(run).value, decimals),
+            Content::Prediction => field(metric.measure(run).predicted, 3),
+        });
+        csv += &format!("{},{}\n", run.quorum, fields.collect::<Vec<_>>().join(","));
+    }
+    csv
+}

@@ -1,0 +1,82 @@
+//! Short listings of what ran: the Compose services, and one request with its response.
+
+use labctl_core::config::labnode_environment;
+use labctl_core::data::{COMPOSE_LOG, EXAMPLE_WRITE_LOG};
+use labctl_core::data::{Manifest, RunData, WriteOutcome};
+use labctl_core::model::{NodeId, SystemName};
+use serde_json::Value;
+
+use crate::number::abbreviate;
+
+/// Limits that keep a listing within a part of a page.
+const MAX_LINES: usize = 28;
+const MAX_CHARACTERS: usize = 300;
+
+/// labnode's variables that the excerpt shows if they are set. The report's table has the others.
+const SHOWN_VARIABLES: [&str; 4] = ["WRITE_QUORUM", "MIN_DELAY_MS", "MAX_DELAY_MS", "DELAY"];
+
+/// A user's node has its listings among its logs. The listings of labnode follow from the manifest and `writes.csv`.
+#[derive(Debug, Default)]
+pub(crate) struct Listings {
+    pub(crate) compose: Option<String>,
+    pub(crate) request: Option<String>,
+}
+
+impl Listings {
+    pub(super) fn of(run: &RunData) -> Self {
+        if run.manifest.system_name() == SystemName::LABNODE {
+            return Self { compose: labnode_services(&run.manifest), request: labnode_write(run) };
+        }
+        Self { compose: recorded(run, COMPOSE_LOG), request: recorded(run, EXAMPLE_WRITE_LOG) }
+    }
+}
+
+fn recorded(run: &RunData, name: &str) -> Option<String> {
+    let text = String::from_utf8_lossy(run.logs.get(name)?);
+    let lines: Vec<String> = text.trim_end().lines().take(MAX_LINES).map(printable).collect();
+    if lines.is_empty() { None } else { Some(lines.join("\n")) }
+}
+
+fn printable(line: &str) -> String {
+    abbreviate(&line.replace(char::is_control, " "), MAX_CHARACTERS)
+}
+
+fn labnode_services(manifest: &Manifest) -> Option<String> {
+    if manifest.backend.name != "compose" {
+        return None;
+    }
+    let followers: Vec<String> =
+        NodeId::followers(manifest.config.followers).map(|node| format!("http://{node}:8000")).collect();
+    let mut lines = vec![
+        "services:".to_owned(),
+        "  leader:".to_owned(),
+        "    command: [node]".to_owned(),
+        "    environment:".to_owned(),
+        "      ROLE: leader".to_owned(),
+        format!("      FOLLOWERS: {}", followers.join(",")),
+    ];
+    let environment = labnode_environment(&manifest.config, manifest.quorum);
+    for name in SHOWN_VARIABLES {
+        if let Some(value) = environment.get(name).filter(|value| !value.is_empty()) {
+            lines.push(format!("      {name}: \"{value}\""));
+        }
+    }
+    lines.push("  f1: { command: [node], environment: { ROLE: follower } }".to_owned());
+    Some(lines.iter().map(|line| printable(line)).collect::<Vec<_>>().join("\n"))
+}
+
+/// The first acknowledged write. `writes.csv` records every field of labnode's response.
+fn labnode_write(run: &RunData) -> Option<String> {
+    let write = run.writes.iter().filter(|write| write.outcome == WriteOutcome::Ok).min_by_key(|write| write.write)?;
+    let key = Value::from(write.key.as_str());
+    let value = Value::from(abbreviate(&write.value, 40));
+    Some(format!(
+        "> PUT /kv/{}\n> {{\"value\":{value}}}\n< {}\n\
+         < {{\"status\":\"ok\",\"key\":{key},\"value\":{value},\"version\":{},\"acks\":{},\"required\":{}}}",
+        printable(&write.key),
+        write.http_status?,
+        write.version?,
+        write.acks?,
+        run.manifest.quorum
+    ))
+}

@@ -1,0 +1,51 @@
+//! The first writes of a run with their acknowledgements, from which the report chooses an example.
+
+use labctl_core::data::{RunData, WriteOutcome, WriteRow};
+use labctl_core::model::{Key, TimeSpan, WriteId};
+
+const MAX_WRITES: usize = 100;
+
+/// A timeline with more followers would not fit on a page.
+const MAX_FOLLOWERS: usize = 9;
+
+/// Times are in milliseconds since the client sent the write. The lists have one entry per follower.
+#[derive(Debug)]
+pub(crate) struct TracedWrite {
+    pub(crate) write: WriteId,
+    pub(crate) key: Key,
+    /// `None` if the write failed.
+    pub(crate) response_ms: Option<f64>,
+    pub(crate) delays: Vec<TimeSpan>,
+    /// Empty unless every follower acknowledged the write.
+    pub(crate) acknowledgements_ms: Vec<f64>,
+}
+
+impl TracedWrite {
+    /// The result is empty without a trace, and with faults, which affect different writes at each W.
+    pub(super) fn first_of(run: &RunData) -> Vec<Self> {
+        let followers = run.manifest.config.followers.get() as usize;
+        if followers > MAX_FOLLOWERS || !run.faults.is_empty() {
+            return Vec::new();
+        }
+        let messages: Vec<_> = run.replication.iter().take(MAX_WRITES * followers).collect();
+        let mut traced = Vec::new();
+        for messages in messages.chunk_by(|a, b| a.write == b.write).filter(|chunk| chunk.len() == followers) {
+            let Some(row) = run.writes.iter().find(|row| row.write == messages[0].write) else { continue };
+            let sent_us = row.start_us + row.late_by();
+            let acknowledgements_ms: Option<Vec<f64>> =
+                messages.iter().map(|message| Some((message.acked_us? - sent_us).as_ms())).collect();
+            traced.push(Self {
+                write: row.write,
+                key: row.key,
+                response_ms: response_ms(row),
+                delays: messages.iter().map(|message| message.delay_us).collect(),
+                acknowledgements_ms: acknowledgements_ms.unwrap_or_default(),
+            });
+        }
+        traced
+    }
+}
+
+fn response_ms(row: &WriteRow) -> Option<f64> {
+    if row.outcome == WriteOutcome::Ok { Some(row.latency_us.as_ms() - row.late_by().as_ms()) } else { None }
+}

@@ -1,0 +1,103 @@
+//! Checks that all statements about one finding agree, wherever they appear.
+
+use serde_json::Value;
+
+use super::Pages;
+use super::raw::{Level, Results, Run};
+use super::text::{self, fields, integers};
+
+pub(super) fn check(results: &Results, pages: &Pages) {
+    let json: Value = serde_json::from_str(&pages.json).unwrap();
+    let hypotheses = text::table(text::section(&pages.details, "The lab's hypotheses"));
+    check_terminal(pages, &json);
+    check_latency(pages, hypotheses[1][1]);
+    check_rows(pages, &json);
+    check_guarantees(results, pages, &json, hypotheses[5][1]);
+    check_warnings(results, pages);
+}
+
+fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// The terminal has the summary's headline and findings, and the warnings.
+fn check_terminal(pages: &Pages, json: &Value) {
+    let terminal = one_line(&pages.terminal);
+    let summary = text::section(&pages.report, "Summary");
+    let headline = json["headline"].as_str().unwrap();
+    assert!(summary.contains(headline) && terminal.starts_with(headline), "{headline}");
+    let warnings = pages.report.lines().filter_map(|line| line.strip_prefix("> **Warning:** "));
+    // The terminal reports a run without any acknowledged write as soon as it ends.
+    let warnings = warnings.filter(|warning| !warning.contains(" succeeded. The first error"));
+    for statement in summary.lines().filter_map(|line| line.strip_prefix("- ")).chain(warnings) {
+        assert!(terminal.contains(statement), "the terminal lacks: {statement}");
+    }
+}
+
+fn check_latency(pages: &Pages, verdict: &str) {
+    let conclusions = text::section(&pages.report, "Conclusions");
+    assert_eq!(conclusions.contains("quorum increased latency"), verdict == "confirmed", "{verdict}: {conclusions}");
+    assert_eq!(conclusions.contains("contradict the expectation"), verdict == "refuted", "{verdict}: {conclusions}");
+    let denials: &[&str] = if verdict == "confirmed" {
+        &["Mean write latency was"]
+    } else {
+        &["latency rose", "Latency rose", "each additional acknowledgement", "measured slope"]
+    };
+    for denial in denials {
+        assert!(!pages.report.contains(denial), "{verdict}, but: {denial}");
+    }
+}
+
+/// The summary table, the table on consistency and `summary.json` have the same counts.
+fn check_rows(pages: &Pages, json: &Value) {
+    let summary = text::table(text::section(&pages.report, "Summary"));
+    let consistency = text::section(&pages.report, "Consistency");
+    let counts = text::table(consistency.split("\n### ").next().unwrap());
+    for (cells, row) in summary[1..].iter().zip(json["rows"].as_array().unwrap()) {
+        assert_eq!([cells[0], cells[5]], [row["quorum"].to_string(), row["failed_writes"].to_string()]);
+        let values = &row["divergence"]["value"];
+        let in_json = integers(&format!("{} {}", values["divergent"], values["compared"]));
+        let in_body = counts.iter().find(|line| line[0] == cells[0]).map(|line| format!("{} {}", line[3], line[1]));
+        assert_eq!(integers(cells[6]), in_json, "{cells:?}");
+        assert_eq!(integers(&in_body.unwrap_or_default()), in_json, "{cells:?}");
+        let caption = consistency.lines().find(|line| line.starts_with(&format!("W = {}", cells[0])));
+        if in_json.first() > Some(&0) {
+            assert!(!caption.unwrap().contains(": 0 of"), "{cells:?}: {caption:?}");
+        }
+    }
+}
+
+fn check_guarantees(results: &Results, pages: &Pages, json: &Value, verdict_at_n: &str) {
+    let conclusions = text::sentences(text::section(&pages.report, "Conclusions"));
+    let listed = |pattern| {
+        let lists = conclusions.iter().filter_map(|sentence| fields(sentence, pattern));
+        let mut quorums: Vec<usize> = lists.flat_map(|[list]| integers(list)).collect();
+        quorums.sort_unstable();
+        quorums
+    };
+    let guaranteed = listed("Convergence was guaranteed at W = {}");
+    assert_eq!(guaranteed, quorums_in_state(json, "guaranteed"));
+    assert_eq!(listed("The match at W = {} does not establish a guarantee"), quorums_in_state(json, "matched"));
+    assert_eq!(results.quorums(Level::has_diverged), quorums_in_state(json, "diverged"));
+
+    let is_guaranteed_at_n = guaranteed.contains(&(results.case.followers as usize));
+    assert_eq!(verdict_at_n == "confirmed", is_guaranteed_at_n, "{verdict_at_n}");
+    assert!(!is_guaranteed_at_n || !pages.details.contains("A loss is possible even at W = N"));
+    for quorum in guaranteed {
+        assert!(!pages.report.contains(&format!("W = {quorum} is no guarantee")), "{quorum}");
+    }
+}
+
+fn quorums_in_state(json: &Value, state: &str) -> Vec<usize> {
+    let rows = json["rows"].as_array().unwrap().iter().filter(|row| row["consistency"]["state"] == state);
+    rows.map(|row| row["quorum"].as_u64().unwrap() as usize).collect()
+}
+
+/// Each condition has one warning, however many runs it affects.
+fn check_warnings(results: &Results, pages: &Pages) {
+    let runs = results.levels.iter().flat_map(|level| &level.runs);
+    let is_busy = results.case.is_machine_busy && runs.clone().any(Run::took_time);
+    assert_eq!(pages.report.matches("CPU utilization").count(), usize::from(is_busy));
+    let is_late = runs.clone().any(Run::is_behind_schedule);
+    assert_eq!(pages.report.matches("writes were sent late").count(), usize::from(is_late));
+}

@@ -1,0 +1,111 @@
+//! Checks that every match and every failed write has a stated cause, and that the raw files support it.
+
+use super::raw::{Level, Results, Run};
+use super::text::{self, assert_number, fields, integers};
+
+/// Checks a sentence that explains a match. Returns false for any other sentence.
+pub(super) fn check_match(results: &Results, sentence: &str) -> bool {
+    const CHANCE: &str =
+        " by chance: {} of {} messages arrived out of order, but later writes replaced the stale values";
+    let Some([quorums, cause]) = fields(sentence, "At W = {}, the followers matched{}") else { return false };
+    let case = &results.case;
+    let levels: Vec<&Level> = integers(quorums).iter().map(|quorum| results.at(&quorum.to_string())).collect();
+    assert!(levels.iter().all(|level| level.has_matched()), "{sentence}");
+    let overtaken: usize = levels.iter().map(|level| level.overtaken()).sum();
+    let is_supported = match cause {
+        " because they ignore a write that is older than the stored one" => case.order == "version",
+        " because they receive writes in the leader's order" => case.link == "ordered" && overtaken == 0,
+        " because no key was written twice" => case.keys >= case.writes,
+        " because each write reached all of them before the next write to its key started" => {
+            overtaken == 0 && integers(quorums) == [case.followers as usize]
+        }
+        " because no message arrived after a newer write to its key" => overtaken == 0,
+        " because no node held any data at the end" => levels.iter().all(|level| level.divergence() == Some((0, 0))),
+        _ => {
+            let [late, all] = fields(cause, CHANCE).unwrap_or_else(|| panic!("no check recognizes: {sentence}"));
+            let messages = levels.iter().map(|level| level.sum(|run| run.arrivals.len())).sum();
+            overtaken > 0 && case.order == "arrival" && [integers(late), integers(all)] == [[overtaken], [messages]]
+        }
+    };
+    assert!(is_supported, "{sentence}");
+    true
+}
+
+/// Rewrites each "The followers matched" in the conclusions to name the quorums of its list item.
+pub(super) fn with_quorums(conclusions: &str) -> String {
+    let mut text = String::new();
+    for line in conclusions.lines() {
+        let quorums = integers(line.split(". ").next().unwrap());
+        let quorums: Vec<String> = quorums.iter().map(usize::to_string).collect();
+        text +=
+            &line.replace("The followers matched", &format!("At W = {}, the followers matched", quorums.join(", ")));
+        text.push('\n');
+    }
+    text
+}
+
+/// The summary and the body must give the same cause for each W at which the followers matched.
+pub(super) fn check_matches(results: &Results, summary: &str, body: &str) {
+    let mut explained = Vec::new();
+    for sentence in text::sentences(summary) {
+        let Some([quorums, _]) = fields(sentence, "At W = {}, the followers matched{}") else { continue };
+        explained.extend(integers(quorums));
+        let paragraph = body.lines().find(|line| line.starts_with(sentence));
+        check_gap(results, quorums, paragraph.unwrap_or_else(|| panic!("the body does not explain: {sentence}")));
+    }
+    explained.sort_unstable();
+    assert_eq!(explained, results.quorums(Level::has_matched), "{summary}");
+}
+
+fn check_gap(results: &Results, quorums: &str, paragraph: &str) {
+    let Some((_, rest)) = paragraph.split_once("Writes to one key were on average ") else { return };
+    let levels = integers(quorums).into_iter().map(|quorum| results.at(&quorum.to_string()));
+    let gaps_ms: Vec<f64> = levels.flat_map(|level| &level.runs).flat_map(Run::gaps_ms).collect();
+    assert_number(rest.split(' ').next().unwrap(), super::raw::mean(&gaps_ms), paragraph);
+}
+
+/// The table of failed writes must give a cause for each of them.
+pub(super) fn check_failures(results: &Results, summary: &str, body: &str) {
+    let failing = results.quorums(|level| level.failed() > 0);
+    assert_eq!(summary.contains("Failed writes by cause: "), !failing.is_empty(), "{summary}");
+    let Some((_, section)) = body.split_once("### Failed writes\n") else { return assert_eq!(failing, [0; 0]) };
+    assert!(section.contains("A failed write is not rolled back"), "{section}");
+    let table = text::table(section);
+    assert_eq!(table[1..].iter().flat_map(|row| integers(row[0])).collect::<Vec<_>>(), failing);
+    for row in &table[1..] {
+        let level = results.at(row[0]);
+        assert_eq!(integers(row[1]), [level.failed(), level.writes()], "{row:?}");
+        check_failure_causes(results, &[level], row[2]);
+    }
+    let stored: usize = results.levels.iter().map(|level| level.sum(Run::stored_failures)).sum();
+    let printed = section.split_once("still held the value of ").map_or(0, |(_, rest)| integers(rest)[0]);
+    assert_eq!(printed, stored, "{section}");
+}
+
+/// Checks a list such as `request timeouts (3) and replication timeouts (2)` against the responses' status codes.
+pub(super) fn check_failure_causes(results: &Results, levels: &[&Level], list: &str) {
+    assert_eq!(
+        integers(list).iter().sum::<usize>(),
+        levels.iter().map(|level| level.failed()).sum::<usize>(),
+        "{list}"
+    );
+    let has_all_followers = levels.iter().any(|level| level.quorum == results.case.followers as usize);
+    for item in list.split(" and ").flat_map(|item| item.split(", ")) {
+        let [cause, count] = fields(item, "{} ({})").unwrap();
+        let (status, is_possible) = match (cause, results.case.fault) {
+            ("request timeouts", _) => (504, true),
+            ("replication timeouts", _) => (503, true),
+            ("an unavailable leader", Some(fault)) => (0, fault.node == "leader"),
+            ("too few available followers", Some(fault)) => (0, fault.node != "leader" && has_all_followers),
+            ("failed replication requests", Some(fault)) => (503, fault.node != "leader"),
+            _ => (0, false),
+        };
+        assert!(is_possible, "{list}");
+        if status != 0 {
+            let responses: usize = levels.iter().map(|level| level.sum(|run| run.responses_with(status))).sum();
+            // A fault can be the cause of a write that ended with either status.
+            let printed = integers(count)[0];
+            assert!(printed == responses || (printed < responses && results.case.fault.is_some()), "{list}");
+        }
+    }
+}
