@@ -35,6 +35,26 @@ fn missing_quorum_is_reported_after_the_others_are_checked() {
 }
 
 #[test]
+fn the_verdict_comes_first_and_covers_every_round() {
+    let lab = Lab::new("default = 'lab'\n[experiment.lab]\nquorums = [5]\n");
+    lab.ok(&["run", "all", "--backend", "sim", "--rounds", "3", "--no-report"]);
+    let printed = lab.ok(&["check-consistency"]);
+    let expected = "experiment lab (data): divergent at W = 5\nW=5  divergent: 1 of 150 follower values (3 rounds);";
+    assert!(printed.starts_with(expected), "{printed}");
+}
+
+#[test]
+fn timed_out_messages_explain_a_missed_expectation() {
+    let lab = Lab::new(
+        "default = 'lab'\n[experiment.lab]\nquorums = [1]\nexpect.consistent_at = [1]\n\
+         network = { order = 'version', replication_timeout_s = 0.5 }\n",
+    );
+    lab.run(&["run", "all", "--backend", "sim", "--no-report"]);
+    let ended = lab.run(&["check-consistency"]);
+    assert!(ended.stderr.contains("replication messages timed out, which explains "), "{ended:?}");
+}
+
+#[test]
 fn expectations_decide_the_exit_code() {
     let lab = Lab::new(SMALL);
     lab.ok(&["run", "all", "-e", "versioned", "--no-report"]);
@@ -45,7 +65,7 @@ fn expectations_decide_the_exit_code() {
     let ended = lab.run(&["check-consistency", "-e", "versioned"]);
     assert_eq!(ended.code, Some(1), "{ended:?}");
     assert!(
-        ended.stdout.contains("inconsistent: ") && ended.stdout.contains(" of 6 follower values differ"),
+        ended.stdout.contains("  divergent: ") && ended.stdout.contains(" of 6 follower values;"),
         "{}",
         ended.stdout
     );
@@ -150,7 +170,7 @@ fn dump_that_contradicts_the_trace_gives_no_verdict() {
     }
     let ended = lab.run(&["check-consistency"]);
     assert!(ended.stdout.contains("W=1  unknown: the files of this run contradict each other"), "{}", ended.stdout);
-    assert!(ended.stdout.contains("W=3  inconsistent") || ended.stdout.contains("W=3  consistent"));
+    assert!(ended.stdout.contains("W=3  divergent") || ended.stdout.contains("W=3  consistent"));
     let json = lab.run(&["check-consistency", "--format", "json"]).stdout;
     let runs: serde_json::Value = serde_json::from_str(&json).unwrap();
     assert_eq!((&runs[0]["verdict"], &runs[0]["contradictions"][0]["file"]), (&"unknown".into(), &"f2.json".into()));

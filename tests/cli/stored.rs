@@ -38,7 +38,7 @@ fn run_of_an_unknown_system_is_checked_and_reported() {
 fn a_run_of_schema_1_is_read_checked_and_reported() {
     let lab = older_data();
     let checked = lab.ok(&["check-consistency"]);
-    assert!(checked.contains("inconsistent: 2 of 12 follower values differ"), "{checked}");
+    assert!(checked.contains("divergent: 2 of 12 follower values"), "{checked}");
     assert!(checked.contains("consistent: all 12 follower values match"), "{checked}");
     let broken = lab.ok(&["check-consistency", "-e", "broken"]);
     assert!(broken.contains("f3"), "{broken}");

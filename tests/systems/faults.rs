@@ -101,7 +101,7 @@ fn run_settles_without_a_permanently_partitioned_replica() {
         assert_eq!(json(&lab, &format!("data/W{quorum}/manifest.json"))["settled"], true);
         // The replica is readable and still has its old values.
         assert_ne!(final_values(&lab, quorum, "f3"), final_values(&lab, quorum, "leader"), "W = {quorum}");
-        assert!(verdicts.contains(&format!("W={quorum}  inconsistent")), "{verdicts}");
+        assert!(verdicts.contains(&format!("W={quorum}  divergent")), "{verdicts}");
     }
     assert_ack_counts(&lab);
     let lab = with_fault("kind = \"partition\"\nfrom = \"all\"\nnode = \"f3\"\nat = 15");

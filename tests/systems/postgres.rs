@@ -168,7 +168,7 @@ fn run_settles_without_a_permanently_partitioned_standby() {
     let verdicts = run_and_check(&lab);
     assert_eq!(json(&lab, "data/W3/manifest.json")["settled"], true);
     assert_ne!(final_values(&lab, 3, "f3"), final_values(&lab, 3, "f1"));
-    assert!(verdicts.contains("W=3  inconsistent"), "{verdicts}");
+    assert!(verdicts.contains("W=3  divergent"), "{verdicts}");
 }
 
 #[test]
