@@ -1,16 +1,17 @@
 //! `labctl conformance`: checks an implementation of the lab, or grades a class.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 use std::path::Path;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, bail, ensure};
 use labctl_run::discovery::NAME;
 
-use super::experiments;
-use super::output::{check_output, note, say, say_json, table_of_words};
+use super::output::{check_output, say, say_json, table_of_words};
 use super::probe::find;
 use super::signals::{self, Activity};
+use super::{experiments, heartbeat};
 use crate::commands::cli::{Conformance, Exit, Format, Jobs, Paths};
 use crate::config::{BackendChoice, Config, Marking};
 use crate::conformance::{Assignment, Class, ClassOptions, Grade, GradeFiles, Grader, NodeVerdict, OutputFile, Roster};
@@ -38,9 +39,10 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
         only: &args.only,
         seed: args.seed.unwrap_or_else(seed_from_clock),
         deadline: args.deadline.map(|limit| Instant::now() + limit),
-        notify: |text| note!("{text}"),
+        notify: heartbeat::notify,
         cancel: &signals::cancel_on_signal(Activity::new("stopping the nodes"))?,
     };
+    let _heartbeat = heartbeat::start();
     let grades = match (&args.class, &assignments[..]) {
         (Some(list), [assignment]) => grade_class(list, assignment, &grader, args, &outputs).await?,
         (Some(_), _) => bail!("--class takes exactly one experiment or system"),
@@ -80,6 +82,13 @@ fn assignments<'a>(
     Ok(assignments)
 }
 
+const fn jobs(args: &Conformance) -> Option<NonZeroU32> {
+    match args.jobs {
+        Jobs::Auto => None,
+        Jobs::Number(jobs) => Some(jobs),
+    }
+}
+
 fn seed_from_clock() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().subsec_micros().into()
 }
@@ -97,14 +106,15 @@ async fn check_each(
     GradeFiles::check_paths(outputs, marking, &names, folder)?;
     let mut grades = Vec::new();
     for assignment in assignments {
-        let grade = match (lab, args.mapping.as_deref()) {
+        let candidate = match (lab, args.mapping.as_deref()) {
             (Some(file), None) => {
                 experiments::note_unused_mapping(file);
-                grader.grade_lab(assignment, file).await?
+                grader.lab(assignment, file).await?
             }
-            (Some(_), mapping) => grader.grade_submission(assignment, Some(Path::new(".")), mapping).await?,
-            (None, mapping) => grader.grade_submission(assignment, args.folder.as_deref(), mapping).await?,
+            (Some(_), mapping) => grader.submission(assignment, Some(Path::new(".")), mapping).await?,
+            (None, mapping) => grader.submission(assignment, args.folder.as_deref(), mapping).await?,
         };
+        let grade = grader.grade_concurrently(&candidate, jobs(args)).await?;
         if args.format == Format::Text {
             let is_own = lab.is_some() || args.folder.is_some() || args.mapping.is_some();
             print_node(&grade, marking, !is_own && assignment.experiment.system.kind.as_str() == SystemName::LABNODE);
@@ -127,11 +137,7 @@ async fn grade_class(
     let roster = Roster::read(list).with_context(|| format!("--class {}", list.display()))?;
     let (class, marking) = (Class { assignment, grader, mapping: args.mapping.as_deref() }, &assignment.config.marking);
     let (mut files, earlier) = GradeFiles::open_when_free(outputs, marking, args.resume, grader).await?;
-    let jobs = match args.jobs {
-        Jobs::Auto => None,
-        Jobs::Number(jobs) => Some(jobs),
-    };
-    let options = ClassOptions { resume: args.resume, jobs };
+    let options = ClassOptions { resume: args.resume, jobs: jobs(args) };
     let mut grades = class.update(roster, earlier, options, &mut |grades| files.save(grades)).await?;
     files.close(&grades)?;
     grades.retain(Grade::is_listed);

@@ -13,6 +13,7 @@ mod doctor;
 pub mod exit;
 mod experiments;
 mod explore;
+mod heartbeat;
 mod init;
 mod measure;
 mod nodes;

@@ -118,6 +118,19 @@ fn writes_that_fail_at_several_quorums_are_reported_once_at_the_lowest() {
 
 #[test]
 #[ignore = "needs python"]
+fn parallel_clusters_give_the_same_marks_and_confirm_timeouts_alone() {
+    let lab = Lab::new(CONFIG);
+    submit(&lab, "", "only-w1");
+    let ended = conformance(&lab, "--only unknown-key,not-late,impossible-quorum --jobs 4 --write json=out");
+    assert_eq!(failed_checks(&json(&lab, "out")[0]), "not-late", "{ended:?}");
+    assert!(ended.stdout.contains("not-late: failed 2 of 2 times") && ended.stdout.contains("at W = 2\n"), "{ended:?}");
+    let (parallel, alone) = ended.stderr.split_once("one cluster at a time").unwrap();
+    assert!(parallel.contains("checking W = 4") && !parallel.contains("attempt 2"), "{parallel}");
+    assert!(alone.contains("not-late: attempt 2 at W = 2") && alone.contains("kv: not-late: fails"), "{alone}");
+}
+
+#[test]
+#[ignore = "needs python"]
 fn the_example_cheats_are_caught() {
     require::python();
     let lab = Lab::new("");

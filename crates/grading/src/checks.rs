@@ -35,6 +35,17 @@ impl CheckedQuorum {
     }
 }
 
+/// The values of W at which a check runs.
+#[derive(Clone, Copy)]
+pub(crate) enum Coverage {
+    /// Only [`Check::at`].
+    Main,
+    /// 1 and N.
+    Extremes,
+    /// 1 to N.
+    Every,
+}
+
 /// A test of one requirement of the assignment.
 pub struct Check {
     pub name: CheckName,
@@ -44,6 +55,16 @@ pub struct Check {
     pub is_required: bool,
     /// The main W for this check. [`Self::quorums`] lists all of them.
     pub at: CheckedQuorum,
+    pub(crate) coverage: Coverage,
+    /// Whether the check leaves a node dead, so that the cluster cannot be reused.
+    pub(crate) kills_a_node: bool,
+    /// Whether, at W = 1, the check must observe replication requests that are still waiting for their delay. With short
+    /// delays, a slow node or a busy machine would send them all before the leader responds.
+    pub(crate) needs_long_delays: bool,
+    /// Whether the check begins by testing that the followers can be read, so that one such finding applies to it too.
+    pub(crate) reads_followers: bool,
+    /// The check whose failure usually makes this one fail as well.
+    pub(crate) prerequisite: Option<CheckName>,
     pub(crate) rule: Rule,
 }
 
@@ -66,22 +87,11 @@ impl Check {
     #[must_use]
     pub fn quorums(&self, followers: u32) -> Vec<Quorum> {
         let all = (1..=followers).filter_map(|quorum| Quorum::try_from(i64::from(quorum)).ok());
-        match self.name {
-            CheckName::NotEarly | CheckName::NotLate => all.collect(),
-            CheckName::AtOnce => all.filter(|quorum| [1, followers].contains(&quorum.get())).collect(),
-            _ => self.at.of(followers).into_iter().collect(),
+        match self.coverage {
+            Coverage::Every => all.collect(),
+            Coverage::Extremes => all.filter(|quorum| [1, followers].contains(&quorum.get())).collect(),
+            Coverage::Main => self.at.of(followers).into_iter().collect(),
         }
-    }
-
-    /// Whether the check leaves a node dead, so that the cluster cannot be reused.
-    pub(crate) const fn kills_a_node(&self) -> bool {
-        matches!(self.name, CheckName::SpareFollower | CheckName::OwnCopies)
-    }
-
-    /// Whether the check must observe replication requests that are still waiting for their delay. With short delays, a slow
-    /// node or a busy machine would send them all before the leader responds.
-    pub(crate) fn needs_long_delays(&self, quorum: Quorum) -> bool {
-        quorum.get() == 1 && matches!(self.name, CheckName::Replication | CheckName::OneKey | CheckName::AtOnce)
     }
 
     /// Runs the check once, at the cluster's W.
@@ -106,6 +116,11 @@ pub(crate) const PRECONDITION: Check = Check {
     title: "The nodes start and store a write",
     is_required: true,
     at: CheckedQuorum::One,
+    coverage: Coverage::Main,
+    kills_a_node: false,
+    needs_long_delays: false,
+    reads_followers: false,
+    prerequisite: None,
     rule: |cluster| Box::pin(client::serves_writes(cluster)),
 };
 
@@ -116,6 +131,11 @@ pub const CHECKS: &[Check] = &[
         title: "The leader returns the value that it acknowledged",
         is_required: true,
         at: CheckedQuorum::One,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: None,
         rule: |cluster| Box::pin(client::read_after_write(cluster)),
     },
     Check {
@@ -123,6 +143,11 @@ pub const CHECKS: &[Check] = &[
         title: "An unwritten key is reported as not found",
         is_required: true,
         at: CheckedQuorum::One,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: None,
         rule: |cluster| Box::pin(client::unknown_key(cluster)),
     },
     Check {
@@ -130,6 +155,11 @@ pub const CHECKS: &[Check] = &[
         title: "Every write eventually reaches every follower",
         is_required: true,
         at: CheckedQuorum::One,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: true,
+        reads_followers: true,
+        prerequisite: None,
         rule: |cluster| Box::pin(replication::replication(cluster)),
     },
     Check {
@@ -137,6 +167,11 @@ pub const CHECKS: &[Check] = &[
         title: "A write does not wait for more than W followers",
         is_required: true,
         at: CheckedQuorum::One,
+        coverage: Coverage::Every,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: Some(CheckName::AtOnce),
         rule: |cluster| Box::pin(quorum::not_late(cluster)),
     },
     Check {
@@ -144,6 +179,11 @@ pub const CHECKS: &[Check] = &[
         title: "The leader replicates in parallel, after random delays",
         is_required: true,
         at: CheckedQuorum::One,
+        coverage: Coverage::Extremes,
+        kills_a_node: false,
+        needs_long_delays: true,
+        reads_followers: true,
+        prerequisite: None,
         rule: |cluster| Box::pin(concurrency::at_once(cluster)),
     },
     Check {
@@ -151,6 +191,11 @@ pub const CHECKS: &[Check] = &[
         title: "A client that disconnects mid-write does not affect others",
         is_required: true,
         at: CheckedQuorum::One,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: Some(CheckName::ReadAfterWrite),
         rule: |cluster| Box::pin(client::hang_up(cluster)),
     },
     Check {
@@ -158,6 +203,11 @@ pub const CHECKS: &[Check] = &[
         title: "A follower rejects or forwards client writes",
         is_required: true,
         at: CheckedQuorum::One,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: None,
         rule: |cluster| Box::pin(client::one_leader(cluster)),
     },
     Check {
@@ -165,6 +215,11 @@ pub const CHECKS: &[Check] = &[
         title: "Empty, long and non-ASCII values are stored unchanged",
         is_required: false,
         at: CheckedQuorum::One,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: Some(CheckName::ReadAfterWrite),
         rule: |cluster| Box::pin(client::values(cluster)),
     },
     Check {
@@ -172,6 +227,11 @@ pub const CHECKS: &[Check] = &[
         title: "Keys can contain special characters",
         is_required: false,
         at: CheckedQuorum::One,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: Some(CheckName::ReadAfterWrite),
         rule: |cluster| Box::pin(client::keys(cluster)),
     },
     Check {
@@ -179,6 +239,11 @@ pub const CHECKS: &[Check] = &[
         title: "Followers converge after concurrent writes to one key",
         is_required: false,
         at: CheckedQuorum::One,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: true,
+        reads_followers: true,
+        prerequisite: Some(CheckName::Replication),
         rule: |cluster| Box::pin(replication::one_key(cluster)),
     },
     Check {
@@ -186,6 +251,11 @@ pub const CHECKS: &[Check] = &[
         title: "Writes to different keys do not block each other",
         is_required: false,
         at: CheckedQuorum::All,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: true,
+        prerequisite: Some(CheckName::AtOnce),
         rule: |cluster| Box::pin(concurrency::side_by_side(cluster)),
     },
     Check {
@@ -193,6 +263,11 @@ pub const CHECKS: &[Check] = &[
         title: "An unresponsive follower does not delay writes when W < N",
         is_required: true,
         at: CheckedQuorum::AllButOne,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: Some(CheckName::NotLate),
         rule: |cluster| Box::pin(quorum::slow_follower(cluster)),
     },
     Check {
@@ -200,6 +275,11 @@ pub const CHECKS: &[Check] = &[
         title: "Writes succeed with one follower down when W < N",
         is_required: true,
         at: CheckedQuorum::AllButOne,
+        coverage: Coverage::Main,
+        kills_a_node: true,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: Some(CheckName::NotLate),
         rule: |cluster| Box::pin(quorum::spare_follower(cluster)),
     },
     Check {
@@ -207,6 +287,11 @@ pub const CHECKS: &[Check] = &[
         title: "A write succeeds only after W followers have stored it",
         is_required: true,
         at: CheckedQuorum::All,
+        coverage: Coverage::Every,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: None,
         rule: |cluster| Box::pin(quorum::not_early(cluster)),
     },
     Check {
@@ -214,6 +299,11 @@ pub const CHECKS: &[Check] = &[
         title: "Writes fail without a quorum and resume when it returns",
         is_required: true,
         at: CheckedQuorum::All,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: Some(CheckName::NotEarly),
         rule: |cluster| Box::pin(quorum::no_quorum(cluster)),
     },
     Check {
@@ -221,6 +311,11 @@ pub const CHECKS: &[Check] = &[
         title: "Followers keep their data when the leader fails",
         is_required: true,
         at: CheckedQuorum::All,
+        coverage: Coverage::Main,
+        kills_a_node: true,
+        needs_long_delays: false,
+        reads_followers: true,
+        prerequisite: None,
         rule: |cluster| Box::pin(replication::own_copies(cluster)),
     },
     Check {
@@ -228,6 +323,11 @@ pub const CHECKS: &[Check] = &[
         title: "No write succeeds if W exceeds the number of followers",
         is_required: true,
         at: CheckedQuorum::TooMany,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: Some(CheckName::NotEarly),
         rule: |cluster| Box::pin(quorum::impossible_quorum(cluster)),
     },
     Check {
@@ -235,6 +335,11 @@ pub const CHECKS: &[Check] = &[
         title: "An impossible W is rejected immediately",
         is_required: false,
         at: CheckedQuorum::TooMany,
+        coverage: Coverage::Main,
+        kills_a_node: false,
+        needs_long_delays: false,
+        reads_followers: false,
+        prerequisite: None,
         rule: |cluster| Box::pin(quorum::quick_refusal(cluster)),
     },
 ];

@@ -2,6 +2,7 @@
 
 use labctl_core::config::{CheckName, Marking};
 
+use crate::checks::CHECKS;
 use crate::finding::START_REQUEST;
 use crate::rules::concurrency::DELAY_RULE;
 use crate::verdict::{CheckReport, CheckVerdict, NodeReport};
@@ -30,16 +31,8 @@ impl Issue<'_> {
     }
 }
 
-/// The check whose failure usually makes `check` fail as well.
-const fn prerequisite(check: CheckName) -> Option<CheckName> {
-    match check {
-        CheckName::HangUp | CheckName::Values | CheckName::Keys => Some(CheckName::ReadAfterWrite),
-        CheckName::OneKey => Some(CheckName::Replication),
-        CheckName::NotLate | CheckName::SideBySide => Some(CheckName::AtOnce),
-        CheckName::SlowFollower | CheckName::SpareFollower => Some(CheckName::NotLate),
-        CheckName::NoQuorum | CheckName::ImpossibleQuorum => Some(CheckName::NotEarly),
-        _ => None,
-    }
+fn prerequisite(name: CheckName) -> Option<CheckName> {
+    CHECKS.iter().find(|check| check.name == name)?.prerequisite
 }
 
 /// Whether a check failed for a reason that can make others fail. A missing delay cannot.

@@ -82,7 +82,7 @@ impl From<Finding> for CheckVerdict {
 
 /// The attempts at one check and one W. After a suspected failure, the check is repeated, and it fails if two of
 /// three attempts fail.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Attempts {
     pub(crate) seeds: Vec<u64>,
     pub(crate) failed_seeds: Vec<u64>,

@@ -5,7 +5,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, ready};
+use futures_util::future::{BoxFuture, join, join_all, ready};
 use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{Experiment, ExperimentName, MAX_SEED, Network, Secrets};
 use labctl_core::data::{IntegrationTest, IntegrationTests, OneKey, TestOutcome, TestResult};
@@ -20,6 +20,7 @@ use crate::checks::{CheckedQuorum, Rule};
 use crate::finding::{Attempts, Checked, Finding};
 use crate::live_cluster::LiveCluster;
 use crate::rules::{client, quorum, readable, replication};
+use crate::schedule::{are_independent, has_room};
 use crate::startup::diagnose;
 use crate::test_cluster::{NodeControl, TestCluster, list};
 use crate::verdict::CheckVerdict;
@@ -126,10 +127,12 @@ impl<'a> IntegrationRun<'a> {
         let secrets = self.experiment.system.settings.secrets();
         let (mut results, mut can_write) = (Vec::new(), true);
         let mut one_key = None;
+        let passed = self.pass_concurrently(&tests).await?;
         for (position, test) in tests {
             let Some(quorum) = test.at.of(self.experiment.followers.get()) else { continue };
             // Nodes that reject every write would pass the test of an impossible quorum.
             let verdict = match can_write {
+                true if passed.contains(&test.name) => CheckVerdict::Passes,
                 true => self.verdict(test, quorum).await?,
                 false => CheckVerdict::not_judged("the test needs a cluster that accepts writes"),
             };
@@ -143,6 +146,48 @@ impl<'a> IntegrationRun<'a> {
         }
         results.sort_by_key(|(position, _)| *position);
         Ok((IntegrationTests(results.into_iter().map(|(_, result)| result).collect()), one_key))
+    }
+
+    /// If the machine has room, attempts the tests with one cluster per W at the same time, and returns those that passed.
+    /// Load may have caused any other result, so it does not count. The cluster at W = 1 keeps running.
+    async fn pass_concurrently(&mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<IntegrationTest>> {
+        let groups: Vec<_> = tests.chunk_by(|(_, a), (_, b)| a.at == b.at).collect();
+        let [first, others @ ..] = &groups[..] else { return Ok(Vec::new()) };
+        let is_small = self.is_labnode() || has_room(others.len());
+        if self.backend.is_virtual_time() || !are_independent(self.experiment, self.backend) || !is_small {
+            return Ok(Vec::new());
+        }
+        let others = join_all(others.iter().map(|group| Self { cluster: None, ..*self }.pass_and_stop(group)));
+        let (first, others) = join(self.pass(first), others).await;
+        let mut passed = first?;
+        for group in others {
+            passed.extend(group?);
+        }
+        Ok(passed)
+    }
+
+    /// Attempts each test once, until one does not pass.
+    async fn pass(&mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<IntegrationTest>> {
+        let mut passed = Vec::new();
+        for (_, test) in tests {
+            let Some(quorum) = test.at.of(self.experiment.followers.get()) else { break };
+            let settings = self.settings(test.name, quorum);
+            // Nodes that do not start pass the test of an impossible quorum only if no other cluster can be the cause.
+            if system_of(&settings).is_err()
+                || self.attempt(test, &settings, quorum).await?.is_err()
+                || self.cluster.is_none()
+            {
+                break;
+            }
+            passed.push(test.name);
+        }
+        Ok(passed)
+    }
+
+    async fn pass_and_stop(mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<IntegrationTest>> {
+        let passed = self.pass(tests).await;
+        self.stop_cluster().await?;
+        passed
     }
 
     /// Runs on the nodes that have just shown whether writes reach every follower. A failure is not confirmed on new

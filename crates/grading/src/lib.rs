@@ -20,6 +20,7 @@ mod integration;
 mod live_cluster;
 mod mapping;
 mod rules;
+mod schedule;
 mod startup;
 mod test_cluster;
 mod verdict;

@@ -24,7 +24,7 @@ pub struct Conformance {
     /// Run only the checks that have no up-to-date result in --write json=FILE
     #[arg(long, requires = "class")]
     pub resume: bool,
-    /// Grade N submissions in parallel; `auto` starts another whenever the machine has room
+    /// Check N submissions, or N clusters of one node, in parallel; `auto` starts another whenever the machine has room
     #[arg(short, long, value_name = "N|auto", default_value = "auto")]
     pub jobs: Jobs,
     /// Directory of the code to check [default: the directory of experiments.toml]

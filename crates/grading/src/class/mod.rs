@@ -3,11 +3,10 @@
 mod book;
 mod columns;
 mod identity;
+mod passes;
 mod repository;
-mod room;
 mod roster;
 mod sandbox;
-mod schedule;
 #[cfg(test)]
 mod tests;
 
@@ -26,10 +25,10 @@ use tokio_util::sync::CancellationToken;
 
 use self::book::{Book, carry_over};
 pub(crate) use self::identity::{merge_into_class, recover_sources};
+use self::passes::{Passes, Task};
 pub use self::roster::Roster;
 use self::roster::{Source, Submission};
 use self::sandbox::Sandbox;
-use self::schedule::{Scheduler, Task};
 use crate::candidate::{Assignment, compose_file};
 use crate::checks::not_judged;
 use crate::finding::OUT_OF_TIME;
@@ -102,8 +101,8 @@ impl Class<'_> {
             let graded = self.grade_submission(submission, &task.checks, &sandbox, &stop).await;
             graded.unwrap_or_else(|error| self.not_judged(submission, &task.checks, &format!("{error:#}")))
         };
-        let scheduler = Scheduler { marking: &self.assignment.config.marking, deadline, notify, stop: &stop };
-        scheduler.run(tasks, options.jobs, &mut book, grade).await?;
+        let passes = Passes { marking: &self.assignment.config.marking, deadline, notify, stop: &stop };
+        passes.run(tasks, options.jobs, &mut book, grade).await?;
         let grades = book.close()?;
         if cancel.is_cancelled() { Err(ClusterError::Interrupted.into()) } else { Ok(grades) }
     }
@@ -224,6 +223,8 @@ impl Class<'_> {
         let mut arguments = self.assignment.command(Some(folder), mapping).arguments().to_vec();
         arguments.extend(checks.iter().map(|check| format!("--only={check}")));
         arguments.push(format!("--seed={}", self.grader.seed));
+        // The class decides how many clusters the machine has room for.
+        arguments.push("--jobs=1".to_owned());
         let grade = sandbox.check(&arguments, time_left, cancel).await;
         block_in_place(|| remove_images(images().difference(&existing_images)));
         grade

@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use labctl_core::config::CheckName;
 use labctl_core::model::NodeId;
 use labctl_run::systems::{Explained, ProbeStep};
 
@@ -17,12 +16,6 @@ use crate::verdict::BrokenRule;
 const POLL: Duration = Duration::from_millis(200);
 /// A leader that does not wait for its followers responds within this time, beyond its usual latency and the delay.
 const MARGIN: Duration = Duration::from_secs(1);
-
-/// Whether a check calls [`followers_are_readable`], so that one [`Finding::Unreadable`] applies to it too.
-pub(crate) const fn reads_followers(check: CheckName) -> bool {
-    use CheckName::{AtOnce, OneKey, OwnCopies, Replication, SideBySide};
-    matches!(check, Replication | AtOnce | OneKey | SideBySide | OwnCopies)
-}
 
 /// Fails only if the followers acknowledge a write, but reject both the read and the dump.
 pub(crate) async fn followers_are_readable(cluster: &TestCluster<'_>) -> Checked {

@@ -1,25 +1,21 @@
 //! Grades several submissions at a time, without letting them affect each other's marks.
 //!
-//! Load can cause a timeout, but it cannot make a correct node break a rule in any other way. A result that depends on a
-//! timeout is therefore not recorded if another submission was running. The check is repeated at the end, alone.
+//! A result that depends on a timeout is not recorded if another submission was running. The check is repeated in a second
+//! pass, alone.
 
-use std::collections::{BTreeSet, VecDeque};
 use std::num::NonZeroU32;
 use std::time::{Duration, Instant};
 
-use futures_util::StreamExt as _;
-use futures_util::stream::FuturesUnordered;
 use labctl_core::config::{CheckName, Marking};
-use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::book::Book;
-use super::room::Room;
 use crate::grade::Grade;
+use crate::schedule::{Overlap, Scheduler};
 use crate::verdict::{CheckReport, CheckVerdict};
 
-/// How often the scheduler looks for room and for unsaved results.
-const TICK: Duration = Duration::from_millis(500);
+/// A submission may begin by building an image.
+const START_INTERVAL: Duration = Duration::from_secs(5);
 const UNCONFIRMED: &str = "the check failed while other submissions were running, and has not been repeated yet";
 
 /// Some checks of one submission.
@@ -31,7 +27,7 @@ pub(super) struct Task {
     pub(super) doubtful: Vec<CheckReport>,
 }
 
-pub(super) struct Scheduler<'a> {
+pub(super) struct Passes<'a> {
     pub(super) marking: &'a Marking,
     pub(super) deadline: Option<Instant>,
     pub(super) notify: fn(&str),
@@ -39,7 +35,7 @@ pub(super) struct Scheduler<'a> {
     pub(super) stop: &'a CancellationToken,
 }
 
-impl Scheduler<'_> {
+impl Passes<'_> {
     /// Runs up to `jobs` tasks at a time, or as many as the machine has room for. No task is running when this returns.
     pub(super) async fn run(
         &self,
@@ -67,37 +63,34 @@ impl Scheduler<'_> {
         book: &mut Book<'_>,
         grade: &impl AsyncFn(&Task) -> Grade,
     ) -> anyhow::Result<Vec<Task>> {
-        let (total, mut waiting, mut running) = (tasks.len(), VecDeque::from(tasks), FuturesUnordered::new());
-        let (mut repeats, mut overlapped) = (Vec::new(), BTreeSet::new());
-        let (mut last_start, mut last_index) = (Instant::now(), 0);
+        let total = tasks.len();
+        let mut scheduler = Scheduler::new(tasks, jobs, START_INTERVAL);
+        let mut repeats = Vec::new();
         loop {
             if let Err(error) = book.save_if_due() {
                 self.stop.cancel();
-                running.count().await;
+                scheduler.drain().await;
                 return Err(error);
             }
-            while self.may_start()
-                && has_room(jobs, running.len(), last_start.elapsed())
-                && let Some(task) = waiting.pop_front()
-            {
-                if !running.is_empty() {
-                    // Any other running task has already overlapped with the one that started last.
-                    overlapped.extend([last_index, task.index]);
-                }
-                (last_start, last_index) = (Instant::now(), task.index);
-                running.push(async move { (grade(&task).await, task, last_start) });
+            if self.may_start() {
+                scheduler.start_due(|task: Task, overlap: Overlap| async move {
+                    let start = Instant::now();
+                    (grade(&task).await, task, overlap, start)
+                });
             }
-            let (mut results, task, start) = match timeout(TICK, running.next()).await {
-                Ok(None) => return Ok(repeats),
-                Ok(Some(finished)) if !self.stop.is_cancelled() => finished,
-                Ok(Some(_)) | Err(_) => continue,
-            };
+            if scheduler.is_idle() {
+                return Ok(repeats);
+            }
+            let Some((mut results, task, overlap, start)) = scheduler.next().await else { continue };
+            if self.stop.is_cancelled() {
+                continue;
+            }
             restore_confirmed(&mut results, task.doubtful);
-            let repeat = overlapped.contains(&task.index).then(|| self.withhold_doubtful(task.index, &mut results));
+            let repeat = overlap.has_occurred().then(|| self.withhold_doubtful(task.index, &mut results));
             let repeat = repeat.filter(|repeat| !repeat.checks.is_empty());
             let outcome = if repeat.is_some() { "to be confirmed" } else { results.report.verdict().word() };
             let student = &book.record(task.index, results).report.node;
-            let (done, seconds) = (total - waiting.len() - running.len(), start.elapsed().as_secs());
+            let (done, seconds) = (total - scheduler.unfinished(), start.elapsed().as_secs());
             (self.notify)(&format!("[{done}/{total}] {student}: {outcome} ({seconds} s)"));
             repeats.extend(repeat);
         }
@@ -124,13 +117,6 @@ impl Scheduler<'_> {
         let is_needed = !results.report.is_complete(self.marking);
         let open = results.report.checks.iter().filter(|check| is_needed && check.is_not_judged());
         Task { index, checks: open.map(|check| check.check).collect(), doubtful }
-    }
-}
-
-fn has_room(jobs: Option<NonZeroU32>, running: usize, since_last_start: Duration) -> bool {
-    match jobs {
-        Some(jobs) => running < jobs.get() as usize,
-        None => running == 0 || Room::measure().is_some_and(|room| room.fits_another(running, since_last_start)),
     }
 }
 
@@ -179,9 +165,9 @@ mod tests {
         let tasks = (0..5).map(|index| Task { index, checks: vec![CHECKS[0].name], doubtful: Vec::new() });
         let mut save = |_: &[Grade]| Ok(());
         let mut book = Book::new(vec![results(CheckVerdict::not_judged("pending"), &[]); 5], &mut save);
-        let scheduler =
-            Scheduler { marking: &Marking::default(), deadline: None, notify: |_| (), stop: &CancellationToken::new() };
-        scheduler.run(tasks.collect(), NonZeroU32::new(jobs), &mut book, grade).await.unwrap();
+        let passes =
+            Passes { marking: &Marking::default(), deadline: None, notify: |_| (), stop: &CancellationToken::new() };
+        passes.run(tasks.collect(), NonZeroU32::new(jobs), &mut book, grade).await.unwrap();
         (book.close().unwrap().iter().map(|grade| grade.report.verdict().word()).collect(), started.take())
     }
 

@@ -1,0 +1,125 @@
+//! Checks one candidate. `run` plans the checks, `lane` runs them on one cluster at a time, and `sheet` collects
+//! their results.
+
+mod lane;
+mod run;
+mod sheet;
+
+use std::num::NonZeroU32;
+use std::path::Path;
+use std::time::Instant;
+
+use labctl_clusters::ClusterError;
+use labctl_core::config::CheckName;
+use tokio_util::sync::CancellationToken;
+
+use self::run::GradingRun;
+use crate::candidate::{Assignment, Candidate};
+use crate::checks::{CHECKS, Check};
+use crate::discovered::Lab;
+use crate::grade::Grade;
+use crate::verdict::NodeReport;
+
+const ONE_AT_A_TIME: Option<NonZeroU32> = Some(NonZeroU32::MIN);
+
+/// Runs checks on real nodes.
+pub struct Grader<'a> {
+    /// The checks to run, or all checks if this is empty.
+    pub only: &'a [CheckName],
+    pub seed: u64,
+    /// Checks that have not finished by this time are not judged.
+    pub deadline: Option<Instant>,
+    /// Receives progress messages.
+    pub notify: fn(&str),
+    pub cancel: &'a CancellationToken,
+}
+
+impl Grader<'_> {
+    /// Checks one submission. [`Assignment::candidate`] describes `folder` and `mapping`. If neither the assignment nor
+    /// `mapping` describes the submission in `folder`, its mapping is discovered.
+    ///
+    /// # Errors
+    /// If discovery is incomplete, and in the cases of [`Assignment::candidate`] and [`Self::grade`].
+    pub async fn grade_submission(
+        &self,
+        assignment: &Assignment<'_>,
+        folder: Option<&Path>,
+        mapping: Option<&str>,
+    ) -> anyhow::Result<Grade> {
+        self.grade_concurrently(&self.submission(assignment, folder, mapping).await?, ONE_AT_A_TIME).await
+    }
+
+    /// The candidate that [`Self::grade_submission`] checks.
+    #[doc(hidden)]
+    pub async fn submission(
+        &self,
+        assignment: &Assignment<'_>,
+        folder: Option<&Path>,
+        mapping: Option<&str>,
+    ) -> anyhow::Result<Candidate> {
+        match folder.map(|folder| assignment.lab_in(folder, mapping)).transpose()?.flatten() {
+            Some(file) => self.discover(assignment, Lab { file: &file, folder }).await,
+            None => assignment.candidate(folder, mapping),
+        }
+    }
+
+    /// Discovers and checks the nodes of the user's own Compose file.
+    ///
+    /// # Errors
+    /// If the nodes do not start or discovery is incomplete, and in the cases of [`Self::grade`].
+    pub async fn grade_lab(&self, assignment: &Assignment<'_>, compose_file: &Path) -> anyhow::Result<Grade> {
+        self.grade_concurrently(&self.lab(assignment, compose_file).await?, ONE_AT_A_TIME).await
+    }
+
+    /// The candidate that [`Self::grade_lab`] checks.
+    #[doc(hidden)]
+    pub async fn lab(&self, assignment: &Assignment<'_>, compose_file: &Path) -> anyhow::Result<Candidate> {
+        self.discover(assignment, Lab { file: compose_file, folder: None }).await
+    }
+
+    async fn discover(&self, assignment: &Assignment<'_>, lab: Lab<'_>) -> anyhow::Result<Candidate> {
+        let stop = self.stop_at_deadline();
+        let _ends_the_timer = stop.clone().drop_guard();
+        Ok(Candidate { is_discovered: true, ..assignment.discover(lab, self.notify, &stop).await? })
+    }
+
+    /// Checks one candidate.
+    ///
+    /// # Errors
+    /// If labctl is interrupted, or the backend is unavailable. A fault in the candidate is a verdict, not an error.
+    pub async fn grade(&self, candidate: &Candidate) -> anyhow::Result<NodeReport> {
+        Ok(self.grade_concurrently(candidate, ONE_AT_A_TIME).await?.report)
+    }
+
+    /// Like [`Self::grade`], with up to `jobs` clusters at a time, or as many as the machine has room for.
+    #[doc(hidden)]
+    pub async fn grade_concurrently(&self, candidate: &Candidate, jobs: Option<NonZeroU32>) -> anyhow::Result<Grade> {
+        let stop = self.stop_at_deadline();
+        let _ends_the_timer = stop.clone().drop_guard();
+        let checks = GradingRun::new(self, candidate, stop).all_checks(jobs).await;
+        if self.cancel.is_cancelled() {
+            return Err(ClusterError::Interrupted.into());
+        }
+        let (mut checks, secrets) = (checks?, candidate.experiment.system.settings.secrets());
+        checks.iter_mut().for_each(|check| check.verdict.redact(&secrets));
+        let report = NodeReport { node: candidate.label.clone(), repeat: candidate.command.clone(), checks };
+        Ok(Grade { notes: candidate.notes.clone(), ..report.into() })
+    }
+
+    /// A token that is cancelled at the deadline, or when labctl is interrupted.
+    fn stop_at_deadline(&self) -> CancellationToken {
+        let stop = self.cancel.child_token();
+        if let Some(deadline) = self.deadline {
+            let stop = stop.clone();
+            tokio::spawn(async move {
+                let _ = tokio::time::timeout_at(deadline.into(), stop.cancelled()).await;
+                stop.cancel();
+            });
+        }
+        stop
+    }
+
+    pub(crate) fn checks(&self) -> impl Iterator<Item = &'static Check> {
+        CHECKS.iter().filter(|check| self.only.is_empty() || self.only.contains(&check.name))
+    }
+}

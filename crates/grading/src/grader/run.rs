@@ -1,0 +1,190 @@
+//! Plans the checks of one candidate: which W each runs at, and which clusters run at the same time.
+//!
+//! The required checks that need long delays run first and alone, because load can hide cancelled replication or a missing
+//! delay. Then each W has a [`Lane`] of its own. The checks that these lanes could not decide are repeated at the end, alone.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::time::Duration;
+
+use labctl_clusters::Backend;
+use labctl_core::config::Experiment;
+use labctl_core::model::{Quorum, QuorumControl, ignore_poison};
+use labctl_run::systems::system_of;
+use tokio_util::sync::CancellationToken;
+
+use super::Grader;
+use super::lane::{Lane, Step};
+use super::sheet::Sheet;
+use crate::candidate::{Candidate, compose_file};
+use crate::checks::{Check, CheckedQuorum, PRECONDITION};
+use crate::finding::{Checked, Finding};
+use crate::schedule::{Scheduler, are_independent};
+use crate::verdict::{CheckReport, CheckVerdict};
+use crate::{dockerfile, hints};
+
+/// The precondition has already built any image, so a cluster only has to start.
+const START_INTERVAL: Duration = Duration::from_secs(2);
+
+pub(super) struct GradingRun<'a> {
+    pub(super) grader: &'a Grader<'a>,
+    pub(super) candidate: &'a Candidate,
+    /// Cancelled at the deadline, or when labctl is interrupted.
+    pub(super) stop: CancellationToken,
+    pub(super) backend: OnceLock<Arc<dyn Backend>>,
+    known: Mutex<Known>,
+}
+
+/// The results that all lanes share.
+#[derive(Default)]
+pub(super) struct Known {
+    pub(super) sheet: Sheet,
+    /// The result of starting the nodes, by W and seed. A failed start can be slow, so it is not repeated for each check.
+    pub(super) starts: BTreeMap<(Quorum, u64), Checked>,
+    /// The result of every check that reads the followers, once they are known to be unreadable.
+    pub(super) unreadable: Option<Finding>,
+}
+
+impl<'a> GradingRun<'a> {
+    pub(super) fn new(grader: &'a Grader<'a>, candidate: &'a Candidate, stop: CancellationToken) -> Self {
+        Self { grader, candidate, stop, backend: OnceLock::new(), known: Mutex::default() }
+    }
+
+    pub(super) fn known(&self) -> MutexGuard<'_, Known> {
+        ignore_poison(self.known.lock())
+    }
+
+    /// No node is running when this returns.
+    pub(super) async fn all_checks(&self, jobs: Option<NonZeroU32>) -> anyhow::Result<Vec<CheckReport>> {
+        let mut lane = Lane::new(self);
+        let reports = self.check_in(&mut lane, jobs).await;
+        let stopped = lane.stop_cluster().await;
+        reports.and_then(|reports| stopped.map(|()| reports))
+    }
+
+    async fn check_in(&self, lane: &mut Lane<'_>, jobs: Option<NonZeroU32>) -> anyhow::Result<Vec<CheckReport>> {
+        let checks: Vec<&Check> = self.grader.checks().collect();
+        let mut steps = self.plan(&checks);
+        for quorum in self.quorums(&PRECONDITION) {
+            // The checks that need long delays come first, and can then reuse the nodes.
+            let long_delays = steps.first().is_some_and(|step| step.long_delays);
+            let report = lane.decide(&mut Step::new(&PRECONDITION, quorum, long_delays)).await?;
+            if let Some(report) = report.filter(|report| !report.passes()) {
+                return Ok(self.without_precondition(&checks, &report));
+            }
+        }
+        if self.allows_overlap(jobs) {
+            let others = steps.split_off(steps.partition_point(|step| step.long_delays && step.check.is_required));
+            lane.run(steps).await?;
+            steps = self.run_concurrently(others, lane, jobs).await?;
+            if !steps.is_empty() && !self.stop.is_cancelled() {
+                self.notify("repeating, one cluster at a time, the checks that load may have affected");
+            }
+        }
+        lane.run(steps).await?;
+        let mut reports: Vec<CheckReport> = checks.iter().map(|check| self.known().sheet.report(check)).collect();
+        hints::refine(&mut reports, &self.candidate.experiment.system);
+        Ok(reports)
+    }
+
+    /// Each check at each of its quorums, in the order that needs the fewest restarts.
+    fn plan(&self, checks: &[&'static Check]) -> Vec<Step> {
+        let mut steps = Vec::new();
+        for check in checks {
+            for quorum in self.quorums(check) {
+                self.known().sheet.add(check.name, quorum);
+                steps.push(Step::new(check, quorum, check.needs_long_delays && quorum.get() == 1));
+            }
+        }
+        steps.sort_by_key(|step| (step.quorum, !step.long_delays, step.check.kills_a_node));
+        steps
+    }
+
+    fn allows_overlap(&self, jobs: Option<NonZeroU32>) -> bool {
+        let Some(backend) = self.backend.get() else { return false };
+        match jobs {
+            Some(jobs) => jobs.get() > 1 && backend.only_one_at_a_time().is_none(),
+            None => are_independent(&self.candidate.experiment, backend.as_ref()),
+        }
+    }
+
+    /// The first lane takes over the nodes of `previous`. Returns the steps that must be repeated alone.
+    async fn run_concurrently(
+        &self,
+        steps: Vec<Step>,
+        previous: &mut Lane<'_>,
+        jobs: Option<NonZeroU32>,
+    ) -> anyhow::Result<Vec<Step>> {
+        let lanes = steps.chunk_by(|a, b| a.quorum == b.quorum).map(<[Step]>::to_vec).collect();
+        let mut scheduler = Scheduler::new(lanes, jobs, START_INTERVAL);
+        let mut undecided = Vec::new();
+        loop {
+            scheduler.start_due(|steps, overlap| previous.branch(overlap).finish(steps));
+            if scheduler.is_idle() {
+                undecided.sort_by_key(|step: &Step| step.quorum);
+                return Ok(undecided);
+            }
+            match scheduler.next().await {
+                None => {}
+                Some(Ok(steps)) => undecided.extend(steps),
+                Some(Err(error)) => {
+                    self.stop.cancel();
+                    scheduler.drain().await;
+                    return Err(error);
+                }
+            }
+        }
+    }
+
+    /// Gives every check the verdict of the precondition.
+    fn without_precondition(&self, checks: &[&Check], precondition: &CheckReport) -> Vec<CheckReport> {
+        let verdict = self.excuse(precondition.verdict.clone());
+        // Advisory checks alone cannot fail a node, so the report would say that it passes.
+        let required = checks.iter().all(|check| !check.is_required).then_some(&PRECONDITION);
+        let reports = required.iter().chain(checks).map(|check| CheckReport {
+            seeds: precondition.seeds.clone(),
+            failed_seeds: precondition.failed_seeds.clone(),
+            ..check.report(verdict.clone())
+        });
+        reports.collect()
+    }
+
+    /// Withdraws a failure of the precondition if labctl may have started the submission incorrectly.
+    fn excuse(&self, verdict: CheckVerdict) -> CheckVerdict {
+        if let CheckVerdict::Fails(broken) = &verdict
+            && let Some(omissions) = self.backend.get().and_then(|backend| backend.omissions())
+        {
+            return CheckVerdict::not_judged(format!("the first write failed, but {omissions}\n{}", broken.got));
+        }
+        let Candidate { experiment, obstacle, .. } = self.candidate;
+        let is_local = obstacle.is_none() && compose_file(experiment).is_none();
+        match (verdict, dockerfile::limitation(&experiment.system).filter(|_| is_local)) {
+            (CheckVerdict::Fails(broken), Some(reason)) => CheckVerdict::not_judged(format!(
+                "{reason}, so it needs containers instead of start.dockerfile\n{}",
+                broken.got
+            )),
+            (verdict, _) => verdict,
+        }
+    }
+
+    /// The values of W at which a check runs, restricted to those that the system supports.
+    fn quorums(&self, check: &Check) -> Vec<Quorum> {
+        let experiment = &self.candidate.experiment;
+        if system_of(experiment).is_ok_and(|system| system.capabilities().quorum == QuorumControl::Majority) {
+            let smallest = experiment.quorums.iter().min().filter(|_| check.at < CheckedQuorum::All);
+            return smallest.into_iter().copied().collect();
+        }
+        let mut quorums = check.quorums(experiment.followers.get());
+        quorums.retain(|quorum| quorum.get() == 1 || system_of(&self.experiment_at(*quorum)).is_ok());
+        quorums
+    }
+
+    pub(super) fn experiment_at(&self, quorum: Quorum) -> Experiment {
+        Experiment { quorums: vec![quorum], ..self.candidate.experiment.at(quorum) }
+    }
+
+    pub(super) fn notify(&self, text: &str) {
+        (self.grader.notify)(&format!("{}: {text}", self.candidate.name));
+    }
+}

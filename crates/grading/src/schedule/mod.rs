@@ -1,0 +1,117 @@
+//! Runs several tasks at a time, and notes which of them overlapped. A task is a submission of a class, or a cluster of one
+//! submission.
+//!
+//! Load can cause a timeout, but it cannot make a correct node break a rule in any other way. The callers therefore accept
+//! a failure that depends on timing only after they have repeated the check alone.
+
+mod room;
+
+use std::collections::VecDeque;
+use std::num::NonZeroU32;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use labctl_clusters::Backend;
+use labctl_core::config::{BackendChoice, Experiment};
+use labctl_core::model::SystemName;
+use tokio::time::timeout;
+
+pub(crate) use self::room::has_room;
+
+/// How often the scheduler looks for room.
+const TICK: Duration = Duration::from_millis(500);
+
+/// Whether clusters of one experiment are small and known to share nothing. A user's local processes have the same working
+/// directory in every cluster, and may keep their data in it.
+pub(crate) fn are_independent(experiment: &Experiment, backend: &dyn Backend) -> bool {
+    backend.only_one_at_a_time().is_none()
+        && match experiment.system.kind.as_str() {
+            SystemName::LABNODE => true,
+            "http" => backend.name() != BackendChoice::Process.to_string(),
+            _ => false,
+        }
+}
+
+/// Whether another task has run at any time during this one.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Overlap(Arc<AtomicBool>);
+
+impl Overlap {
+    pub(crate) fn has_occurred(&self) -> bool {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    fn mark(&self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+pub(crate) struct Scheduler<Task, Running> {
+    waiting: VecDeque<Task>,
+    running: FuturesUnordered<Running>,
+    /// The number of tasks at a time. `None` means as many as the machine has room for.
+    jobs: Option<NonZeroU32>,
+    /// How long the load average and the free memory need to reflect a new task.
+    start_interval: Duration,
+    last_start: Instant,
+    last_overlap: Overlap,
+}
+
+impl<Task, Running: Future> Scheduler<Task, Running> {
+    pub(crate) fn new(tasks: Vec<Task>, jobs: Option<NonZeroU32>, start_interval: Duration) -> Self {
+        Self {
+            waiting: tasks.into(),
+            running: FuturesUnordered::new(),
+            jobs,
+            start_interval,
+            last_start: Instant::now(),
+            last_overlap: Overlap::default(),
+        }
+    }
+
+    /// Starts the waiting tasks in order, as long as there is room.
+    pub(crate) fn start_due(&mut self, mut start: impl FnMut(Task, Overlap) -> Running) {
+        while self.fits_another()
+            && let Some(task) = self.waiting.pop_front()
+        {
+            let overlap = Overlap::default();
+            if !self.running.is_empty() {
+                // Any other running task has already overlapped with the one that started last.
+                self.last_overlap.mark();
+                overlap.mark();
+            }
+            self.last_start = Instant::now();
+            self.last_overlap = overlap.clone();
+            self.running.push(start(task, overlap));
+        }
+    }
+
+    fn fits_another(&self) -> bool {
+        let running = self.running.len();
+        match self.jobs {
+            Some(jobs) => running < jobs.get() as usize,
+            None => running == 0 || (self.last_start.elapsed() >= self.start_interval && has_room(running)),
+        }
+    }
+
+    pub(crate) fn is_idle(&self) -> bool {
+        self.running.is_empty()
+    }
+
+    pub(crate) fn unfinished(&self) -> usize {
+        self.waiting.len() + self.running.len()
+    }
+
+    /// The result of a task, or `None` if it is time to look for room again.
+    pub(crate) async fn next(&mut self) -> Option<Running::Output> {
+        timeout(TICK, self.running.next()).await.ok().flatten()
+    }
+
+    /// Waits for the running tasks, and discards their results.
+    pub(crate) async fn drain(self) {
+        self.running.count().await;
+    }
+}
