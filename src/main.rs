@@ -9,11 +9,11 @@ use labctl::commands::{self, exit};
 use labctl_core::input::without_passwords;
 
 fn main() -> ExitCode {
-    let cli = match Cli::from_env() {
-        Ok(cli) => cli,
+    let (cli, additions) = match Cli::from_env_with_additions() {
+        Ok(arguments) => arguments,
         Err(error) => return commands::usage(&mask_passwords(error)).into(),
     };
-    match commands::run(cli) {
+    match commands::run_with(cli, &additions) {
         Ok(code) => code,
         Err(error) => {
             // If stderr is closed, the exit code still reports the failure.

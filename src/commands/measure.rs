@@ -5,14 +5,14 @@ use std::{env, fs};
 
 use anyhow::Context;
 use indicatif::ProgressBar;
-use labctl_measure::{Assessment, ConnectOptions, Database, Error, Measurement, Sampler, Schedule};
+use labctl_measure::{Assessment, ConnectOptions, Database, Declarations, Error, Measurement, Sampler, Schedule};
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::advise;
 use super::output::{bar_style, bars, note, say, say_json};
 use super::signals::{Activity, cancel_on_signal};
-use crate::commands::cli::{Exit, Format, Measure, Paths};
+use crate::commands::cli::{Exit, Format, Measure, MeasureAdditions, Paths};
 use crate::config::Expect;
 use crate::metrics::{LEAST_SAMPLES_FOR_P99, LimitVerdict};
 use labctl_core::collections::CollectBTree as _;
@@ -21,9 +21,14 @@ use labctl_core::suggestion::Suggestion;
 /// The subdirectory of the data and report directories that holds one directory per measurement.
 pub(super) const DIRECTORY: &str = "measure";
 
-pub(super) async fn run(paths: &Paths, args: &Measure) -> anyhow::Result<Exit> {
+pub(super) async fn run(paths: &Paths, args: &Measure, additions: &MeasureAdditions) -> anyhow::Result<Exit> {
     let schedule = Schedule::new(args.duration, args.rate)?;
-    let database = labctl_measure::database(&args.url.0, &connect_options(args))?;
+    let declared = Declarations {
+        patroni: additions.patroni.as_ref().map(|url| url.0.clone()),
+        manual_restart: additions.manual_restart,
+        min_replicas: additions.min_replicas_to_write,
+    };
+    let database = labctl_measure::database_with(&args.url.0, &connect_options(args), &declared)?;
     if args.dry_run {
         let [once, per_write, per_poll] = database.statements();
         match args.format {
@@ -33,19 +38,22 @@ pub(super) async fn run(paths: &Paths, args: &Measure) -> anyhow::Result<Exit> {
         return Ok(Exit::Success);
     }
     let cancel = cancel_on_signal(Activity::new("evaluating the samples taken so far"))?;
-    tokio::task::block_in_place(|| measure(paths, args, &*database, schedule, cancel))
+    tokio::task::block_in_place(|| measure(paths, args, additions.details, &*database, schedule, cancel))
 }
 
 fn measure(
     paths: &Paths,
     args: &Measure,
+    details: bool,
     database: &dyn Database,
     schedule: Schedule,
     cancel: CancellationToken,
 ) -> anyhow::Result<Exit> {
-    // A check can fail without any working replica. Every other result needs one.
-    let connect = if args.check { Sampler::open } else { Sampler::connect };
-    let sampler = connect(database, cancel).with_context(|| database.address())?;
+    let sampler = Sampler::open(database, cancel).with_context(|| database.address())?;
+    // Without a replica, a check can still fail, and blocked writes still need a remedy.
+    if !args.check && sampler.measurement().cluster.policy.quorum == 0 {
+        sampler.measurement().require_replica().with_context(|| database.address())?;
+    }
     Assessment::check_arguments_excluding(sampler.measurement(), &limits(args), &args.zone, &args.exclude)?;
     if !args.no_save {
         [&paths.data, &paths.report].into_iter().try_for_each(|root| check_writable(&root.join(DIRECTORY)))?;
@@ -60,10 +68,12 @@ fn measure(
 
     let assessment = Assessment::excluding(&measurement, &limits(args), &args.zone, &args.exclude)?;
     let verdict = assessment.current.verdict();
-    if !(args.check && matches!(verdict, Some(LimitVerdict::Fails(_)))) {
-        measurement.require_replica().with_context(|| database.address())?;
+    let is_failed_check = args.check && matches!(verdict, Some(LimitVerdict::Fails(_)));
+    let evidence = if is_failed_check { Ok(()) } else { measurement.require_replica() };
+    if evidence.is_ok() || assessment.current.is_blocked {
+        present(&assessment, saved.as_deref(), paths, args.format, details)?;
     }
-    present(&assessment, saved.as_deref(), paths, args.format)?;
+    evidence.with_context(|| database.address())?;
     Ok(match verdict {
         _ if is_interrupted => Exit::Interrupted,
         _ if !args.check => advise::assessment_exit_code(&assessment),
@@ -117,19 +127,27 @@ fn save(measurement: &Measurement, paths: &Paths) -> anyhow::Result<PathBuf> {
 }
 
 /// Prints the result, and writes the report if the samples were saved.
-fn present(assessment: &Assessment<'_>, data: Option<&Path>, paths: &Paths, format: Format) -> anyhow::Result<()> {
+fn present(
+    assessment: &Assessment<'_>,
+    data: Option<&Path>,
+    paths: &Paths,
+    format: Format,
+    details: bool,
+) -> anyhow::Result<()> {
     let report = data.and_then(Path::file_name).map(|name| paths.report.join(DIRECTORY).join(name));
     report.iter().try_for_each(|directory| assessment.write_report(directory))?;
     let page = report.map(|directory| directory.join("report.html").display().to_string());
     let data = data.map(|directory| directory.display().to_string());
     match format {
         Format::Text => {
-            say!("{}", assessment.to_text());
+            say!("{}", if details { assessment.to_text() } else { assessment.summary() });
             if let Some((page, data)) = page.zip(data) {
                 say!(
-                    "\nReport: {page}\nTo try other limits, add them to this command: {}",
+                    "Report: {page}\nFor the details, or to try other limits: {}",
                     Suggestion::new("advise").arg(data)
                 );
+            } else if !details {
+                say!("For the evidence and every W, add --details.");
             }
         }
         Format::Json => {

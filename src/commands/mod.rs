@@ -44,11 +44,17 @@ use rustix::process::geteuid;
 use self::output::note;
 pub use self::output::usage;
 use crate::clusters::{Supervision, supervise, supervise_session};
-use crate::commands::cli::{Cli, Command, Exit};
+use crate::commands::cli::{Additions, Cli, Command, Exit};
 use crate::systems::{program, run_filters};
 
 /// Runs the selected command. Use [`exit::code`] to convert an error to an exit code.
 pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
+    run_with(cli, &Additions::default())
+}
+
+/// Like [`run()`], with the arguments that have no field in [`Cli`].
+#[doc(hidden)]
+pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
     match cli.command {
         Command::Node => return Ok(program::run()),
         Command::Proxy => return Ok(program::run_proxy()),
@@ -71,7 +77,7 @@ pub fn run(cli: Cli) -> anyhow::Result<ExitCode> {
         Command::Init(args) => block_on(init::init(&cli.paths, &args))?,
         Command::Probe(args) => block_on(probe::probe(&cli.paths, &args))?,
         Command::Conformance(args) => block_on(conformance::conformance(&cli.paths, &args))?,
-        Command::Measure(args) => block_on(measure::run(&cli.paths, &args))?,
+        Command::Measure(args) => block_on(measure::run(&cli.paths, &args, &additions.measure))?,
         Command::Advise(args) => advise::run(&cli.paths, &args),
         Command::Run(args) => block_on(run::run(&cli.paths, &args))?,
         Command::CheckConsistency(args) => check_consistency::check_consistency(&cli.paths, &args),

@@ -26,6 +26,7 @@ fn errors_and_dry_runs_do_not_print_the_password() {
         ("URL --rate 101", 2, "from 1 to 100"),
         ("URL --duration 2h", 2, "at most 3600s"),
         ("URL --check", 2, "--survive"),
+        ("URL --patroni URL", 2, "only to PostgreSQL"),
         ("URL URL", 2, "unexpected argument"),
         ("--survive URL", 2, "invalid value"),
     ] {
@@ -50,7 +51,8 @@ fn check_decides_the_exit_code_and_an_interrupted_run_is_kept() {
         ("--survive 1", 0),
         ("--survive 2", 1),
         ("--survive 1 --check", 1),
-        ("--survive 1 --check --wait 1", 0),
+        ("--survive 1 --check --wait 1", 4),
+        ("--survive 1 --check --wait 1 --manual-restart", 0),
         ("--p99 9s --check", 4),
         ("--survive zone", 2),
         ("--exclude db2", 2),

@@ -4,6 +4,7 @@ use labctl_advice::{Advice, Question};
 use labctl_core::model::store::{Instructions, Step, Target};
 
 use crate::current::Audit;
+use crate::fallback::Fallback;
 use crate::measurement::Measurement;
 
 /// A recommended setting. Its instructions have no steps if labctl cannot know the right commands.
@@ -19,8 +20,18 @@ pub(crate) trait Advisor {
 
     fn audit(&self, measurement: &Measurement, question: &Question) -> Audit;
 
+    /// The fallback that a recommended setting would have.
+    fn fallback(&self, _measurement: &Measurement, _question: &Question) -> Fallback {
+        Fallback::None
+    }
+
     /// The smallest change that meets the limits, or `None` if no change helps. `advice` ignores the current setting.
     fn plan(&self, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan>;
+
+    /// The change that lets blocked writes continue and gives up the least durability, whatever the limits are.
+    fn unblock(&self, _measurement: &Measurement, _question: &Question) -> Option<Plan> {
+        None
+    }
 
     /// The current setting, in the form of a recommendation.
     fn current_setting(&self, measurement: &Measurement) -> String;

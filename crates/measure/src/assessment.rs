@@ -3,11 +3,13 @@
 use labctl_advice::{Advice, AdviceError, Question, advise};
 use labctl_core::config::{Expect, Survive};
 use labctl_core::model::store::Instructions;
-use labctl_report::number::capitalized;
+use labctl_metrics::{LimitKind, LimitVerdict, QuorumChoice};
+use labctl_report::number::{capitalized, count};
 
 use crate::advisor::{Advisor, Plan, Undescribed};
 use crate::configuration::{Configuration, Store};
 use crate::current::{Audit, Current};
+use crate::fallback::Fallback;
 use crate::measurement::{Cluster, Measurement, Round};
 use crate::postgres::Scope;
 
@@ -19,7 +21,7 @@ pub struct Assessment<'a> {
     /// The estimates for every W. If the current setting passes, it is the recommendation and there are no steps.
     pub advice: Advice,
     pub(crate) audit: Audit,
-    pub(crate) has_latency_limit: bool,
+    pub(crate) limits: Expect,
 }
 
 impl<'a> Assessment<'a> {
@@ -63,7 +65,7 @@ impl<'a> Assessment<'a> {
             None => return Err(AdviceError::new("--exclude needs a newer measurement; measure again")),
         };
         advisor.narrow(measurement, &mut question);
-        let mut advice = estimates(&question)?;
+        let advice = estimates(measurement, &question, &advisor.fallback(measurement, &question))?;
 
         let mut audit = advisor.audit(measurement, &question);
         audit.policy.warnings.extend(question.warnings.clone());
@@ -73,28 +75,64 @@ impl<'a> Assessment<'a> {
             Some(_) => change.as_deref(),
             None => Some("the settings were not read again at the end; let a new measurement finish"),
         };
-        current.require_evidence(&audit, instability);
+        current.require_evidence(measurement, &question, &audit, instability);
         if instability.is_none() {
             audit.verified.push("the settings were the same at the end of the run".to_owned());
         }
 
-        let plan = if current.passes() {
+        // After a change during the run, Undo would restore values that are out of date.
+        if let Some(change) = &change {
+            audit.obstacle = Some(format!("{}.", capitalized(change)));
+        }
+        let mut assessment = Self { measurement, current, advice, audit, limits: question.limits.clone() };
+        assessment.recommend(&*advisor, &question);
+        Ok(assessment)
+    }
+
+    /// Replaces the advice for a new cluster with the advice for this one.
+    fn recommend(&mut self, advisor: &dyn Advisor, question: &Question) {
+        let Self { measurement, current, advice, audit, .. } = self;
+        let mut plan = None;
+        if current.passes() {
             let setting = Some(advisor.current_setting(measurement));
-            Some(Plan { quorum: current.row.quorum, instructions: Instructions { setting, ..Instructions::default() } })
-        } else if let Some(change) = &change {
-            // Undo would restore values that are out of date.
-            advice.conditions.push(format!("{}.", capitalized(change)));
-            None
+            let instructions = Instructions { setting, ..Instructions::default() };
+            plan = Some(Plan { quorum: current.row.quorum, instructions });
+        } else if let Some(obstacle) = &audit.obstacle {
+            advice.conditions = vec![obstacle.clone()];
         } else {
-            advisor.plan(measurement, &question, &advice)
-        };
+            plan = advisor.plan(measurement, question, advice);
+        }
         advice.quorum = plan.as_ref().map(|plan| plan.quorum);
+
+        if current.is_blocked && audit.obstacle.is_none() {
+            plan = plan.or_else(|| advisor.unblock(measurement, question));
+            // The cluster needs its replicas back, and not new ones.
+            advice.conditions.clear();
+            if let Some(Plan { quorum, instructions }) = &mut plan {
+                instructions.conditions.insert(0, cost_of_unblocking(current.row.quorum, *quorum));
+            }
+        }
         advice.instructions = plan.map(|plan| plan.instructions);
         if let Some(instructions) = &advice.instructions {
             advice.conditions.clone_from(&instructions.conditions);
         }
-        let has_latency_limit = question.limits.median_ms.or(question.limits.p99_ms).is_some();
-        Ok(Self { measurement, current, advice, audit, has_latency_limit })
+        if let Some(index) = LimitKind::survive_index(&question.limits)
+            && audit.is_replicated_elsewhere
+        {
+            for row in &mut advice.rows {
+                row.limits[index].verdict = LimitVerdict::NotJudged("failover may not use these replicas".to_owned());
+            }
+        }
+    }
+
+    /// Whether the evidence shows that no W meets the limits.
+    #[doc(hidden)]
+    pub fn rules_out_every_quorum(&self) -> bool {
+        match self.advice.choice() {
+            _ if self.audit.obstacle.is_some() => false,
+            Some(choice) => choice == QuorumChoice::AllFail,
+            None => matches!(self.current.verdict(), Some(LimitVerdict::Fails(_))),
+        }
     }
 
     /// Finds the errors of [`Self::new`] before any sample is taken, so that a typo does not waste a run.
@@ -122,19 +160,39 @@ impl<'a> Assessment<'a> {
 }
 
 /// The table of quorums. Its conditions are the reasons why no W can meet the limits.
-fn estimates(question: &Question) -> Result<Advice, AdviceError> {
-    let mut advice = if question.replicas.is_empty() { Advice::default() } else { advise(question)? };
+fn estimates(measurement: &Measurement, question: &Question, fallback: &Fallback) -> Result<Advice, AdviceError> {
+    let relaxed = fallback.relax(question);
+    let mut advice = if question.replicas.is_empty() { Advice::default() } else { advise(&relaxed)? };
+    for row in &mut advice.rows {
+        fallback.adjust(measurement, question, &question.voters(), row);
+    }
     advice.notes.clone_from(&question.notes);
     if question.leader_zone.is_some() && question.limits.survive != Some(Survive::Zone) {
         advice.notes.push("Zones affect the choice of W only with --survive zone.".to_owned());
     }
+    if let Fallback::Unknown(_) = fallback {
+        advice.notes.push("The table assumes that the cluster's manager does not change the setting.".to_owned());
+    }
     // In a real cluster, too few replicas are a finding and not a usage error.
-    advice.conditions = match question.check_feasible() {
-        Err(_) if question.replicas.is_empty() => vec!["No replica can count towards a quorum.".to_owned()],
-        Err(problem) => vec![format!("{}.", capitalized(problem.to_string().trim_start_matches("--survive: ")))],
-        Ok(()) => Vec::new(),
+    advice.conditions = match relaxed.shortage() {
+        _ if question.replicas.is_empty() => vec!["No replica can count towards a quorum.".to_owned()],
+        Some(reason) => vec![format!("{}.", capitalized(&reason))],
+        None => Vec::new(),
     };
     Ok(advice)
+}
+
+fn cost_of_unblocking(old_quorum: u32, new_quorum: u32) -> String {
+    let cost = match new_quorum {
+        0 => ", but a commit then waits for no replica, so a failure of the primary can lose it".to_owned(),
+        lower if lower < old_quorum => format!(
+            ", but a commit then waits for {} instead of {old_quorum}, so the failure of {} more nodes can lose it",
+            count(lower.into(), "replica"),
+            lower + 1
+        ),
+        _ => String::new(),
+    };
+    format!("This unblocks writes{cost}.")
 }
 
 fn describe_change(start: &Cluster, end: &Cluster) -> Option<String> {
@@ -143,7 +201,9 @@ fn describe_change(start: &Cluster, end: &Cluster) -> Option<String> {
         format!("the setting changed to {}", end.policy.setting)
     } else if configurations.is_some_and(|(start, end)| !start.has_same_settings(end)) {
         "the cluster's configuration changed".to_owned()
-    } else if (start.policy.quorum, &start.policy.candidates) != (end.policy.quorum, &end.policy.candidates) {
+    } else if start.policy.quorum != end.policy.quorum
+        || (start.policy.quorum > 0 && start.policy.candidates != end.policy.candidates)
+    {
         "the replicas that can confirm a write changed".to_owned()
     } else {
         return None;

@@ -18,6 +18,10 @@ pub(crate) enum Store {
 }
 
 impl Configuration {
+    pub(crate) fn is_replicated_elsewhere(&self) -> bool {
+        matches!(&self.0, Store::Postgres(description) if description.settings.external_replication().is_some())
+    }
+
     /// Whether the settings are equal. Replication clients are not compared, because backups come and go.
     pub(crate) fn has_same_settings(&self, other: &Self) -> bool {
         match (&self.0, &other.0) {

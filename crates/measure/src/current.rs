@@ -2,21 +2,57 @@
 
 use labctl_advice::{Delay, Question, QuorumRow, Replica, WriteLatency, evaluate};
 use labctl_core::config::{Expect, Survive};
-use labctl_metrics::{LimitVerdict, decisive};
+use labctl_metrics::{LimitKind, LimitVerdict, decisive};
 
+use crate::fallback::Fallback;
 use crate::measurement::{Measurement, Policy};
 
 /// A setting's effect on writes, and the findings that its quorum alone does not show.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Audit {
     pub(crate) policy: Policy,
+    pub(crate) fallback: Fallback,
+    /// Whether a provider can replicate outside the database, so that the quorum says nothing about durability.
+    pub(crate) is_replicated_elsewhere: bool,
     /// Why failures can lose or stop writes.
     pub(crate) faults: Vec<String>,
+    /// Why failures can stop writes, unless a manager changes the setting.
+    pub(crate) outages: Vec<String>,
     /// The evidence that is missing for the `survive` limit, and how to get it.
     pub(crate) doubts: Vec<String>,
+    /// A sentence on the evidence that is missing for any advice, and how to get it.
+    pub(crate) obstacle: Option<String>,
     pub(crate) verified: Vec<String>,
-    /// Assumptions that labctl cannot check on the primary.
-    pub(crate) unverified: Vec<String>,
+    pub(crate) unverified: Vec<Assumption>,
+}
+
+/// A condition of a pass that labctl cannot check on the primary.
+#[derive(Debug, Clone)]
+pub(crate) struct Assumption {
+    /// A few words for the summary.
+    pub(crate) topic: &'static str,
+    pub(crate) sentence: String,
+}
+
+impl Audit {
+    pub(crate) fn assume(&mut self, topic: &'static str, sentence: impl Into<String>) {
+        self.unverified.push(Assumption { topic, sentence: sentence.into() });
+    }
+
+    /// The verdict on the `survive` limit, given that of the quorum alone.
+    fn survival(&self, quorum_alone: &LimitVerdict) -> LimitVerdict {
+        let mut reasons = self.faults.clone();
+        if self.fallback == Fallback::None {
+            reasons.extend(self.outages.clone());
+        }
+        match quorum_alone {
+            _ if self.is_replicated_elsewhere => {}
+            LimitVerdict::Fails(reason) => reasons.insert(0, reason.clone()),
+            LimitVerdict::NotJudged(_) if reasons.is_empty() => return quorum_alone.clone(),
+            _ => {}
+        }
+        if reasons.is_empty() { LimitVerdict::Passes } else { LimitVerdict::Fails(reasons.join("; ")) }
+    }
 }
 
 /// The guarantees and estimated latency of the current setting.
@@ -47,35 +83,51 @@ impl Current {
         };
 
         // Latency depends on the replicas that are awaited now, and fault tolerance on all that could take their place.
-        let with_limits = |limits| Question { limits, ..question.clone() };
-        let speed = with_limits(Expect { survive: None, ..question.limits.clone() });
-        let safety = with_limits(Expect { median_ms: None, p99_ms: None, ..question.limits.clone() });
-        let timed = latency_row(measurement, policy, &speed, &active);
+        let timed = latency_row(measurement, question, &active, policy.quorum);
+        let mut safety = audit.fallback.relax(question);
+        safety.limits = Expect { median_ms: None, p99_ms: None, ..safety.limits };
         let mut row = evaluate(&safety, &candidates, policy.quorum);
-        for survive in row.limits.iter_mut().filter(|_| !audit.faults.is_empty()) {
-            let mut reasons = audit.faults.clone();
-            if let LimitVerdict::Fails(reason) = &survive.verdict {
-                reasons.insert(0, reason.clone());
-            }
-            survive.verdict = LimitVerdict::Fails(reasons.join("; "));
+        if let Some(index) = LimitKind::survive_index(&safety.limits) {
+            row.limits[index].verdict = audit.survival(&row.limits[index].verdict);
         }
         row.limits.splice(..0, timed.limits);
         row.latency = timed.latency;
         if policy.quorum == 0 {
             row.nearest_down = Some(row.latency.clone());
         } else if policy.by_priority {
-            row.nearest_down = with_next_in_line(&speed, &candidates, policy);
+            row.nearest_down = with_next_in_line(question, &candidates, policy.quorum);
+        }
+        if audit.is_replicated_elsewhere {
+            row.failures_without_loss = None;
+        }
+        if let Fallback::LowersTo(_) = audit.fallback {
+            audit.fallback.adjust(measurement, question, &candidates, &mut row);
         }
         Self { row, is_blocked: active.len() < policy.quorum as usize, awaited }
     }
 
     /// Withdraws each pass for which evidence is missing. `instability` is a doubt about the whole run.
-    pub(crate) fn require_evidence(&mut self, audit: &Audit, instability: Option<&str>) {
-        for limit in self.row.limits.iter_mut().filter(|limit| limit.verdict == LimitVerdict::Passes) {
-            let own =
-                if limit.limit.starts_with("survive") { &audit.doubts } else { audit.policy.unmeasured.as_slice() };
+    pub(crate) fn require_evidence(
+        &mut self,
+        measurement: &Measurement,
+        question: &Question,
+        audit: &Audit,
+        instability: Option<&str>,
+    ) {
+        let mut survival_doubts = audit.doubts.clone();
+        if let Fallback::Unknown(reason) = &audit.fallback {
+            let fixed = Self::new(measurement, question, &Audit { fallback: Fallback::None, ..audit.clone() });
+            if fixed.row.limits != self.row.limits && !survival_doubts.contains(reason) {
+                survival_doubts.push(reason.clone());
+            }
+        }
+        for (kind, limit) in LimitKind::all(&question.limits).zip(&mut self.row.limits) {
+            let own = match kind {
+                LimitKind::Survive(_) => &survival_doubts,
+                _ => audit.policy.unmeasured.as_slice(),
+            };
             let doubts: Vec<&str> = instability.into_iter().chain(own.iter().map(String::as_str)).collect();
-            if !doubts.is_empty() {
+            if limit.verdict == LimitVerdict::Passes && !doubts.is_empty() {
                 limit.verdict = LimitVerdict::NotJudged(doubts.join("; "));
             }
         }
@@ -98,21 +150,40 @@ pub(crate) fn working_replicas<'a>(question: &'a Question, labels: &[String]) ->
     labels.iter().filter_map(|label| question.replicas.iter().find(|replica| replica.label == *label)).collect()
 }
 
-fn latency_row(measurement: &Measurement, policy: &Policy, question: &Question, active: &[&Replica]) -> QuorumRow {
-    if policy.quorum > 0 {
-        return evaluate(question, active, policy.quorum);
+/// Evaluates only the latency limits. With a quorum of 0, the latency is that of the local commit.
+pub(crate) fn latency_row(
+    measurement: &Measurement,
+    question: &Question,
+    active: &[&Replica],
+    quorum: u32,
+) -> QuorumRow {
+    let limits = Expect { median_ms: question.limits.median_ms, p99_ms: question.limits.p99_ms, ..Expect::default() };
+    let question = Question { limits, ..question.clone() };
+    if quorum > 0 {
+        return evaluate(&question, active, quorum);
     }
     let commits = Delay::from_rounds(measurement.rounds.iter().map(|round| Some(round.local_ms)));
-    evaluate(question, &[&Replica::new("the primary", commits)], 1)
+    evaluate(&question, &[&Replica::new("the primary", commits)], 1)
 }
 
 /// The latency of `FIRST k` after the nearest synchronous standby has been replaced. `None` if there is no replacement.
-fn with_next_in_line(question: &Question, candidates: &[&Replica], policy: &Policy) -> Option<WriteLatency> {
-    let mut replicas = candidates.get(..=policy.quorum as usize)?.to_vec();
-    let median = |index: usize| (index, evaluate(question, &[replicas[index]], 1).latency.median.lower_ms);
-    let (nearest, _) = (0..policy.quorum as usize).map(median).min_by(|a, b| a.1.total_cmp(&b.1))?;
-    replicas.remove(nearest);
-    Some(evaluate(question, &replicas, policy.quorum).latency)
+fn with_next_in_line(question: &Question, candidates: &[&Replica], quorum: u32) -> Option<WriteLatency> {
+    let replicas = without_nearest(question, candidates.get(..=quorum as usize)?, quorum as usize);
+    Some(evaluate(question, &replicas, quorum).latency)
+}
+
+/// Removes the nearest of the first `among` replicas.
+pub(crate) fn without_nearest<'a>(question: &Question, replicas: &[&'a Replica], among: usize) -> Vec<&'a Replica> {
+    let medians = replicas.iter().take(among).map(|replica| median_ms(question, replica));
+    let mut rest = replicas.to_vec();
+    if let Some((nearest, _)) = medians.enumerate().min_by(|a, b| a.1.total_cmp(&b.1)) {
+        rest.remove(nearest);
+    }
+    rest
+}
+
+pub(crate) fn median_ms(question: &Question, replica: &Replica) -> f64 {
+    evaluate(question, &[replica], 1).latency.median.lower_ms
 }
 
 /// The number of nodes that the `survive` limit allows to fail together.

@@ -8,7 +8,8 @@
 //! limits, and finds the smallest change that meets them. Start reading at `sampler.rs`, and then `assessment.rs`.
 //!
 //! This crate runs against production servers, so it deliberately shares no client code with `labctl-run`, whose sessions
-//! reconfigure and promote nodes. Everything that it can send is in `postgres/statements.rs` and `redis/commands.rs`.
+//! reconfigure and promote nodes. Everything that it can send is in `postgres/statements.rs`, `postgres/patroni/api.rs`
+//! and `redis/commands.rs`.
 
 mod advisor;
 mod assessment;
@@ -17,6 +18,7 @@ mod configuration;
 mod conninfo;
 mod current;
 mod error;
+mod fallback;
 mod measurement;
 mod output;
 mod postgres;
@@ -39,18 +41,24 @@ pub use error::Error;
 pub use measurement::{Cluster, Measurement, Policy, Round, Standby};
 pub use sampler::{MAX_DURATION, MAX_RATE, Sampler, Schedule};
 pub use saved::MEASUREMENT_FILE;
-pub use url::ConnectOptions;
+pub use url::{ConnectOptions, Declarations};
 
 /// Resolves a URL or a libpq connection string to a database, without connecting to it.
 ///
 /// # Errors
 /// If the URL or an option is invalid. The message never quotes the URL, which may contain a password.
 pub fn database(url: &str, options: &ConnectOptions) -> Result<Box<dyn Database>, Error> {
+    database_with(url, options, &Declarations::default())
+}
+
+/// Like [`database`], with what the user knows about the cluster.
+#[doc(hidden)]
+pub fn database_with(url: &str, options: &ConnectOptions, declared: &Declarations) -> Result<Box<dyn Database>, Error> {
     let url = url::Url::parse(url, options)?;
     match url.scheme.as_str() {
-        "postgres" | "postgresql" => Ok(Box::new(postgres::Settings::new(url, options)?)),
+        "postgres" | "postgresql" => Ok(Box::new(postgres::Hosts::new(url, options, declared)?)),
         "redis" | "rediss" | "redis+unix" | "valkey" | "valkeys" | "valkey+unix" | "unix" => {
-            Ok(Box::new(redis::Settings::new(url, options)?))
+            Ok(Box::new(redis::Settings::new(url, options, declared)?))
         }
         _ => Err(Error::invalid(url::EXPECTED)),
     }

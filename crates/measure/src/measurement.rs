@@ -107,9 +107,12 @@ impl Measurement {
     /// Checks that at least one replica works, without which there is nothing to estimate.
     ///
     /// # Errors
-    /// If no replica is connected, or all are stalled.
+    /// If no replica is connected, or all are stalled, unless a provider replicates outside the database.
     pub fn require_replica(&self) -> Result<(), Error> {
-        let Cluster { standbys, policy, excluded, .. } = &self.cluster;
+        let Cluster { standbys, policy, excluded, configuration, .. } = &self.cluster;
+        if configuration.as_ref().is_some_and(Configuration::is_replicated_elsewhere) {
+            return Ok(());
+        }
         let blocked = if policy.quorum > 0 { ", so the current setting blocks every write" } else { "" };
         let problem = match standbys.len() {
             0 => format!(

@@ -1,22 +1,75 @@
 //! Formats an [`Assessment`] as text or JSON, with the verdict first.
 
 use labctl_advice::{Estimate, WriteLatency};
-use labctl_metrics::{JudgedLimit, LimitVerdict, QuorumChoice, in_three_digits};
+use labctl_metrics::{JudgedLimit, LimitKind, LimitVerdict, QuorumChoice, in_three_digits};
 use labctl_report::number::{count, listed};
 use serde_json::{Value, json};
 
 use crate::assessment::Assessment;
 use crate::current::Current;
+use crate::fallback::Fallback;
 use crate::measurement::Measurement;
 
+/// The most findings that a summary lists. With them, a pass takes eight lines.
+const MAX_FINDINGS: usize = 5;
+/// To fit in this length, a summary omits the steps that verify the change, and then its empty lines.
+const MAX_ADVICE_LINES: usize = 26;
+
 impl Assessment<'_> {
+    /// The verdict and the advice, without the evidence. Without a limit, the estimates take their place.
+    #[doc(hidden)]
+    pub fn summary(&self) -> String {
+        let mut findings = self.violations();
+        if findings.is_empty() {
+            findings.extend(self.guarantees());
+        }
+        findings.extend(self.warnings());
+        if findings.len() > MAX_FINDINGS {
+            let omitted = findings.split_off(MAX_FINDINGS - 1).len();
+            findings.push(format!("The details have {omitted} more findings."));
+        }
+        let verdict = self.verdict_section(&findings);
+        match self.current.verdict() {
+            None if self.advice.rows.is_empty() => verdict,
+            None => format!("{verdict}\n\n{}\n\n{}", self.advice.quorum_table(), self.recommendation()),
+            Some(LimitVerdict::Passes) if self.audit.unverified.is_empty() => verdict,
+            Some(LimitVerdict::Passes) => {
+                let topics = listed(self.audit.unverified.iter().map(|assumption| assumption.topic));
+                format!("{verdict}\nNot visible to labctl: {topics}.")
+            }
+            Some(_) => self.summary_of_advice(&format!("{verdict}\n\n{}", self.advice_section())),
+        }
+    }
+
+    fn summary_of_advice(&self, start: &str) -> String {
+        let mut advice = self.advice.clone();
+        if let Some(instructions) = &mut advice.instructions
+            && start.lines().count() + self.advice.steps().lines().count() >= MAX_ADVICE_LINES
+        {
+            instructions.verify.clear();
+        }
+        let text = format!("{start}\n\n{}", advice.steps()).trim_end().to_owned();
+        if text.lines().count() > MAX_ADVICE_LINES { text.replace("\n\n", "\n") } else { text }
+    }
+
+    fn verdict_section(&self, findings: &[String]) -> String {
+        with_list(&format!("{}\n{}", self.sentence(), self.audit.policy.setting), findings)
+    }
+
+    fn advice_section(&self) -> String {
+        let mut heading = self.recommendation();
+        if self.advice.quorum.is_some() {
+            heading = format!("{heading}\n{}", self.advice.setting().unwrap_or("No safe setting can be given yet."));
+        }
+        with_list(&heading, &self.advice.conditions)
+    }
+
+    /// The verdict and the advice, with all evidence and the estimates for every W.
     pub fn to_text(&self) -> String {
         let advice = &self.advice;
-        let mut sections =
-            vec![with_list(&format!("{}\n{}", self.sentence(), self.audit.policy.setting), &self.findings())];
+        let mut sections = vec![self.verdict_section(&self.findings())];
         if !self.current.passes() {
-            let setting = self.setting_line().map(|line| format!("\n{line}")).unwrap_or_default();
-            sections.extend([with_list(&(self.recommendation() + &setting), &advice.conditions), advice.steps()]);
+            sections.extend([self.advice_section(), advice.steps()]);
         }
         for (heading, items) in [("Verified:", self.verified()), ("Not visible to labctl:", self.unverified())] {
             sections.extend((!items.is_empty()).then(|| with_list(heading, &items)));
@@ -83,21 +136,25 @@ impl Assessment<'_> {
                 format!("Recommended: keep W={quorum}, with this change.")
             }
             (Some(quorum), _) => format!("Recommended: change to W={quorum}."),
-            (None, Some(QuorumChoice::Passing { .. })) => "No change can be recommended yet.".to_owned(),
-            (None, None) if self.advice.rows.is_empty() => "No change can be recommended yet.".to_owned(),
+            _ if self.current.is_blocked && self.advice.instructions.is_some() => {
+                "If writes cannot wait for those replicas, make this change until they are back.".to_owned()
+            }
+            (None, None) if self.current.verdict().is_none() => self.advice.sentence(),
+            _ if self.current.is_blocked || self.audit.obstacle.is_some() => {
+                "No change can be recommended yet.".to_owned()
+            }
+            (None, None | Some(QuorumChoice::Passing { .. })) => "No change can be recommended yet.".to_owned(),
             (None, _) => self.advice.sentence(),
         }
-    }
-
-    fn setting_line(&self) -> Option<&str> {
-        self.advice.quorum.map(|_| self.advice.setting().unwrap_or("No safe setting can be given yet."))
     }
 
     /// Why each W fails or is uncertain. The uncertainty of a latency matters only if there is a limit on it.
     pub(crate) fn explanations(&self) -> Vec<String> {
         let mut advice = self.advice.clone();
-        for row in advice.rows.iter_mut().filter(|_| !self.has_latency_limit) {
-            row.latency.p99.uncertainty = None;
+        if self.limits.median_ms.or(self.limits.p99_ms).is_none() {
+            for row in &mut advice.rows {
+                row.latency.p99.uncertainty = None;
+            }
         }
         advice.explanations()
     }
@@ -108,22 +165,31 @@ impl Assessment<'_> {
     }
 
     pub(crate) fn unverified(&self) -> Vec<String> {
-        self.audit.unverified.iter().filter(|_| self.advice.quorum.is_some()).cloned().collect()
+        if self.advice.quorum.is_none() {
+            return Vec::new();
+        }
+        self.audit.unverified.iter().map(|assumption| assumption.sentence.clone()).collect()
     }
 
     /// Why the current setting fails any limit, and what it guarantees and costs.
     pub(crate) fn findings(&self) -> Vec<String> {
-        let mut lines = Vec::new();
+        [self.violations(), self.guarantees(), self.warnings()].concat()
+    }
+
+    fn violations(&self) -> Vec<String> {
         if self.current.is_blocked {
-            lines.push("Restore those replicas, or change the setting so that it does not wait for them.".to_owned());
-        } else {
-            lines.extend(self.current.row.limits.iter().filter_map(|JudgedLimit { limit, verdict }| match verdict {
-                LimitVerdict::Passes => None,
-                LimitVerdict::Fails(reason) => Some(format!("{limit} fails: {reason}.")),
-                LimitVerdict::NotJudged(reason) => Some(format!("{limit} is inconclusive: {reason}.")),
-            }));
-            lines.extend(self.guarantees());
+            return vec!["Restore those replicas, or change the setting so that it does not wait for them.".to_owned()];
         }
+        let lines = self.current.row.limits.iter().filter_map(|JudgedLimit { limit, verdict }| match verdict {
+            LimitVerdict::Passes => None,
+            LimitVerdict::Fails(reason) => Some(format!("{limit} fails: {reason}.")),
+            LimitVerdict::NotJudged(reason) => Some(format!("{limit} is inconclusive: {reason}.")),
+        });
+        lines.collect()
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let mut lines = Vec::new();
         let policy = &self.audit.policy;
         lines.extend(policy.unmeasured.iter().map(|reason| format!("Real writes can be slower: {reason}.")));
         lines.extend(policy.latency_caveat.clone().filter(|_| policy.unmeasured.is_none()));
@@ -137,29 +203,42 @@ impl Assessment<'_> {
     }
 
     fn guarantees(&self) -> Vec<String> {
-        let Current { row, awaited, .. } = &self.current;
+        let Current { row, awaited, is_blocked } = &self.current;
+        if *is_blocked {
+            return Vec::new();
+        }
         let longest = self.longest_wait_ms().map_or_else(|| "timed out".to_owned(), in_three_digits);
         let latency = format!("Estimated latency: {}, longest wait {longest}.", describe(&row.latency));
         let replicas = match row.quorum as usize {
+            0 if self.audit.is_replicated_elsewhere => return vec![latency],
             0 => {
-                return vec![
-                    "A write may be acknowledged before any replica has it, so a failover can lose it.".to_owned(),
-                    latency,
-                ];
+                let risk = "A write may be acknowledged before any replica has it, so a failover can lose it.";
+                return vec![risk.to_owned(), latency];
             }
             all if all == awaited.len() => listed(awaited),
             some => format!("any {some} of {}", listed(awaited)),
         };
-        let durability = match row.failures_without_loss {
-            Some(nodes @ 1..) => format!("and then survives the loss of {}", count(nodes.into(), "node")),
-            _ => "but a failover may promote a replica that lacks it".to_owned(),
-        };
-        let nearest = if let [only] = &awaited[..] { only } else { "the nearest of these replicas" };
+        let nearest = if let [only] = &awaited[..] { only } else { "the nearest replica" };
         let degraded = match &row.nearest_down {
-            Some(latency) => format!("With {nearest} down: {}.", describe(latency)),
-            None => "Writes stop if a replica that they wait for is down.".to_owned(),
+            Some(latency) => format!(" With {nearest} down: {}.", describe(latency)),
+            None if self.audit.fallback == Fallback::None => " Writes stop if an awaited replica is down.".to_owned(),
+            None => String::new(),
         };
-        vec![format!("A synchronous write waits for {replicas}, {durability}."), latency, degraded]
+        vec![format!("A synchronous write waits for {replicas}{}.", self.durability()), latency + &degraded]
+    }
+
+    /// The quorum alone does not decide durability, so it is stated only if the `survive` limit passes.
+    fn durability(&self) -> String {
+        let row = &self.current.row;
+        let survival = LimitKind::survive_index(&self.limits).map(|index| &row.limits[index].verdict);
+        let is_best_effort = self.advice.store.is_some_and(|store| store.best_effort);
+        match (survival, row.failures_without_loss) {
+            (Some(LimitVerdict::Passes), Some(nodes @ 1..)) => {
+                let normally = if is_best_effort { " normally" } else { "" };
+                format!(", and then{normally} survives the loss of {}", count(nodes.into(), "node"))
+            }
+            _ => String::new(),
+        }
     }
 }
 

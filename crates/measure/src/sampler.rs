@@ -101,7 +101,7 @@ impl Sampler {
         mut schedule: Schedule,
         progress: impl FnMut(Duration, usize),
     ) -> (Measurement, Result<(), Error>) {
-        if self.measurement.cluster.standbys.is_empty() {
+        if self.measurement.require_replica().is_err() {
             schedule.duration = schedule.interval();
         }
         let result = self.observe(schedule, progress);
@@ -160,12 +160,15 @@ impl Sampler {
         }
     }
 
-    /// The acknowledged positions in the order of the standbys. Fails if a standby has disconnected.
+    /// The acknowledged positions in the order of the standbys. Fails if one that counts towards the quorum has
+    /// disconnected. Any other then acknowledges nothing more, like a stalled one.
     fn standby_positions(&mut self, response: &Positions, timeline: &Timeline) -> Result<Vec<u64>, Error> {
+        let policy = &self.measurement.cluster.policy;
         let mut positions = Vec::new();
         for (index, standby) in self.measurement.cluster.standbys.iter().enumerate() {
+            let is_needed = policy.quorum > 0 && policy.candidates.contains(&standby.label);
             // The primary eventually drops a stalled replica, which is no new failure.
-            if !response.contains_key(&standby.id) && !timeline.is_stalled(index) {
+            if is_needed && !response.contains_key(&standby.id) && !timeline.is_stalled(index) {
                 self.measurement.down.push(standby.label.clone());
                 return Err(Error::Unavailable(format!(
                     "replica {} disconnected from the primary; check the logs of both servers, and measure again",

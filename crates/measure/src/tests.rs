@@ -25,6 +25,8 @@ fn the_url_takes_precedence_over_the_environment() {
         ("host=db1 port = 5 password='a://b c'", "db1:5"),
         ("postgres://db1?keepalives=1&client_encoding=utf8&ssl=true", "db1:6432"),
         ("postgres://db1?sslmode=disable&sslcrl=revoked.pem", "db1:6432"),
+        ("postgres://db1:1,[::1],db3:3/app?target_session_attrs=read-write", "db1:1,[::1]:5432,db3:3"),
+        ("host=db1,db2", "db1:6432,db2:6432"),
         ("valkey://cache1/2", "cache1:6379"),
         ("redis+unix:///run/r.sock?db=1", "/run/r.sock"),
     ] {
@@ -36,8 +38,8 @@ fn the_url_takes_precedence_over_the_environment() {
 fn settings_that_cannot_be_honored_are_refused() {
     for (url, cause) in [
         ("mysql://db1", "expected the primary's URL"),
-        ("postgres://db1,db2", "only the primary"),
-        ("postgres://db1:5432,db2:5432", "only the primary"),
+        ("redis://cache1,cache2", "only the primary"),
+        ("host=db1,db2 port=1,2,3", "one value for each host"),
         ("postgres://db1:0", "port"),
         ("redis://secret%40cache1", "malformed"),
         ("redis://ann:secret:6379", "malformed"),
@@ -79,6 +81,25 @@ fn no_unescaped_character_exposes_part_of_a_password() {
             let mut words = output.split(' ').filter(|word| !word.starts_with("labctl:measure:"));
             assert!(words.all(|word| !word.contains("4711")), "{url}: {output}");
         }
+    }
+}
+
+#[test]
+fn a_dry_run_lists_the_requests_to_patroni() {
+    for (address, expected) in [
+        (None, "GET http://db2:8008/config (only if Patroni is detected)"),
+        (Some("db3"), "GET http://db3:8008/config"),
+        (Some("http://[::1]:9/pg/patroni"), "GET http://[::1]:9/pg/config"),
+        (Some("https://db3:9/?sslmode=require"), "GET https://db3:9/config"),
+        (Some("http://ann:horse@db3"), "--patroni: remove the credentials"),
+        (Some("ftp://db3"), "--patroni: expected the address"),
+    ] {
+        let declared = Declarations { patroni: address.map(str::to_owned), ..Declarations::default() };
+        let last = match database_with("postgres://db1,db2", &options(&[]), &declared) {
+            Ok(database) => database.statements()[0].last().unwrap().clone(),
+            Err(error) => error.to_string(),
+        };
+        assert!(last.starts_with(expected) && !last.contains("horse"), "{last}");
     }
 }
 

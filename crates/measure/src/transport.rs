@@ -33,7 +33,7 @@ impl Endpoint {
         })
     }
 
-    async fn open(&self) -> io::Result<Stream> {
+    pub(crate) async fn open(&self) -> io::Result<Stream> {
         match self {
             Self::Unix(path) => Ok(Box::new(UnixStream::connect(path).await?)),
             Self::Tcp(host, port) => {

@@ -27,6 +27,18 @@ pub struct ConnectOptions {
     pub wait: Option<u32>,
 }
 
+/// Facts about a cluster that its primary cannot report.
+#[doc(hidden)]
+#[derive(Clone, Default)]
+pub struct Declarations {
+    /// The URL of Patroni's REST API.
+    pub patroni: Option<String>,
+    /// Whether a failed Redis primary is never restarted automatically.
+    pub manual_restart: bool,
+    /// Redis's `min-replicas-to-write`, in case it cannot be read.
+    pub min_replicas: Option<u32>,
+}
+
 impl ConnectOptions {
     pub(crate) fn variable(&self, name: &str) -> Option<&str> {
         self.environment.get(name).map(String::as_str).filter(|value| !value.is_empty())
@@ -34,6 +46,7 @@ impl ConnectOptions {
 }
 
 /// A URL as named parameters, including `user`, `password`, `host`, `port` and `dbname`. Empty values are omitted.
+#[derive(Clone)]
 pub(crate) struct Url {
     pub(crate) scheme: String,
     /// Whether the credentials contain a colon. Without one, redis-cli reads them as a password.
@@ -76,16 +89,12 @@ impl Url {
             return Err(malformed());
         }
         let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
-        let (host, port) = address.rsplit_once(':').filter(|_| !address.ends_with(']')).unwrap_or((address, ""));
-        // Without its `@`, the credentials would be read as part of the host. `port` reports a list of hosts.
-        if host.contains(':') && !host.starts_with('[') && !host.contains(',') {
-            return Err(malformed());
-        }
+        let (hosts, ports) = split_addresses(address)?;
         let mut pairs = vec![
             ("user", user),
             ("password", password),
-            ("host", host.trim_matches(['[', ']'])),
-            ("port", port),
+            ("host", &hosts),
+            ("port", &ports),
             ("dbname", path.strip_prefix('/').unwrap_or(path)),
         ];
         for pair in query.split('&').filter(|pair| !pair.is_empty()) {
@@ -134,6 +143,26 @@ impl Url {
         Err(Error::Invalid(format!("{parameter}; labctl accepts {}", accepted.join(", "))))
     }
 
+    /// One URL for each entry in libpq's lists of hosts. A single port applies to all of them.
+    pub(crate) fn per_host(&self) -> Result<Vec<Self>, Error> {
+        let hosts = self.get("hostaddr").or(self.get("host")).unwrap_or_default().split(',').count();
+        let mut urls = vec![self.clone(); hosts];
+        for name in ["host", "hostaddr", "port"] {
+            let Some(list) = self.get(name) else { continue };
+            let values: Vec<&str> = list.split(',').collect();
+            if values.len() != hosts && (name != "port" || values.len() > 1) {
+                return Err(Error::Invalid(format!("{name} must have one value for each host; {ESCAPING}")));
+            }
+            for (url, value) in urls.iter_mut().zip(values.iter().cycle()) {
+                url.remove(name);
+                if !value.is_empty() {
+                    url.set_default(name, Some(*value));
+                }
+            }
+        }
+        Ok(urls)
+    }
+
     pub(crate) fn port(&self, default: u16) -> Result<u16, Error> {
         if ["host", "hostaddr", "port"].iter().filter_map(|name| self.get(name)).any(|value| value.contains(',')) {
             return Err(Error::invalid("several hosts are given; give only the primary's host"));
@@ -141,6 +170,25 @@ impl Url {
         let port = self.get("port").map_or(Some(default), |port| port.parse().ok().filter(|port| *port > 0));
         port.ok_or_else(|| Error::Invalid(format!("the port must be a number from 1 to 65535; {ESCAPING}")))
     }
+}
+
+/// Turns `a:1,b:2` into the lists `a,b` and `1,2`.
+fn split_addresses(addresses: &str) -> Result<(String, String), Error> {
+    let mut hosts = Vec::new();
+    let mut ports = Vec::new();
+    for address in addresses.split(',') {
+        let (host, port) = match address.rsplit_once(':') {
+            Some(parts) if !address.ends_with(']') => parts,
+            _ => (address, ""),
+        };
+        // Without its `@`, the credentials would be read as part of the host.
+        if host.contains(':') && !host.starts_with('[') {
+            return Err(malformed());
+        }
+        hosts.push(host.trim_matches(['[', ']']));
+        ports.push(port);
+    }
+    Ok((hosts.join(","), ports.join(",")))
 }
 
 fn malformed() -> Error {

@@ -56,9 +56,9 @@ pub fn cassandra() {
 /// Requires the PostgreSQL server programs and returns their directory. Debian keeps them outside the `PATH`.
 #[track_caller]
 pub fn postgres() -> PathBuf {
-    let has_server = |directory: &PathBuf| directory.join("initdb").is_file();
+    let has_server = |directory: &PathBuf| ["initdb", "pg_isready"].iter().all(|name| directory.join(name).is_file());
     let debian = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
-    let newest = debian.map(|version| version.path().join("bin")).filter(has_server).max();
-    let found = newest.or_else(|| std::env::split_paths(&std::env::var_os("PATH")?).find(has_server));
+    let on_path = std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).find(has_server);
+    let found = on_path.or_else(|| debian.map(|version| version.path().join("bin")).filter(has_server).max());
     found.unwrap_or_else(|| missing("postgres", "initdb is neither in /usr/lib/postgresql nor on the PATH"))
 }

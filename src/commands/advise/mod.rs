@@ -14,7 +14,7 @@ use labctl_measure::Assessment;
 use super::output::{check_output, note, say, say_json, write_figure, write_file};
 use crate::commands::cli::{Advise, Exit, Format, Paths};
 use crate::config::Config;
-use crate::metrics::{LEAST_ROUNDS, LimitVerdict, QuorumChoice};
+use crate::metrics::{LEAST_ROUNDS, QuorumChoice};
 use crate::programs::shell_word;
 use crate::systems::KINDS;
 use labctl_core::suggestion::Suggestion;
@@ -28,14 +28,12 @@ pub(super) fn run(paths: &Paths, args: &Advise) -> anyhow::Result<Exit> {
         check_output(file, &args.ping).context("--write-experiment")?;
     }
     let (question, measurement) = input::question(paths, args)?;
-    // A measured cluster without a working replica still gets a verdict.
-    if measurement.is_none() || !question.replicas.is_empty() {
-        // The notes may explain why there are fewer followers than the user expects.
-        question.check_feasible().inspect_err(|_| question.notes.iter().for_each(|line| note!("{line}")))?;
-    }
+    // A measured cluster gets a verdict even with too few replicas, because a manager may compensate for them.
     if let Some(measurement) = &measurement {
         return reassess(paths, args, Assessment::of_question(measurement, question, &args.exclude)?);
     }
+    // The notes may explain why there are fewer followers than the user expects.
+    question.check_feasible().inspect_err(|_| question.notes.iter().for_each(|line| note!("{line}")))?;
     let mut advice = advise(&question)?;
     add_hints(&mut advice, &question, args);
     advice.notes.extend(unused_paths(paths, args));
@@ -80,10 +78,14 @@ fn reassess(paths: &Paths, args: &Advise, mut assessment: Assessment<'_>) -> any
 }
 
 pub(super) fn assessment_exit_code(assessment: &Assessment<'_>) -> Exit {
-    match assessment.current.verdict() {
-        Some(LimitVerdict::Passes) => Exit::Success,
-        Some(LimitVerdict::Fails(_)) if assessment.advice.rows.is_empty() => Exit::Expectation,
-        _ => exit_code(&assessment.advice),
+    if assessment.current.is_blocked {
+        Exit::Expectation
+    } else if assessment.current.verdict().is_none() || assessment.advice.quorum.is_some() {
+        Exit::Success
+    } else if assessment.rules_out_every_quorum() {
+        Exit::Expectation
+    } else {
+        Exit::Incomplete
     }
 }
 

@@ -5,7 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use clap::{ArgGroup, Args};
+use clap::{Arg, ArgGroup, Args, Command, value_parser};
 
 use super::Format;
 use super::time::{positive_millis, seconds};
@@ -14,9 +14,9 @@ use crate::model::Millis;
 
 /// `labctl measure`.
 #[derive(Debug, Args)]
-#[command(group = ArgGroup::new("limit").multiple(true))]
+#[command(group = ArgGroup::new("limit").multiple(true), args = MeasureAdditions::arguments())]
 pub struct Measure {
-    /// URL of the primary, such as postgres://user@host/database, redis://host or rediss://host; or "host=... dbname=..."
+    /// URL of the primary, such as postgres://user@host1,host2/database, redis://host or rediss://host; or "host=... dbname=..."
     pub url: DatabaseUrl,
     /// Maximum median write latency, such as 20ms
     #[arg(long, value_name = "TIME", value_parser = positive_millis, group = "limit")]
@@ -54,7 +54,7 @@ pub struct Measure {
     /// Verify the server's TLS certificate against the CA certificates in this PEM file
     #[arg(long, value_name = "FILE")]
     pub cacert: Option<String>,
-    /// List every statement that would be sent, without connecting
+    /// List every statement and request that would be sent, without connecting
     #[arg(long)]
     pub dry_run: bool,
     /// Do not save the samples or a report
@@ -63,6 +63,30 @@ pub struct Measure {
     /// Output format
     #[arg(long, value_enum, default_value_t)]
     pub format: Format,
+}
+
+/// More arguments of `labctl measure`. Programs construct [`Measure`], so that struct cannot gain fields.
+#[derive(Debug, Default, Args)]
+pub(crate) struct MeasureAdditions {
+    /// Address of any member's Patroni REST API; by default, port 8008 on the primary's host
+    #[arg(long, value_name = "URL")]
+    pub(crate) patroni: Option<DatabaseUrl>,
+    /// Declare that a failed primary is never restarted automatically (Redis and Valkey)
+    #[arg(long)]
+    pub(crate) manual_restart: bool,
+    /// Value of min-replicas-to-write, if it is set and CONFIG GET is unavailable (Redis and Valkey)
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
+    pub(crate) min_replicas_to_write: Option<u32>,
+    /// Also print the evidence and the estimates for every W
+    #[arg(long)]
+    pub(crate) details: bool,
+}
+
+impl MeasureAdditions {
+    fn arguments() -> Vec<Arg> {
+        let command = Self::augment_args(Command::new("measure"));
+        command.get_arguments().map(|argument| argument.clone().display_order(None)).collect()
+    }
 }
 
 /// A URL that may contain a password. It is validated later, because clap quotes a rejected value in its error.

@@ -26,6 +26,7 @@ pub use self::advise::Advise;
 pub use self::conformance::Conformance;
 pub use self::history::CheckHistory;
 pub use self::init::{DelayUnit, DelayedBy, Init, Interface, QuorumTold};
+pub(super) use self::measure::MeasureAdditions;
 pub use self::measure::{DatabaseUrl, Measure};
 pub use self::overrides::OverrideArgs;
 pub use self::predict::Explore;
@@ -54,8 +55,26 @@ impl Cli {
     /// # Errors
     /// As [`Parser::try_parse`], whose help text does not group the commands.
     pub fn from_env() -> Result<Self, clap::Error> {
-        Self::from_arg_matches_mut(&mut help::with_groups(Self::command()).try_get_matches()?)
+        Ok(Self::from_env_with_additions()?.0)
     }
+
+    /// Like [`Self::from_env`], and also returns the arguments that have no field in this struct.
+    #[doc(hidden)]
+    pub fn from_env_with_additions() -> Result<(Self, Additions), clap::Error> {
+        let mut matches = help::with_groups(Self::command()).try_get_matches()?;
+        let mut additions = Additions::default();
+        if let Some(measure) = matches.subcommand_matches("measure") {
+            additions.measure = MeasureAdditions::from_arg_matches(measure)?;
+        }
+        Ok((Self::from_arg_matches_mut(&mut matches)?, additions))
+    }
+}
+
+/// The arguments that were added after the release of a command's struct, which cannot gain fields.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct Additions {
+    pub(super) measure: MeasureAdditions,
 }
 
 /// Exit codes. They are a public interface on which scripts and CI jobs rely.

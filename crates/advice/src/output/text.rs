@@ -82,9 +82,8 @@ impl Advice {
             [("Prepare", &steps.prepare), ("Apply", &steps.apply), ("Verify", &steps.verify), ("Undo", &steps.undo)];
         let mut lines = Vec::new();
         for (heading, steps) in phases.into_iter().filter(|(_, steps)| !steps.is_empty()) {
-            lines.push(heading.to_owned());
-            for step in steps {
-                lines.push(format!("  {}", step.text));
+            for (index, step) in steps.iter().enumerate() {
+                lines.push(if index == 0 { format!("{heading}. {}", step.text) } else { format!("  {}", step.text) });
                 lines.extend(step.commands.iter().map(|command| format!("    {command}")));
             }
         }

@@ -6,10 +6,14 @@ use labctl_core::input::excerpt;
 use labctl_report::number::{list_of_choices, listed};
 
 use super::description::{Description, Override, Sender, ServerSettings, Source, is_asynchronous};
-use super::patroni::{PatroniMode, patroni_mode};
+use super::manager::{Manager, Provider};
+use super::patroni;
 use super::policy::policy;
 use crate::current::{Audit, failures, working_replicas};
+use crate::fallback::Fallback;
 use crate::measurement::{ACK_TIMEOUT, Measurement};
+
+const MAX_NAMED_TABLES: usize = 3;
 
 /// A cluster as the user wants it checked. An excluded standby can still confirm commits, but is never promoted.
 #[derive(Clone)]
@@ -41,6 +45,10 @@ impl Scope {
         Self { description, excluded: excluded.to_vec(), notes }
     }
 
+    pub(super) fn with_description(&self, description: Description) -> Self {
+        Self { description, ..self.clone() }
+    }
+
     pub(super) fn excludes_name(&self, name: &str) -> bool {
         let senders = self.description.senders.iter().filter(|sender| sender.name.eq_ignore_ascii_case(name));
         let labels: Vec<&str> = senders.map(|sender| sender.label.as_str()).collect();
@@ -62,13 +70,13 @@ impl Scope {
             return;
         }
         let has_spare = working_replicas(question, &audit.policy.candidates).len() as u32 > audit.policy.quorum;
-        if audit.policy.by_priority && has_spare && patroni_mode(settings) != Some(PatroniMode::Synchronous) {
+        if audit.policy.by_priority && has_spare {
             let length = match settings.sender_timeout_ms {
                 0 => "until its TCP connection fails, because wal_sender_timeout is 0".to_owned(),
                 ms => format!("for the wal_sender_timeout of {} s", f64::from(ms) / 1000.0),
             };
             let awaited = list_of_choices(audit.policy.candidates.iter().take(audit.policy.quorum as usize));
-            audit.faults.push(format!(
+            audit.outages.push(format!(
                 "if {awaited} goes silent, as after a power cut, commits block {length} (--writes-may-pause accepts this)"
             ));
         }
@@ -76,52 +84,139 @@ impl Scope {
             self.description.eligible().into_iter().partition(|sender| self.responds(sender, measurement, question));
         let is_short = (responsive.len() as u32) < settings.list().quorum.saturating_add(failed);
         if let Some(client) = silent.iter().find(|sender| is_short && !sender.is_standby && !audit.policy.by_priority) {
-            audit.faults.push(format!("writes would stop, because {} does not confirm commits promptly", client.label));
+            audit
+                .outages
+                .push(format!("writes would stop, because {} does not confirm commits promptly", client.label));
         }
     }
 
     pub(super) fn remove_unusable_replicas(&self, measurement: &Measurement, question: &mut Question) {
-        let Description { settings, senders } = &self.description;
+        let Description { settings, senders, .. } = &self.description;
         question.warnings.extend(self.notes.clone());
         question.has_manager = settings.manager.is_some();
         question.stalled.extend(self.description.absent());
         question.stalled.retain(|label| !self.excluded.iter().any(|argument| argument.eq_ignore_ascii_case(label)));
         for sender in senders {
-            let is_delayed =
-                sender.is_standby && measurement.lagging.contains(&sender.id) && !measurement.is_down(&sender.id);
-            // A delayed standby has flushed the WAL and replays it when promoted, so one that is already named counts.
-            let counts = settings.list().priority(&sender.name).is_some() && !settings.uses_level("remote_apply");
-            if is_delayed {
-                let effect = if counts { "promoting it takes longer" } else { "it is not counted" };
-                question.warnings.push(format!(
-                    "{} did not replay a write within {} s, so {effect}. It may be delayed or paused.",
-                    sender.label,
-                    ACK_TIMEOUT.as_secs()
-                ));
-                question.stalled.extend((!counts).then(|| sender.label.clone()));
+            let is_never_chosen = settings.patroni.as_ref().is_some_and(|patroni| !patroni.may_choose(&sender.name));
+            if !sender.is_standby || (is_never_chosen && settings.list().priority(&sender.name).is_none()) {
+                question.replicas.retain(|replica| replica.label != sender.label);
             }
-            if !sender.is_standby || (is_delayed && !counts) {
+        }
+        self.remove_delayed_replicas(measurement, question);
+    }
+
+    /// A standby that does not replay still flushes the WAL, and replays it when promoted. It therefore counts if it is
+    /// already named, or if the limits cannot be met without it.
+    fn remove_delayed_replicas(&self, measurement: &Measurement, question: &mut Question) {
+        let Description { settings, senders, .. } = &self.description;
+        let mut delayed: Vec<&Sender> =
+            senders.iter().filter(|sender| measurement.lagging.contains(&sender.id)).collect();
+        delayed.retain(|sender| question.replicas.iter().any(|replica| replica.label == sender.label));
+        let mut without_unnamed = question.clone();
+        for sender in delayed.iter().filter(|sender| settings.list().priority(&sender.name).is_none()) {
+            without_unnamed.replicas.retain(|replica| replica.label != sender.label);
+        }
+        // Patroni chooses its standbys without regard to replay.
+        let is_needed = without_unnamed.shortage().is_some() || settings.patroni.is_some();
+        for sender in delayed {
+            let is_named = settings.list().priority(&sender.name).is_some();
+            let counts = (is_named || is_needed) && !settings.uses_level("remote_apply");
+            let effect = if counts { "promoting it takes longer" } else { "it is not counted" };
+            question.warnings.push(format!(
+                "{} did not replay a write within {} s, so {effect}. It may be delayed, paused or held up by a query.",
+                sender.label,
+                ACK_TIMEOUT.as_secs()
+            ));
+            if !counts {
+                question.stalled.push(sender.label.clone());
                 question.replicas.retain(|replica| replica.label != sender.label);
             }
         }
     }
 
+    /// The fallback that the manager would provide for a recommended setting.
+    pub(super) fn managed_fallback(&self, measurement: &Measurement, question: &Question) -> Fallback {
+        let settings = &self.description.settings;
+        let name = match (&settings.patroni, &settings.manager) {
+            (Some(patroni), _) => return patroni.fallback(&self.description, measurement, question),
+            (None, None) => return Fallback::None,
+            (None, Some(Manager::Patroni)) => "Patroni",
+            (None, Some(Manager::Other(name))) => name,
+        };
+        Fallback::Unknown(format!(
+            "writes continue only if {name} changes the setting after a failure, which labctl cannot see; check its \
+             configuration, or pass --writes-may-pause"
+        ))
+    }
+
     pub(super) fn check(&self, measurement: &Measurement, question: &Question) -> Audit {
         let settings = &self.description.settings;
+        let must_survive = failures(question) > 0;
         let mut audit = Audit { policy: policy(&self.description), ..Audit::default() };
+        audit.policy.warnings.splice(..0, describe_unlogged(&self.description.unlogged));
         let prompt = self.description.senders.iter().filter(|sender| {
             sender.is_standby && !measurement.lagging.contains(&sender.id) && !measurement.is_down(&sender.id)
         });
         let prompt = listed(prompt.map(|sender| &sender.label));
         audit.verified.extend((!prompt.is_empty()).then(|| format!("{prompt} flushed and replayed the writes")));
-        check_patroni(settings, question, &mut audit);
-        check_overrides(settings, failures(question) > 0, &mut audit);
-        self.check_availability(measurement, question, &mut audit);
-        if failures(question) > 0 {
-            audit.unverified.push("Whether a session or transaction sets its own synchronous_commit.".to_owned());
-            audit.unverified.extend(failover_assumption(settings, question));
+        if let Some(provider) = settings.external_replication() {
+            check_external_replication(settings, provider, must_survive, &mut audit);
+            return audit;
         }
+        if must_survive {
+            self.check_logical_slots(&mut audit);
+            add_assumptions(settings, question, &mut audit);
+        }
+        match settings.manager {
+            Some(Manager::Patroni) => patroni::check(&self.description, measurement, question, &mut audit),
+            _ => audit.fallback = self.managed_fallback(measurement, question),
+        }
+        check_overrides(settings, must_survive, &mut audit);
+        self.check_availability(measurement, question, &mut audit);
         audit
+    }
+
+    fn check_logical_slots(&self, audit: &mut Audit) {
+        for name in self.description.settings.list().names {
+            if let Some(slot) = self.description.slot_behind(&name) {
+                audit.faults.push(format!(
+                    "{name} matches the subscriber of the logical slot {slot}, which can confirm a commit that no standby has"
+                ));
+            }
+        }
+    }
+}
+
+fn describe_unlogged(tables: &[String]) -> Option<String> {
+    let mut names = tables.to_vec();
+    if names.len() > MAX_NAMED_TABLES {
+        names.truncate(MAX_NAMED_TABLES);
+        names.push("others".to_owned());
+    }
+    names.first()?;
+    Some(format!("Unlogged tables are not replicated, and are empty after a failover: {}.", listed(names)))
+}
+
+/// Storage replication covers every flushed commit, so only a level that skips the local flush is known to lose writes.
+fn check_external_replication(settings: &ServerSettings, provider: &Provider, must_survive: bool, audit: &mut Audit) {
+    audit.is_replicated_elsewhere = true;
+    audit.obstacle =
+        Some(format!("Check that {}. A quorum of read replicas does not replace it.", provider.where_to_check));
+    if !must_survive {
+        return;
+    }
+    audit.doubts.push(format!("{} replicates to its standby outside PostgreSQL, if there is one", provider.name));
+    let mut levels: Vec<(String, &str)> =
+        settings.weak_overrides().map(|entry| (entry.to_string(), entry.level.as_str())).collect();
+    if !settings.overrides.iter().any(Override::is_global) {
+        levels.extend(settings.default_level().map(|level| ("the server".to_owned(), level)));
+    }
+    for (subject, level) in levels {
+        if is_asynchronous(level) && !level.eq_ignore_ascii_case("local") {
+            audit
+                .faults
+                .push(format!("synchronous_commit = {level} for {subject} acknowledges commits before any flush"));
+        }
     }
 }
 
@@ -163,38 +258,19 @@ fn check_overrides(settings: &ServerSettings, must_survive: bool, audit: &mut Au
     }
 }
 
-fn check_patroni(settings: &ServerSettings, question: &Question, audit: &mut Audit) {
-    let policy = &mut audit.policy;
-    match patroni_mode(settings) {
-        Some(PatroniMode::Bypassed) => audit.doubts.push(
-            "Patroni did not write this synchronous_standby_names, and in synchronous mode it may then promote no standby"
-                .to_owned(),
-        ),
-        Some(PatroniMode::Synchronous) if policy.quorum > 0 => {
-            let spares = question.replicas.iter().filter(|replica| !policy.candidates.contains(&replica.label));
-            let spares: Vec<String> = spares.map(|replica| replica.label.clone()).collect();
-            policy.warnings.push(if spares.is_empty() {
-                "Without synchronous_mode_strict, Patroni lowers W after a standby fails instead of stopping writes."
-                    .to_owned()
-            } else {
-                "Patroni replaces a failed synchronous standby. Commits pause meanwhile, for up to its ttl plus loop_wait \
-                 (40 s by default)."
-                    .to_owned()
-            });
-            policy.candidates.extend(spares);
-        }
-        _ => {}
+fn add_assumptions(settings: &ServerSettings, question: &Question, audit: &mut Audit) {
+    audit.assume(
+        "a session's own synchronous_commit",
+        "Whether a session or transaction sets its own synchronous_commit.",
+    );
+    audit.assume(
+        "cancelled commits",
+        "Whether a client cancels a commit while it waits. The commit then succeeds, although no standby may have it.",
+    );
+    if let Some(store) = question.store
+        && question.limits.successor == Successor::Best
+        && settings.manager != Some(Manager::Patroni)
+    {
+        audit.assume("how failover works", format!("How failover works. It must {}.", store.successor));
     }
-}
-
-fn failover_assumption(settings: &ServerSettings, question: &Question) -> Option<String> {
-    if patroni_mode(settings).is_some() {
-        return Some(
-            "Patroni's configuration. synchronous_mode must be on, Patroni must not be paused, and the standbys must \
-             not have the tags nosync or nofailover."
-                .to_owned(),
-        );
-    }
-    let rule = question.store.filter(|_| question.limits.successor == Successor::Best)?.successor;
-    Some(format!("How failover works. It must {rule}."))
 }

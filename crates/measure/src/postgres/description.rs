@@ -4,13 +4,22 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::manager::Manager;
-use super::names::StandbyNames;
+use super::manager::{Manager, Provider};
+use super::names::{StandbyNames, WILDCARD};
+use super::patroni::Patroni;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Description {
     pub(crate) settings: ServerSettings,
     pub(super) senders: Vec<Sender>,
+    #[serde(default)]
+    pub(super) logical_slots: Vec<String>,
+    /// The unlogged tables in the database to which labctl connected.
+    #[serde(default)]
+    pub(super) unlogged: Vec<String>,
+    /// Why Patroni's configuration could not be read.
+    #[serde(default)]
+    pub(super) patroni_problem: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +31,9 @@ pub(crate) struct ServerSettings {
     /// The role as which labctl logged in.
     pub(super) login: String,
     pub(super) manager: Option<Manager>,
+    /// `None` unless Patroni is the manager and has responded.
+    #[serde(default)]
+    pub(super) patroni: Option<Patroni>,
     pub(super) allows_alter_system: bool,
     /// `wal_sender_timeout`, where 0 means no timeout.
     pub(super) sender_timeout_ms: u32,
@@ -80,6 +92,14 @@ pub(super) fn literal(value: &str) -> String {
     format!("'{}'", value.replace('\'', "''"))
 }
 
+fn identifier_as_literal(identifier: &str) -> String {
+    // The prefix is U& if the name has Unicode escapes, which mean the same in a literal.
+    match identifier.strip_suffix('"').and_then(|start| start.split_once('"')) {
+        Some((prefix, name)) => format!("{prefix}{}", literal(&name.replace("\"\"", "\""))),
+        None => literal(identifier),
+    }
+}
+
 impl ServerSettings {
     pub(super) fn list(&self) -> StandbyNames {
         StandbyNames::parse(&self.standby_names.value)
@@ -103,9 +123,26 @@ impl ServerSettings {
         levels.any(|used| used.eq_ignore_ascii_case(level))
     }
 
-    /// The overrides that bypass the quorum, apart from those of labctl's own role, which may have no other use.
+    /// The overrides that bypass the quorum, apart from those of the provider and of labctl's own role.
     pub(super) fn weak_overrides(&self) -> impl Iterator<Item = &Override> {
-        self.overrides.iter().filter(|entry| is_asynchronous(&entry.level) && !self.is_own(entry))
+        self.overrides.iter().filter(|entry| {
+            let is_internal = self.provider().is_some_and(|provider| provider.owns(entry));
+            is_asynchronous(&entry.level) && !self.is_own(entry) && !is_internal
+        })
+    }
+
+    pub(super) fn provider(&self) -> Option<&'static Provider> {
+        self.manager.as_ref()?.provider()
+    }
+
+    /// The provider, if any synchronous replication that it offers happens outside PostgreSQL.
+    pub(crate) fn external_replication(&self) -> Option<&'static Provider> {
+        if self.list().quorum == 0 { self.provider() } else { None }
+    }
+
+    /// The statement after which labctl's role can see which file sets a value.
+    pub(super) fn grant(&self) -> String {
+        format!("GRANT pg_monitor TO {};", self.login)
     }
 
     pub(super) fn is_own(&self, entry: &Override) -> bool {
@@ -123,15 +160,45 @@ impl Description {
         eligible
     }
 
+    /// A logical slot whose subscriber could confirm commits through this name, although nobody chose it for that.
+    /// By default, a subscription, its slot and its connection have the same name.
+    pub(super) fn slot_behind(&self, name: &str) -> Option<&String> {
+        let is_absent = self.absent().iter().any(|absent| absent == name);
+        self.logical_slots.iter().find(|slot| name == WILDCARD || (is_absent && slot.eq_ignore_ascii_case(name)))
+    }
+
     /// The names in the setting that match no streaming client.
     pub(super) fn absent(&self) -> Vec<String> {
         let (mut names, eligible) = (self.settings.list().names, self.eligible());
-        names.retain(|name| name != "*" && !eligible.iter().any(|sender| sender.name.eq_ignore_ascii_case(name)));
+        names.retain(|name| name != WILDCARD && !eligible.iter().any(|sender| sender.name.eq_ignore_ascii_case(name)));
         names
     }
 }
 
 impl Override {
+    /// The argument of `--exclude` that selects this override.
+    pub(super) fn selector(&self) -> Option<String> {
+        match (&self.role, &self.database) {
+            (Some(role), _) => Some(format!("role={role}")),
+            (None, Some(database)) => Some(format!("database={database}")),
+            (None, None) => None,
+        }
+    }
+
+    /// The statement that ends the sessions to which this override applied when they logged in.
+    pub(super) fn disconnection(&self) -> String {
+        let mut conditions = String::new();
+        for (column, identifier) in [("usename", &self.role), ("datname", &self.database)] {
+            if let Some(identifier) = identifier {
+                conditions += &format!(" AND {column} = {}", identifier_as_literal(identifier));
+            }
+        }
+        format!(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
+             WHERE backend_type = 'client backend' AND pid <> pg_backend_pid(){conditions};"
+        )
+    }
+
     /// Whether it comes from `ALTER ROLE ALL`, and so replaces the server's value everywhere.
     pub(super) fn is_global(&self) -> bool {
         self.role.is_none() && self.database.is_none()

@@ -1,5 +1,6 @@
 //! Reads the primary's catalog into a description, and decides which replication clients could be promoted.
 
+use labctl_core::input::excerpt;
 use labctl_core::model::store::check_standby_name;
 use tokio_postgres::SimpleQueryRow;
 
@@ -22,13 +23,20 @@ pub(super) struct Catalog {
     pub(super) overrides: Vec<SimpleQueryRow>,
     pub(super) manager_signs: Vec<SimpleQueryRow>,
     pub(super) senders: Vec<SimpleQueryRow>,
+    pub(super) logical_slots: Vec<SimpleQueryRow>,
+    pub(super) unlogged: Vec<SimpleQueryRow>,
 }
 
-/// `commit` is the server's `synchronous_commit`, as far as it can be seen.
-pub(super) fn cluster(address: String, catalog: &Catalog, commit: Setting) -> Result<Cluster, Error> {
+pub(super) fn is_standby(server: &SimpleQueryRow) -> bool {
+    cell(server, "in_recovery") == "t"
+}
+
+pub(super) fn check_access(catalog: &Catalog) -> Result<(), Error> {
     let Catalog { server, senders: rows, .. } = catalog;
-    if cell(server, "in_recovery") == "t" {
-        return Err(Error::invalid("this server is a standby; give the URL of the primary (see its primary_conninfo)"));
+    if is_standby(server) {
+        return Err(Error::invalid(
+            "this server is a standby; give the primary, or list every host as in postgres://db1,db2",
+        ));
     }
     // Without the privilege, the server returns NULL instead of an error.
     if rows.iter().any(|row| cell(row, "state").is_empty()) {
@@ -38,27 +46,45 @@ pub(super) fn cluster(address: String, catalog: &Catalog, commit: Setting) -> Re
             statistics_grant(server)
         )));
     }
+    Ok(())
+}
 
-    let (mut standbys, mut excluded, mut senders) = (Vec::new(), Vec::new(), Vec::new());
-    for row in rows {
-        let (standby, exclusion) = (identify(row, rows), exclusion(row));
+/// `commit` is the server's `synchronous_commit`, as far as it can be seen.
+pub(super) fn description(catalog: &Catalog, commit: Setting) -> Description {
+    let mut senders = Vec::new();
+    for row in &catalog.senders {
+        let Standby { id, label, .. } = identify(row, &catalog.senders);
         senders.push(Sender {
-            id: standby.id.clone(),
-            label: standby.label.clone(),
+            id,
+            label,
             name: cell(row, "application_name").to_owned(),
-            is_standby: exclusion.is_none(),
+            is_standby: exclusion(row).is_none(),
             can_confirm: cell(row, "state") == "streaming" && !cell(row, "flush_lsn").is_empty(),
             is_potential: cell(row, "sync_state") == "potential",
         });
-        match exclusion {
+    }
+    Description {
+        settings: server_settings(catalog, commit),
+        senders,
+        logical_slots: catalog.logical_slots.iter().map(|row| cell(row, "slot_name").to_owned()).collect(),
+        unlogged: catalog.unlogged.iter().map(|row| excerpt(cell(row, "name"))).collect(),
+        patroni_problem: None,
+    }
+}
+
+pub(super) fn cluster(address: String, catalog: &Catalog, description: Description) -> Cluster {
+    let mut standbys = Vec::new();
+    let mut excluded = Vec::new();
+    for row in &catalog.senders {
+        let standby = identify(row, &catalog.senders);
+        match exclusion(row) {
             Some(reason) => excluded.push(format!("{} is not counted as a replica: it is {reason}.", standby.label)),
             None => standbys.push(standby),
         }
     }
-    let description = Description { settings: server_settings(catalog, commit), senders };
-    Ok(Cluster {
+    Cluster {
         store: "postgres".to_owned(),
-        version: cell(server, "version").split(' ').next().unwrap_or_default().to_owned(),
+        version: cell(&catalog.server, "version").split(' ').next().unwrap_or_default().to_owned(),
         address,
         standbys,
         excluded,
@@ -67,7 +93,7 @@ pub(super) fn cluster(address: String, catalog: &Catalog, commit: Setting) -> Re
             "Lock waits are not included: writers of the same row queue behind each other's commits.".to_owned(),
         ],
         configuration: Some(Configuration(Store::Postgres(Box::new(description)))),
-    })
+    }
 }
 
 fn server_settings(catalog: &Catalog, commit: Setting) -> ServerSettings {
@@ -84,6 +110,7 @@ fn server_settings(catalog: &Catalog, commit: Setting) -> ServerSettings {
         overrides: overrides.collect(),
         login: identifier(cell(&catalog.server, "login")).unwrap_or_default(),
         manager: Manager::detect(&signs),
+        patroni: None,
         allows_alter_system: setting(&catalog.settings, "allow_alter_system").value != "off",
         sender_timeout_ms: setting(&catalog.settings, "wal_sender_timeout").value.parse().unwrap_or_default(),
     }
@@ -150,9 +177,9 @@ fn major_version(server: &SimpleQueryRow) -> u32 {
 fn statistics_grant(server: &SimpleQueryRow) -> String {
     let role = cell(server, "role");
     match (major_version(server), cell(server, "rolinherit")) {
-        (16.., _) => format!("GRANT pg_read_all_stats TO {role} WITH INHERIT TRUE;"),
-        (_, "f") => format!("GRANT pg_read_all_stats TO {role}; ALTER ROLE {role} INHERIT;"),
-        _ => format!("GRANT pg_read_all_stats TO {role};"),
+        (16.., _) => format!("GRANT pg_monitor TO {role} WITH INHERIT TRUE;"),
+        (_, "f") => format!("GRANT pg_monitor TO {role}; ALTER ROLE {role} INHERIT;"),
+        _ => format!("GRANT pg_monitor TO {role};"),
     }
 }
 

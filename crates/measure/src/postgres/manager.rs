@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::description::Override;
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Manager {
@@ -9,15 +11,53 @@ pub(super) enum Manager {
     Other(String),
 }
 
-/// The start of a role, setting or standby name, and the manager that creates it.
-const SIGNS: [(&str, &str); 6] = [
-    ("cnpg", "CloudNativePG"),
-    ("pgautofailover_", "pg_auto_failover"),
-    ("stolon_", "stolon"),
-    ("rdsadmin", "Amazon RDS"),
-    ("cloudsqladmin", "Cloud SQL"),
-    ("azure_pg_admin", "Azure Database for PostgreSQL"),
+/// The start of a role, setting or standby name, and the program that creates it.
+const PROGRAMS: [(&str, &str); 3] =
+    [("cnpg", "CloudNativePG"), ("pgautofailover_", "pg_auto_failover"), ("stolon_", "stolon")];
+
+/// A hosted service, which chooses its own failover target and may replicate to it outside PostgreSQL.
+pub(crate) struct Provider {
+    pub(super) name: &'static str,
+    /// A role that only this service creates.
+    sign: &'static str,
+    /// The roles and databases that the service uses itself.
+    internal: &'static [&'static str],
+    /// Where the service shows whether it replicates synchronously.
+    pub(super) where_to_check: &'static str,
+}
+
+const PROVIDERS: [Provider; 3] = [
+    Provider {
+        name: "Amazon RDS",
+        sign: "rdsadmin",
+        internal: &["rdsadmin", "rdsproxyadmin", "rdsrepladmin", "rdstopmgr"],
+        where_to_check: "Multi-AZ is enabled in the RDS console (MultiAZ in `aws rds describe-db-instances`)",
+    },
+    Provider {
+        name: "Cloud SQL",
+        sign: "cloudsqladmin",
+        internal: &[
+            "cloudsqladmin",
+            "cloudsqlagent",
+            "cloudsqlimportexport",
+            "cloudsqlobservability",
+            "cloudsqlreplica",
+        ],
+        where_to_check: "high availability is enabled in the Google Cloud console (availabilityType is REGIONAL)",
+    },
+    Provider {
+        name: "Azure Database for PostgreSQL",
+        sign: "azure_pg_admin",
+        internal: &["azure_maintenance", "azure_superuser", "azure_sys", "azuresu"],
+        where_to_check: "high availability is enabled in the Azure portal",
+    },
 ];
+
+impl Provider {
+    pub(super) fn owns(&self, entry: &Override) -> bool {
+        entry.role.iter().chain(&entry.database).any(|name| self.internal.contains(&name.as_str()))
+    }
+}
 
 impl Manager {
     /// `signs` has the result of the `MANAGER_SIGNS` statement and the names of the replication clients.
@@ -25,7 +65,12 @@ impl Manager {
         if signs.iter().any(|sign| ["Patroni", "Patroni heartbeat", "Patroni restapi"].contains(sign)) {
             return Some(Self::Patroni);
         }
-        let (_, name) = SIGNS.iter().find(|(start, _)| signs.iter().any(|sign| sign.starts_with(start)))?;
-        Some(Self::Other((*name).to_owned()))
+        let mut known = PROGRAMS.into_iter().chain(PROVIDERS.iter().map(|provider| (provider.sign, provider.name)));
+        let (_, name) = known.find(|(start, _)| signs.iter().any(|sign| sign.starts_with(start)))?;
+        Some(Self::Other(name.to_owned()))
+    }
+
+    pub(super) fn provider(&self) -> Option<&'static Provider> {
+        PROVIDERS.iter().find(|provider| matches!(self, Self::Other(name) if name == provider.name))
     }
 }

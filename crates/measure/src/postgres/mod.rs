@@ -1,7 +1,7 @@
 //! PostgreSQL: commits a logical message locally, and then polls each standby's `flush_lsn`.
 //!
 //! `discovery` reads the primary into a [`Description`]. `policy` and `audit` derive its guarantees, `plan` searches for
-//! the smallest change that passes the same audit, and `steps` turns the difference into commands.
+//! the smallest change that passes the same audit, and `steps` turns the difference into commands. `patroni` asks Patroni for its configuration and applies its rules.
 
 mod audit;
 mod connect;
@@ -26,32 +26,67 @@ use tokio_postgres::{SimpleQueryMessage, SimpleQueryRow};
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::audit::Scope;
-use self::description::Source;
+use self::description::{Description, Source};
 use self::discovery::{Catalog, cell};
-pub(crate) use self::settings::Settings;
-use self::statements::{APPLIED, MANAGER_SIGNS, OVERRIDES, POLL, SENDERS, SERVER, SETTINGS, WRITE};
+use self::manager::Manager;
+use self::patroni::{Identity, Patroni};
+pub(crate) use self::settings::Hosts;
+use self::settings::Settings;
+use self::statements::{
+    APPLIED, IDENTITY, LOGICAL_SLOTS, MANAGER_SIGNS, OVERRIDES, POLL, SENDERS, SERVER, SETTINGS, UNLOGGED, WRITE,
+};
 use crate::client::{Client, Database, Positions, Write};
 use crate::error::Error;
 use crate::measurement::Cluster;
 use crate::transport::Driver;
 use labctl_core::collections::CollectBTree as _;
 
-impl Database for Settings {
+impl Database for Hosts {
     fn address(&self) -> String {
-        self.endpoint.to_string()
+        self.0.iter().map(|host| host.endpoint.to_string()).collect::<Vec<_>>().join(",")
     }
 
     fn statements(&self) -> [Vec<String>; 3] {
-        [&[SERVER, SETTINGS, OVERRIDES, MANAGER_SIGNS, SENDERS, APPLIED], WRITE, &[POLL]]
-            .map(|phase| phase.iter().map(|sql| format!("{sql};")).collect())
+        let once = [SERVER, SETTINGS, OVERRIDES, MANAGER_SIGNS, SENDERS, LOGICAL_SLOTS, UNLOGGED, APPLIED, IDENTITY];
+        let mut phases: [Vec<String>; 3] =
+            [&once, WRITE, &[POLL]].map(|phase| phase.iter().map(|sql| format!("{sql};")).collect());
+        for request in self.0.iter().flat_map(|host| host.patroni.requests()) {
+            if !phases[0].contains(&request) {
+                phases[0].push(request);
+            }
+        }
+        phases
     }
 
     fn connect(&self, cancel: CancellationToken) -> Result<(Box<dyn Client>, Cluster), Error> {
-        let mut session = Session::open(self.clone(), cancel)?;
+        let mut session = self.find_primary(&cancel)?;
         let catalog = session.read_catalog()?;
         session.grant = Some(discovery::write_grant(&catalog.server));
         let cluster = session.describe(&catalog)?;
         Ok((Box::new(session), cluster))
+    }
+}
+
+impl Hosts {
+    /// Like libpq, skips standbys and hosts that do not respond, but stops if a login is rejected.
+    fn find_primary(&self, cancel: &CancellationToken) -> Result<Session, Error> {
+        if let [only] = &self.0[..] {
+            return Session::open(only.clone(), cancel.clone());
+        }
+        let mut problems = String::new();
+        for host in &self.0 {
+            let attempt = Session::open(host.clone(), cancel.clone())
+                .and_then(|session| Ok((session.query(&[SERVER])?.iter().any(discovery::is_standby), session)));
+            let problem = match attempt {
+                Ok((false, session)) => return Ok(session),
+                Ok((true, _)) => "this server is a standby".to_owned(),
+                Err(Error::Unavailable(problem)) => problem,
+                Err(Error::Invalid(problem)) => return Err(Error::Invalid(format!("{}: {problem}", host.endpoint))),
+                Err(Error::Interrupted) => return Err(Error::Interrupted),
+            };
+            problems += &format!("\n  {}: {problem}", host.endpoint);
+        }
+        Err(Error::Unavailable(format!("none of the hosts is a running primary:{problems}")))
     }
 }
 
@@ -78,6 +113,8 @@ impl Session {
             overrides: self.query(&[OVERRIDES])?,
             manager_signs: self.query(&[MANAGER_SIGNS])?,
             senders: self.query(&[SENDERS])?,
+            logical_slots: self.query(&[LOGICAL_SLOTS])?,
+            unlogged: self.query(&[UNLOGGED])?,
         })
     }
 
@@ -89,7 +126,34 @@ impl Session {
         {
             commit = discovery::setting(&rows, "synchronous_commit");
         }
-        discovery::cluster(self.settings.address(), catalog, commit)
+        discovery::check_access(catalog)?;
+        let mut description = discovery::description(catalog, commit);
+        self.add_patroni(&mut description)?;
+        Ok(discovery::cluster(self.settings.endpoint.to_string(), catalog, description))
+    }
+
+    fn add_patroni(&self, description: &mut Description) -> Result<(), Error> {
+        let api = &self.settings.patroni;
+        if api.is_declared {
+            description.settings.manager = Some(Manager::Patroni);
+        }
+        if description.settings.manager == Some(Manager::Patroni) {
+            match self.ask_patroni() {
+                Ok(patroni) => description.settings.patroni = Some(patroni),
+                Err(Error::Interrupted) => return Err(Error::Interrupted),
+                Err(error) => description.patroni_problem = Some(format!("{api}: {error}")),
+            }
+        }
+        Ok(())
+    }
+
+    fn ask_patroni(&self) -> Result<Patroni, Error> {
+        let earliest = positions(&self.query(&[POLL])?).into_values().min().unwrap_or_default();
+        let responses = self.driver.log_in(self.settings.timeout, self.settings.patroni.read())??;
+        let row = self.query(&[IDENTITY])?.pop().ok_or_else(unexpected_response)?;
+        let system: i64 = cell(&row, "system_identifier").parse().map_err(|_| unexpected_response())?;
+        let latest = cell(&row, "position").parse().map_err(|_| unexpected_response())?;
+        responses.interpret(&Identity { system: system.cast_unsigned(), positions: earliest..=latest })
     }
 
     fn settings_of_maintenance_database(&self) -> Result<Vec<SimpleQueryRow>, Error> {

@@ -4,15 +4,14 @@
 
 use labctl_advice::{Advice, Question, conditions};
 use labctl_core::model::store::Instructions;
-use labctl_metrics::LimitVerdict;
 
 use super::audit::Scope;
-use super::description::{Sender, ServerSettings, is_asynchronous};
+use super::description::{Description, Sender, ServerSettings, is_asynchronous};
 use super::names::{WILDCARD, any_of};
-use super::patroni::{PatroniMode, patroni_mode};
-use super::steps::{self, PatroniChange};
+use super::{patroni, steps};
 use crate::advisor::{Advisor, Plan};
 use crate::current::{Audit, Current, failures, working_replicas};
+use crate::fallback::Fallback;
 use crate::measurement::Measurement;
 
 impl Advisor for Scope {
@@ -28,52 +27,111 @@ impl Advisor for Scope {
         plan(self, measurement, question, advice)
     }
 
+    fn fallback(&self, measurement: &Measurement, question: &Question) -> Fallback {
+        self.managed_fallback(measurement, question)
+    }
+
+    fn unblock(&self, measurement: &Measurement, question: &Question) -> Option<Plan> {
+        unblock(self, measurement, question)
+    }
+
     fn current_setting(&self, _measurement: &Measurement) -> String {
         self.description.settings.names_setting()
     }
 }
 
 fn plan(scope: &Scope, measurement: &Measurement, question: &Question, advice: &Advice) -> Option<Plan> {
-    let before = &scope.description.settings;
-    let mode = patroni_mode(before);
-    let mut wanted = scope.clone();
+    let before = &scope.description;
+    let mut base = before.clone();
     if failures(question) > 0 {
-        make_commits_synchronous(&mut wanted.description.settings);
+        make_commits_synchronous(&mut base.settings);
     }
-
-    let same_names = (mode != Some(PatroniMode::Bypassed)).then(|| before.standby_names.value.clone());
-    for (value, is_same) in
-        same_names.map(|value| (value, true)).into_iter().chain(new_values(scope, measurement, question))
-    {
-        wanted.description.settings.standby_names.value = value;
-        let audit = wanted.audit(measurement, question);
+    for after in candidates(scope, base, measurement, question) {
+        let audit = scope.with_description(after.clone()).audit(measurement, question);
         let result = Current::new(measurement, question, &audit);
-        if !result.passes() || (!is_same && result.row.quorum == 0) {
+        let keeps_names = after.settings.standby_names == before.settings.standby_names;
+        if !result.passes() || (!keeps_names && result.row.quorum == 0) {
             continue;
         }
-        let after = &wanted.description.settings;
-        let mut instructions = match mode {
-            _ if is_same && after == before => return None,
-            Some(mode) => {
-                let change = (!is_same).then(|| patroni_change(scope, question, advice, mode, result.row.quorum));
-                steps::for_patroni(before, after, change)
-            }
-            None => steps::for_server(&scope.description, &wanted.description),
-        };
-        if result.row.quorum > 0 {
+        if after == *before {
+            return None;
+        }
+        let mut instructions = instructions(before, &after)?;
+        if result.row.quorum > 0 && audit.fallback == Fallback::None {
             let voters = working_replicas(question, &audit.policy.candidates);
             instructions.conditions.extend(conditions(question, &voters, &result.row));
         }
         instructions
             .conditions
             .extend(audit.policy.unmeasured.map(|reason| format!("Real writes can be slower: {reason}.")));
-        if before.default_level().is_none() {
-            let caveat = "This assumes that the server's synchronous_commit is on. Measure again without the override that hides it.";
-            instructions.conditions.push(caveat.to_owned());
+        if failures(question) > 0 {
+            let doubts = audit.doubts.iter().map(|doubt| format!("The result will still be inconclusive: {doubt}."));
+            instructions.conditions.extend(doubts);
         }
         return Some(Plan { quorum: result.row.quorum, instructions });
     }
+    if before.settings.patroni.is_some() || before.settings.provider().is_some() {
+        return None;
+    }
     without_names(question, advice)
+}
+
+/// The changed clusters to try, starting with the smallest change.
+fn candidates(scope: &Scope, base: Description, measurement: &Measurement, question: &Question) -> Vec<Description> {
+    if let Some(patroni) = &base.settings.patroni {
+        return patroni::candidates(&base, patroni, question);
+    }
+    let mut candidates = vec![base.clone()];
+    // A provider chooses its own failover target, so a quorum of other replicas would protect nothing.
+    if base.settings.provider().is_none() {
+        for names in name_lists(scope, measurement, question) {
+            candidates.extend((1..=base.senders.len() as u32).map(|quorum| with_names(&base, any_of(quorum, &names))));
+        }
+    }
+    candidates
+}
+
+fn with_names(description: &Description, value: String) -> Description {
+    let mut changed = description.clone();
+    changed.settings.standby_names.value = value;
+    changed
+}
+
+/// `None` if Patroni needs no change, because it is about to choose other standbys by itself.
+fn instructions(before: &Description, after: &Description) -> Option<Instructions> {
+    if before.settings.patroni.is_none() {
+        return Some(steps::for_server(before, after));
+    }
+    patroni::instructions(before, after).filter(|instructions| !instructions.apply.is_empty())
+}
+
+/// Keeps the highest quorum that the working standbys can reach.
+fn unblock(scope: &Scope, measurement: &Measurement, question: &Question) -> Option<Plan> {
+    let before = &scope.description;
+    let mut candidates = Vec::new();
+    if let Some(patroni) = &before.settings.patroni {
+        candidates.extend(patroni::unblocked(before, patroni, question));
+    } else if before.settings.provider().is_none() {
+        let lists = name_lists(scope, measurement, question);
+        for quorum in (1..=before.settings.list().quorum.min(before.senders.len() as u32)).rev() {
+            candidates.extend(lists.iter().map(|names| with_names(before, any_of(quorum, names))));
+        }
+        candidates.push(with_names(before, String::new()));
+    }
+    for after in candidates {
+        let audit = scope.with_description(after.clone()).audit(measurement, question);
+        let result = Current::new(measurement, question, &audit);
+        if !result.is_blocked {
+            let mut instructions = instructions(before, &after)?;
+            // This is not a setting that meets the limits.
+            let setting = instructions.setting.take()?;
+            if instructions.apply.is_empty() {
+                instructions.conditions.push(format!("Set {setting}."));
+            }
+            return Some(Plan { quorum: result.row.quorum, instructions });
+        }
+    }
+    None
 }
 
 fn make_commits_synchronous(settings: &mut ServerSettings) {
@@ -88,11 +146,10 @@ fn make_commits_synchronous(settings: &mut ServerSettings) {
     }
 }
 
-/// The values to try: first with the present names, and then with every other suitable standby added.
-fn new_values(scope: &Scope, measurement: &Measurement, question: &Question) -> Vec<(String, bool)> {
-    let (description, voters) = (&scope.description, question.voters());
-    let is_managed = patroni_mode(&description.settings).is_some();
-    let mut kept = if is_managed { Vec::new() } else { description.settings.list().names };
+/// The lists to try: first the present names, and then those with every other suitable standby added.
+fn name_lists(scope: &Scope, measurement: &Measurement, question: &Question) -> Vec<Vec<String>> {
+    let voters = question.voters();
+    let mut kept = scope.description.settings.list().names;
     kept.retain(|name| keeps_name(scope, measurement, question, name));
 
     let mut extended = kept.clone();
@@ -104,13 +161,15 @@ fn new_values(scope: &Scope, measurement: &Measurement, question: &Question) -> 
     let mut lists = vec![kept, extended];
     lists.dedup();
     lists.retain(|names| !names.is_empty());
-    let quorums = 1..=description.senders.len() as u32;
-    lists.iter().flat_map(|names| quorums.clone().map(|quorum| (any_of(quorum, names), false))).collect()
+    lists
 }
 
 /// Absent standbys and named archivers stay, because someone put them there on purpose.
 fn keeps_name(scope: &Scope, measurement: &Measurement, question: &Question, name: &str) -> bool {
     let mut senders = scope.description.senders.iter().filter(|sender| sender.can_confirm);
+    if scope.description.slot_behind(name).is_some() {
+        return false;
+    }
     if name == WILDCARD {
         return senders.all(|sender| is_voter(question, sender) || measurement.is_down(&sender.id));
     }
@@ -124,29 +183,6 @@ fn keeps_name(scope: &Scope, measurement: &Measurement, question: &Question, nam
 
 fn is_voter(question: &Question, sender: &Sender) -> bool {
     question.voters().iter().any(|voter| voter.label == sender.label)
-}
-
-fn patroni_change(
-    scope: &Scope,
-    question: &Question,
-    advice: &Advice,
-    mode: PatroniMode,
-    quorum: u32,
-) -> PatroniChange {
-    // Outside quorum mode, Patroni may choose the slowest standby, whose latency is that of the highest W.
-    let mut slowest = advice.rows.last().into_iter().flat_map(|row| &row.limits);
-    let any_choice_passes =
-        slowest.all(|limit| limit.limit.starts_with("survive") || limit.verdict == LimitVerdict::Passes);
-    let unsuitable = scope.description.senders.iter().filter(|sender| {
-        let is_member = sender.is_standby || scope.excludes_name(&sender.name);
-        is_member && !is_voter(question, sender)
-    });
-    PatroniChange {
-        from: mode,
-        uses_quorum_mode: mode == PatroniMode::Quorum || !any_choice_passes,
-        quorum,
-        unsuitable: unsuitable.map(|sender| sender.label.clone()).collect(),
-    }
 }
 
 /// The advice if some W would meet the limits, but the standbys cannot be told apart by name.

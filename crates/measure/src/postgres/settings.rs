@@ -8,11 +8,12 @@ use std::time::Duration;
 use tokio_postgres::Config;
 use tokio_postgres::config::ChannelBinding;
 
+use super::patroni::Api;
 use super::pgpass;
 use crate::error::Error;
 use crate::tls::{SYSTEM_ROOTS, SslMode, Tls};
 use crate::transport::{Endpoint, connect_timeout};
-use crate::url::{ConnectOptions, Url};
+use crate::url::{ConnectOptions, Declarations, Url};
 
 /// Each supported parameter and its environment variable.
 const PARAMETERS: [(&str, &str); 19] = [
@@ -34,7 +35,7 @@ const PARAMETERS: [(&str, &str); 19] = [
     ("application_name", "PGAPPNAME"),
     ("options", "PGOPTIONS"),
     ("gssencmode", "PGGSSENCMODE"),
-    // This has no effect, because only a primary is ever accepted.
+    // This has no effect, because labctl always looks for the primary.
     ("target_session_attrs", "PGTARGETSESSIONATTRS"),
 ];
 
@@ -76,8 +77,23 @@ const HOME_FILES: [(&str, &str); 5] = [
 /// The default socket directories of Linux distributions and of upstream builds.
 const SOCKET_DIRECTORIES: [&str; 2] = ["/var/run/postgresql", "/tmp"];
 
+/// The servers to try, in order.
+pub(crate) struct Hosts(pub(super) Vec<Settings>);
+
+impl Hosts {
+    pub(crate) fn new(mut url: Url, options: &ConnectOptions, declared: &Declarations) -> Result<Self, Error> {
+        if declared.manual_restart || declared.min_replicas.is_some() {
+            return Err(Error::invalid("--manual-restart and --min-replicas-to-write apply only to Redis and Valkey"));
+        }
+        translate_aliases(&mut url)?;
+        add_defaults(&mut url, options);
+        let hosts = url.per_host()?.into_iter().map(|url| Settings::new(url, options, declared));
+        hosts.collect::<Result<_, _>>().map(Self)
+    }
+}
+
 #[derive(Clone)]
-pub(crate) struct Settings {
+pub(super) struct Settings {
     pub(super) endpoint: Endpoint,
     pub(super) login: Config,
     pub(super) mode: SslMode,
@@ -86,12 +102,11 @@ pub(crate) struct Settings {
     pub(super) timeout: Duration,
     /// Why the password file was not used. This matters only if the server asks for a password.
     pub(super) passfile_problem: Option<String>,
+    pub(super) patroni: Api,
 }
 
 impl Settings {
-    pub(crate) fn new(mut url: Url, options: &ConnectOptions) -> Result<Self, Error> {
-        translate_aliases(&mut url)?;
-        add_defaults(&mut url, options);
+    fn new(mut url: Url, options: &ConnectOptions, declared: &Declarations) -> Result<Self, Error> {
         remove_unused(&mut url);
         check_supported(&url, options)?;
         let port = url.port(5432)?;
@@ -113,7 +128,12 @@ impl Settings {
         if let Ok(Some(password)) = &password {
             login.password(password);
         }
-        Ok(Self { endpoint, login, mode, tls, timeout: connect_timeout(&url)?, passfile_problem: password.err() })
+        let patroni = match &declared.patroni {
+            Some(address) => Api::parse(address, options)?,
+            None => Api::beside(&endpoint),
+        };
+        let timeout = connect_timeout(&url)?;
+        Ok(Self { endpoint, login, mode, tls, timeout, passfile_problem: password.err(), patroni })
     }
 }
 

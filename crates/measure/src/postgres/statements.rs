@@ -23,6 +23,18 @@ pub(super) const MANAGER_SIGNS: &str = "SELECT application_name AS sign FROM pg_
     WHERE rolname IN ('pgautofailover_replicator', 'rdsadmin', 'cloudsqladmin', 'azure_pg_admin') \
     UNION SELECT 'cnpg' WHERE current_setting('cnpg.config_sha256', true) <> ''";
 
+/// Sent only to confirm that Patroni's response describes this cluster.
+pub(super) const IDENTITY: &str =
+    "SELECT system_identifier, pg_current_wal_lsn() - '0/0' AS position FROM pg_control_system()";
+
+/// A slot outlives its subscriber's connection.
+pub(super) const LOGICAL_SLOTS: &str =
+    "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical' ORDER BY 1";
+
+/// The catalog lists only the tables of the current database.
+pub(super) const UNLOGGED: &str = "SELECT oid::regclass::text AS name FROM pg_class \
+    WHERE relpersistence = 'u' AND relkind = 'r' ORDER BY 1 LIMIT 1000";
+
 pub(super) const SENDERS: &str = "SELECT pid, application_name, client_addr, state, sync_state, flush_lsn, \
     replay_lsn, slot_type FROM pg_stat_replication LEFT JOIN pg_replication_slots ON active_pid = pid \
     ORDER BY application_name, client_addr, pid";

@@ -15,7 +15,7 @@ use crate::configuration::{Configuration, Store};
 use crate::{Assessment, Cluster, MEASUREMENT_FILE, Measurement, Round, Standby};
 
 /// Standbys a, b and c acknowledge after 2, 10 and 30 ms, and `barman` is an archiver.
-fn measurement(names: &str, change: impl FnOnce(&mut ServerSettings)) -> Measurement {
+pub(super) fn measurement(names: &str, change: impl FnOnce(&mut ServerSettings)) -> Measurement {
     let source = if names.is_empty() { Source::Default } else { Source::UnknownFile };
     let mut settings = ServerSettings {
         standby_names: Setting { value: names.to_owned(), source },
@@ -23,6 +23,7 @@ fn measurement(names: &str, change: impl FnOnce(&mut ServerSettings)) -> Measure
         overrides: Vec::new(),
         login: "probe".to_owned(),
         manager: None,
+        patroni: None,
         allows_alter_system: true,
         sender_timeout_ms: 60_000,
     };
@@ -32,7 +33,13 @@ fn measurement(names: &str, change: impl FnOnce(&mut ServerSettings)) -> Measure
         Sender { is_standby: name != "barman", id, label, name, can_confirm: true, is_potential: false }
     });
     let standbys = ["a", "b", "c"].map(|name| Standby { id: name.into(), label: name.into(), name: Some(name.into()) });
-    let description = Description { settings, senders: senders.into() };
+    let description = Description {
+        settings,
+        senders: senders.into(),
+        logical_slots: Vec::new(),
+        unlogged: Vec::new(),
+        patroni_problem: None,
+    };
     let cluster = Cluster {
         store: "postgres".to_owned(),
         standbys: standbys.into(),
@@ -54,27 +61,27 @@ fn named(names: &str) -> Measurement {
     measurement(names, |_| {})
 }
 
-fn survive_one() -> Expect {
+pub(super) fn survive_one() -> Expect {
     Expect { survive: Some(Survive::Nodes(1)), ..Expect::default() }
 }
 
-fn p99(ms: f64) -> Expect {
+pub(super) fn p99(ms: f64) -> Expect {
     Expect { p99_ms: ms.try_into().ok(), ..survive_one() }
 }
 
-fn assess<'a>(measurement: &'a Measurement, limits: &Expect) -> Assessment<'a> {
+pub(super) fn assess<'a>(measurement: &'a Measurement, limits: &Expect) -> Assessment<'a> {
     Assessment::new(measurement, limits, &[]).unwrap()
 }
 
 /// The verdict, and the recommended setting without its name.
-fn outcome(assessment: &Assessment<'_>) -> String {
+pub(super) fn outcome(assessment: &Assessment<'_>) -> String {
     let json = assessment.to_json();
     let setting = json["setting"].as_str().unwrap_or("none").trim_start_matches("synchronous_standby_names = ");
     format!("{}: {setting}", json["current"]["verdict"].as_str().unwrap())
 }
 
 /// The commands of Apply and of Undo, without the reloads.
-fn commands(assessment: &Assessment<'_>) -> [String; 2] {
+pub(super) fn commands(assessment: &Assessment<'_>) -> [String; 2] {
     let steps = assessment.advice.instructions.clone().unwrap_or_default();
     [steps.apply, steps.undo].map(|steps: Vec<Step>| {
         let commands = steps.into_iter().flat_map(|step| step.commands);
@@ -146,16 +153,22 @@ fn undo_restores_the_value_at_its_level() {
         (Source::CommandLine, ""),
     ] {
         let measurement = measurement("a,\"it's\"", |settings| settings.standby_names.source = source);
-        assert_eq!(commands(&assess(&measurement, &survive_one()))[1], undo);
+        let assessment = assess(&measurement, &survive_one());
+        assert_eq!(commands(&assessment)[1], undo);
+        assert_eq!(assessment.summary().contains("GRANT pg_monitor TO probe;"), source == Source::UnknownFile);
     }
 }
 
 #[test]
 fn an_override_fails_until_it_is_removed_or_excluded() {
     let measurement = measurement("ANY 1 (a, b)", |settings| settings.overrides.push(weak("\"App\"")));
-    let expected =
-        ["ALTER ROLE \"App\" RESET synchronous_commit;", "ALTER ROLE \"App\" SET synchronous_commit = 'OFF';"];
-    assert_eq!(commands(&assess(&measurement, &survive_one())), expected);
+    let assessment = assess(&measurement, &survive_one());
+    let [apply, undo] = commands(&assessment);
+    assert!(apply.starts_with("ALTER ROLE \"App\" RESET synchronous_commit; SELECT pg_terminate_backend"), "{apply}");
+    assert!(apply.ends_with("AND usename = 'App';"), "{apply}");
+    assert_eq!(undo, "ALTER ROLE \"App\" SET synchronous_commit = 'OFF';");
+    assert!(assessment.summary().contains("--exclude 'role=\"App\"' instead"));
+    assert!(!assessment.to_text().contains("survives the loss"));
     let excluding = Assessment::excluding(&measurement, &survive_one(), &[], &["role=App".to_owned()]).unwrap();
     assert!(excluding.current.passes());
 }
@@ -171,13 +184,14 @@ fn an_override_of_the_probe_says_nothing_about_the_server() {
 }
 
 #[test]
-fn delayed_excluded_and_stalled_standbys_are_never_added() {
+fn delayed_excluded_and_stalled_standbys_are_added_only_if_needed_and_able_to_confirm() {
     let delayed = |names, level: &str| Measurement {
         lagging: vec!["c".to_owned()],
         ..measurement(names, |settings| settings.commit.value = level.to_owned())
     };
     for (measurement, expected) in [
         (delayed("", "on"), "fails: 'ANY 1 (a, b)'"),
+        (Measurement { down: vec!["b".to_owned()], ..delayed("", "on") }, "fails: 'ANY 1 (a, c)'"),
         (delayed("ANY 1 (a, c)", "on"), "passes: 'ANY 1 (a, c)'"),
         (delayed("ANY 1 (a, c)", "remote_apply"), "fails: 'ANY 1 (a, c, b)'"),
         (Measurement { down: vec!["a".to_owned()], ..named("") }, "fails: 'ANY 1 (b, c)'"),
@@ -198,29 +212,65 @@ fn delayed_excluded_and_stalled_standbys_are_never_added() {
 }
 
 #[test]
-fn patroni_gets_its_own_settings() {
-    let mode = |mode| format!("synchronous_mode: {mode}, synchronous_node_count: 1");
-    for (names, limits, expected) in [
-        ("a", survive_one(), "passes: 'a'".to_owned()),
-        ("ANY 1 (a,b,c)", survive_one(), "passes: 'ANY 1 (a,b,c)'".to_owned()),
-        ("", survive_one(), format!("fails: {}", mode("true"))),
-        ("c", p99(20.0), format!("fails: {}", mode("quorum"))),
-        ("ANY 1 (a, b, c)", survive_one(), format!("not judged: {}", mode("true"))),
-    ] {
-        let measurement = measurement(names, |settings| settings.manager = Some(Manager::Patroni));
-        let assessment = assess(&measurement, &limits);
-        assert_eq!(outcome(&assessment), expected);
-        assert!(!commands(&assessment)[0].contains("ALTER SYSTEM SET"));
-    }
-}
-
-#[test]
 fn another_manager_gets_the_value_and_no_commands() {
     let managed = measurement("", |settings| settings.manager = Manager::detect(&["stolon_1f"]));
     for measurement in [managed, measurement("", |settings| settings.allows_alter_system = false)] {
         let assessment = assess(&measurement, &survive_one());
         assert_eq!(outcome(&assessment), "fails: 'ANY 1 (a, b, c)'");
         assert_eq!(commands(&assessment), ["", ""]);
+    }
+}
+
+#[test]
+fn only_known_facts_about_a_manager_decide() {
+    for (sign, names, role, expected) in [
+        ("pgautofailover_standby_2", "a", None, "not judged: none"),
+        ("pgautofailover_standby_2", "ANY 1 (a, b)", None, "passes: 'ANY 1 (a, b)'"),
+        ("rdsadmin", "ANY 1 (a, b)", Some("rdsadmin"), "passes: 'ANY 1 (a, b)'"),
+        ("rdsadmin", "ANY 1 (a, b)", Some("app"), "fails: 'ANY 1 (a, b)'"),
+        ("stolon_1f", "ANY 1 (a, b)", Some("rdsadmin"), "fails: 'ANY 1 (a, b)'"),
+        ("rdsadmin", "", Some("rdsadmin"), "not judged: none"),
+        ("cloudsqladmin", "", None, "not judged: none"),
+        ("cloudsqladmin", "", Some("app"), "fails: none"),
+    ] {
+        let measurement = measurement(names, |settings| {
+            settings.manager = Manager::detect(&[sign]);
+            settings.overrides.extend(role.map(weak));
+        });
+        let assessment = assess(&measurement, &survive_one());
+        assert_eq!(outcome(&assessment), expected, "{sign} {names}");
+        assert_eq!(assessment.summary().contains("console"), names.is_empty());
+        assert!(!assessment.rules_out_every_quorum() && !assessment.summary().contains("rites stop"));
+    }
+}
+
+#[test]
+fn blocked_writes_get_the_highest_quorum_that_works() {
+    for (down, value, cost) in [
+        (&["c"][..], "ANY 2 (a, b, c)", "2 replicas instead of 3"),
+        (&["b", "c"], "ANY 1 (a, b, c)", "1 replica instead of 3"),
+        (&["a", "b", "c"], "", "no replica"),
+    ] {
+        let down = down.iter().map(ToString::to_string).collect();
+        let measurement = Measurement { down, ..named("ANY 3 (a, b, c)") };
+        let assessment = assess(&measurement, &Expect::default());
+        assert_eq!(commands(&assessment)[0], format!("ALTER SYSTEM SET synchronous_standby_names = '{value}';"));
+        assert_eq!(outcome(&assessment), "fails: none");
+        assert!(assessment.summary().contains(cost), "{}", assessment.summary());
+    }
+}
+
+/// The command adds two lines on standard error and two at the end, to make 12 and 30.
+#[test]
+fn a_summary_is_short() {
+    let absent = named("ANY 1 (a, b, d, e, f, g, h, i)");
+    let broken = measurement("FIRST 1 (a, gone)", |settings| {
+        settings.commit.value = "off".to_owned();
+        settings.overrides.push(weak("app"));
+    });
+    for (measurement, lines) in [(absent, 8), (named(""), 26), (broken, 26)] {
+        let summary = assess(&measurement, &p99(20.0)).summary();
+        assert!(summary.lines().count() <= lines, "{summary}");
     }
 }
 

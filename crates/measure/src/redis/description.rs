@@ -6,6 +6,15 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct Description {
     /// The number that the application passes to `WAIT`, as declared by the user.
     pub(crate) wait: u32,
-    /// `min-replicas-to-write`, or `None` if it is in effect but cannot be read.
+    /// `min-replicas-to-write`, or `None` if it is in effect but was neither read nor declared.
     pub(crate) min_replicas: Option<u32>,
+    /// Whether the primary has an append-only file. Files from earlier versions lack this.
+    #[serde(default)]
+    pub(crate) append_only: Option<bool>,
+    /// Whether the user declared that a failed primary is never restarted automatically.
+    #[serde(default)]
+    pub(crate) manual_restart: bool,
+    /// The number of primaries that own slots, if this is a Redis Cluster.
+    #[serde(default)]
+    pub(crate) shards: Option<u32>,
 }

@@ -24,22 +24,30 @@ impl Info {
         self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
     }
 
-    pub(super) fn check_standalone(&self) -> Result<(), Error> {
-        match self.field("redis_mode").or(self.field("server_mode")) {
-            Some("cluster") => Err(Error::invalid(
-                "Redis Cluster is not supported; run ping from one shard's primary to each of its replicas, and pass \
-                 the results to `labctl advise --ping`",
-            )),
-            Some("sentinel") => Err(Error::invalid(
-                "this server is a Sentinel; give the URL of the primary, which SENTINEL MASTERS lists",
-            )),
-            _ => Ok(()),
-        }
+    fn mode(&self) -> Option<&str> {
+        self.field("redis_mode").or(self.field("server_mode"))
     }
 
-    /// Whether `min-replicas-to-write` is in effect. `INFO` does not give its value.
-    pub(super) fn has_min_replicas(&self) -> bool {
-        self.field("min_slaves_good_slaves").is_some()
+    pub(super) fn is_cluster(&self) -> bool {
+        self.mode() == Some("cluster")
+    }
+
+    pub(super) fn refuse_sentinel(&self) -> Result<(), Error> {
+        if self.mode() == Some("sentinel") {
+            return Err(Error::invalid(
+                "this server is a Sentinel; give the URL of the primary, which SENTINEL MASTERS lists",
+            ));
+        }
+        Ok(())
+    }
+
+    /// The number of replicas that are in sync, if `min-replicas-to-write` is in effect. `INFO` does not give its value.
+    pub(super) fn good_replicas(&self) -> Option<u32> {
+        self.field("min_slaves_good_slaves")?.parse().ok()
+    }
+
+    pub(super) fn is_append_only(&self) -> bool {
+        self.field("aof_enabled") == Some("1")
     }
 
     pub(super) fn offset(&self) -> Result<u64, Error> {

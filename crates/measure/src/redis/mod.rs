@@ -5,9 +5,11 @@ mod commands;
 pub(crate) mod description;
 mod info;
 mod settings;
+mod shard;
 
 use std::time::Instant;
 
+use labctl_report::number::count;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, RedisConnectionInfo, RedisError, RedisResult, Value};
 use tokio_util::sync::CancellationToken;
@@ -16,10 +18,12 @@ use self::commands::{Command, Key};
 use self::description::Description;
 use self::info::Info;
 pub(crate) use self::settings::Settings;
+use self::shard::Shard;
 use crate::client::{Client, Database, Positions, Write};
 use crate::error::Error;
 use crate::measurement::Cluster;
 use crate::transport::Driver;
+use crate::url::Declarations;
 
 impl Database for Settings {
     fn address(&self) -> String {
@@ -32,7 +36,9 @@ impl Database for Settings {
             Some(Command::ServerInfo),
             self.select(),
             Some(Command::ReplicationInfo),
+            Some(Command::PersistenceInfo),
             Some(Command::MinReplicas),
+            Some(Command::ClusterNodes),
         ];
         let key = Key::unique();
         [start.into_iter().flatten().collect(), key.write().concat(), vec![Command::ReplicationInfo]]
@@ -42,20 +48,26 @@ impl Database for Settings {
     fn connect(&self, cancel: CancellationToken) -> Result<(Box<dyn Client>, Cluster), Error> {
         let driver = Driver::new(cancel)?;
         let (connection, server) = driver.log_in(self.timeout, log_in(self))??;
-        server.check_standalone()?;
-        let session = Session {
+        server.refuse_sentinel()?;
+        let mut session = Session {
             connection,
             driver,
             key: Key::unique(),
-            grant: grant(self),
+            grant: grant(self) + if server.is_cluster() { " +cluster|nodes" } else { "" },
             address: self.address(),
             wait: self.wait,
+            declared: self.declared.clone(),
             server,
         };
         if let Some(select) = self.select() {
             session.request(&[select])?;
         }
         let cluster = session.cluster()?;
+        if let Some(shard) = session.shard()? {
+            let key = session.key.within(&shard);
+            session.key =
+                key.ok_or_else(|| Error::invalid("this node owns no slots; give the URL of another primary"))?;
+        }
         Ok((Box::new(session), cluster))
     }
 }
@@ -93,7 +105,7 @@ async fn log_in(settings: &Settings) -> Result<(MultiplexedConnection, Info), Er
     // A server that has no password, as is common for a Sentinel, rejects AUTH too. Like redis-cli, labctl then continues
     // as the default user, but not in place of a user that the URL names.
     match send(&connection, &[Command::ServerInfo]).await {
-        Ok(server) if is_rejected && settings.user.is_some() => server.check_standalone().and(Err(rejected())),
+        Ok(server) if is_rejected && settings.user.is_some() => server.refuse_sentinel().and(Err(rejected())),
         Ok(server) => Ok((connection, server)),
         Err(_) if is_rejected => Err(rejected()),
         Err(error) if error.code().is_some() => Err(explain(&error, &grant(settings))),
@@ -136,10 +148,6 @@ fn explain(error: &RedisError, grant: &str) -> Error {
         Some("READONLY" | "UNBLOCKED") => {
             Error::Unavailable("the primary has become a replica; measure the new primary".to_owned())
         }
-        Some("NOREPLICAS") => Error::Unavailable(
-            "the primary refuses every write, because fewer than min-replicas-to-write replicas are in sync; restore them"
-                .to_owned(),
-        ),
         Some(code) => {
             Error::Unavailable(format!("the server responded with {code} {detail}; resolve this and try again"))
         }
@@ -154,6 +162,7 @@ struct Session {
     grant: String,
     address: String,
     wait: u32,
+    declared: Declarations,
     /// The output of `INFO server`.
     server: Info,
 }
@@ -161,8 +170,34 @@ struct Session {
 impl Session {
     fn cluster(&self) -> Result<Cluster, Error> {
         let replication = self.request(&[Command::ReplicationInfo])?;
-        let min_replicas = if replication.has_min_replicas() { self.min_replicas()? } else { Some(0) };
-        info::cluster(self.address.clone(), &self.server, &replication, Description { wait: self.wait, min_replicas })
+        let min_replicas = match replication.good_replicas() {
+            Some(_) => self.min_replicas()?.or(self.declared.min_replicas),
+            None => Some(0),
+        };
+        let description = Description {
+            wait: self.wait,
+            min_replicas,
+            append_only: Some(self.request(&[Command::PersistenceInfo])?.is_append_only()),
+            manual_restart: self.declared.manual_restart,
+            shards: self.shard()?.map(|shard| shard.primaries),
+        };
+        info::cluster(self.address.clone(), &self.server, &replication, description)
+    }
+
+    fn shard(&self) -> Result<Option<Shard>, Error> {
+        if !self.server.is_cluster() {
+            return Ok(None);
+        }
+        Ok(Some(Shard::parse(&self.request(&[Command::ClusterNodes])?.0)))
+    }
+
+    fn explain_refusal(&self) -> Result<Error, Error> {
+        let good = self.request(&[Command::ReplicationInfo])?.good_replicas().unwrap_or_default();
+        Ok(Error::Unavailable(format!(
+            "the primary refuses every write, because fewer than min-replicas-to-write replicas are in sync; restore \
+             them, or run CONFIG SET min-replicas-to-write {good}, after which a write may reach only {}",
+            if good == 0 { "the primary".to_owned() } else { count(good.into(), "replica") }
+        )))
     }
 
     /// `None` if the user may not run `CONFIG GET`, or the server has disabled it.
@@ -185,7 +220,10 @@ impl Client for Session {
         // The SET and WAIT pipelines are sent together. The response to the SET pipeline arrives while WAIT blocks.
         let local = async { Ok((send(&self.connection, &set).await?, Instant::now())) };
         let responses = self.driver.run(async { tokio::try_join!(biased; local, send(&self.connection, &wait)) })?;
-        let ((written, committed_at), polled) = responses.map_err(|error| explain(&error, &self.grant))?;
+        let ((written, committed_at), polled) = match responses {
+            Err(error) if error.code() == Some("NOREPLICAS") => return Err(self.explain_refusal()?),
+            responses => responses.map_err(|error| explain(&error, &self.grant))?,
+        };
         Ok(Write { position: written.offset()?, committed_at, acknowledged: polled.positions() })
     }
 

@@ -4,25 +4,28 @@ use std::time::Duration;
 
 use super::commands::Command;
 use crate::error::Error;
-use crate::tls::{SYSTEM_ROOTS, SslMode, Tls};
+use crate::tls::{TLS_PARAMETERS, Tls};
 use crate::transport::{Endpoint, connect_timeout};
-use crate::url::{ConnectOptions, Url};
+use crate::url::{ConnectOptions, Declarations, Url};
 
 const PARAMETERS: [&str; 7] = ["host", "port", "user", "password", "dbname", "db", "connect_timeout"];
-const TLS_PARAMETERS: [&str; 4] = ["sslmode", "sslrootcert", "sslcert", "sslkey"];
 
 pub(crate) struct Settings {
     pub(super) endpoint: Endpoint,
     pub(super) tls: Option<Tls>,
     pub(super) timeout: Duration,
     pub(super) wait: u32,
+    pub(super) declared: Declarations,
     pub(super) user: Option<String>,
     password: Option<String>,
     pub(super) database: u32,
 }
 
 impl Settings {
-    pub(crate) fn new(mut url: Url, options: &ConnectOptions) -> Result<Self, Error> {
+    pub(crate) fn new(mut url: Url, options: &ConnectOptions, declared: &Declarations) -> Result<Self, Error> {
+        if declared.patroni.is_some() {
+            return Err(Error::invalid("--patroni applies only to PostgreSQL"));
+        }
         url.check_parameters(&[&PARAMETERS[..], &TLS_PARAMETERS].concat())?;
         let host = url.get("host").unwrap_or("127.0.0.1").to_owned();
         let tls = tls(&host, &mut url, options)?;
@@ -48,6 +51,7 @@ impl Settings {
             tls,
             timeout: connect_timeout(&url)?,
             wait: options.wait.unwrap_or(0),
+            declared: declared.clone(),
             user: user.map(str::to_owned),
             password: password.map(str::to_owned),
             database: database.map_err(|_| Error::invalid("the database must be a number, as in redis://host/0"))?,
@@ -70,10 +74,5 @@ fn tls(host: &str, url: &mut Url, options: &ConnectOptions) -> Result<Option<Tls
         }
         return Ok(None);
     }
-    let mode = SslMode::from_url(url, SslMode::VerifyFull)?;
-    if mode < SslMode::Require {
-        return Err(Error::invalid("with rediss://, sslmode must be require, verify-ca or verify-full"));
-    }
-    url.set_default("sslrootcert", (mode == SslMode::VerifyFull).then_some(SYSTEM_ROOTS));
-    Tls::new(host, mode, url, options).map(Some)
+    Tls::required(host, url, options).map(Some)
 }

@@ -25,6 +25,8 @@ use crate::error::Error;
 use crate::transport::Stream;
 use crate::url::{ConnectOptions, Url};
 
+pub(crate) const TLS_PARAMETERS: [&str; 4] = ["sslmode", "sslrootcert", "sslcert", "sslkey"];
+
 /// The value of `sslrootcert` that selects the operating system's certificates.
 pub(crate) const SYSTEM_ROOTS: &str = "system";
 
@@ -102,6 +104,19 @@ impl Tls {
         let host = ServerName::try_from(host.to_owned())
             .map_err(|_| Error::invalid("the host must be a host name or an IP address"))?;
         Ok(Self { connector: Arc::new(config).into(), host })
+    }
+
+    /// For a scheme that always encrypts. By default, the host name is verified against the system's certificates.
+    pub(crate) fn required(host: &str, url: &mut Url, options: &ConnectOptions) -> Result<Self, Error> {
+        let mode = SslMode::from_url(url, SslMode::VerifyFull)?;
+        if mode < SslMode::Require {
+            let scheme = &url.scheme;
+            return Err(Error::Invalid(format!("with {scheme}://, sslmode must be require, verify-ca or verify-full")));
+        }
+        if mode == SslMode::VerifyFull {
+            url.set_default("sslrootcert", Some(SYSTEM_ROOTS));
+        }
+        Self::new(host, mode, url, options)
     }
 
     /// Returns the encrypted stream, and the certificate hash for SCRAM channel binding.

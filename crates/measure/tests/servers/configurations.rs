@@ -13,7 +13,7 @@ use labctl_test_support::wait::wait_until;
 use rand::RngExt as _;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 
-use crate::{commands, measure, survive_one};
+use crate::{commands, measure, survive_one, variable};
 
 /// Together, these are affected by an override at each level.
 const SESSIONS: [&str; 4] = ["-U app -d postgres", "-U app -d shop", "-U admin -d postgres", "-U admin -d shop"];
@@ -188,8 +188,8 @@ fn acknowledged(writes: [Child; 4]) -> Vec<(&'static str, String)> {
 #[test]
 #[ignore = "needs postgres"]
 fn a_pass_survives_any_failure_and_undo_restores_everything() {
-    let cases: u64 = std::env::var("MEASURE_CONFIGURATIONS").map_or(3, |count| count.parse().unwrap());
-    let first = std::env::var("MEASURE_SEED").map_or(0, |seed| seed.parse().unwrap());
+    let cases = variable("MEASURE_CONFIGURATIONS", 3);
+    let first = variable("MEASURE_SEED", 0);
     let site = Site::default();
     let mut cluster = Cluster::start(&site);
     let (mut kept, mut repaired) = (0, 0);

@@ -2,15 +2,20 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod configurations;
+mod patroni;
 mod postgres;
 mod redis;
+mod situations;
 mod tls;
 
 use std::time::Duration;
 
 use labctl_core::config::{Expect, Survive};
 use labctl_core::model::store::Step;
-use labctl_measure::{Assessment, ConnectOptions, Error, MAX_RATE, Measurement, Sampler, Schedule, database};
+use labctl_measure::{
+    Assessment, ConnectOptions, Declarations, Error, MAX_RATE, Measurement, Sampler, Schedule, database, database_with,
+};
+use labctl_metrics::LimitVerdict;
 use tokio_util::sync::CancellationToken;
 
 fn connect(url: &str, variables: &[(&str, &str)]) -> Result<Sampler, Error> {
@@ -29,6 +34,21 @@ fn measure_for(url: &str, seconds: f64, mut after_round: impl FnMut(usize)) -> R
 #[track_caller]
 fn measure(url: &str) -> Measurement {
     measure_for(url, 0.05, |_| {}).unwrap()
+}
+
+fn measure_declared(url: &str, wait: Option<u32>, declared: &Declarations) -> Measurement {
+    let database = database_with(url, &ConnectOptions { wait, ..ConnectOptions::default() }, declared).unwrap();
+    let sampler = Sampler::open(&*database, CancellationToken::new()).unwrap();
+    let (measurement, result) = sampler.run(Schedule::new(Duration::from_millis(1), 1).unwrap(), |_, _| {});
+    result.map(|()| measurement).unwrap()
+}
+
+fn variable(name: &str, default: u64) -> u64 {
+    std::env::var(name).map_or(default, |value| value.parse().unwrap())
+}
+
+fn passes(measurement: &Measurement) -> bool {
+    survive_one(measurement).current.verdict() == Some(LimitVerdict::Passes)
 }
 
 /// Stops a server after the second round, and returns the error message.

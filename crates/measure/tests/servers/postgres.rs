@@ -2,18 +2,20 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
-use std::process::Stdio;
+use std::sync::mpsc::{self, Receiver};
+use std::thread;
 
-use labctl_measure::{ConnectOptions, database};
+use labctl_measure::{ConnectOptions, Declarations, database_with};
 use labctl_metrics::LimitVerdict;
 use labctl_test_support::require;
 use labctl_test_support::servers::{PASSWORD, Postgres, Site, free_port};
-use labctl_test_support::wait::wait_until;
 
 use crate::{
-    assert_at_least, assert_refused, assert_reports, commands, connect, fail_during_run, measure, measure_for,
-    survive_one,
+    assert_at_least, assert_refused, assert_reports, commands, connect, fail_during_run, measure, measure_declared,
+    measure_for, situations, survive_one,
 };
 
 #[test]
@@ -26,14 +28,14 @@ fn settings_and_failures_are_reported() {
     the_recommendation_passes_once_applied(&primary);
     overrides_and_changes_prevent_a_pass(&primary);
     a_paused_standby_blocks_remote_apply(&primary, &b);
-    a_manager_gets_its_own_steps(&site, &primary);
+    situations::check(&primary);
     archivers_and_subscribers_are_not_replicas(&site, &primary);
 
     let url = primary.url();
     primary.set("synchronous_standby_names", "FIRST 1 (gone, B, a)");
     primary.wait_for_sender("application_name = 'a' AND sync_priority = 3");
     primary.wait_for_sender("application_name = 'b' AND sync_priority = 2");
-    assert_reports(&measure(&url), &["waits for b,", "The setting names gone", "wal_sender_timeout of 60 s"]);
+    assert_reports(&measure(&url), &["waits for b.", "The setting names gone", "wal_sender_timeout of 60 s"]);
 
     let stall = link_b.stall();
     let stalled = measure(&url);
@@ -49,13 +51,36 @@ fn only_the_listed_statements_are_sent(site: &Site, primary: &Postgres<'_>) {
     let state = || primary.sql("SHOW ALL") + &primary.sql("SELECT oid, relname FROM pg_class ORDER BY oid");
     let before = state();
     assert_at_least(&measure(&primary.url()), &[2.0, 20.0]);
+    let (address, requests) = serve_another_cluster();
+    let declared = Declarations { patroni: Some(address), ..Declarations::default() };
+    let measurement = measure_declared(&primary.url(), None, &declared);
+    assert_reports(&measurement, &["describes another cluster", "No change can be recommended"]);
     assert_eq!(state(), before);
 
     let log = site.read("primary.log");
     let logged = log.lines().filter_map(|line| line.strip_prefix("probe LOG:  statement: "));
-    let logged: BTreeSet<_> = logged.flat_map(|batch| batch.split("; ")).map(|sql| format!("{sql};")).collect();
-    let listed = database(&primary.url(), &ConnectOptions::default()).unwrap().statements();
+    let mut logged: BTreeSet<_> = logged.flat_map(|batch| batch.split("; ")).map(|sql| format!("{sql};")).collect();
+    logged.extend(requests.try_iter());
+    let listed = database_with(&primary.url(), &ConnectOptions::default(), &declared).unwrap().statements();
     assert_eq!(logged, listed.into_iter().flatten().collect());
+}
+
+/// Imitates the API of an unrelated Patroni. Returns its URL, and the method and URL of each request.
+fn serve_another_cluster() -> (String, Receiver<String>) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = format!("http://{}", listener.local_addr().unwrap());
+    let (sender, receiver) = mpsc::channel();
+    let base = address.clone();
+    thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let lines = BufReader::new(&stream).lines().map(Result::unwrap);
+            let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
+            let (method, path) = head[0].trim_end_matches(" HTTP/1.1").split_once(' ').unwrap();
+            sender.send(format!("{method} {base}{path}")).unwrap();
+            stream.write_all(b"HTTP/1.0 200 OK\r\n\r\n{\"database_system_identifier\": \"1\"}").unwrap();
+        }
+    });
+    (address, receiver)
 }
 
 fn the_recommendation_passes_once_applied(primary: &Postgres<'_>) {
@@ -95,17 +120,6 @@ fn a_paused_standby_blocks_remote_apply(primary: &Postgres<'_>, standby: &Postgr
     assert_reports(&measure(&primary.url()), &["does not meet", "b did not replay"]);
     standby.sql("SELECT pg_wal_replay_resume()");
     primary.set("synchronous_commit", "on");
-}
-
-/// `scripts/acceptance/measure-patroni` follows the steps on a real Patroni cluster.
-fn a_manager_gets_its_own_steps(site: &Site, primary: &Postgres<'_>) {
-    let mut psql = primary.client("psql", "-X");
-    let heartbeat = site.spawn("heartbeat", psql.env("PGAPPNAME", "Patroni heartbeat").stdin(Stdio::piped()));
-    let is_connected = || !primary.sql("SELECT 1 FROM pg_stat_activity WHERE application_name ~ 'Patroni'").is_empty();
-    wait_until("the heartbeat", is_connected);
-    assert_reports(&measure(&primary.url()), &["Patroni did not write", "patronictl edit-config"]);
-    drop(heartbeat);
-    wait_until("the end of the heartbeat", || !is_connected());
 }
 
 fn archivers_and_subscribers_are_not_replicas(site: &Site, primary: &Postgres<'_>) {

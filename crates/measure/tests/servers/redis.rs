@@ -1,14 +1,13 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
-use std::time::Duration;
 
-use labctl_measure::{ConnectOptions, Sampler, Schedule, database};
+use labctl_measure::Declarations;
 use labctl_test_support::servers::{PASSWORD, Redis, Site, free_port};
-use tokio_util::sync::CancellationToken;
+use labctl_test_support::wait::wait_until;
 
 use crate::{
-    assert_at_least, assert_refused, assert_reports, commands, connect, fail_during_run, measure, measure_for,
-    survive_one,
+    assert_at_least, assert_refused, assert_reports, commands, connect, fail_during_run, measure, measure_declared,
+    measure_for, passes, survive_one,
 };
 
 #[test]
@@ -32,7 +31,11 @@ fn a_measurement_writes_one_expiring_key_and_reports_failures() {
     writes_that_fall_due_during_a_pause_count(&primary);
     a_minimum_of_replicas_limits_the_failures(&primary);
 
-    assert!(fail_during_run(&url, far).contains("disconnected from the primary"));
+    drop(far);
+    wait_until("the loss of a replica", || primary.cli("INFO replication").contains("connected_slaves:1"));
+    primary.cli("CONFIG SET min-replicas-to-write 2");
+    let command = assert_refused(&url, "or run ");
+    primary.cli(command.split_once(',').unwrap().0);
     assert!(fail_during_run(&url, primary).contains("connection to the primary was lost"));
 }
 
@@ -45,24 +48,25 @@ fn writes_that_fall_due_during_a_pause_count(primary: &Redis<'_>) {
 }
 
 fn a_minimum_of_replicas_limits_the_failures(primary: &Redis<'_>) {
-    let measure_with_wait = || {
-        let database =
-            database(&primary.url(), &ConnectOptions { wait: Some(1), ..ConnectOptions::default() }).unwrap();
-        let sampler = Sampler::connect(&*database, CancellationToken::new()).unwrap();
-        sampler.run(Schedule::new(Duration::from_millis(1), 1).unwrap(), |_, _| {}).0
+    let measure_with = |manual_restart, min_replicas| {
+        measure_declared(&primary.url(), Some(1), &Declarations { manual_restart, min_replicas, patroni: None })
     };
+    assert_reports(&measure_with(false, None), &["is not known to meet", "without an append-only file"]);
+    assert!(passes(&measure_with(true, None)));
     primary.cli("CONFIG SET min-replicas-to-write 2 min-replicas-max-lag 600");
-    assert_reports(&measure_with_wait(), &["is not known to meet", "CONFIG GET"]);
+    assert_reports(&measure_with(true, None), &["is not known to meet", "CONFIG GET"]);
+    assert_reports(&measure_with(true, Some(2)), &["does not meet"]);
     primary.cli("ACL SETUSER probe +config|get");
-    let measurement = measure_with_wait();
+    // The server's value takes precedence over the declared one.
+    let measurement = measure_with(false, Some(1));
     assert_reports(&measurement, &["does not meet", "with min-replicas-to-write 2"]);
 
     let steps = survive_one(&measurement).advice.instructions.unwrap();
-    assert_eq!(commands(&steps.undo), ["CONFIG SET min-replicas-to-write 2"]);
+    assert_eq!(commands(&steps.undo), ["CONFIG SET min-replicas-to-write 2", "CONFIG SET appendonly no"]);
     for command in commands(&steps.apply) {
         primary.cli(command);
     }
-    assert_reports(&measure_with_wait(), &["Keep it."]);
+    assert_reports(&measure_with(false, None), &["Keep it."]);
 }
 
 #[test]
@@ -93,20 +97,28 @@ fn connections_follow_redis_cli() {
 
 #[test]
 #[ignore = "needs redis"]
-fn cluster_and_sentinel_are_refused() {
-    let site = Site::default();
-    for (options, cause) in [
-        (format!("--cluster-enabled yes --cluster-port {}", free_port()), "Cluster is not supported"),
-        ("--sentinel".to_owned(), "is a Sentinel"),
-    ] {
-        let port = free_port();
-        site.write("redis.conf", &format!("bind 127.0.0.1\nport {port}\n"));
-        fs::set_permissions(site.path("redis.conf"), Permissions::from_mode(0o666)).unwrap();
-        let _server = site.serve("redis", port, &mut site.command("redis-server", &format!("redis.conf {options}")));
-        for credentials in ["", ":unneeded-horse@", "probe:unneeded-horse@"] {
-            assert_refused(&format!("redis://{credentials}127.0.0.1:{port}"), cause);
-        }
+fn a_sentinel_is_refused() {
+    let (site, port) = (Site::default(), free_port());
+    site.write("redis.conf", &format!("bind 127.0.0.1\nport {port}\n"));
+    fs::set_permissions(site.path("redis.conf"), Permissions::from_mode(0o666)).unwrap();
+    let _server = site.serve("redis", port, &mut site.command("redis-server", "redis.conf --sentinel"));
+    for credentials in ["", ":unneeded-horse@", "probe:unneeded-horse@"] {
+        assert_refused(&format!("redis://{credentials}127.0.0.1:{port}"), "is a Sentinel");
     }
+}
+
+#[test]
+#[ignore = "needs redis"]
+fn a_cluster_primary_gets_a_key_in_its_own_slots() {
+    let site = Site::default();
+    let options = format!("--cluster-enabled yes --cluster-port {} --cluster-require-full-coverage no", free_port());
+    let primary = Redis::start(&site, &options);
+    primary.cli(&assert_refused(&primary.url(), "to run: "));
+    assert_refused(&primary.url(), "owns no slots");
+    primary.cli("CLUSTER ADDSLOTS 4711");
+    wait_until("the cluster", || primary.cli("CLUSTER INFO").contains("cluster_state:ok"));
+    assert_eq!(measure_declared(&primary.url(), None, &Declarations::default()).rounds.len(), 1);
+    assert!(primary.cli("INFO commandstats").contains("cmdstat_set:calls=1,"));
 }
 
 #[test]

@@ -98,6 +98,13 @@ impl Site {
 /// A process that is stopped on drop.
 pub struct Process(Child);
 
+impl Process {
+    /// Gives the process no chance to shut down.
+    pub(super) fn kill(mut self) {
+        let _ = self.0.kill();
+    }
+}
+
 impl Drop for Process {
     fn drop(&mut self) {
         // SIGQUIT is PostgreSQL's immediate shutdown, which also stops its child processes. Other programs may have

@@ -1,0 +1,181 @@
+//! Checks whether Patroni would promote a standby that has every commit, and how it responds to a failed standby.
+
+use labctl_advice::Question;
+use labctl_core::config::Survive;
+use labctl_report::number::listed;
+
+use super::{Mode, Patroni, is_overridden};
+use crate::current::{Audit, failures};
+use crate::fallback::Fallback;
+use crate::measurement::Measurement;
+use crate::postgres::description::{Description, ServerSettings, Source, literal};
+use crate::postgres::names::WILDCARD;
+use crate::postgres::steps::NAMES;
+
+pub(in crate::postgres) fn check(
+    description: &Description,
+    measurement: &Measurement,
+    question: &Question,
+    audit: &mut Audit,
+) {
+    let settings = &description.settings;
+    let Some(patroni) = &settings.patroni else {
+        let problem = description.patroni_problem.as_deref().unwrap_or("this measurement did not ask it");
+        audit.obstacle = Some(format!(
+            "Patroni's configuration could not be read ({problem}). Pass the address of its REST API as --patroni."
+        ));
+        let doubt = "failover depends on Patroni's mode and tags, which are unknown";
+        audit.doubts.push(doubt.to_owned());
+        audit.fallback = Fallback::Unknown(doubt.to_owned());
+        return;
+    };
+    if is_unsettled(patroni, settings) {
+        let doubt = "the names differ from the synchronous members that Patroni has recorded";
+        audit.doubts.push(doubt.to_owned());
+        audit.fallback = Fallback::Unknown(doubt.to_owned());
+        audit.obstacle = Some(match settings.standby_names.source {
+            Source::UnknownFile => unknown_source(settings),
+            _ => "Patroni is changing its synchronous standbys. Measure again.".to_owned(),
+        });
+        return;
+    }
+    if failures(question) > 0 {
+        check_failover(patroni, description, failures(question), audit);
+    }
+    if patroni.mode == Mode::Off {
+        check_own_names(patroni, settings, question, audit);
+        return;
+    }
+    check_agreement(patroni, settings, audit);
+    if is_overridden(settings) || !patroni.agrees_with(settings) || audit.policy.quorum == 0 {
+        return;
+    }
+    if patroni.mode == Mode::Synchronous {
+        for sender in description.senders.iter().filter(|sender| sender.is_standby && patroni.may_choose(&sender.name))
+        {
+            if !audit.policy.candidates.contains(&sender.label) {
+                audit.policy.candidates.push(sender.label.clone());
+            }
+        }
+    }
+    audit.fallback = patroni.fallback(description, measurement, question);
+    check_rewind(patroni, question, audit);
+    if audit.fallback != Fallback::None && settings.standby_names.source == Source::UnknownFile {
+        audit.fallback = Fallback::Unknown(format!(
+            "Patroni must replace a failed standby, which it cannot do if ALTER SYSTEM set the names; to let labctl \
+             see that, run: {}",
+            settings.grant()
+        ));
+    } else {
+        audit.policy.warnings.push(describe_fallback(patroni, settings));
+    }
+}
+
+impl Patroni {
+    /// The fallback in a synchronous mode. In strict mode, Patroni's last resort is `*`, which any member satisfies.
+    pub(in crate::postgres) fn fallback(
+        &self,
+        description: &Description,
+        measurement: &Measurement,
+        question: &Question,
+    ) -> Fallback {
+        let working = description.senders.iter().filter(|sender| {
+            sender.is_standby && self.member(&sender.name).is_some() && !measurement.is_down(&sender.id)
+        });
+        let is_zone = question.limits.survive == Some(Survive::Zone);
+        let standbys = if is_zone { question.voters().len() } else { working.count() };
+        if self.is_strict && standbys as u32 <= failures(question).max(1) {
+            return Fallback::None;
+        }
+        Fallback::LowersTo(self.is_strict.into())
+    }
+}
+
+/// Patroni changes the names and its record in separate steps. It never records a member for `*`.
+fn is_unsettled(patroni: &Patroni, settings: &ServerSettings) -> bool {
+    let has_wildcard = settings.list().names.iter().any(|name| name == WILDCARD);
+    patroni.mode != Mode::Off && !is_overridden(settings) && !has_wildcard && !patroni.agrees_with(settings)
+}
+
+fn describe_fallback(patroni: &Patroni, settings: &ServerSettings) -> String {
+    let mut pause_s = patroni.reaction_s;
+    // A silent standby matches `*` until the server drops its connection.
+    if patroni.is_strict && patroni.mode == Mode::Synchronous && patroni.members.iter().any(|member| member.nosync) {
+        pause_s = pause_s.max(settings.sender_timeout_ms.div_ceil(1000));
+    }
+    let last_resort = if patroni.is_strict { "stops writes (strict mode)" } else { "commits on the primary alone" };
+    format!(
+        "Patroni drops a failed standby within {pause_s} s, and commits may pause until then. With none left, it {last_resort}."
+    )
+}
+
+fn check_failover(patroni: &Patroni, description: &Description, failed: u32, audit: &mut Audit) {
+    if patroni.is_paused {
+        audit.faults.push("Patroni is paused, so it promotes no standby".to_owned());
+    }
+    let policy = &audit.policy;
+    let mut confirming = description.eligible();
+    if policy.by_priority {
+        confirming.truncate(description.settings.list().quorum as usize);
+    }
+    confirming.retain(|sender| sender.is_standby && !patroni.may_promote(&sender.name));
+    if policy.quorum >= failed && policy.quorum.saturating_sub(confirming.len() as u32) < failed {
+        let names = listed(confirming.iter().map(|sender| &sender.label));
+        let has_tags =
+            confirming.iter().all(|sender| patroni.member(&sender.name).is_some_and(|member| member.nofailover));
+        let reason = if has_tags { "the tag nofailover" } else { "not a synchronous member" };
+        audit.faults.push(format!("commits are confirmed by {names}, which Patroni would not promote ({reason})"));
+    }
+    audit.verified.push("Patroni is not paused, and may promote the standbys that confirm commits".to_owned());
+    audit.assume(
+        "Patroni's consensus store",
+        "Whether Patroni's consensus store, such as etcd, survives the same failure.",
+    );
+}
+
+/// In strict mode, a new primary needs a standby. One that could not be promoted may be ahead, and must then be rewound.
+fn check_rewind(patroni: &Patroni, question: &Question, audit: &mut Audit) {
+    let promotable = patroni.members.iter().filter(|member| patroni.may_promote(&member.name)).count() as u32;
+    let must_stay_writable = failures(question) > 0 && !question.limits.writes_may_pause;
+    if patroni.is_strict && !patroni.rewinds && must_stay_writable && promotable <= failures(question) {
+        audit.doubts.push(
+            "strict mode stops writes after a failover if the other standbys are ahead of the new primary and cannot \
+             rewind; set postgresql.use_pg_rewind with patronictl edit-config, or pass --writes-may-pause"
+                .to_owned(),
+        );
+    }
+}
+
+/// Without a synchronous mode, the new primary gets the same names, among which it can no longer count itself.
+fn check_own_names(patroni: &Patroni, settings: &ServerSettings, question: &Question, audit: &mut Audit) {
+    let list = settings.list();
+    let has_spare = list.names.len() as u32 > list.quorum || list.names.iter().any(|name| name == WILDCARD);
+    if failures(question) > 0 && list.quorum > 0 && !has_spare && patroni.configured.contains_key(NAMES) {
+        audit.faults.push("synchronous_mode is off, so a promoted standby would wait for itself".to_owned());
+    }
+    let is_patronis =
+        patroni.configured.get(NAMES) == Some(&serde_json::Value::from(&*settings.standby_names.value).to_string());
+    if settings.standby_names.source == Source::UnknownFile && !is_patronis {
+        audit.obstacle = Some(unknown_source(settings));
+    }
+}
+
+fn check_agreement(patroni: &Patroni, settings: &ServerSettings, audit: &mut Audit) {
+    let value = literal(&settings.standby_names.value);
+    let has_choice = patroni.members.iter().any(|member| !member.nosync);
+    match (is_overridden(settings), patroni.agrees_with(settings)) {
+        (true, true) => audit.policy.warnings.push(format!("Patroni cannot change {value}, which overrides its file.")),
+        (true, false) => audit.faults.push(format!("{value} overrides the names that Patroni chooses")),
+        (false, true) => {}
+        (false, false) => {
+            audit.doubts.push(format!("Patroni does not know which standbys confirm commits under {value}"));
+            if settings.standby_names.source == Source::UnknownFile && has_choice {
+                audit.obstacle = Some(unknown_source(settings));
+            }
+        }
+    }
+}
+
+fn unknown_source(settings: &ServerSettings) -> String {
+    format!("ALTER SYSTEM may have set the names. To let labctl see that, run: {}", settings.grant())
+}

@@ -1,0 +1,91 @@
+//! Patroni's configuration, as its REST API reports it, and the setting that Patroni derives from it.
+//!
+//! See <https://patroni.readthedocs.io/en/latest/replication_modes.html>.
+
+mod api;
+mod audit;
+mod plan;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+pub(super) use self::api::{Api, Identity};
+pub(super) use self::audit::check;
+pub(super) use self::plan::{candidates, instructions, unblocked};
+use super::description::{ServerSettings, Source};
+
+const MODE: &str = "synchronous_mode";
+const STRICT: &str = "synchronous_mode_strict";
+const NODE_COUNT: &str = "synchronous_node_count";
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Patroni {
+    /// The name of the cluster.
+    scope: String,
+    has_quorum_mode: bool,
+    mode: Mode,
+    is_strict: bool,
+    node_count: u32,
+    is_paused: bool,
+    /// Whether the shared configuration lets a standby that is ahead of a new primary follow it.
+    rewinds: bool,
+    /// `ttl` plus `loop_wait`, the longest time that Patroni takes to respond to a failure.
+    reaction_s: u32,
+    /// The members other than the leader.
+    members: Vec<Member>,
+    /// The original values, as JSON, of the keys and parameters that Undo may have to restore.
+    configured: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Mode {
+    /// Patroni leaves `synchronous_standby_names` to the user, and promotes the most up-to-date member.
+    Off,
+    /// Patroni names exactly W standbys, and promotes only those.
+    Synchronous,
+    /// Patroni names every suitable standby with `ANY`.
+    Quorum,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Member {
+    name: String,
+    /// Whether Patroni has recorded that this member confirms commits.
+    is_synchronous: bool,
+    nosync: bool,
+    nofailover: bool,
+}
+
+impl Patroni {
+    /// A member's name is also its `application_name`.
+    fn member(&self, name: &str) -> Option<&Member> {
+        self.members.iter().find(|member| member.name.eq_ignore_ascii_case(name))
+    }
+
+    /// Whether Patroni may choose this standby as a synchronous one.
+    pub(super) fn may_choose(&self, name: &str) -> bool {
+        self.member(name).is_some_and(|member| !member.nosync)
+    }
+
+    fn may_promote(&self, name: &str) -> bool {
+        self.member(name).is_some_and(|member| !member.nofailover && (member.is_synchronous || self.mode == Mode::Off))
+    }
+
+    /// Whether the server's `synchronous_standby_names` agrees with the members that Patroni has recorded.
+    fn agrees_with(&self, settings: &ServerSettings) -> bool {
+        let list = settings.list();
+        let recorded = self.members.iter().filter(|member| member.is_synchronous).count();
+        list.names.len() == recorded
+            && list.names.iter().all(|name| self.member(name).is_some_and(|member| member.is_synchronous))
+            && list.quorum == self.node_count.min(recorded as u32)
+    }
+}
+
+/// Whether the value comes from a source that takes precedence over the file that Patroni writes.
+fn is_overridden(settings: &ServerSettings) -> bool {
+    settings.standby_names.source >= Source::AlterSystem
+}

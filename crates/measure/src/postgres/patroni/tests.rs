@@ -1,0 +1,121 @@
+//! Verdicts and advice for given responses. `tests/servers/patroni.rs` compares verdicts with real failures.
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
+
+use labctl_core::config::Expect;
+use serde_json::{Value, json};
+
+use super::api::{Identity, Responses};
+use crate::Measurement;
+use crate::postgres::description::Source;
+use crate::postgres::manager::Manager;
+use crate::postgres::tests::{assess, commands, measurement, outcome, p99, survive_one};
+
+const IDENTITY: Identity = Identity { system: 7, positions: 100..=200 };
+
+/// The members are a, b and c. `synchronous` has the names of the synchronous ones, and `tags` the tags by name.
+fn responses(config: Value, synchronous: &str, tags: &Value) -> Responses {
+    let mut members = vec![json!({ "name": "leader", "role": "leader" })];
+    for name in ["a", "b", "c"] {
+        let role = if synchronous.contains(name) { "sync_standby" } else { "replica" };
+        members.push(json!({ "name": name, "role": role, "tags": tags[name] }));
+    }
+    let status = json!({
+        "database_system_identifier": "7",
+        "xlog": { "location": 150 },
+        "patroni": { "version": "4.1.5", "scope": "lab" },
+    });
+    Responses { status, cluster: json!({ "members": members }), config }
+}
+
+fn managed(names: &str, source: Source, responses: &Responses) -> Measurement {
+    measurement(names, |settings| {
+        settings.manager = Some(Manager::Patroni);
+        settings.patroni = responses.interpret(&IDENTITY).ok();
+        settings.standby_names.source = source;
+    })
+}
+
+fn advice(mode: &str, count: u32) -> String {
+    format!("fails: synchronous_mode: {mode}, synchronous_node_count: {count}")
+}
+
+#[test]
+fn a_response_about_another_cluster_decides_nothing() {
+    for (pointer, value) in [
+        ("/database_system_identifier", json!("8")),
+        ("/xlog/location", json!(201)),
+        ("/members/0/role", json!("standby_leader")),
+    ] {
+        let mut responses = responses(json!({ "synchronous_mode": true }), "a", &json!({}));
+        *responses.status.pointer_mut(pointer).or(responses.cluster.pointer_mut(pointer)).unwrap() = value;
+        for (names, expected) in [("a", "not judged: none"), ("ANY 1 (a,b)", "not judged: none"), ("", "fails: none")] {
+            let measurement = managed(names, Source::File, &responses);
+            let assessment = assess(&measurement, &survive_one());
+            assert_eq!(outcome(&assessment), expected, "{pointer}");
+            assert!(assessment.summary().contains("--patroni") && !assessment.rules_out_every_quorum());
+        }
+    }
+}
+
+#[test]
+fn the_mode_and_the_tags_decide() {
+    let on = json!({ "synchronous_mode": "on" });
+    let strict = json!({ "synchronous_mode": true, "synchronous_mode_strict": true });
+    let mut rewinding = strict.clone();
+    rewinding["postgresql"] = json!({ "use_pg_rewind": true });
+    let all = json!({ "synchronous_mode": "quorum", "synchronous_node_count": "3" });
+    let remote = json!({ "nosync": true, "nofailover": true });
+    for (config, names, synchronous, tags, expected) in [
+        (&on, "a", "a", json!({}), "passes: 'a'".to_owned()),
+        (&strict, "a", "a", json!({}), "not judged: none".to_owned()),
+        (&rewinding, "a", "a", json!({}), "passes: 'a'".to_owned()),
+        (&on, "a", "", json!({}), "not judged: none".to_owned()),
+        (&all, "ANY 3 (a,b,c)", "abc", json!({}), "passes: 'ANY 3 (a,b,c)'".to_owned()),
+        (&json!({}), "", "", json!({}), advice("true", 1)),
+        (&json!({}), "a", "", json!({}), advice("true", 1)),
+        (&json!({}), "ANY 1 (a, b)", "", json!({}), "passes: 'ANY 1 (a, b)'".to_owned()),
+        (&json!({}), "ANY 1 (a, b)", "", json!({ "b": { "failover_priority": 0 } }), advice("true", 1)),
+        (&strict, "*", "", json!({ "a": remote, "b": remote, "c": remote }), "fails: none".to_owned()),
+        (&json!({ "synchronous_mode": true, "pause": true }), "a", "a", json!({}), advice("true", 1)),
+    ] {
+        let measurement = managed(names, Source::File, &responses(config.clone(), synchronous, &tags));
+        assert_eq!(outcome(&assess(&measurement, &survive_one())), expected, "{config} {names} {tags}");
+    }
+}
+
+#[test]
+fn names_that_may_be_overridden_never_pass_on_trust() {
+    let may_pause = Expect { writes_may_pause: true, ..survive_one() };
+    for (names, synchronous, source, limits, expected) in [
+        ("a", "a", Source::AlterSystem, survive_one(), advice("true", 1)),
+        ("a", "a", Source::UnknownFile, survive_one(), "not judged: none".to_owned()),
+        ("a", "a", Source::UnknownFile, may_pause.clone(), "passes: 'a'".to_owned()),
+        ("*", "", Source::AlterSystem, may_pause.clone(), advice("true", 1)),
+        ("*", "", Source::UnknownFile, may_pause, "fails: none".to_owned()),
+    ] {
+        let measurement =
+            managed(names, source, &responses(json!({ "synchronous_mode": true }), synchronous, &json!({})));
+        let assessment = assess(&measurement, &limits);
+        assert_eq!(outcome(&assessment), expected, "{names} {source:?}");
+        assert_eq!(assessment.summary().contains("GRANT pg_monitor"), expected.ends_with("none"));
+        assert_eq!(commands(&assessment)[0].contains("RESET"), source == Source::AlterSystem);
+    }
+}
+
+#[test]
+fn undo_restores_each_key_as_it_was_written() {
+    let measurement = managed("c", Source::File, &responses(json!({ "synchronous_mode": "on" }), "c", &json!({})));
+    let edit = "patronictl edit-config lab --force --set";
+    let expected = [format!("{edit} synchronous_mode=quorum"), format!("{edit} 'synchronous_mode=\"on\"'")];
+    assert_eq!(commands(&assess(&measurement, &p99(20.0))), expected);
+}
+
+#[test]
+fn strict_mode_without_a_standby_is_unblocked_by_leaving_it() {
+    let config = json!({ "synchronous_mode": true, "synchronous_mode_strict": true });
+    let mut measurement = managed("a", Source::File, &responses(config, "a", &json!({})));
+    measurement.down = ["a", "b", "c"].map(String::from).into();
+    let expected = ["false", "true"]
+        .map(|value| format!("patronictl edit-config lab --force --set synchronous_mode_strict={value}"));
+    assert_eq!(commands(&assess(&measurement, &survive_one())), expected);
+}
