@@ -5,6 +5,7 @@ use hashbrown::HashSet;
 use super::anomaly::Anomaly;
 use super::search::Proof;
 use crate::counterexample::Counterexample;
+use crate::error::name;
 use crate::history::{Entry, History};
 use crate::operation::{Kind, Outcome};
 
@@ -24,8 +25,14 @@ pub(super) fn anomaly(anomaly: Anomaly<'_>, history: &History) -> Counterexample
     list.finish(sentences)
 }
 
-/// Explains why the operations that end with `last` have no valid order.
-pub(super) fn unplaced(last: &Entry, proof: Option<Proof<'_>>, history: &History) -> Counterexample {
+/// Explains why the operations that end with `last` have no valid order. Without a short proof of that, a `later`
+/// anomaly is the better counterexample.
+pub(super) fn unplaced(
+    last: &Entry,
+    proof: Option<Proof<'_>>,
+    later: Option<Anomaly<'_>>,
+    history: &History,
+) -> Counterexample {
     let length = match proof {
         Some(Proof { entries, observers, violating }) if entries.len() <= MAX_OPERATIONS => {
             let list = List { history, entries, violating };
@@ -35,9 +42,17 @@ pub(super) fn unplaced(last: &Entry, proof: Option<Proof<'_>>, history: &History
         Some(proof) => format!("The shortest proof found has {} operations, so it is not listed.", proof.entries.len()),
         None => "No short proof was found.".to_owned(),
     };
+    let claim = format!(
+        "The operations on key {} up to the end of the one on line {} have no valid order.",
+        name(history.keys.get(last.key)),
+        last.line
+    );
+    if let Some(later) = later {
+        let mut example = anomaly(later, history);
+        example.explanation.extend(["There is also an earlier violation.".to_owned(), claim, length]);
+        return example;
+    }
     let list = List { history, entries: vec![last], violating: last };
-    let claim =
-        format!("The operations on this key up to the end of operation {} have no valid order.", list.number(last));
     list.finish(vec![claim, length, "This operation alone does not prove the violation.".to_owned()])
 }
 

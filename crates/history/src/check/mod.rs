@@ -215,9 +215,14 @@ impl<'a> Checker<'a> {
         GuaranteeResult { guarantee, violations, eligible_reads, counterexample, undecided_keys }
     }
 
-    /// The anomaly that illustrates the violations of linearizability, unless the search found an earlier violation.
+    /// The best violation of linearizability that needed no search.
+    fn anomaly(&self) -> Option<Anomaly<'a>> {
+        self.totals[Guarantee::Linearizable as usize].example(self.options.example)
+    }
+
+    /// [`Self::anomaly`], unless the search found an earlier violation.
     fn chosen_anomaly(&self) -> Option<Anomaly<'a>> {
-        let anomaly = self.totals[Guarantee::Linearizable as usize].example(self.options.example)?;
+        let anomaly = self.anomaly()?;
         self.unplaced.is_none_or(|unplaced| anomaly.read().end <= unplaced.entry.end).then_some(anomaly)
     }
 
@@ -228,7 +233,7 @@ impl<'a> Checker<'a> {
             let last = self.unplaced?.entry;
             let entries: Vec<&Entry> = self.history.on_key(last.key).collect();
             let proof = self.register(&entries).prove(last, &mut self.budget(last.key, PROOF_TIME));
-            explain::unplaced(last, proof, self.history)
+            explain::unplaced(last, proof, self.anomaly(), self.history)
         };
         if !self.is_earliest {
             example.explanation.push("The search reached a limit, so this may not be the first violation.".into());

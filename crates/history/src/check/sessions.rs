@@ -38,7 +38,10 @@ impl<'a> Sessions<'a> {
                 }
                 if let Source::One(write) = source {
                     session.observe(Attributed { read: entry, write });
-                    first_reads.entry((entry.session, write.value)).or_insert(entry);
+                    // Only a later read of the same value can need this one, and most reads have none.
+                    if zones.get(write.value).is_some_and(|zone| entry.end <= zone.max_start()) {
+                        first_reads.entry((entry.session, write.value)).or_insert(entry);
+                    }
                 }
                 if let Some(newest) = before.newest_read {
                     let older = zones.older_read(entry, source, newest.read, newest.write);

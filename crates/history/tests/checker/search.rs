@@ -82,9 +82,12 @@ fn a_long_proof_is_not_passed_off_as_a_short_one() {
             time + 2
         ));
     }
-    let example = example(&format!("{} r,read,k,a,100,101,ok", rows.join(" ")));
-    assert_eq!(lines(&example), [26]);
-    assert_eq!(example.explanation[1], "The shortest proof found has 25 operations, so it is not listed.");
+    rows.push("r,read,k,a,100,101,ok".to_owned());
+    let admission = "The shortest proof found has 25 operations, so it is not listed.".to_owned();
+    let alone = example(&rows.join(" "));
+    assert!(lines(&alone) == [26] && alone.explanation.contains(&admission), "{alone:#?}");
+    let with_simple_violation = example(&format!("{} r,read,other,a,200,201,ok", rows.join(" ")));
+    assert!(lines(&with_simple_violation) == [27] && with_simple_violation.explanation.contains(&admission));
 }
 
 #[test]
