@@ -81,7 +81,7 @@ pub fn run_with(cli: Cli, additions: &Additions) -> anyhow::Result<ExitCode> {
         Command::Advise(args) => advise::run(&cli.paths, &args),
         Command::Run(args) => block_on(run::run(&cli.paths, &args))?,
         Command::CheckConsistency(args) => check_consistency::check_consistency(&cli.paths, &args),
-        Command::CheckHistory(args) => check_history::run(&args),
+        Command::CheckHistory(args) => check_history::run(&args, additions.history_time_limit),
         Command::Staleness(args) => staleness::staleness(&cli.paths, &args),
         Command::Report(args) => report::report(&cli.paths, &args),
         Command::Aside(args) => aside::aside(&cli.paths, &args),

@@ -58,6 +58,21 @@ fn an_undecided_key_exits_with_4_unless_another_is_violated() {
 }
 
 #[test]
+fn the_time_limit_may_be_a_fraction_of_a_second() {
+    // Any subset of the pairs may already have taken effect when the last compare-and-set fails to find `y`.
+    let mut rows = format!("{},expected\n", HEADER.trim_end());
+    rows += "a,write,k,y,0,1,ok,\na,cas,k,z,2,3,ok,y\nb,write,k,z,5,100,ok,\nu,cas,k,y,5,,unknown,no\na,cas,k,z,200,201,ok,y\n";
+    for n in 1..30 {
+        rows +=
+            &format!("a,write,k,{n},-{n},-{n},ok,\nw{n},write,k,{n},4,3{n:02},ok,\nc{n},cas,k,done,4,4{n:02},ok,{n}\n");
+    }
+    let ended = lab_with(&rows).run(&["check-history", "history", "--time-limit", "50ms", "--timing"]);
+    assert!(ended.code == Some(4) && ended.stdout.contains("reached its time limit"), "{ended:?}");
+    let cpu_ms: f64 = ended.stderr.split(' ').find_map(|word| word.parse().ok()).unwrap();
+    assert!((37.0..700.0).contains(&cpu_ms), "{cpu_ms}");
+}
+
+#[test]
 fn hints_explain_initial_values_and_equal_timestamps() {
     let lab = lab_with("0 :invoke :cas [\"a\" 1]\n0 :ok :cas [\"a\" 1]\n");
     assert!(lab.run(&["check-history", "history"]).stdout.contains("pass --initial '\"a\"'"));

@@ -24,13 +24,13 @@ const JSON_BYTES_PER_KEY: usize = 1_000;
 const EXPORT_BYTES_PER_OPERATION: usize = 600;
 const OUTPUT_BYTES_PER_TEXT_BYTE: usize = 8;
 
-pub(super) fn run(args: &CheckHistory) -> anyhow::Result<Exit> {
+pub(super) fn run(args: &CheckHistory, exact_time_limit: Option<Duration>) -> anyhow::Result<Exit> {
     let files = files::find([&args.file].into_iter().chain(&args.more_files))?;
     if let Some(target) = &args.export_jepsen {
         ensure!(files.len() == 1, "--export-jepsen needs exactly one history, not {}", files.len());
         check_output(target, [&files[0].path]).context("--export-jepsen")?;
     }
-    let check = Check { args, time_limit: Duration::from_secs(args.time_limit.into()) };
+    let check = Check { args, time_limit: exact_time_limit.unwrap_or(Duration::from_secs(args.time_limit.into())) };
     let [file] = files.as_slice() else { return several::run(&check, &files) };
     let analysis = match check.analyse(&file.path) {
         Err(error) if file.is_empty_run(&error) => bail!(files::no_operations(&file.path)),

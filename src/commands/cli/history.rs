@@ -1,19 +1,20 @@
 //! The arguments of `labctl check-history`.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use clap::{Args, value_parser};
+use clap::{ArgMatches, Args, value_parser};
 use labctl_core::config::Guarantee;
 
 use super::Format;
-use super::time::whole_seconds;
+use super::time::{seconds, seconds_rounded_up};
 
 /// `labctl check-history`.
 #[derive(Debug, Args)]
 pub struct CheckHistory {
-    /// A CSV file with the columns session,op,key,value,start_us,end_us,outcome, a Jepsen or Maelstrom history, a run's
-    /// directory, or - for standard input
+    /// A CSV file with the columns session,op,key,value,start_us,end_us,outcome, a Jepsen or Maelstrom history, a directory
+    /// of runs, or - for standard input
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
     /// Further histories, each checked separately
@@ -29,8 +30,8 @@ pub struct CheckHistory {
     /// Check only this key
     #[arg(long, value_name = "KEY", allow_negative_numbers = true)]
     pub key: Option<String>,
-    /// The longest search of one key with compare-and-set, deletes or repeated values
-    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = whole_seconds)]
+    /// The CPU time for the search of one key with compare-and-set, deletes or repeated values
+    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = seconds_rounded_up)]
     pub time_limit: u32,
     /// The memory for the states of such a search
     #[arg(long, value_name = "MIB", default_value_t = 256, value_parser = value_parser!(u32).range(1..))]
@@ -47,6 +48,11 @@ pub struct CheckHistory {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub format: Format,
+}
+
+/// The value of `--time-limit`, which [`CheckHistory::time_limit`] holds only in whole seconds.
+pub(super) fn exact_time_limit(matches: &ArgMatches) -> Option<Duration> {
+    seconds(matches.get_raw("time_limit")?.next_back()?.to_str()?).ok()
 }
 
 fn guarantee_parser() -> impl TypedValueParser<Value = Guarantee> {

@@ -18,6 +18,7 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::str::FromStr;
+use std::time::Duration;
 
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
@@ -66,6 +67,9 @@ impl Cli {
         if let Some(measure) = matches.subcommand_matches("measure") {
             additions.measure = MeasureAdditions::from_arg_matches(measure)?;
         }
+        if let Some(check) = matches.subcommand_matches("check-history") {
+            additions.history_time_limit = history::exact_time_limit(check);
+        }
         Ok((Self::from_arg_matches_mut(&mut matches)?, additions))
     }
 }
@@ -75,6 +79,7 @@ impl Cli {
 #[derive(Debug, Default)]
 pub struct Additions {
     pub(super) measure: MeasureAdditions,
+    pub(super) history_time_limit: Option<Duration>,
 }
 
 /// Exit codes. They are a public interface on which scripts and CI jobs rely.
