@@ -27,9 +27,9 @@ use self::raw::Results;
 
 /// In case 35, the leader fails before one follower has received anything.
 const QUICK_CASES: Range<u64> = 24..40;
-/// Rare situations: an outlier among few writes, a restart without delays, and a newest write that every follower has
-/// overwritten when the leader fails.
-const RARE_CASES: [u64; 3] = [816, 914, 1456];
+/// Rare situations: timeouts in a trace that is lost with the leader, an outlier among few writes, a restart without
+/// delays, and a newest write that every follower has overwritten when the leader fails.
+const RARE_CASES: [u64; 4] = [208, 816, 914, 1456];
 
 fn selected_cases() -> Vec<u64> {
     let Ok(range) = std::env::var("LABCTL_REFEREE_CASES") else { return QUICK_CASES.chain(RARE_CASES).collect() };

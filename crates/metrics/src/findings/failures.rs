@@ -134,16 +134,21 @@ fn cause(run: &RunData, write: &WriteRow, faults: &[Span<'_>], lost: LostMessage
     let outages = faults.iter().filter(|fault| fault.row.kind != FaultEvent::Slow && fault.affects(write));
     let unavailable: BTreeSet<NodeId> = outages.map(|fault| fault.row.node).collect_btree();
     let is_quorum_lost = lost.timed_out + lost.failed > spare;
+    let waited_us = write.end().since(write.start_us + write.late_by());
+    // A leader that dies loses its trace. The wait then shows whether the write's messages timed out.
+    let has_lost_trace = run.manifest.capabilities().trace && lost.timed_out + lost.failed == 0;
     if unavailable.contains(&NodeId::Leader) {
         FailureCause::LeaderFault
     } else if unavailable.len() > spare as usize {
         FailureCause::FollowerFaults
-    } else if write.latency_us >= write.late_by() + config.network.global_request_timeout_s.span() {
+    } else if waited_us >= config.network.global_request_timeout_s.span() {
         FailureCause::RequestTimeout
     } else if is_quorum_lost && lost.timed_out > 0 {
         FailureCause::ReplicationTimeout
     } else if is_quorum_lost {
         FailureCause::ReplicationFailure
+    } else if has_lost_trace && waited_us >= config.network.replication_timeout_s.span() {
+        FailureCause::ReplicationTimeout
     } else if write.outcome == WriteOutcome::Failed || write.http_status.is_some() {
         FailureCause::ErrorResponse
     } else {
