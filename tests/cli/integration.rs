@@ -126,6 +126,7 @@ fn a_failed_test_is_prominent_but_does_not_change_the_exit_code() {
     for expected in ["| `GET /debug/store` | all |", "| `MAX_DELAY_MS` | `20` |", "| `a\\|'b` |", "`node.sh`"] {
         assert!(report.contains(expected), "{expected}: {report}");
     }
+    assert!(report.contains("\n> PUT /kv/k") && report.contains("\n< 200\n< {\"status\":\"ok\""), "{report}");
     for absent in ["no defect", "hunter2", "node/src", "/debug/trace"] {
         assert!(!report.contains(absent), "{absent}: {report}");
     }

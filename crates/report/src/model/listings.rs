@@ -24,10 +24,15 @@ pub(crate) struct Listings {
 
 impl Listings {
     pub(super) fn of(run: &RunData) -> Self {
-        if run.manifest.system_name() == SystemName::LABNODE {
-            return Self { compose: labnode_services(&run.manifest), request: labnode_write(run) };
+        let mut listings = if run.manifest.system_name() == SystemName::LABNODE {
+            Self { compose: Some(labnode_services(&run.manifest)), request: labnode_write(run) }
+        } else {
+            Self { compose: recorded(run, COMPOSE_LOG), request: recorded(run, EXAMPLE_WRITE_LOG) }
+        };
+        if run.manifest.backend.name != "compose" {
+            listings.compose = None;
         }
-        Self { compose: recorded(run, COMPOSE_LOG), request: recorded(run, EXAMPLE_WRITE_LOG) }
+        listings
     }
 }
 
@@ -41,10 +46,7 @@ fn printable(line: &str) -> String {
     abbreviate(&line.replace(char::is_control, " "), MAX_CHARACTERS)
 }
 
-fn labnode_services(manifest: &Manifest) -> Option<String> {
-    if manifest.backend.name != "compose" {
-        return None;
-    }
+fn labnode_services(manifest: &Manifest) -> String {
     let followers: Vec<String> =
         NodeId::followers(manifest.config.followers).map(|node| format!("http://{node}:8000")).collect();
     let mut lines = vec![
@@ -62,7 +64,7 @@ fn labnode_services(manifest: &Manifest) -> Option<String> {
         }
     }
     lines.push("  f1: { command: [node], environment: { ROLE: follower } }".to_owned());
-    Some(lines.iter().map(|line| printable(line)).collect::<Vec<_>>().join("\n"))
+    lines.iter().map(|line| printable(line)).collect::<Vec<_>>().join("\n")
 }
 
 /// The first acknowledged write. `writes.csv` records every field of labnode's response.

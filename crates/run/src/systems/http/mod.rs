@@ -7,6 +7,7 @@ mod client_tests;
 mod filter;
 mod filter_process;
 mod judge;
+mod listings;
 mod request;
 mod send;
 mod session;

@@ -8,6 +8,7 @@ use super::client::{ExchangeResult, HttpClient, HttpResponse, Limits, NoResponse
 use super::filter::{Filter, Outputs, Take, shortened};
 use super::filter_process::FilterPool;
 use super::judge::{self, Entries, Judged};
+use super::listings::Listings;
 use super::request::{Exchange, FilledRequest, RequestValues};
 use super::settings::{DumpRules, HttpSettings, Preparation, ReadRules, Receivers, State};
 use crate::systems::Clock;
@@ -41,6 +42,7 @@ pub(super) struct HttpSession {
     /// The leader's write timeout.
     write_limit: Duration,
     pub(super) quiet: Quiet,
+    pub(super) listings: Listings,
     /// The keys written so far, for dumping a node with individual reads.
     pub(super) keys: Mutex<BTreeSet<String>>,
     /// Set when a filter exceeds its time or memory limit, which ends the session.
@@ -80,6 +82,7 @@ impl HttpSession {
             quorum: quorum.as_counted(settings.counts_leader),
             write_limit: experiment.network.global_request_timeout_s.duration(),
             quiet: Quiet::new(settings.settle_quiet_s, experiment),
+            listings: Listings::new(settings.start.hosting(experiment)),
             keys: Mutex::default(),
             broken: OnceLock::new(),
         })

@@ -1,5 +1,6 @@
 //! The [`Session`] implementation for `http` systems.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -86,7 +87,18 @@ impl HttpSession {
 
 impl Session for HttpSession {
     fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
-        async move { self.send_write(NodeId::Leader, write).await.0 }.boxed()
+        let send = async move {
+            let (response, explained) = self.send_write(NodeId::Leader, write).await;
+            if response.outcome == WriteOutcome::Ok {
+                self.listings.record_write(&explained);
+            }
+            response
+        };
+        send.boxed()
+    }
+
+    fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
+        async { self.listings.logs() }.boxed()
     }
 
     fn write_at<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, Option<WriteAnswer>> {
