@@ -225,7 +225,9 @@ impl CheckReport {
     pub fn lines(&self, repeat: &str) -> Vec<String> {
         match &self.verdict {
             CheckVerdict::Passes => Vec::new(),
-            CheckVerdict::NotJudged { why } | CheckVerdict::DoesNotApply { why } => vec![why.clone()],
+            CheckVerdict::NotJudged { why } | CheckVerdict::DoesNotApply { why } => {
+                why.lines().map(str::to_owned).collect()
+            }
             CheckVerdict::Fails(finding) => {
                 let mut lines = vec![format!("sent:   {}", finding.sent)];
                 let got = format!("got:    {}", finding.got.replace('\n', "\n        "));
