@@ -21,7 +21,7 @@ fn all_problems_are_reported_together() {
 #[test]
 fn ineffective_settings_cause_warnings() {
     let fault = "[[experiment.small.fault]]\nat = \"60s\"\nnode = \"f1\"\nkind = \"kill\"\n";
-    let far = "[experiment.versioned.network.follower.f3]\nextra_ms = 2500\n";
+    let far = "[experiment.versioned.network.follower.f3]\nextra_ms = 30500\n";
     let lab = Lab::new(&format!("{SMALL}{fault}{far}"));
     let ended = lab.run(&["validate"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);

@@ -144,8 +144,7 @@ fn data_lock_names_its_holder() {
 fn descriptor_exhaustion_is_not_recorded_as_message_loss() {
     // The limit must be lowered before the leader connects to its followers, which it does when the first delay ends.
     // With one write per client, the delay can be long enough for a busy machine.
-    let network =
-        "min_delay_ms = 10000\nmax_delay_ms = 10000\nreplication_timeout_s = 12\nglobal_request_timeout_s = 15";
+    let network = "min_delay_ms = 10000\nmax_delay_ms = 10000";
     let lab = Lab::new(&SMALL.replace("max_delay_ms = 20", network).replace("writes = 20", "writes = 5"));
     let (child, nodes) = started(&lab);
     let leader = find_node(&nodes, "leader");

@@ -90,7 +90,7 @@ fn unwritable_stderr_does_not_change_exit_codes() {
 
 #[test]
 fn warnings_do_not_corrupt_json() {
-    let lab = Lab::new(&SMALL.replacen("max_delay_ms = 20", "min_delay_ms = 2500\nmax_delay_ms = 2500", 1));
+    let lab = Lab::new(&SMALL.replacen("max_delay_ms = 20", "min_delay_ms = 30500\nmax_delay_ms = 30500", 1));
     let ended = lab.run(&["run", "1,4", "--backend", "sim", "--format", "json"]);
     assert!(ended.stderr.contains("warning: experiments.toml:"), "{}", ended.stderr);
     let printed: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();

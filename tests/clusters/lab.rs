@@ -27,10 +27,12 @@ struct Lab {
     client: LabNodeClient,
 }
 
-/// An experiment of five followers with delays of up to 50 ms.
+/// An experiment of five followers with delays of up to 50 ms, whose timeouts outlast a stall of the machine.
 fn experiment() -> Experiment {
     let mut experiment = Experiment::default();
     experiment.network.delay = uniform_ms(0, 50).unwrap();
+    experiment.network.replication_timeout_s = 10.0.try_into().unwrap();
+    experiment.network.global_request_timeout_s = 20.0.try_into().unwrap();
     experiment
 }
 

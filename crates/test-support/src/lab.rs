@@ -14,7 +14,8 @@ use tempfile::TempDir;
 
 use crate::program;
 
-/// Twenty writes with delays of up to 20 ms.
+/// Twenty writes with delays of up to 20 ms. The timeouts are long, because a message that times out during a stall of
+/// the machine is never sent again.
 pub const SMALL: &str = r#"
 schema = 1
 default = "small"
@@ -25,6 +26,8 @@ followers = 3
 backend = "process"
 [experiment.small.network]
 max_delay_ms = 20
+replication_timeout_s = 30
+global_request_timeout_s = 60
 [experiment.small.workload]
 writes = 20
 concurrency = 5
@@ -37,6 +40,8 @@ backend = "process"
 [experiment.versioned.network]
 max_delay_ms = 20
 order = "version"
+replication_timeout_s = 30
+global_request_timeout_s = 60
 [experiment.versioned.workload]
 writes = 20
 keys = 2
