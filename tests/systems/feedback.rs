@@ -23,6 +23,7 @@ network = {{ max_delay_ms = 20, replication_timeout_s = 30, global_request_timeo
 kind = "http"
 preset = "lab"
 start.command = ["python3", "node.py", "{{port}}"]
+start.start_limit_s = 120
 environment = {{ BAD = "{bad}", API_TOKEN = "example-token" }}
 {mapping}"#
     ));

@@ -58,6 +58,7 @@ kind = "http"
 preset = "lab"
 settle_quiet_s = 0.1
 start.command = ["python3", "node.py"]
+start.start_limit_s = 120
 environment = {{ API_TOKEN = {token}, PREFIX = "{prefix}", PADDING = "{padding}" }}
 read.request = "GET /kv/{prefix_in_url}{{key}}"
 dump.entries = "to_entries[] | .key |= ltrimstr(\"{prefix}\")"
