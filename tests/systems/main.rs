@@ -10,6 +10,8 @@ mod cassandra;
 mod compose;
 mod conformance;
 mod discovery;
+mod drawn_project;
+mod drawn_referee;
 mod dumps;
 mod etcd;
 mod evidence;

@@ -1,0 +1,79 @@
+"""A correct node for drawn Compose projects. It depends on whatever its variables name, and fails without it.
+
+With FAULT=open-followers, followers accept writes from clients. With CLOSES, it closes connections without notice.
+"""
+
+import json
+import os
+import queue
+import random
+import socket
+import threading
+import time
+import urllib.request
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+env = os.environ.get
+FOLLOWERS = [url for url in env("FOLLOWERS", "").split(",") if url]
+DELAYS_MS = float(env("MIN_DELAY_MS", "0")), float(env("MAX_DELAY_MS", "0"))
+store: dict[str, str] = {}
+
+
+def send(url: str, body: bytes, results: "queue.Queue[bool]") -> None:
+    time.sleep(random.uniform(*DELAYS_MS) / 1000)
+    try:
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, body, timeout=2).read()
+        results.put(True)
+    except OSError:
+        results.put(False)
+
+
+def replicate(key: str, body: bytes) -> bool:
+    if cache := env("CACHE_HOST") or env("HIDDEN_CACHE") and "cache":
+        socket.gethostbyname(cache)
+    results: queue.Queue[bool] = queue.Queue()
+    for url in FOLLOWERS:
+        threading.Thread(target=send, args=(f"{url}/replicate/{key}", body, results)).start()
+    acks = 0
+    for _ in FOLLOWERS:
+        acks += results.get()
+        if acks >= int(os.environ["WRITE_QUORUM"]):
+            return True
+    return not FOLLOWERS
+
+
+class Node(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1" if env("CLOSES") else "HTTP/1.0"
+
+    def respond(self, status: int, body: object) -> None:
+        data = json.dumps(body).encode()
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(data)))
+        self.end_headers()
+        self.wfile.write(data)
+        self.close_connection = True
+
+    def do_POST(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", "0")))
+        route, _, key = self.path[1:].partition("/")
+        if route not in ("kv", "replicate") or not key:
+            return self.respond(404, {})
+        if route == "kv" and not FOLLOWERS and env("FAULT") != "open-followers":
+            return self.respond(403, {})
+        store[key] = json.loads(body)["value"]
+        if path := env("STORE_FILE"):
+            with open(path, "a") as file:
+                file.write(key)
+        return self.respond(200 if route == "replicate" or replicate(key, body) else 503, {})
+
+    def do_GET(self) -> None:
+        key = self.path.removeprefix("/kv/")
+        if self.path == "/dump":
+            return self.respond(200, dict(store))
+        return self.respond(200, {"value": store[key]}) if key in store else self.respond(404, {})
+
+
+if path := env("SEED_FILE"):
+    os.stat(path)
+ThreadingHTTPServer.request_queue_size = 128
+ThreadingHTTPServer(("0.0.0.0", 8000), Node).serve_forever()
