@@ -5,8 +5,9 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use labctl::config::{BackendChoice, Experiment};
-use labctl::data::DataFolder;
+use labctl::data::{DataFolder, RunData};
 use labctl::model::uniform_ms;
+use labctl::{AssignmentTests, Plan, Schedule};
 use tokio::runtime::Runtime;
 use tokio_util::sync::CancellationToken;
 
@@ -19,13 +20,15 @@ fn main() -> anyhow::Result<ExitCode> {
 
     let mut experiment = Experiment { backend: BackendChoice::Process, ..Experiment::default() };
     experiment.network.delay = uniform_ms(0, 100).map_err(anyhow::Error::msg)?;
-    let name = "short-delays".parse().map_err(anyhow::Error::msg)?;
-    let runs = Runtime::new()?.block_on(labctl::run_experiment(&name, &experiment, &CancellationToken::new()))?;
+    let mut plan = Plan::new("short-delays".parse().map_err(anyhow::Error::msg)?, experiment);
+    plan.data = Some(DataFolder::at(directory.join("data")));
+    plan.resume = true;
+    plan.tests = Some(&AssignmentTests);
 
-    let data = DataFolder::at(directory.join("data"));
-    for run in &runs {
-        run.save(&data.run(run.manifest.quorum))?;
-    }
+    let _lock = DataFolder::lock(&directory.join("data"))?;
+    let mut runs: Vec<RunData> = Vec::new();
+    Runtime::new()?.block_on(Schedule::new(&[plan])?.run(&mut runs, &CancellationToken::new()))?;
+
     let report = labctl::report::render(&runs, &[])?;
     report.write(&directory.join("report"))?;
     println!("{}", report.terminal);

@@ -38,7 +38,7 @@ use std::process::{self, ExitCode};
 
 use anyhow::Context;
 use clap::CommandFactory;
-use labctl_run::measure::remote;
+use labctl_run::execute::remote;
 use rustix::process::geteuid;
 
 use self::output::note;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-pub(super) use labctl_run::nodes::{SharedCluster, end_processes};
+pub(super) use labctl_run::nodes::end_processes;
 use tokio_util::sync::CancellationToken;
 
 use super::output::{self, note};

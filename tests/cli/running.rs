@@ -27,7 +27,7 @@ fn run_all_saves_every_dump_and_a_report() {
         assert_eq!(lab.read(&format!("data/W{quorum}/replication.csv")).lines().count(), 61);
         assert_eq!(lab.read(&format!("data/W{quorum}/arrivals.csv")).lines().count(), 61);
     }
-    assert!(printed.contains("\n  report/report.html\n"), "{printed}");
+    assert!(printed.contains("\nReport:  report/report.html\n"), "{printed}");
     let last_row = printed.lines().rev().find(|line| line.starts_with(" 3 ")).unwrap();
     assert!(last_row.split_whitespace().count() == 8 && last_row.ends_with(" 0"), "{printed}");
     for file in [

@@ -5,6 +5,7 @@
 //! returns a [`NodeReport`]. A [`Class`] does the same for every submission in a [`Roster`], each in a child process, and
 //! merges the results into each student's [`Grade`]. [`OUTPUTS`] formats the reports for students, spreadsheets and grading platforms.
 
+mod assignment_tests;
 mod candidate;
 mod checks;
 mod class;
@@ -25,6 +26,7 @@ mod startup;
 mod test_cluster;
 mod verdict;
 
+pub use assignment_tests::AssignmentTests;
 pub use candidate::{Assignment, Candidate};
 pub use checks::{CHECKS, Check, CheckedQuorum, not_judged};
 pub use class::{Class, ClassOptions, Roster, read_reports};

@@ -1,5 +1,7 @@
 //! Runs a workload against a replicated store, on real nodes or in virtual time.
 //!
+//! [`execute`] has the loop that runs experiments. Start reading at [`execute::Schedule::run`].
+//!
 //! [`systems`] contains one implementation per supported store. A [`systems::System`] describes how to start its nodes,
 //! and a [`systems::Session`] sends requests to them.
 //!
@@ -12,11 +14,20 @@
 
 pub mod catalog;
 pub mod discovery;
+pub mod execute;
 pub mod load;
 pub mod machine;
 pub mod mapping;
-pub mod measure;
 pub mod nodes;
 pub mod probe;
 pub mod sim;
+mod sources;
 pub mod systems;
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `execute`")]
+pub mod measure {
+    pub use crate::execute::{
+        ClusterRun, MeasuredRun, Measurement, Overlap, RunObserver, Turn, Turns, remote, run_experiment,
+    };
+}

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use indicatif::ProgressBar;
 use labctl_core::suggestion::Suggestion;
-use labctl_run::measure::RunObserver;
+use labctl_run::execute::RunObserver;
 
 use crate::commands::output::{bar_style, bars, note};
 use crate::data::{RunData, Unreadable, WriteOutcome, WriteRow};
@@ -28,7 +28,7 @@ const MAX_LATENCY_MS: usize = 10_000;
 pub(super) struct Bar {
     state: Arc<State>,
     /// The drawing thread, and the sender whose drop stops it.
-    running: Mutex<Option<(Sender<()>, JoinHandle<()>)>>,
+    running: Option<(Sender<()>, JoinHandle<()>)>,
     /// The command that inspects the nodes of this run.
     probe: Suggestion,
 }
@@ -58,12 +58,13 @@ impl State {
     fn median_ms(&self) -> Option<usize> {
         let counts: Vec<u64> = self.by_latency_ms.iter().map(|count| count.load(Ordering::Relaxed).into()).collect();
         let mut left = counts.iter().sum::<u64>() / 2;
-        let is_middle = |count: &u64| {
-            let is_reached = left < *count;
-            left = left.saturating_sub(*count);
-            is_reached
-        };
-        counts.iter().position(is_middle)
+        for (ms, &count) in counts.iter().enumerate() {
+            if left < count {
+                return Some(ms);
+            }
+            left -= count;
+        }
+        None
     }
 
     fn message(&self) -> String {
@@ -81,9 +82,10 @@ impl State {
 const WRITES: &str = "writes";
 
 impl Bar {
-    /// Creates the bar for one quorum. It is hidden unless stderr is a terminal.
+    /// Creates the bar for one quorum. It appears when the run enters its first stage, if stderr is a terminal.
     pub(super) fn new(quorum: Quorum, writes: u64, probe: Suggestion) -> Self {
-        let bar = bars().add(ProgressBar::new(writes));
+        let bar = ProgressBar::hidden();
+        bar.set_length(writes);
         bar.set_style(bar_style("{prefix} {bar:30.cyan/dim} {pos}/{len} {msg}"));
         bar.set_prefix(format!("W={quorum}"));
         let state = Arc::new(State::new());
@@ -91,7 +93,7 @@ impl Bar {
         let watched = Arc::clone(&state);
         let thread = thread::Builder::new().name("progress".to_owned()).spawn(move || display(&bar, &watched, &ended));
         // If the thread cannot start, the run continues without a bar.
-        Self { state, running: Mutex::new(thread.ok().map(|thread| (running, thread))), probe }
+        Self { state, running: thread.ok().map(|thread| (running, thread)), probe }
     }
 
     /// Counts a write that has ended.
@@ -104,9 +106,11 @@ impl Bar {
             }
         }
     }
+}
 
-    pub(super) fn finish(&self) {
-        if let Some((running, thread)) = ignore_poison(self.running.lock()).take() {
+impl Drop for Bar {
+    fn drop(&mut self) {
+        if let Some((running, thread)) = self.running.take() {
             drop(running);
             // A panic in the drawing thread must not discard the run.
             let _ = thread.join();
@@ -144,7 +148,12 @@ impl Progress for Bar {
 
 /// Redraws the bar until the sender of `ended` is dropped.
 fn display(bar: &ProgressBar, state: &State, ended: &Receiver<()>) {
+    let mut is_shown = false;
     while ended.recv_timeout(REDRAW) == Err(RecvTimeoutError::Timeout) {
+        if !is_shown && !ignore_poison(state.stage.lock()).is_empty() {
+            bars().add(bar.clone());
+            is_shown = true;
+        }
         draw(bar, state);
     }
     bar.finish_and_clear();
@@ -247,14 +256,5 @@ mod tests {
         assert_eq!(bar.state.message(), "writes; draining, 3 still in flight");
         bar.stage("stopping the nodes");
         assert_eq!(bar.state.message(), "stopping the nodes");
-    }
-
-    #[test]
-    fn a_finished_bar_accepts_further_updates() {
-        let bar = bar();
-        bar.finish();
-        bar.write_done(&write(1, WriteOutcome::Ok));
-        bar.finish();
-        assert_eq!(bar.state.done.load(Ordering::Relaxed), 1);
     }
 }

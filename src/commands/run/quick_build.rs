@@ -1,5 +1,7 @@
 //! Warns if an unoptimized labctl would distort an experiment.
 
+use labctl_run::execute::expected_rate_per_s;
+
 use crate::config::Experiment;
 use crate::metrics::Prediction;
 use crate::model::Quorum;
@@ -21,10 +23,7 @@ pub(super) fn warning(experiment: &Experiment, quorums: &[Quorum]) -> Option<Str
 
 fn is_distorted(experiment: &Experiment, quorum: Quorum) -> bool {
     let Ok(prediction) = Prediction::new(experiment, quorum) else { return false };
-    let workload = &experiment.workload;
-    let closed_loop_rate = f64::from(workload.concurrency.get()) * 1_000.0 / prediction.mean_ms();
-    let rate = workload.rate_per_s.map_or(closed_loop_rate, |rate| f64::from(rate.get()));
-    prediction.mean_ms() < MIN_LATENCY_MS || rate > MAX_RATE_PER_S
+    prediction.mean_ms() < MIN_LATENCY_MS || expected_rate_per_s(experiment, quorum) > Some(MAX_RATE_PER_S)
 }
 
 #[cfg(test)]

@@ -64,7 +64,7 @@ impl ClusterRun<'_> {
         let (started, wall) = (Timestamp::now(), Instant::now());
         observer.stage("starting the nodes");
         let cluster = self.cluster()?;
-        let measurement = self.measure(&cluster, &turn, observer, cancel).await;
+        let measurement = self.start_and_measure(&cluster, &turn, observer, cancel).await;
         let finished = Timestamp::now();
         let (turns, jobs) = (turn.turns(), turn.jobs());
         drop(turn);
@@ -94,7 +94,7 @@ impl ClusterRun<'_> {
         Ok(SharedCluster::new(self.backend.cluster(spec)?))
     }
 
-    async fn measure(
+    async fn start_and_measure(
         &self,
         cluster: &SharedCluster,
         turn: &Turn,

@@ -64,7 +64,7 @@ impl MeasuredRun {
             tokio::select! {
                 biased;
                 () = cancel.cancelled() => Err(ClusterError::Interrupted.into()),
-                measured = self.load(system, cluster, may_measure, cancel, progress, warn) => match measured {
+                measured = self.record_when_ready(system, cluster, may_measure, cancel, progress, warn) => match measured {
                     Ok(measured) => Ok(measured),
                     Err(error) => Err(explain(error, cluster, cancel).await),
                 },
@@ -72,7 +72,7 @@ impl MeasuredRun {
         })
     }
 
-    async fn load(
+    async fn record_when_ready(
         &self,
         system: &dyn System,
         cluster: &SharedCluster,

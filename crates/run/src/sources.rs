@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::config::Experiment;
-use crate::model::{ContainerSpec, Hosting, Quorum};
+use labctl_core::config::Experiment;
+use labctl_core::model::{ContainerSpec, Hosting, Quorum};
 use crate::systems::System;
 
 const EXTENSIONS: [&str; 24] = [
@@ -30,7 +30,7 @@ const MAX_FILES: usize = 100;
 const MAX_DIRECTORIES: usize = 200;
 
 /// The files relative to the project's directory, sorted. Empty unless labctl starts a user's own HTTP node.
-pub(super) fn find(system: &dyn System, experiment: &Experiment) -> Vec<String> {
+pub(crate) fn find(system: &dyn System, experiment: &Experiment) -> Vec<String> {
     if experiment.system.kind.as_str() != "http" {
         return Vec::new();
     }

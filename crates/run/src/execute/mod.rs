@@ -1,0 +1,34 @@
+//! Runs experiments: the loop behind `labctl run` and [`run_experiment`].
+//!
+//! A [`Plan`] says what to run. A [`Schedule`] expands plans into [`Round`]s, each with one run per quorum, and
+//! [`Schedule::run`] is the loop. For each run, a [`ClusterRun`] starts and stops the nodes, and a [`MeasuredRun`] records
+//! the workload. [`remote`] records it from a container on a swarm instead.
+//!
+//! # Threads
+//!
+//! - The loop runs in the caller's task. It saves the runs in order and calls the [`Observer`].
+//! - Each run has a thread of tokio's blocking pool, so that saving one run does not delay another. [`Turns`] decides when
+//!   that run may start its nodes, measure, and stop its nodes.
+//! - During the workload, that thread drives its own single-threaded runtime, because handing a write to another thread
+//!   costs more than sending it.
+//! - Calls to Docker and to child processes block, so they use other threads of the blocking pool.
+
+mod cluster_run;
+mod local;
+mod observer;
+mod plan;
+pub mod remote;
+mod round;
+mod schedule;
+mod turns;
+mod watch;
+
+pub use cluster_run::{ClusterRun, RunObserver};
+pub use local::{MeasuredRun, Measurement};
+pub use observer::{FinishedRun, Observer};
+pub use plan::{Plan, TestResults, TestSuite};
+pub use round::Round;
+#[doc(hidden)]
+pub use round::expected_rate_per_s;
+pub use schedule::{Schedule, run_experiment};
+pub use turns::{Overlap, Turn, Turns};

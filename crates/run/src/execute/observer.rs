@@ -1,0 +1,67 @@
+//! The events that the loop reports to its caller.
+
+use std::path::{Path, PathBuf};
+
+use labctl_clusters::Backend;
+use labctl_core::data::{IntegrationTests, RunData, WriteRow};
+use labctl_core::model::Quorum;
+
+use super::cluster_run::RunObserver;
+use super::round::Round;
+use crate::load::Progress;
+
+/// A run that has been measured and saved, or kept from an earlier command.
+#[non_exhaustive]
+pub struct FinishedRun {
+    pub data: RunData,
+    /// The run's directory, if the plan has a data directory.
+    pub path: Option<PathBuf>,
+    /// Whether the run was loaded because the plan resumes.
+    pub is_kept: bool,
+}
+
+/// Receives the results and the progress of a [`Schedule`](super::Schedule), in order.
+pub trait Observer {
+    fn run_finished(&mut self, round: &Round, run: FinishedRun);
+
+    /// Receives a message for the user. It has no receiver, because any thread may call it.
+    fn note(text: &str) {
+        tracing::warn!("{text}");
+    }
+
+    /// Names the step that the loop would finish after an interruption, such as `saving the run`.
+    fn activity(&mut self, _doing: &'static str) {}
+
+    /// Called when the backend is ready.
+    fn round_begins(&mut self, _round: &Round, _backend: &dyn Backend) {}
+
+    /// Returns the receiver of one run's progress. It is dropped when the run ends.
+    fn progress(&mut self, _round: &Round, _quorum: Quorum) -> Box<dyn RunObserver> {
+        Box::new(NoProgress)
+    }
+
+    /// Called when earlier results, which differ as `difference` describes, have been moved to `archive`.
+    fn archived(&mut self, difference: &str, archive: &Path) {
+        Self::note(&format!("moved previous results to {} ({difference})", archive.display()));
+    }
+
+    /// `tests` is present if the integration tests followed this round.
+    fn round_finished(&mut self, _round: &Round, _tests: Option<IntegrationTests>) {}
+}
+
+/// Collects the runs of every round.
+impl Observer for Vec<RunData> {
+    fn run_finished(&mut self, _: &Round, run: FinishedRun) {
+        self.push(run.data);
+    }
+}
+
+struct NoProgress;
+
+impl Progress for NoProgress {
+    fn write_done(&self, _: &WriteRow) {}
+
+    fn settling(&self, _: u64) {}
+}
+
+impl RunObserver for NoProgress {}

@@ -1,0 +1,66 @@
+//! What to run: an experiment, and the options of `labctl run` that apply to it.
+
+use std::num::NonZeroU32;
+
+use futures_util::future::LocalBoxFuture;
+use labctl_clusters::Backend;
+use labctl_core::config::{Experiment, ExperimentName, SwarmSettings};
+use labctl_core::data::{DataFolder, IntegrationTests, OneKey};
+use labctl_core::model::Quorum;
+use tokio_util::sync::CancellationToken;
+
+/// An experiment, and how to run and save it.
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct Plan {
+    pub name: ExperimentName,
+    pub experiment: Experiment,
+    /// The quorums to run, in this order.
+    pub quorums: Vec<Quorum>,
+    /// How often the experiment is run. Each round has its own seed.
+    pub rounds: u32,
+    /// The maximum number of runs that are measured in parallel. With `None`, all runs of a round are measured in parallel
+    /// if their CPU load is low, and otherwise one at a time.
+    pub jobs: Option<NonZeroU32>,
+    /// The directory in which the runs are saved. Earlier results with other settings are archived there. With `None`, only
+    /// the observer receives the runs.
+    pub data: Option<DataFolder>,
+    /// Whether to keep the results that `data` already contains. It is an error if they were made with other settings.
+    pub resume: bool,
+    /// The integration tests to run after the first round.
+    pub tests: Option<&'static dyn TestSuite>,
+    pub swarm: Option<SwarmSettings>,
+}
+
+impl Plan {
+    /// One round at the experiment's quorums, without saving or integration tests.
+    #[must_use]
+    pub fn new(name: ExperimentName, experiment: Experiment) -> Self {
+        Self {
+            name,
+            quorums: experiment.quorums.clone(),
+            experiment,
+            rounds: 1,
+            jobs: None,
+            data: None,
+            resume: false,
+            tests: None,
+            swarm: None,
+        }
+    }
+}
+
+/// The results of the tests and, for a user's node, of the `one-key` check.
+pub type TestResults = (IntegrationTests, Option<OneKey>);
+
+/// Integration tests that start their own nodes. The assignment's tests are `labctl::AssignmentTests`.
+pub trait TestSuite: Sync {
+    /// Returns `None` if the tests do not apply to the experiment. A failed test is a result, not an error.
+    fn start<'a>(
+        &self,
+        name: &'a ExperimentName,
+        experiment: &'a Experiment,
+        backend: &'a dyn Backend,
+        cancel: &'a CancellationToken,
+    ) -> Option<LocalBoxFuture<'a, anyhow::Result<TestResults>>>;
+}

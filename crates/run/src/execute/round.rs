@@ -1,0 +1,204 @@
+//! One repetition of an experiment: which saved runs it keeps, and which of its runs may overlap.
+
+use std::num::NonZeroU32;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+use std::thread;
+
+use anyhow::{Context, bail, ensure};
+use labctl_clusters::Backend;
+use labctl_core::config::{BackendChoice, Experiment};
+use labctl_core::data::{Conditions, DataFolder, Manifest, RunData, config_sha256, seed_of_round};
+use labctl_core::model::{Quorum, SystemName, ignore_poison};
+use labctl_metrics::Prediction;
+
+use super::plan::Plan;
+use super::turns::Overlap;
+use crate::nodes::SharedCluster;
+use crate::systems::{System, system_of};
+use crate::{machine, sources};
+
+/// A conservative estimate of the total CPU time per labnode write, in seconds. See docs/performance.md.
+const CPU_PER_WRITE_S: f64 = 0.001;
+/// The highest CPU utilization at which parallel runs do not affect each other.
+const MAX_CPU_LOAD: f64 = 0.1;
+/// The maximum number of parallel runs. A Docker engine has address pools for only about 30 networks.
+const MAX_PARALLEL_RUNS: u32 = 8;
+
+/// Nodes that consecutive runs of one experiment reuse.
+pub(super) type RunningNodes = Arc<Mutex<Option<SharedCluster>>>;
+
+/// One repetition of an experiment, with a run at each of its quorums.
+#[non_exhaustive]
+pub struct Round {
+    pub plan: Plan,
+    /// The round number, starting at 1.
+    pub number: u32,
+    /// The plan's experiment with this round's seed.
+    pub experiment: Experiment,
+    /// The data directory of this round.
+    pub data: Option<DataFolder>,
+    pub(super) system: Arc<dyn System>,
+    /// The source files of a user's own node.
+    pub(super) sources: Vec<String>,
+    /// Nodes that the previous run left running for reuse.
+    pub(super) running: RunningNodes,
+    /// Whether the next round reuses the nodes too.
+    shares_rounds: bool,
+}
+
+impl Round {
+    pub(super) fn new(plan: &Plan, number: u32, running: Option<RunningNodes>) -> anyhow::Result<Self> {
+        let experiment = Experiment { seed: seed_of_round(plan.experiment.seed, number), ..plan.experiment.clone() };
+        let planned = Experiment { quorums: plan.quorums.clone(), ..experiment.clone() };
+        let system = system_of(&planned).with_context(|| format!("experiment {}", plan.name))?;
+        machine::check_workload(&experiment).with_context(|| format!("experiment {}", plan.name))?;
+        Ok(Self {
+            plan: plan.clone(),
+            number,
+            data: plan.data.as_ref().map(|data| data.round(number)),
+            sources: sources::find(system.as_ref(), &experiment),
+            // Proxies keep the seed that they started with, so random delays require new nodes in each round.
+            shares_rounds: running.is_some() && experiment.network.has_constant_delays(experiment.followers.get()),
+            running: running.unwrap_or_default(),
+            experiment,
+            system,
+        })
+    }
+
+    pub(super) fn conditions(&self, backend: &dyn Backend) -> Conditions {
+        Conditions::new(&self.experiment, backend.name(), backend.node_sha256())
+    }
+
+    /// Fails if this machine cannot hold the largest cluster of the round.
+    pub(super) fn check_resources(&self, backend: &dyn Backend) -> anyhow::Result<()> {
+        let Some(&quorum) = self.plan.quorums.iter().max() else { return Ok(()) };
+        if backend.is_virtual_time() || self.experiment.backend.spans_machines() {
+            return Ok(());
+        }
+        let largest = self.experiment.at(quorum);
+        machine::check_open_files(self.system.as_ref(), &largest, backend.shares_limits())?;
+        if ignore_poison(self.running.lock()).is_none() {
+            machine::check_memory(&self.system.nodes(&largest, quorum))?;
+        }
+        Ok(())
+    }
+
+    /// The number of runs that the plan asks to measure in parallel, if it is more than 1.
+    fn parallel_runs(&self) -> Option<NonZeroU32> {
+        self.plan.jobs.filter(|jobs| jobs.get() > 1)
+    }
+
+    /// Whether all runs use the same nodes.
+    fn shares_nodes(&self) -> bool {
+        self.system.shares_nodes() && self.parallel_runs().is_none()
+    }
+
+    /// Whether the nodes stay up for another run after the run at `quorum`.
+    pub(super) fn keeps_nodes_after(&self, quorum: Quorum) -> bool {
+        let serves_next_round = self.shares_rounds && self.number < self.plan.rounds;
+        self.shares_nodes() && (self.plan.quorums.last() != Some(&quorum) || serves_next_round)
+    }
+
+    /// How runs may overlap on this backend. Fails if the plan asks for parallel runs and the backend cannot provide them.
+    pub(super) fn overlap(&self, backend: &dyn Backend, note: fn(&str)) -> anyhow::Result<Overlap> {
+        match (self.parallel_runs(), backend.only_one_at_a_time()) {
+            (Some(jobs), Some(why)) => bail!("--jobs {jobs}: {why}; omit --jobs to run the quorums sequentially"),
+            (Some(jobs), None) => return Ok(Overlap::Runs(jobs)),
+            (None, Some(_)) => return Ok(Overlap::OneByOne),
+            (None, None) if self.shares_nodes() => return Ok(Overlap::OneByOne),
+            (None, None) => {}
+        }
+        if self.plan.jobs.is_none()
+            && !backend.is_virtual_time()
+            && let Some(runs) = u32::try_from(self.plan.quorums.len()).ok().and_then(NonZeroU32::new)
+            && (2..=MAX_PARALLEL_RUNS).contains(&runs.get())
+            && let Some(load) = self.parallel_cpu_load()
+            && load <= MAX_CPU_LOAD
+        {
+            note(&format!(
+                "measuring all {runs} quorums in parallel (about {:.0}% CPU load); use `--jobs 1` to run them \
+                 sequentially",
+                (100.0 * load).ceil()
+            ));
+            return Ok(Overlap::Together(runs));
+        }
+        Ok(Overlap::StartWhilePreviousStops)
+    }
+
+    /// The CPU utilization with all runs in parallel. It is predictable only for labnode with injected delays.
+    fn parallel_cpu_load(&self) -> Option<f64> {
+        if self.experiment.system.kind.as_str() != SystemName::LABNODE {
+            return None;
+        }
+        let mut rate_per_s = 0.0;
+        for &quorum in &self.plan.quorums {
+            rate_per_s += expected_rate_per_s(&self.experiment.at(quorum), quorum)?;
+        }
+        let cpus = thread::available_parallelism().map_or(1.0, |number| number.get() as f64);
+        Some(rate_per_s * CPU_PER_WRITE_S / cpus)
+    }
+
+    /// The quorums whose saved runs are kept. Fails if one of those runs is damaged or was made under different conditions.
+    pub(super) fn kept_quorums(&self, backend: &dyn Backend) -> anyhow::Result<Vec<Quorum>> {
+        let mut kept = Vec::new();
+        for (quorum, path) in self.resumable_runs() {
+            let earlier = RunData::load(&path)?.manifest;
+            self.check_resumable(&path, &earlier, &self.conditions(backend))?;
+            kept.push(quorum);
+        }
+        Ok(kept)
+    }
+
+    /// Fails if resuming would refuse a saved run. This check prepares no backend, so it assumes that the node binary and the
+    /// choice of `auto` are unchanged.
+    pub fn check_saved_runs(&self) -> anyhow::Result<()> {
+        for (_, path) in self.resumable_runs() {
+            let earlier = Manifest::load(&path)?;
+            let backend = match self.experiment.backend {
+                choice if choice == BackendChoice::Auto || choice == earlier.config.backend => {
+                    earlier.backend.name.clone()
+                }
+                choice => choice.to_string(),
+            };
+            let conditions = Conditions::new(&self.experiment, &backend, earlier.node_sha256.clone());
+            self.check_resumable(&path, &earlier, &conditions)?;
+        }
+        Ok(())
+    }
+
+    fn resumable_runs(&self) -> Vec<(Quorum, PathBuf)> {
+        match &self.data {
+            Some(data) if self.plan.resume => {
+                let runs = self.plan.quorums.iter().map(|&quorum| (quorum, data.run(quorum)));
+                runs.filter(|(_, path)| path.exists()).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn check_resumable(&self, path: &Path, earlier: &Manifest, conditions: &Conditions) -> anyhow::Result<()> {
+        let mut difference = Conditions::of(earlier).difference(conditions);
+        let planned = Experiment { backend: earlier.config.backend, ..self.experiment.at(earlier.quorum) };
+        if difference.is_empty() && earlier.config_sha256 != config_sha256(&planned)? {
+            "another value of `quorums`, `expect`, `reads` or a credential".clone_into(&mut difference);
+        }
+        ensure!(
+            difference.is_empty(),
+            "{}: this run was made with {difference}; run without --resume to repeat all runs",
+            path.display()
+        );
+        Ok(())
+    }
+}
+
+/// The expected writes per second without overhead, or `None` if the rate cannot be predicted.
+#[must_use]
+pub fn expected_rate_per_s(experiment: &Experiment, quorum: Quorum) -> Option<f64> {
+    let workload = &experiment.workload;
+    if let Some(rate) = workload.rate_per_s {
+        return Some(f64::from(rate.get()));
+    }
+    let mean_ms = Prediction::new(experiment, quorum).ok()?.mean_ms();
+    Some(f64::from(workload.concurrency.get()) * 1_000.0 / mean_ms)
+}

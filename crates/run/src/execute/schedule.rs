@@ -1,0 +1,277 @@
+//! The run loop. Start reading at [`Schedule::run`].
+
+use std::collections::VecDeque;
+use std::num::NonZeroU32;
+use std::panic::resume_unwind;
+use std::sync::Arc;
+
+use anyhow::Context;
+use labctl_clusters::{Backend, ClusterError};
+use labctl_core::config::{Experiment, ExperimentName};
+use labctl_core::data::{ExperimentTests, IntegrationTests, Placement, RunData};
+use labctl_core::model::Quorum;
+use tokio::runtime::Handle;
+use tokio::task::{JoinHandle, spawn_blocking};
+use tokio_util::sync::CancellationToken;
+
+use super::cluster_run::{ClusterRun, RunObserver};
+use super::observer::{FinishedRun, Observer};
+use super::plan::Plan;
+use super::round::{Round, RunningNodes};
+use super::turns::{Turn, Turns};
+use crate::nodes::choose_backend;
+use crate::sim::simulate_watched;
+
+/// Runs the experiment's quorums one after the other on its backend, and returns one run per quorum. Warnings go to the
+/// `tracing` log. A [`Schedule`] can also repeat, save, resume and test experiments; its requirements apply here too.
+///
+/// # Errors
+/// Fails if the system or the backend is unavailable, if a run fails, or on cancellation.
+pub async fn run_experiment(
+    name: &ExperimentName,
+    experiment: &Experiment,
+    cancel: &CancellationToken,
+) -> anyhow::Result<Vec<RunData>> {
+    let plan = Plan { jobs: Some(NonZeroU32::MIN), ..Plan::new(name.clone(), experiment.clone()) };
+    let mut runs = Vec::new();
+    Schedule::new(&[plan])?.run(&mut runs, cancel).await?;
+    Ok(runs)
+}
+
+/// The rounds of one or more plans, in the order in which they run.
+pub struct Schedule {
+    rounds: Vec<Arc<Round>>,
+}
+
+impl Schedule {
+    /// Interleaves the rounds of the plans, so that drift affects all experiments alike.
+    ///
+    /// # Errors
+    /// Fails if a system does not support its experiment, or if a workload does not fit in memory.
+    pub fn new(plans: &[Plan]) -> anyhow::Result<Self> {
+        // With several experiments, nodes kept between rounds would compete with the next experiment's nodes.
+        let running = if plans.len() == 1 { Some(RunningNodes::default()) } else { None };
+        let mut rounds = Vec::new();
+        for number in 1..=plans.iter().map(|plan| plan.rounds).max().unwrap_or(0) {
+            for plan in plans.iter().filter(|plan| number <= plan.rounds) {
+                rounds.push(Arc::new(Round::new(plan, number, running.clone())?));
+            }
+        }
+        Ok(Self { rounds })
+    }
+
+    pub fn rounds(&self) -> impl Iterator<Item = &Round> {
+        self.rounds.iter().map(Arc::as_ref)
+    }
+
+    /// Runs every round. This needs a multi-threaded Tokio runtime. Nodes and proxies are started from the running
+    /// executable, so its `main` must first call `labctl::run_if_helper`.
+    ///
+    /// # Errors
+    /// Fails if a backend is unavailable, if a run fails, or on cancellation. The runs before that one remain saved.
+    pub async fn run<O: Observer>(&self, observer: &mut O, cancel: &CancellationToken) -> anyhow::Result<()> {
+        for round in &self.rounds {
+            run_round(round, observer, cancel).await.with_context(|| format!("experiment {}", round.plan.name))?;
+        }
+        Ok(())
+    }
+}
+
+async fn run_round<O: Observer>(round: &Arc<Round>, observer: &mut O, cancel: &CancellationToken) -> anyhow::Result<()> {
+    observer.activity("exiting");
+    if cancel.is_cancelled() {
+        return Err(ClusterError::Interrupted.into());
+    }
+    let backend = prepare_backend(round, O::note, cancel).await?;
+    round.check_resources(backend.as_ref())?;
+    observer.round_begins(round, backend.as_ref());
+    run_quorums(round, &backend, observer, cancel).await?;
+    let tests = run_tests(round, backend.as_ref(), O::note, cancel).await?;
+    observer.round_finished(round, tests);
+    Ok(())
+}
+
+/// Starts the runs as far ahead as their turns allow, and saves them in order. A failed run cancels the later runs, which
+/// are still awaited so that their nodes are removed.
+async fn run_quorums<O: Observer>(
+    round: &Arc<Round>,
+    backend: &Arc<dyn Backend>,
+    observer: &mut O,
+    cancel: &CancellationToken,
+) -> anyhow::Result<()> {
+    let turns = Turns::new(round.overlap(backend.as_ref(), O::note)?);
+    let mut placement = survey_saved_runs(round, backend.as_ref(), O::note)?;
+    let kept = round.kept_quorums(backend.as_ref())?;
+    let cancel = cancel.child_token();
+    let _cancel_on_drop = cancel.drop_guard_ref();
+
+    let mut waiting = round.plan.quorums.iter().copied().enumerate();
+    let mut active = VecDeque::new();
+    let mut result = Ok(());
+    loop {
+        while active.len() < turns.width()
+            && let Some((number, quorum)) = waiting.next()
+        {
+            let turn = turns.turn(number);
+            let thread = if kept.contains(&quorum) {
+                None
+            } else {
+                let progress = observer.progress(round, quorum);
+                Some(spawn_run(round, quorum, backend, turn, progress, O::note, &cancel))
+            };
+            active.push_back((quorum, thread));
+        }
+        let Some((quorum, thread)) = active.pop_front() else { return result };
+        observer.activity("stopping the nodes");
+        let measured = match thread {
+            Some(thread) => thread.await.unwrap_or_else(|error| resume_unwind(error.into_panic())).map(Some),
+            None => Ok(None),
+        };
+        if result.is_ok() {
+            observer.activity("saving the run");
+            result = measured
+                .and_then(|data| save_run(round, quorum, data, placement.as_mut(), observer))
+                .with_context(|| format!("W = {quorum}"));
+        }
+        if result.is_err() {
+            cancel.cancel();
+        }
+        turns.mark_saved();
+    }
+}
+
+/// Chooses the backend, and cleans up after killed labctl processes.
+async fn prepare_backend(round: &Round, note: fn(&str), cancel: &CancellationToken) -> anyhow::Result<Arc<dyn Backend>> {
+    if let Some(data) = &round.data {
+        for path in data.clear_unfinished()? {
+            note(&format!("removed {}, an incomplete run left by a killed labctl process", path.display()));
+        }
+    }
+    let nodes = match round.plan.quorums.first() {
+        Some(&quorum) => round.system.nodes(&round.experiment.at(quorum), quorum),
+        None => Vec::new(),
+    };
+    let swarm = round.plan.swarm.clone();
+    let backend = choose_backend(round.system.as_ref(), &round.experiment, &nodes, swarm, note, cancel).await?;
+    let cleaner = Arc::clone(&backend);
+    let cancel = cancel.clone();
+    let cleared =
+        spawn_blocking(move || cleaner.remove_orphans(&cancel)).await.context("removing leftover resources")??;
+    for name in cleared.removed {
+        note(&format!("removed {name}, left behind by a killed labctl process"));
+    }
+    for project in cleared.left_alone {
+        note(&format!("did not remove {project}"));
+    }
+    Ok(backend)
+}
+
+/// Finds the earlier results that the first new run will archive.
+fn survey_saved_runs(round: &Round, backend: &dyn Backend, note: fn(&str)) -> anyhow::Result<Option<Placement>> {
+    let Some(data) = &round.data else { return Ok(None) };
+    let plan = &round.plan;
+    ExperimentTests::adopt_from_runs(data)?;
+    let placement = Placement::survey(data, &plan.name, &plan.quorums, &round.conditions(backend), plan.resume)?;
+    for sentence in placement.notes() {
+        note(&sentence);
+    }
+    Ok(Some(placement))
+}
+
+/// Starts a thread that waits for the run's turn, and then runs the workload in virtual time or on real nodes.
+fn spawn_run(
+    round: &Arc<Round>,
+    quorum: Quorum,
+    backend: &Arc<dyn Backend>,
+    turn: Turn,
+    progress: Box<dyn RunObserver>,
+    note: fn(&str),
+    cancel: &CancellationToken,
+) -> JoinHandle<anyhow::Result<RunData>> {
+    let round = Arc::clone(round);
+    let backend = Arc::clone(backend);
+    let cancel = cancel.clone();
+    spawn_blocking(move || {
+        let experiment = round.experiment.at(quorum);
+        Handle::current().block_on(turn.may_start(&cancel))?;
+        if backend.is_virtual_time() {
+            return Ok(simulate_watched(&round.plan.name, &experiment, quorum, progress.as_ref(), &cancel)?);
+        }
+        let run = ClusterRun {
+            name: &round.plan.name,
+            experiment: &experiment,
+            quorum,
+            system: round.system.as_ref(),
+            backend: backend.as_ref(),
+            sources: &round.sources,
+            running: &round.running,
+            keeps_nodes: round.keeps_nodes_after(quorum),
+            warn: note,
+        };
+        Handle::current().block_on(run.run(turn, progress.as_ref(), &cancel))
+    })
+}
+
+/// Saves a measured run, or loads the kept run if there is no measurement, and passes the run to the observer.
+fn save_run<O: Observer>(
+    round: &Round,
+    quorum: Quorum,
+    measured: Option<RunData>,
+    placement: Option<&mut Placement>,
+    observer: &mut O,
+) -> anyhow::Result<()> {
+    let path = round.data.as_ref().map(|data| data.run(quorum));
+    let Some(data) = measured else {
+        let data = RunData::load(path.as_ref().context("a kept run needs a data directory")?)?;
+        observer.run_finished(round, FinishedRun { data, path, is_kept: true });
+        return Ok(());
+    };
+    if let (Some(path), Some(placement)) = (&path, placement) {
+        // Earlier results are archived only after the new run has been written completely.
+        let staged = data.stage(path)?;
+        if let Some((difference, archive)) = placement.set_unlike_aside()? {
+            observer.archived(&difference, &archive);
+        }
+        if let Some(archive) = staged.put_in_place()? {
+            O::note(&format!("moved the previous {} to {}", path.display(), archive.display()));
+        }
+    }
+    observer.run_finished(round, FinishedRun { data, path, is_kept: false });
+    Ok(())
+}
+
+/// Runs the integration tests after the first round and saves their results, unless the plan resumes and has them already.
+/// Returns `None` if the tests do not apply or could not finish, because the measurements are valid without them.
+async fn run_tests(
+    round: &Round,
+    backend: &dyn Backend,
+    note: fn(&str),
+    cancel: &CancellationToken,
+) -> anyhow::Result<Option<IntegrationTests>> {
+    let plan = &round.plan;
+    let (1, Some(suite), Some(&last_quorum)) = (round.number, plan.tests, plan.quorums.last()) else { return Ok(None) };
+    if plan.resume
+        && let Some(data) = &round.data
+        && let Ok(Some(saved)) = ExperimentTests::read(data)
+        && saved.apply_to(&round.conditions(backend))
+    {
+        return Ok(Some(saved.tests));
+    }
+    let Some(running) = suite.start(&plan.name, &round.experiment, backend, cancel) else { return Ok(None) };
+    if !backend.is_virtual_time() {
+        note("running the integration tests");
+    }
+    match running.await {
+        Ok((tests, one_key)) => {
+            if let Some(data) = &round.data {
+                ExperimentTests::save(data, last_quorum, &tests, one_key)?;
+            }
+            Ok(Some(tests))
+        }
+        Err(_) if cancel.is_cancelled() => Ok(None),
+        Err(error) => {
+            note(&format!("warning: the integration tests could not finish: {error:#}"));
+            Ok(None)
+        }
+    }
+}

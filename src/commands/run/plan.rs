@@ -1,0 +1,97 @@
+//! Builds a plan for each selected experiment, and describes the plans.
+
+use anyhow::anyhow;
+use labctl_run::execute::{Plan, Round};
+
+use crate::commands::cli::{Jobs, Paths, QuorumSelection, Run};
+use crate::commands::experiments::{self, network_in_words};
+use crate::commands::output::{self, note};
+use crate::config::{Config, Overrides, SystemConfig};
+use crate::conformance::AssignmentTests;
+use crate::data::DataFolder;
+use crate::systems::KINDS;
+
+/// The plans of the selected experiments, with the options applied. Prints the experiments' warnings.
+pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyhow::Result<Vec<Plan>> {
+    let selected = experiments::select(config, args.experiment.as_ref())?;
+    let overrides = Overrides::from(args.overrides);
+    if overrides == Overrides::default() {
+        let warnings = config.warnings.iter();
+        output::warn(paths, warnings.filter(|warning| selected.iter().any(|(name, _)| *name == warning.experiment)));
+    }
+    let mut plans = Vec::new();
+    for (name, mut experiment) in selected {
+        if overrides != Overrides::default() {
+            let warnings;
+            (experiment, warnings) =
+                overrides.apply(&name, experiment, &KINDS).map_err(|conflict| anyhow!("experiment {name}: {conflict}"))?;
+            for warning in warnings {
+                note!("warning: experiment {name}: {warning}");
+            }
+        }
+        experiment.seed = args.seed.unwrap_or(experiment.seed);
+        experiment.backend = args.backend.unwrap_or(experiment.backend);
+        let mut plan = Plan::new(name, experiment);
+        match &args.quorums {
+            Some(QuorumSelection::Some(quorums)) => plan.quorums.clone_from(quorums),
+            Some(QuorumSelection::All) | None => plan.tests = Some(&AssignmentTests),
+        }
+        if let Jobs::Number(jobs) = args.jobs {
+            plan.jobs = Some(jobs);
+        }
+        plan.rounds = args.rounds;
+        plan.data = Some(DataFolder::for_experiment(&paths.data, &plan.name, &config.default));
+        plan.resume = args.resume;
+        plan.swarm = Some(config.swarm.clone());
+        plans.push(plan);
+    }
+    Ok(plans)
+}
+
+/// Warns about quorums above the follower count. They are allowed, so that users can observe the failures.
+pub(super) fn warn_of_impossible_quorums(plan: &Plan) {
+    for &quorum in &plan.quorums {
+        let followers = plan.experiment.at(quorum).followers;
+        if quorum.get() > followers.get() {
+            note!("W = {quorum} can never be reached by {followers} followers: every write should fail");
+        }
+    }
+}
+
+/// Text such as `experiment quorum, round 2 of 3`.
+pub(super) fn title(round: &Round) -> String {
+    let name = &round.plan.name;
+    match round.plan.rounds {
+        1 => format!("experiment {name}"),
+        rounds => format!("experiment {name}, round {} of {rounds}", round.number),
+    }
+}
+
+/// The settings and the run directories of a round, as `--dry-run` prints them.
+pub(super) fn describe(round: &Round) -> String {
+    let experiment = &round.experiment;
+    let mut text = format!(
+        "{}: {}; {}; {}; seed {}; backend {}",
+        title(round),
+        experiment.workload.in_words().join(", "),
+        experiment.in_words().join(", "),
+        network_in_words(experiment),
+        experiment.seed,
+        experiment.backend,
+    );
+    if experiment.system != SystemConfig::default() {
+        text += &format!("\n  {}", experiment.system.in_words());
+    }
+    for line in experiment.network.overrides_in_words() {
+        text += &format!("\n  {line}");
+    }
+    for fault in &experiment.faults {
+        text += &format!("\n  {fault}");
+    }
+    if let Some(data) = &round.data {
+        for &quorum in &round.plan.quorums {
+            text += &format!("\n  W={quorum} -> {}", data.run(quorum).display());
+        }
+    }
+    text
+}

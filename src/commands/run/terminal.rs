@@ -1,0 +1,278 @@
+//! Prints the progress, results and warnings of the run loop, and collects the results for `--format json`.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use labctl_core::suggestion::Suggestion;
+use labctl_run::execute::{FinishedRun, Observer, Round, RunObserver};
+use labctl_run::machine;
+use serde::Serialize;
+
+use super::progress::{Bar, result_line};
+use super::{plan, quick_build};
+use crate::clusters::Backend;
+use crate::commands::check_consistency::{missed_expectation, timed_out_messages};
+use crate::commands::check_history::note_unmet;
+use crate::commands::cli::{Exit, Format, Paths, Run};
+use crate::commands::output::{note, paths_as_text, say};
+use crate::commands::signals::Activity;
+use crate::config::ExperimentName;
+use crate::data::{BuildProfile, IntegrationTests, Manifest, RunData, TestOutcome};
+use crate::metrics::{
+    Convergence, MACHINE_SATURATED, NothingWritten, RunConsistency, Summary, UnmetGuarantee, Verdict, faults_left_out,
+};
+use crate::model::{NodeId, Quorum, TimeSpan};
+
+/// The result of one round of an experiment, as printed by `--format json`.
+#[derive(Serialize)]
+pub(super) struct RoundResult {
+    experiment: ExperimentName,
+    /// The round number, if there are several rounds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    round: Option<u32>,
+    backend: &'static str,
+    runs: Vec<Summary>,
+    #[serde(serialize_with = "paths_as_text")]
+    pub(super) written: Vec<PathBuf>,
+    /// Quorums that did not meet `expect.consistent_at` or `expect.guarantees`.
+    expectations_missed: Vec<u32>,
+    /// Quorums at which every write failed unexpectedly.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    nothing_written: Vec<u32>,
+    /// The results of the integration tests, if they were run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    integration_tests: Option<IntegrationTests>,
+    /// The exit code to use if no W is known to meet the limits.
+    #[serde(skip)]
+    pub(super) limits: Option<Exit>,
+    #[serde(skip)]
+    has_warned_about_load: bool,
+}
+
+impl RoundResult {
+    pub(super) fn has_missed_expectations(&self) -> bool {
+        !self.expectations_missed.is_empty() || !self.nothing_written.is_empty()
+    }
+}
+
+pub(super) struct Terminal<'a> {
+    paths: &'a Paths,
+    args: &'a Run,
+    activity: &'a Activity,
+    current: Option<RoundResult>,
+    finished: Vec<RoundResult>,
+}
+
+impl<'a> Terminal<'a> {
+    pub(super) fn new(paths: &'a Paths, args: &'a Run, activity: &'a Activity) -> Self {
+        Self { paths, args, activity, current: None, finished: Vec::new() }
+    }
+
+    pub(super) fn into_finished_rounds(self) -> Vec<RoundResult> {
+        self.finished
+    }
+
+    /// The command that inspects the round's nodes.
+    fn probe(&self, round: &Round) -> Suggestion {
+        self.paths.suggest(Suggestion::new("probe").arg(&round.plan.name).optional("--backend", self.args.backend))
+    }
+}
+
+impl Observer for Terminal<'_> {
+    fn note(text: &str) {
+        note!("{text}");
+    }
+
+    fn activity(&mut self, doing: &'static str) {
+        self.activity.set(doing);
+    }
+
+    fn round_begins(&mut self, round: &Round, backend: &dyn Backend) {
+        note!("{}, backend {}", plan::title(round), backend.describe());
+        if machine::build_profile() == BuildProfile::Quick
+            && !backend.is_virtual_time()
+            && round.number == 1
+            && let Some(warning) = quick_build::warning(&round.experiment, &round.plan.quorums)
+        {
+            note!("{warning}");
+        }
+        self.current = Some(RoundResult {
+            experiment: round.plan.name.clone(),
+            round: if round.plan.rounds > 1 { Some(round.number) } else { None },
+            backend: backend.name(),
+            runs: Vec::new(),
+            written: Vec::new(),
+            expectations_missed: Vec::new(),
+            nothing_written: Vec::new(),
+            integration_tests: None,
+            limits: None,
+            has_warned_about_load: false,
+        });
+    }
+
+    fn progress(&mut self, round: &Round, quorum: Quorum) -> Box<dyn RunObserver> {
+        let writes = round.experiment.at(quorum).workload.writes.get();
+        Box::new(Bar::new(quorum, u64::from(writes), self.probe(round)))
+    }
+
+    fn archived(&mut self, difference: &str, archive: &Path) {
+        let list = self.paths.suggest(Suggestion::new("aside"));
+        note!("moved previous results to {} ({difference}); `{list}` lists the archives", archive.display());
+    }
+
+    fn run_finished(&mut self, _: &Round, run: FinishedRun) {
+        let Some(result) = &mut self.current else { return };
+        let quorum = run.data.manifest.quorum;
+        if let Some(text) = not_empty(&run.data.manifest.held_before) {
+            note!("W = {quorum}: {text}");
+        }
+        // The report's summary has these warnings too, merged across W.
+        if !run.is_kept && (self.args.no_report || self.args.format != Format::Text) {
+            warn_about_noise(&run.data);
+            if !result.has_warned_about_load
+                && let Some(warning) = busy_machine(&run.data.manifest)
+            {
+                note!("W = {quorum}: {warning}");
+                result.has_warned_about_load = true;
+            }
+        }
+        let data = run.data.without_contradicted();
+        let summary = Summary::of(&data);
+        let consistency = RunConsistency::of(&data);
+        if self.args.format == Format::Text {
+            let kept = if run.is_kept { "  (kept)" } else { "" };
+            say!("{}{kept}", result_line(&summary, consistency.settled.total.pairs(), &data));
+        }
+        if NothingWritten::of(&data).is_some() {
+            result.nothing_written.push(quorum.get());
+        }
+        if !check_expectations(&data, &consistency) {
+            result.expectations_missed.push(quorum.get());
+        }
+        if let Some(path) = run.path {
+            explain_impossible_quorum(&data.manifest, &summary, &path);
+            result.written.push(path);
+        }
+        result.runs.push(summary);
+    }
+
+    fn round_finished(&mut self, round: &Round, tests: Option<IntegrationTests>) {
+        let Some(mut result) = self.current.take() else { return };
+        if let Some(tests) = &tests
+            && self.args.format == Format::Text
+        {
+            say!("{}", test_lines(tests));
+        }
+        if !result.nothing_written.is_empty() {
+            note!("no write succeeded: `{}` shows one write and how its response is interpreted", self.probe(round));
+        }
+        result.integration_tests = tests;
+        self.finished.push(result);
+    }
+}
+
+/// Reports each expectation that the run missed, and returns whether it met all of them.
+fn check_expectations(run: &RunData, consistency: &RunConsistency) -> bool {
+    let quorum = run.manifest.quorum;
+    let has_diverged =
+        run.manifest.config.expect.consistent_at.contains(&quorum) && consistency.verdict != Verdict::Consistent;
+    if has_diverged {
+        let outcome = missed_expectation(&Convergence::of_run(run, consistency), timed_out_messages(run));
+        note!("the followers were expected to match the leader at W = {quorum}, but {outcome}");
+    }
+    let unmet = UnmetGuarantee::find(run);
+    for guarantee in &unmet {
+        note_unmet(guarantee);
+    }
+    !has_diverged && unmet.is_empty()
+}
+
+/// Explains the writes of a run whose W is above the number of followers.
+fn explain_impossible_quorum(manifest: &Manifest, summary: &Summary, path: &Path) {
+    let quorum = manifest.quorum;
+    let followers = manifest.config.followers;
+    if quorum.get() <= followers.get() {
+        return;
+    }
+    let reason = format!("{followers} followers cannot provide {quorum} acknowledgements");
+    let what = match summary.n {
+        0 => format!("every write failed, since {reason}"),
+        n => format!("{n} writes were acknowledged, though {reason}: the system silently waits for fewer followers"),
+    };
+    note!(
+        "W = {quorum}: {what}; reports that cover other values of W exclude this run; to remove the run, delete {}",
+        path.display()
+    );
+}
+
+/// Warns about stalls and skipped faults.
+fn warn_about_noise(run: &RunData) {
+    let manifest = &run.manifest;
+    let quorum = manifest.quorum;
+    if !manifest.gaps.is_empty() {
+        let length_us: TimeSpan = manifest.gaps.iter().map(|gap| gap.length_us).sum();
+        note!(
+            "W = {quorum}: labctl or this machine stalled during the run ({} ms in total); latencies may be \
+             inflated",
+            length_us.get() / 1_000
+        );
+    }
+    for step in faults_left_out(run) {
+        note!("W = {quorum}: skipped `{step}`, because the workload had already finished");
+    }
+}
+
+/// A warning if the CPUs were saturated. The remedies leave the workload unchanged, because it determines the results.
+fn busy_machine(manifest: &Manifest) -> Option<String> {
+    let busy = manifest.load_cost?.machine_busy.filter(|busy| *busy >= MACHINE_SATURATED)?;
+    let sequential = if manifest.jobs.is_some() { "use `--jobs 1`, " } else { "" };
+    Some(format!(
+        "this machine was too busy for an accurate measurement ({:.0}% CPU utilization); {sequential}close other \
+         programs or use a machine with more CPU cores",
+        busy * 100.0
+    ))
+}
+
+/// A warning if any node contained data before the first write.
+fn not_empty(initial_entries: &BTreeMap<NodeId, u64>) -> Option<String> {
+    if initial_entries.is_empty() {
+        return None;
+    }
+    let nodes: Vec<String> = initial_entries.iter().map(|(node, count)| format!("{node} {count}")).collect();
+    Some(format!(
+        "the nodes were not empty before the first write (entries: {}); those entries are ignored",
+        nodes.join(", ")
+    ))
+}
+
+/// The number of tests that passed, followed by a line for each other test.
+fn test_lines(tests: &IntegrationTests) -> String {
+    let passed = tests.with_outcome(TestOutcome::Passed).count();
+    let mut text = format!("integration tests: {passed} of {} passed", tests.0.len());
+    for result in &tests.0 {
+        let label = match result.outcome {
+            TestOutcome::Passed => continue,
+            TestOutcome::Failed => "FAILED",
+            TestOutcome::Inconclusive => "inconclusive",
+            TestOutcome::NotApplicable => "does not apply",
+        };
+        text += &format!("\n  {label}: {}", result.test.requirement());
+        if let Some(detail) = &result.detail {
+            text += &format!("\n    {}", detail.replace(char::is_control, " "));
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn non_empty_nodes_produce_one_warning() {
+        let text = not_empty(&[(NodeId::Leader, 20), (NodeId::Follower(0), 19)].into());
+        let expected =
+            "the nodes were not empty before the first write (entries: leader 20, f1 19); those entries are ignored";
+        assert_eq!((text.as_deref(), not_empty(&BTreeMap::new())), (Some(expected), None));
+    }
+}
