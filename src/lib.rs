@@ -26,5 +26,15 @@ pub mod config {
     };
     #[expect(deprecated, reason = "keeps the released path")]
     pub use labctl_core::config::backends;
-    pub use labctl_core::config::{AfterLeaderDeath, Arrivals, Author, BackendChoice, CheckName, Clients, Coherence, Concurrency, Config, ConfigError, ConfigurableKind, Cover, CoverLine, CutFrom, Elapsed, Expect, Experiment, ExperimentName, Fault, FaultAction, FaultEvent, FaultKind, Fields, FollowerNetwork, FollowersByQuorum, Guarantee, KeyCount, KeyOrder, Kill, LeaderChecks, MAX_SEED, Marking, Network, Overrides, Pacing, Partition, Pause, ProbeInterval, Probing, Problem, Problems, Rate, ReadShare, ReadTarget, Reads, SCHEMA, Secrets, Section, Setting, Slow, Stop, Successor, Survive, SwarmSettings, SystemConfig, SystemKinds, SystemSettings, Timeout, Trigger, UnsupportedSetting, UnsupportedSettings, VariableError, Warning, Workload, WriteCount, ZipfExponent, choice, default_experiment, default_settings, delays_file, is_default, labnode_environment, parse, refuse_pointer, refuse_values, saved_text, sections, settings, variable_name};
+    pub use labctl_core::config::{
+        AfterLeaderDeath, Arrivals, Author, BackendChoice, CheckName, Clients, Coherence, Concurrency, Config,
+        ConfigError, ConfigurableKind, Cover, CoverLine, CutFrom, Elapsed, Expect, Experiment, ExperimentName, Fault,
+        FaultAction, FaultEvent, FaultKind, Fields, FollowerNetwork, FollowersByQuorum, Guarantee, KeyCount, KeyOrder,
+        Kill, LeaderChecks, MAX_SEED, Marking, Network, Overrides, Pacing, Partition, Pause, ProbeInterval, Probing,
+        Problem, Problems, Rate, ReadShare, ReadTarget, Reads, SCHEMA, Secrets, Section, Setting, Slow, Stop,
+        Successor, Survive, SwarmSettings, SystemConfig, SystemKinds, SystemSettings, Timeout, Trigger,
+        UnsupportedSetting, UnsupportedSettings, VariableError, Warning, Workload, WriteCount, ZipfExponent, choice,
+        default_experiment, default_settings, delays_file, is_default, labnode_environment, parse, refuse_pointer,
+        refuse_values, saved_text, sections, settings, variable_name,
+    };
 }

@@ -29,7 +29,7 @@ const MODULE_ORDER: &[(&str, &[&str])] = &[
             "data",
         ],
     ),
-    ("crates/run/src", &["systems", "load", "sim"]),
+    ("crates/run/src", &["load", "sim"]),
 ];
 
 /// Modules that may use only themselves and the listed modules of the workspace.
@@ -40,7 +40,7 @@ const ALLOWED_BELOW: &[(&str, &str, &[&str])] = &[
 ];
 
 /// The only modules that may use `labnode`, in the crates that depend on it.
-const MAY_USE_LABNODE: &[(&str, &[&str])] = &[("crates/run/src", &["systems/labnode", "sim"])];
+const MAY_USE_LABNODE: &[(&str, &[&str])] = &[("crates/run/src", &["sim"]), ("crates/systems/src", &["labnode"])];
 
 fn is_in_module(file: &str, root: &str, module: &str) -> bool {
     file.strip_prefix(&format!("{root}/{module}")).is_some_and(|rest| rest.starts_with(['/', '.']))

@@ -22,7 +22,8 @@ pub mod nodes;
 pub mod probe;
 pub mod sim;
 mod sources;
-pub mod systems;
+
+pub use labctl_systems as systems;
 
 #[doc(hidden)]
 #[deprecated(note = "renamed to `execute`")]

@@ -23,8 +23,9 @@ pub(super) fn from_arguments(config: &Config, paths: &Paths, args: &Run) -> anyh
     for (name, mut experiment) in selected {
         if overrides != Overrides::default() {
             let warnings;
-            (experiment, warnings) =
-                overrides.apply(&name, experiment, &KINDS).map_err(|conflict| anyhow!("experiment {name}: {conflict}"))?;
+            (experiment, warnings) = overrides
+                .apply(&name, experiment, &KINDS)
+                .map_err(|conflict| anyhow!("experiment {name}: {conflict}"))?;
             for warning in warnings {
                 note!("warning: experiment {name}: {warning}");
             }

@@ -77,7 +77,11 @@ impl Schedule {
     }
 }
 
-async fn run_round<O: Observer>(round: &Arc<Round>, observer: &mut O, cancel: &CancellationToken) -> anyhow::Result<()> {
+async fn run_round<O: Observer>(
+    round: &Arc<Round>,
+    observer: &mut O,
+    cancel: &CancellationToken,
+) -> anyhow::Result<()> {
     observer.activity("exiting");
     if cancel.is_cancelled() {
         return Err(ClusterError::Interrupted.into());
@@ -141,7 +145,11 @@ async fn run_quorums<O: Observer>(
 }
 
 /// Chooses the backend, and cleans up after killed labctl processes.
-async fn prepare_backend(round: &Round, note: fn(&str), cancel: &CancellationToken) -> anyhow::Result<Arc<dyn Backend>> {
+async fn prepare_backend(
+    round: &Round,
+    note: fn(&str),
+    cancel: &CancellationToken,
+) -> anyhow::Result<Arc<dyn Backend>> {
     if let Some(data) = &round.data {
         for path in data.clear_unfinished()? {
             note(&format!("removed {}, an incomplete run left by a killed labctl process", path.display()));

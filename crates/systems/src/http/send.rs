@@ -1,0 +1,296 @@
+//! Sends the requests that are configured for an `http` system, and applies the configured rules to the responses.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, OnceLock};
+use std::time::Duration;
+
+use super::client::{ExchangeResult, HttpClient, HttpResponse, Limits, NoResponse};
+use super::filter::{Filter, Outputs, Take, shortened};
+use super::filter_process::FilterPool;
+use super::judge::{self, Entries, Judged};
+use super::listings::Listings;
+use super::request::{Exchange, FilledRequest, RequestValues};
+use super::settings::{DumpRules, HttpSettings, Preparation, ReadRules, Receivers, State};
+use crate::Clock;
+use crate::delays::Quiet;
+use crate::explained::{Explained, Rule};
+use crate::session::{Found, PlannedWrite, SessionError, WriteAnswer};
+use labctl_core::config::{Experiment, SystemSettings};
+use labctl_core::input::is_secret_name;
+use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, WriteOutcome, ignore_poison};
+
+/// The limits for reads and preparation requests.
+pub const SMALL: Limits = Limits { time: Duration::from_secs(5), bytes: MAX_RESPONSE_BYTES };
+const READY: Limits = Limits { time: Duration::from_secs(2), bytes: MAX_RESPONSE_BYTES };
+const DUMP: Limits = Limits { time: Duration::from_secs(60), bytes: 32 << 20 };
+/// The maximum size of any response other than a dump.
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
+/// How long the client keeps waiting after the leader's write timeout has expired.
+const RESPONSE_MARGIN: Duration = Duration::from_secs(2);
+
+/// A session with the nodes of an `http` system.
+#[derive(Debug)]
+pub(super) struct HttpSession {
+    pub(super) client: HttpClient,
+    pub(super) settings: HttpSettings,
+    /// Provides the file location of each rule.
+    table: SystemSettings,
+    filters: FilterPool,
+    pub(super) followers: Followers,
+    /// The quorum that the system is configured with: W, or W + 1 if the system counts the leader.
+    quorum: u32,
+    /// The leader's write timeout.
+    write_limit: Duration,
+    pub(super) quiet: Quiet,
+    pub(super) listings: Listings,
+    /// The keys written so far, for dumping a node with individual reads.
+    pub(super) keys: Mutex<BTreeSet<String>>,
+    /// Set when a filter exceeds its time or memory limit, which ends the session.
+    pub(super) broken: OnceLock<SessionError>,
+}
+
+/// A completed request with its rule results and interpretation.
+pub(super) struct Done<T> {
+    pub(super) explained: Explained,
+    sent: ExchangeResult,
+    result: Result<T, String>,
+}
+
+impl<T> Done<T> {
+    pub(super) fn into_result(self) -> Result<T, SessionError> {
+        self.result.map_err(|reason| SessionError::new(self.explained.node, self.explained.request, reason))
+    }
+}
+
+impl HttpSession {
+    pub(super) fn new(
+        endpoints: &Endpoints,
+        experiment: &Experiment,
+        settings: &HttpSettings,
+        quorum: Quorum,
+        clock: Clock,
+    ) -> Result<Self, SessionError> {
+        let setup_error = |reason: String| SessionError::new(NodeId::Leader, "/", reason);
+        let labctl = std::env::current_exe();
+        let labctl = labctl.map_err(|error| setup_error(format!("cannot locate the labctl executable: {error}")))?;
+        Ok(Self {
+            client: HttpClient::new(endpoints, clock).map_err(|error| setup_error(error.to_string()))?,
+            settings: settings.clone(),
+            table: experiment.system.settings.clone(),
+            filters: FilterPool::new(labctl),
+            followers: experiment.followers,
+            quorum: quorum.as_counted(settings.counts_leader),
+            write_limit: experiment.network.global_request_timeout_s.duration(),
+            quiet: Quiet::new(settings.settle_quiet_s, experiment),
+            listings: Listings::new(settings.start.hosting(experiment)),
+            keys: Mutex::default(),
+            broken: OnceLock::new(),
+        })
+    }
+
+    fn values(&self) -> RequestValues<'_> {
+        RequestValues { quorum: self.quorum, ..RequestValues::default() }
+    }
+
+    /// Sends a request and runs the filters on the response. `judge` interprets their outputs, and `describe` formats
+    /// the result for `labctl probe`.
+    async fn exchange<T>(
+        &self,
+        node: NodeId,
+        request: FilledRequest,
+        limits: Limits,
+        (filters, take): (Vec<(&'static str, &Filter)>, Take),
+        judge: impl FnOnce(&HttpResponse, Vec<Outputs>) -> Judged<Result<T, String>>,
+        describe: impl FnOnce(&T) -> String,
+    ) -> Done<T> {
+        let sent = match self.broken.get() {
+            Some(broken) => {
+                let now = self.client.now();
+                let response = Err(NoResponse::NotSent(broken.reason.clone()));
+                ExchangeResult { head: None, response, sent_us: now, ended_us: now }
+            }
+            None => self.client.send(node, &request, limits).await,
+        };
+        let (rules, result) = match &sent.response {
+            Err(reason) => (Vec::new(), Err(reason.to_string())),
+            Ok(response) => {
+                match self.filters.run(filters.iter().map(|(_, filter)| *filter), take, &response.body).await {
+                    Ok(outputs) => {
+                        let Judged { mut rules, result } = judge(response, outputs);
+                        for rule in &mut rules {
+                            rule.place = self.table.place(rule.key).map(str::to_owned);
+                        }
+                        let result = result.map_err(|reason| self.with_location(failed(&rules), reason));
+                        (rules, result)
+                    }
+                    Err(failure) => (Vec::new(), Err(self.broken_by(node, &request, &filters, &failure, response))),
+                }
+            }
+        };
+        let description = result.as_ref().map(describe).map_err(Clone::clone);
+        Done { explained: explained(node, request, &sent, rules, description), sent, result }
+    }
+
+    /// Sends a request and checks only its status. `key` is the configuration key of the successful statuses.
+    async fn exchange_status(
+        &self,
+        node: NodeId,
+        exchange: &Exchange,
+        limits: Limits,
+        key: &'static str,
+        success: &str,
+    ) -> Done<()> {
+        let judge = |response: &HttpResponse, _| judge::plain(key, exchange, response);
+        let no_filters = (Vec::new(), Take::First);
+        self.exchange(node, exchange.fill(&self.values()), limits, no_filters, judge, |()| success.to_owned()).await
+    }
+
+    /// Prefixes a problem with the rule's file location, unless the rule comes from a preset.
+    fn with_location(&self, rule: Option<&str>, problem: String) -> String {
+        match rule.and_then(|rule| self.table.place(rule)) {
+            Some(place) => format!("{place}: {problem}"),
+            None => problem,
+        }
+    }
+
+    /// Records a fatal filter failure and returns its message.
+    fn broken_by(
+        &self,
+        node: NodeId,
+        request: &FilledRequest,
+        filters: &[(&'static str, &Filter)],
+        failure: &str,
+        response: &HttpResponse,
+    ) -> String {
+        let all = filters.iter().map(|(_, filter)| format!("`{filter}`")).collect::<Vec<_>>().join(" and ");
+        let body = shortened(&String::from_utf8_lossy(&response.body));
+        let configured_rule = filters.iter().map(|(key, _)| *key).find(|key| self.table.place(key).is_some());
+        let reason = self.with_location(configured_rule, format!("{failure}: {all}; the response was: {body}"));
+        self.broken.get_or_init(|| SessionError::new(node, request.to_string(), reason)).reason.clone()
+    }
+
+    pub(super) async fn send_write(&self, node: NodeId, write: &PlannedWrite) -> (WriteAnswer, Explained) {
+        let rules = &self.settings.write;
+        ignore_poison(self.keys.lock()).insert(write.key.to_string());
+        let values = RequestValues::of(write, self.quorum);
+        let limits = Limits { time: self.write_limit + RESPONSE_MARGIN, bytes: MAX_RESPONSE_BYTES };
+        let judge = |response: &HttpResponse, outputs: Vec<Outputs>| {
+            let Judged { rules, mut result } = rules.judge(response, outputs);
+            if result.outcome == WriteOutcome::Unknown {
+                result.error = result.error.map(|error| self.with_location(failed(&rules), error));
+            }
+            Judged { rules, result: Ok(result) }
+        };
+        let describe = |response: &WriteAnswer| {
+            let outcome = format!("{:?}", response.outcome).to_lowercase();
+            let version = response.version.map(|version| format!(", version {version}")).unwrap_or_default();
+            let error = response.error.as_ref().map(|error| format!(": {error}")).unwrap_or_default();
+            format!("{outcome}{version}{error}")
+        };
+        let filters = (rules.filters(), Take::First);
+        let done = self.exchange(node, rules.exchange.fill(&values), limits, filters, judge, describe).await;
+        let response = done.result.unwrap_or_else(WriteAnswer::none);
+        let response =
+            WriteAnswer { http_status: done.sent.status(), answered_us: Some(done.sent.ended_us), ..response };
+        (response, done.explained)
+    }
+
+    pub(super) async fn send_read(&self, rules: &ReadRules, node: NodeId, key: &str) -> Done<Option<Found>> {
+        let request = rules.exchange.fill(&RequestValues { key, ..self.values() });
+        let filters = (rules.filters(), Take::First);
+        let describe = |found: &Option<Found>| match found {
+            Some(Found { value, version: Some(version) }) => format!("{}, version {version}", shortened(value)),
+            Some(Found { value, version: None }) => shortened(value),
+            None => "the node does not have the key".to_owned(),
+        };
+        self.exchange(node, request, SMALL, filters, |response, outputs| rules.judge(response, outputs), describe).await
+    }
+
+    pub(super) async fn send_dump(&self, rules: &DumpRules, exchange: &Exchange, node: NodeId) -> Done<Entries> {
+        let is_log = self.settings.state == State::Log;
+        let judge = |response: &HttpResponse, outputs: Vec<Outputs>| {
+            let mut judged = judge::dump(exchange, &rules.entries, is_log, response, outputs);
+            judged.result = judged.result.and_then(|entries| self.with_versions(entries));
+            judged
+        };
+        let filters = (vec![("dump.entries", &rules.entries)], Take::All);
+        let describe = |entries: &Entries| format!("{} entries", entries.store.len());
+        self.exchange(node, exchange.fill(&self.values()), DUMP, filters, judge, describe).await
+    }
+
+    /// Requires a version on every entry if writes have versions, and otherwise discards all versions.
+    pub(super) fn with_versions(&self, entries: Entries) -> Result<Entries, String> {
+        if self.settings.write.version.is_none() {
+            return Ok(Entries { versions: Default::default(), ..entries });
+        }
+        match entries.store.keys().find(|key| !entries.versions.contains_key(*key)) {
+            Some(key) => Err(format!(
+                "`write.version` is set, but the dump has no version for key {key}; make `dump.entries` return a \
+                 `version` for each key, or remove `write.version`"
+            )),
+            None => Ok(entries),
+        }
+    }
+
+    fn ready_exchange(&self) -> Exchange {
+        let ready = self.settings.ready.clone();
+        ready.unwrap_or_else(|| Exchange { status: Vec::new(), ..Exchange::constant("GET /", None) })
+    }
+
+    pub(super) async fn send_ready(&self, node: NodeId) -> Done<()> {
+        self.exchange_status(node, &self.ready_exchange(), READY, "ready.status", "the node is ready").await
+    }
+
+    /// Opens connections to the leader in advance, if it keeps them open.
+    pub(super) async fn open_connections(&self, connections: usize) -> Result<(), SessionError> {
+        let request = self.ready_exchange().fill(&self.values());
+        self.client.keep_connections(NodeId::all(self.followers), connections, &request, READY).await;
+        self.send_ready(NodeId::Leader).await.into_result()
+    }
+
+    /// Sends a preparation request to each of `nodes` that is configured to receive it.
+    pub(super) async fn send_preparation(
+        &self,
+        preparation: &Preparation,
+        key: &'static str,
+        nodes: impl Iterator<Item = NodeId>,
+    ) -> Result<(), SessionError> {
+        for node in nodes.filter(|node| node.is_leader() || preparation.to == Receivers::All) {
+            self.exchange_status(node, &preparation.exchange, SMALL, key, "").await.into_result()?;
+        }
+        Ok(())
+    }
+}
+
+/// The first rule that failed.
+fn failed(rules: &[Rule]) -> Option<&'static str> {
+    rules.iter().find(|rule| rule.gave.is_err()).map(|rule| rule.key)
+}
+
+fn explained(
+    node: NodeId,
+    mut request: FilledRequest,
+    sent: &ExchangeResult,
+    rules: Vec<Rule>,
+    result: Result<String, String>,
+) -> Explained {
+    let body = sent.response.as_ref().map(|response| response.body.as_slice()).unwrap_or_default();
+    // This prefix is longer than anything that `shortened` keeps.
+    let start = String::from_utf8_lossy(body.get(..4_096).unwrap_or(body));
+    // Output is searched only for distinctive values, and a header's value may be short.
+    for (_, value) in request.headers.iter_mut().filter(|(name, _)| is_secret_name(name)) {
+        "***".clone_into(value);
+    }
+    Explained {
+        node,
+        request: request.to_string(),
+        headers: request.headers,
+        body: request.body,
+        status: sent.status(),
+        answer: shortened(&start),
+        answer_bytes: body.len(),
+        latency_us: sent.ended_us.since(sent.sent_us),
+        rules,
+        result,
+    }
+}

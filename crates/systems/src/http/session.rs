@@ -1,0 +1,193 @@
+//! The [`Session`] implementation for `http` systems.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use futures_util::stream::{self, StreamExt, TryStreamExt};
+
+use super::judge::Entries;
+use super::request::Exchange;
+use super::send::HttpSession;
+use super::settings::{DumpOf, DumpRules, ReadRules};
+use crate::delays::Quiet;
+use crate::explained::Explained;
+use crate::session::{
+    Found, PendingCopies, PlannedWrite, ProbeStep, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
+    store_dump,
+};
+use labctl_core::model::{Endpoints, NodeId, StoreDump, WriteOutcome, ignore_poison};
+
+const CONCURRENT_READS: usize = 8;
+
+impl HttpSession {
+    /// Dumps a node by reading every key that was written.
+    async fn read_all(&self, rules: &ReadRules, node: NodeId) -> Result<Entries, SessionError> {
+        let keys: Vec<String> = ignore_poison(self.keys.lock()).iter().cloned().collect();
+        let read = |key: String| async move {
+            let found = self.send_read(rules, node, &key).await.into_result()?;
+            Ok::<_, SessionError>((key, found))
+        };
+        let found: Vec<(String, Option<Found>)> =
+            stream::iter(keys).map(read).buffer_unordered(CONCURRENT_READS).try_collect().await?;
+        let mut entries = Entries::default();
+        for (key, found) in found {
+            let Some(found) = found else { continue };
+            if let Some(version) = found.version {
+                entries.versions.insert(key.clone(), version.get());
+            }
+            entries.store.insert(key, found.value);
+        }
+        let refuse = |reason| SessionError::new(node, rules.exchange.request.to_string(), reason);
+        self.with_versions(entries).map_err(refuse)
+    }
+
+    /// The dump rules, and the dump request if this node supports it.
+    fn dump_rules(&self, node: NodeId) -> Option<(&DumpRules, Option<&Exchange>)> {
+        let rules = self.settings.dump.as_ref()?;
+        let supports_request = rules.of == DumpOf::All || !node.is_leader();
+        Some((rules, rules.exchange.as_ref().filter(|_| supports_request)))
+    }
+
+    async fn entries(&self, node: NodeId) -> Result<Entries, SessionError> {
+        match (self.dump_rules(node), &self.settings.read) {
+            (Some((rules, Some(exchange))), _) => self.send_dump(rules, exchange, node).await.into_result(),
+            (Some((_, None)), Some(read)) => self.read_all(read, node).await,
+            _ => Err(SessionError::new(node, "dump", "the system's settings define no dump request for this node")),
+        }
+    }
+
+    /// Sends W to the nodes, if the system sets it by request.
+    async fn send_quorum(&self, nodes: impl Iterator<Item = NodeId>) -> Result<(), SessionError> {
+        match &self.settings.set_quorum {
+            Some(set) => self.send_preparation(set, "set_quorum.status", nodes).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn explain_step(&self, step: ProbeStep<'_>) -> Option<Explained> {
+        match step {
+            ProbeStep::Ready(node) => Some(self.send_ready(node).await.explained),
+            ProbeStep::Write(write) => {
+                let (response, explained) = self.send_write(NodeId::Leader, write).await;
+                let is_ok = response.outcome == WriteOutcome::Ok;
+                let result =
+                    explained.result.and_then(|description| if is_ok { Ok(description) } else { Err(description) });
+                Some(Explained { result, ..explained })
+            }
+            ProbeStep::Read(node, key) => Some(self.send_read(self.settings.read.as_ref()?, node, key).await.explained),
+            ProbeStep::Dump(node) => {
+                let (rules, exchange) = self.dump_rules(node)?;
+                Some(self.send_dump(rules, exchange?, node).await.explained)
+            }
+        }
+    }
+}
+
+impl Session for HttpSession {
+    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
+        let send = async move {
+            let (response, explained) = self.send_write(NodeId::Leader, write).await;
+            if response.outcome == WriteOutcome::Ok {
+                self.listings.record_write(&explained);
+            }
+            response
+        };
+        send.boxed()
+    }
+
+    fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
+        async { self.listings.logs() }.boxed()
+    }
+
+    fn write_at<'a>(&'a self, node: NodeId, write: &'a PlannedWrite) -> BoxFuture<'a, Option<WriteAnswer>> {
+        async move { Some(self.send_write(node, write).await.0) }.boxed()
+    }
+
+    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
+        let read = async move {
+            match &self.settings.read {
+                Some(rules) => self.send_read(rules, node, key).await.into_result(),
+                None => Err(SessionError::new(node, "read", "the system's settings have no `read` table")),
+            }
+        };
+        read.boxed()
+    }
+
+    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
+        let dump = async move {
+            let Entries { store, versions } = self.entries(node).await?;
+            Ok(store_dump(node, store, versions))
+        };
+        dump.boxed()
+    }
+
+    fn can_dump(&self, node: NodeId) -> bool {
+        self.dump_rules(node).is_some_and(|(_, exchange)| exchange.is_some() || self.settings.read.is_some())
+    }
+
+    fn dumps_by_reads(&self) -> bool {
+        self.settings.dump.as_ref().is_some_and(|rules| rules.exchange.is_none() || rules.of == DumpOf::Followers)
+    }
+
+    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
+        async move { self.send_ready(node).await.into_result() }.boxed()
+    }
+
+    fn prepare(&self) -> SessionFuture<'_, ()> {
+        let nodes = || NodeId::followers(self.followers).chain([NodeId::Leader]);
+        let prepare = async move {
+            if let Some(reset) = &self.settings.reset {
+                self.send_preparation(reset, "reset.status", nodes()).await?;
+            }
+            self.send_quorum(nodes()).await
+        };
+        prepare.boxed()
+    }
+
+    fn restarted(&self, node: NodeId) -> SessionFuture<'_, ()> {
+        self.send_quorum(std::iter::once(node)).boxed()
+    }
+
+    fn failure(&self) -> Option<SessionError> {
+        self.broken.get().cloned()
+    }
+
+    fn failing_node(&self) -> Option<NodeId> {
+        self.client.failing_node()
+    }
+
+    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
+        // The system does not report replication progress; see `quiet`.
+        async { Ok(PendingCopies::default()) }.boxed()
+    }
+
+    fn ready_limit(&self) -> Duration {
+        self.settings.start.start_limit_s.duration()
+    }
+
+    fn settle_limits(&self) -> SettleLimits {
+        SettleLimits { step: self.quiet.differing, notice: None }
+    }
+
+    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
+        self.open_connections(connections).boxed()
+    }
+
+    fn may_hold_earlier_data(&self) -> bool {
+        true
+    }
+
+    fn quiet(&self) -> Option<Quiet> {
+        Some(self.quiet)
+    }
+
+    fn redirect(&self, endpoints: &Endpoints) {
+        self.client.redirect(endpoints);
+    }
+
+    fn explain<'a>(&'a self, step: ProbeStep<'a>) -> BoxFuture<'a, Option<Explained>> {
+        self.explain_step(step).boxed()
+    }
+}

@@ -1,0 +1,316 @@
+//! The PostgreSQL session.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use futures_util::{FutureExt, TryFutureExt};
+use tokio_postgres::types::{PgLsn, ToSql, Type};
+use tokio_postgres::{Row, SimpleQueryMessage};
+
+use super::connection::{PostgresConnection, PostgresError, UPSERT, within};
+use super::pending::{LogEnd, STANDBYS, Writers, pending, standbys, writers_query};
+use crate::connections::ConnectionPool;
+use crate::delays::longest_delay;
+use crate::session::{
+    Found, LogPosition, PendingCopies, PlannedWrite, Session, SessionError, SessionFuture, SettleLimits, WriteAnswer,
+    store_dump,
+};
+use labctl_core::config::Experiment;
+use labctl_core::model::{Endpoints, Followers, NodeId, Quorum, StoreDump, ignore_poison};
+
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
+/// In containers, this timeout includes creating the data directories.
+const READY_TIMEOUT: Duration = Duration::from_mins(2);
+/// Standbys report their position once per second. A standby counts as unreachable after this much silence, plus the
+/// link delay.
+const SILENT: Duration = Duration::from_secs(3);
+
+/// Commits a WAL record that changes no data, which forces earlier asynchronous commits to be flushed.
+const MARK: &str = "SELECT pg_logical_emit_message(true, 'labctl', '')";
+/// The end of a standby's WAL, whether streamed or restored from the base backup.
+const POSITION: &str = "SELECT greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())";
+/// Promotes a standby and waits up to 9 s for the promotion.
+const PROMOTE: &str = "SELECT pg_promote(true, 9)";
+/// Diagnostic queries whose results are saved with the run.
+const NOTES: [&str; 3] = [
+    "SELECT version(), current_setting('synchronous_standby_names') AS synchronous_standby_names, \
+     current_setting('synchronous_commit') AS synchronous_commit_of_this_session, current_setting('fsync') AS fsync",
+    "SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn FROM pg_stat_replication",
+    "SELECT application_name, state, wait_event_type, wait_event, count(*) FROM pg_stat_activity \
+     WHERE backend_type = 'client backend' GROUP BY 1, 2, 3, 4",
+];
+
+/// Dumps are paged so that the query timeout does not limit their size.
+const PAGE_ROWS: usize = 2000;
+
+/// A query parameter and its type.
+type Value<'a> = (&'a (dyn ToSql + Sync), Type);
+
+/// A session with a primary and its standbys.
+#[derive(Debug)]
+pub(super) struct PostgresSession {
+    connections: ConnectionPool<Arc<PostgresConnection>>,
+    followers: Followers,
+    quorum: Quorum,
+    /// How long a commit may wait for its quorum.
+    wait: Duration,
+    /// The longest link delay.
+    link: Duration,
+    /// The number of writes sent.
+    sent: AtomicU64,
+    /// The WAL position that every standby must replay.
+    target: Mutex<Option<LogEnd>>,
+}
+
+impl PostgresSession {
+    pub(super) fn new(endpoints: &Endpoints, experiment: &Experiment, quorum: Quorum) -> Self {
+        let wait = experiment.network.global_request_timeout_s.duration();
+        Self {
+            connections: ConnectionPool::new(endpoints, wait),
+            followers: experiment.followers,
+            quorum,
+            wait,
+            link: longest_delay(experiment),
+            sent: AtomicU64::new(0),
+            target: Mutex::new(None),
+        }
+    }
+
+    /// Runs one upsert as its own transaction. The server responds once the quorum has acknowledged the commit.
+    async fn upsert(&self, write: &PlannedWrite) -> WriteAnswer {
+        self.sent.fetch_add(1, Ordering::Relaxed);
+        let connection = match self.connections.writer_with_retry().await {
+            Ok(connection) => connection,
+            Err(error) if error.is_refusal() => return refused(&error),
+            Err(error) => return WriteAnswer::none(error.to_string()),
+        };
+        let written = connection.upsert(&write.key, &write.value, self.wait).await;
+        match (written, connection.warning()) {
+            // If the wait for standbys is cancelled, the server reports success and warns that the commit is only
+            // local.
+            (_, Some(warning)) => WriteAnswer::none(format!("the server warned: {warning}")),
+            (Ok(()), None) => {
+                self.connections.keep(connection);
+                WriteAnswer::ok()
+            }
+            (Err(error), None) if error.is_refusal() => {
+                self.connections.keep(connection);
+                refused(&error)
+            }
+            // Drop the connection, because the response may still arrive.
+            (Err(error @ PostgresError::TimedOut(_)), None) => WriteAnswer::none(error.to_string()),
+            (Err(error), None) => WriteAnswer::none(format!("the connection broke: {error}")),
+        }
+    }
+
+    /// Runs a query on one node in a single round trip.
+    async fn query(&self, node: NodeId, sql: &str, values: &[Value<'_>]) -> Result<Vec<Row>, SessionError> {
+        let request = async {
+            let connection = self.connections.to(node).await?;
+            within(QUERY_TIMEOUT, connection.client.query_typed(sql, values)).await
+        };
+        request.await.map_err(|error| self.query_error(node, sql, &error))
+    }
+
+    /// Runs a query that must return a row.
+    async fn query_one(&self, node: NodeId, sql: &str) -> Result<Row, SessionError> {
+        let rows = self.query(node, sql, &[]).await?;
+        rows.into_iter().next().ok_or_else(|| SessionError::new(node, sql, "the query returned no rows"))
+    }
+
+    /// Converts a query error, and discards the connection unless it is still usable.
+    fn query_error(&self, node: NodeId, sql: &str, error: &PostgresError) -> SessionError {
+        if !error.is_refusal() {
+            self.connections.close(node);
+        }
+        let query_error = SessionError::new(node, sql, error.to_string());
+        if error.is_lasting() { query_error.lasting() } else { query_error }
+    }
+
+    async fn dump_node(&self, node: NodeId) -> Result<StoreDump, SessionError> {
+        let sql = format!("SELECT key, value FROM store WHERE key > $1 ORDER BY key LIMIT {PAGE_ROWS}");
+        let (mut store, mut after) = (BTreeMap::new(), String::new());
+        loop {
+            let rows = self.query(node, &sql, &[(&after, Type::TEXT)]).await?;
+            store.extend(rows.iter().map(|row| (row.get(0), row.get(1))));
+            match rows.get(PAGE_ROWS - 1) {
+                Some(last) => after = last.get(0),
+                None => return Ok(store_dump(node, store, BTreeMap::new())),
+            }
+        }
+    }
+
+    /// Reads several keys from one node, preserving their order.
+    async fn values_of(&self, node: NodeId, keys: &[&str]) -> Result<Vec<Option<Found>>, SessionError> {
+        let sql = "SELECT key, value FROM store WHERE key = ANY($1)";
+        let rows = self.query(node, sql, &[(&keys, Type::TEXT_ARRAY)]).await?;
+        let mut values: HashMap<&str, &str> = rows.iter().map(|row| (row.get(0), row.get(1))).collect();
+        let found = |value: &str| Found { value: value.to_owned(), version: None };
+        Ok(keys.iter().map(|key| values.remove(key).map(found)).collect())
+    }
+
+    /// Checks that a node responds. On the primary this uses a write connection, which then stays in the pool.
+    async fn is_ready(&self, node: NodeId) -> Result<(), SessionError> {
+        const PING: &str = "SELECT 1";
+        if !node.is_leader() {
+            return self.query(node, PING, &[]).await.map(drop);
+        }
+        let request = async {
+            let writer = self.connections.writer().await?;
+            within(QUERY_TIMEOUT, writer.client.simple_query(PING)).await?;
+            Ok(writer)
+        };
+        let writer = request.await.map_err(|error| self.query_error(node, PING, &error))?;
+        self.connections.keep(writer);
+        Ok(())
+    }
+
+    /// Succeeds once the primary streams WAL to the node.
+    async fn is_joined(&self, node: NodeId) -> Result<(), SessionError> {
+        if node.is_leader() {
+            return Ok(());
+        }
+        let rows = self.query(NodeId::Leader, STANDBYS, &[(&PgLsn::from(0), Type::PG_LSN)]).await?;
+        if standbys(&rows).contains_key(&node.to_string()) {
+            return Ok(());
+        }
+        let reason = "the leader does not list this node among its standbys; see the node's log";
+        Err(SessionError::new(node, "pg_stat_replication", reason))
+    }
+
+    /// Counts the standbys and writes that have not finished replicating.
+    async fn in_flight_now(&self) -> Result<PendingCopies, SessionError> {
+        let leader = NodeId::Leader;
+        let writers = Writers::from_row(&self.query_one(leader, &writers_query()).await?);
+        let sent = self.sent.load(Ordering::Relaxed);
+        let known = ignore_poison(self.target.lock()).filter(|end| end.is_after_all(sent, writers));
+        let target = match known {
+            Some(end) => end.lsn,
+            None => {
+                self.query(leader, MARK, &[]).await?;
+                let lsn = self.query_one(leader, "SELECT pg_current_wal_flush_lsn()").await?.get(0);
+                *ignore_poison(self.target.lock()) = Some(LogEnd { sent, writers, lsn });
+                lsn
+            }
+        };
+        let standbys = standbys(&self.query(leader, STANDBYS, &[(&target, Type::PG_LSN)]).await?);
+        Ok(pending(self.followers, self.quorum, &standbys, writers, SILENT + 2 * self.link))
+    }
+
+    /// Formats a query and its result for the log.
+    async fn describe(&self, sql: &str) -> String {
+        let request = async {
+            let connection = self.connections.to(NodeId::Leader).await?;
+            within(QUERY_TIMEOUT, connection.client.simple_query(sql)).await
+        };
+        let answer = match request.await {
+            Ok(messages) => messages.iter().filter_map(line).collect::<Vec<_>>().join("\n"),
+            Err(error) => error.to_string(),
+        };
+        format!("{sql}\n{answer}\n\n")
+    }
+}
+
+/// A row as `name=value name=value`.
+fn line(message: &SimpleQueryMessage) -> Option<String> {
+    let SimpleQueryMessage::Row(row) = message else { return None };
+    let columns = row.columns().iter().enumerate();
+    let columns = columns.map(|(index, column)| format!("{}={}", column.name(), row.get(index).unwrap_or("")));
+    Some(columns.collect::<Vec<_>>().join(" "))
+}
+
+fn refused(error: &PostgresError) -> WriteAnswer {
+    WriteAnswer::failed(format!("the leader refused the write: {error}"))
+}
+
+impl Session for PostgresSession {
+    fn write<'a>(&'a self, write: &'a PlannedWrite) -> BoxFuture<'a, WriteAnswer> {
+        self.upsert(write).boxed()
+    }
+
+    fn read<'a>(&'a self, node: NodeId, key: &'a str) -> SessionFuture<'a, Option<Found>> {
+        async move { Ok(self.values_of(node, &[key]).await?.pop().flatten()) }.boxed()
+    }
+
+    fn reads_many(&self) -> bool {
+        true
+    }
+
+    fn read_many<'a>(&'a self, node: NodeId, keys: &'a [&'a str]) -> SessionFuture<'a, Vec<Option<Found>>> {
+        self.values_of(node, keys).boxed()
+    }
+
+    fn dump(&self, node: NodeId) -> SessionFuture<'_, StoreDump> {
+        self.dump_node(node).boxed()
+    }
+
+    fn ready(&self, node: NodeId) -> SessionFuture<'_, ()> {
+        self.is_ready(node).boxed()
+    }
+
+    fn joined(&self, node: NodeId) -> SessionFuture<'_, ()> {
+        self.is_joined(node).boxed()
+    }
+
+    fn in_flight(&self) -> SessionFuture<'_, PendingCopies> {
+        self.in_flight_now().boxed()
+    }
+
+    fn warm_up(&self, connections: usize) -> SessionFuture<'_, ()> {
+        let fail = |error: PostgresError| SessionError::new(NodeId::Leader, "connect", error.to_string());
+        self.connections.open(connections).map_err(fail).boxed()
+    }
+
+    fn ready_limit(&self) -> Duration {
+        READY_TIMEOUT
+    }
+
+    fn settle_limits(&self) -> SettleLimits {
+        SettleLimits { step: self.wait + 2 * self.link + SILENT, notice: None }
+    }
+
+    fn position(&self, node: NodeId) -> SessionFuture<'_, LogPosition> {
+        let position = async move { Ok(u64::from(self.query_one(node, POSITION).await?.get::<_, PgLsn>(0)).into()) };
+        position.boxed()
+    }
+
+    fn promote(&self, node: NodeId) -> SessionFuture<'_, ()> {
+        let promote = async move {
+            let is_done: bool = self.query_one(node, PROMOTE).await?.get(0);
+            is_done.then_some(()).ok_or_else(|| SessionError::new(node, PROMOTE, "the node is still a standby"))
+        };
+        promote.boxed()
+    }
+
+    fn write_to<'a>(&'a self, node: NodeId, key: &'a str, value: &'a str) -> SessionFuture<'a, ()> {
+        let write = async move { self.connections.to(node).await?.upsert(key, value, QUERY_TIMEOUT).await };
+        write.map_err(move |error| self.query_error(node, UPSERT, &error)).boxed()
+    }
+
+    fn redirect(&self, endpoints: &Endpoints) {
+        self.connections.redirect(endpoints);
+    }
+
+    fn version(&self) -> SessionFuture<'_, String> {
+        let version = async move {
+            let version: String = self.query_one(NodeId::Leader, "SHOW server_version").await?.get(0);
+            // For example, `15.18 (Debian 15.18-0+deb12u1)`.
+            Ok(format!("PostgreSQL {}", version.split_whitespace().next().unwrap_or_default()))
+        };
+        version.boxed()
+    }
+
+    fn notes(&self) -> BoxFuture<'_, BTreeMap<String, String>> {
+        let notes = async move {
+            let mut text = String::new();
+            for sql in NOTES {
+                text.push_str(&self.describe(sql).await);
+            }
+            BTreeMap::from([("leader-info".to_owned(), text)])
+        };
+        notes.boxed()
+    }
+}
