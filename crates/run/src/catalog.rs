@@ -7,7 +7,7 @@ use std::path::Path;
 
 use labctl_core::config::{Config, ConfigError, ExperimentName, Section, sections};
 
-use crate::systems::KINDS;
+use labctl_systems::KINDS;
 
 /// The starter `experiments.toml`, which defines only the lab assignment's experiment.
 ///

@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-use crate::systems::System;
 use labctl_core::config::Experiment;
 use labctl_core::data::{BuildProfile, GitFacts, HostFacts};
 use labctl_core::input::MIB;
 use labctl_core::model::NodeSpec;
 use labctl_core::platform;
+use labctl_systems::System;
 
 /// The host properties that affect latency.
 pub fn facts() -> HostFacts {
@@ -225,7 +225,7 @@ fn needs(system: &dyn System, experiment: &Experiment, with_nodes: bool) -> Vec<
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
-    use crate::systems::system_of;
+    use labctl_systems::system_of;
 
     #[test]
     fn a_leader_needs_a_connection_for_each_client_and_32_for_each_follower() {

@@ -9,12 +9,12 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::load::{Injector, RecordError};
-use crate::systems::{Presence, Session, SessionError, System, presence_of};
 use labctl_clusters::network::proxied_links;
 use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Orphans, choose, choose_isolated, end_orphans};
 use labctl_core::config::{Experiment, FaultAction, SwarmSettings};
 use labctl_core::data::LEADER;
 use labctl_core::model::{Endpoints, Hosting, NodeAction, NodeId, NodeSpec, RestartState, StopSignal, ignore_poison};
+use labctl_systems::{Presence, Session, SessionError, System, presence_of};
 
 /// How long to wait for an exit status after a failed request. The kernel closes a dying process's sockets before the
 /// parent can reap it, and Docker takes longer still.

@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::systems::System;
 use labctl_core::config::Experiment;
 use labctl_core::model::{ContainerSpec, Hosting, Quorum};
+use labctl_systems::System;
 
 const EXTENSIONS: [&str; 24] = [
     "c", "cc", "clj", "cpp", "cs", "csproj", "erl", "ex", "exs", "go", "h", "hs", "java", "js", "kt", "mjs", "php",

@@ -7,9 +7,9 @@ use serde_json::Value;
 
 use crate::mapping::RequestText;
 use crate::probe::Trial;
-use crate::systems::PlannedWrite;
-use crate::systems::http::{Exchange, HttpClient, Limits, NoResponse, RequestValues, SMALL, shortened};
 use labctl_core::model::{Followers, NodeId};
+use labctl_systems::PlannedWrite;
+use labctl_systems::http::{Exchange, HttpClient, Limits, NoResponse, RequestValues, SMALL, shortened};
 
 /// A leader may wait for its own timeouts before it reports a missed quorum.
 const WRITE: Limits = Limits { time: Duration::from_secs(20), ..SMALL };

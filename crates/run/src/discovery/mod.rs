@@ -39,10 +39,10 @@ use crate::nodes::choose_backend;
 use crate::probe::observe::{at_full_quorum, at_small_quorum, experiments};
 use crate::probe::writes::Writes;
 use crate::probe::{Effects, Subject, Trial, Verdict};
-use crate::systems::{KINDS, system_of};
 use labctl_clusters::{Backend, ProjectReader, Service};
 use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName};
 use labctl_core::model::{Followers, Millis, Quorum, ignore_poison};
+use labctl_systems::{KINDS, system_of};
 
 /// The name of the discovered system and of its experiment.
 pub const NAME: &str = "mine";

@@ -13,8 +13,8 @@ use super::http::{Http, Response};
 use super::requests::Requests;
 use crate::mapping::{Api, Dump};
 use crate::probe::observe::{Client, Reply};
-use crate::systems::PlannedWrite;
 use labctl_core::model::{NodeId, ignore_poison};
+use labctl_systems::PlannedWrite;
 
 /// What is known about the responses to writes.
 #[derive(Debug, Default)]

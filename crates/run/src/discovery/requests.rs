@@ -13,9 +13,9 @@ use super::hints::Hints;
 use super::http::{Http, Response};
 use crate::mapping::{Dump, Read, RequestText};
 use crate::probe::writes::Writes;
-use crate::systems::PlannedWrite;
-use crate::systems::http::NoResponse;
 use labctl_core::model::NodeId;
+use labctl_systems::PlannedWrite;
+use labctl_systems::http::NoResponse;
 
 /// The time after which the search gives up, so that nodes that accept every request slowly cannot stall it.
 const SEARCH_LIMIT: Duration = Duration::from_secs(90);

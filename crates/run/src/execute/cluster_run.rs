@@ -15,11 +15,11 @@ use super::turns::Turn;
 use crate::load::Progress;
 use crate::machine::{self, LimitError};
 use crate::nodes::SharedCluster;
-use crate::systems::{System, limits};
 use labctl_clusters::{Backend, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName, Fault, FaultAction};
 use labctl_core::data::{BackendFacts, FaultRow, Manifest, RunData, SCHEMA, WriteOutcome, command_line, config_sha256};
 use labctl_core::model::{Quorum, TimeSpan, ignore_poison};
+use labctl_systems::{System, limits};
 
 /// Follows a run on real nodes, for example to draw a progress bar.
 pub trait RunObserver: Progress {

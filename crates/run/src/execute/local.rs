@@ -16,11 +16,11 @@ use super::watch::{Gaps, RunWatch};
 use crate::load::{Progress, RunRecord, await_ready, record, record_across_machines};
 use crate::machine;
 use crate::nodes::{FaultInjector, SharedCluster, end_of_a_node, explain};
-use crate::systems::{Clock, LeaderChange, System};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::{GapFacts, HostFacts, LeaderChangeFacts, LoadCost};
 use labctl_core::model::{Endpoints, Quorum, StopRequest};
+use labctl_systems::{Clock, LeaderChange, System};
 
 /// The timeout for collecting a system's diagnostics after the run.
 const NOTES_LIMIT: Duration = Duration::from_secs(5);

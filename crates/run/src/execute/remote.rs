@@ -23,12 +23,12 @@ use super::local::{MeasuredRun, Measurement};
 use crate::load::Progress;
 use crate::machine;
 use crate::nodes::{SharedCluster, check_nodes};
-use crate::systems::{limits, system_of};
 use labctl_clusters::network::{Proxies, ProxyError};
 use labctl_clusters::{Cluster, ClusterError, RemoteDriver};
 use labctl_core::config::Experiment;
 use labctl_core::data::{ArrivalRow, ReplicationRow, WriteOutcome, WriteRow};
 use labctl_core::model::{BackendFacts, Endpoints, NodeAction, NodeId, Packed, ProxyOrder, TimeSpan, ignore_poison};
+use labctl_systems::{limits, system_of};
 
 /// labctl's exit code for output that cannot be written.
 const EXIT_OUTPUT_FAILED: i32 = 5;

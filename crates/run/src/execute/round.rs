@@ -15,8 +15,8 @@ use labctl_metrics::Prediction;
 use super::plan::Plan;
 use super::turns::Overlap;
 use crate::nodes::SharedCluster;
-use crate::systems::{System, system_of};
 use crate::{machine, sources};
+use labctl_systems::{System, system_of};
 
 /// A conservative estimate of the total CPU time per labnode write, in seconds. See docs/performance.md.
 const CPU_PER_WRITE_S: f64 = 0.001;

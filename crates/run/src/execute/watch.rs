@@ -13,11 +13,11 @@ use tokio_util::sync::CancellationToken;
 
 use crate::load::Progress;
 use crate::nodes::{SharedCluster, check_nodes};
-use crate::systems::Clock;
 use labctl_clusters::ClusterError;
 use labctl_core::data::{GapFacts, GapKind, LoadCost, WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, Quorum, TimeSpan, ignore_poison};
 use labctl_core::platform;
+use labctl_systems::Clock;
 
 /// The minimum interval between node checks. Querying Docker takes CPU time away from the measurement.
 const PAUSE: Duration = Duration::from_secs(2);

@@ -11,10 +11,10 @@ use futures_util::future::join_all;
 use futures_util::stream::{self, FuturesUnordered, StreamExt};
 
 use super::plan::{Plan, Schedule};
-use crate::systems::{Clock, PlannedWrite, Session, WriteAnswer};
 use labctl_core::config::{Experiment, Fault, FaultKind};
 use labctl_core::data::{WriteOutcome, WriteRow};
 use labctl_core::model::{Micros, Quorum, WriteId};
+use labctl_systems::{Clock, PlannedWrite, Session, WriteAnswer};
 
 /// Callbacks for the start and completion of each write.
 #[derive(Clone, Copy)]
@@ -163,9 +163,9 @@ mod tests {
     use futures_util::future::BoxFuture;
 
     use super::*;
-    use crate::systems::{Found, PendingCopies, SessionError, SettleLimits, Trace};
     use labctl_core::config::{Arrivals, Kill, Pacing, Trigger, Workload};
     use labctl_core::model::{Endpoints, NodeId, StoreDump, TimeSpan};
+    use labctl_systems::{Found, PendingCopies, SessionError, SettleLimits, Trace};
 
     /// A store that takes 10 ms per write and stalls from 1 s to 2 s. Stalled writes complete 10 ms after the stall.
     struct Stalling {

@@ -8,9 +8,9 @@ use futures_util::future::join_all;
 use tokio::sync::oneshot;
 
 use super::snapshot::{PROOF_KEY, dump};
-use crate::systems::{Clock, LogPosition, Session, SessionError};
 use labctl_core::data::{FailoverRecord, SurvivorRow};
 use labctl_core::model::{FailoverFacts, FailoverKind, Followers, Micros, NodeId, TimeSpan};
+use labctl_systems::{Clock, LogPosition, Session, SessionError};
 
 /// The timeout for one request. A surviving node may hang.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);

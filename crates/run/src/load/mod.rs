@@ -20,13 +20,13 @@ pub use record::{await_ready, observe, record, record_across_machines};
 
 use serde::{Deserialize, Serialize};
 
-use crate::systems::SessionError;
 use labctl_clusters::ClusterError;
 use labctl_core::data::{
     ArrivalRow, ClientHistory, FailoverRecord, FaultRow, HistoryRow, Manifest, ReadRow, ReadingCost, ReplicationRow,
     RunData, Snapshot, Unreadable, WriteRow,
 };
 use labctl_core::model::{ClockFacts, Micros, NodeId, Packed, TimeSpan};
+use labctl_systems::SessionError;
 
 /// Receives progress events. The methods are called from the measuring loop, so they must return quickly.
 pub trait Progress: Send + Sync {

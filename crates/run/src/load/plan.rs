@@ -3,9 +3,9 @@
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::iter::repeat_n;
 
-use crate::systems::PlannedWrite;
 use labctl_core::config::{Pacing, Workload};
 use labctl_core::model::{Keys, Micros, WriteId};
+use labctl_systems::PlannedWrite;
 
 /// The maximum number of connections opened before an open-loop workload starts. Few workloads need more.
 const MAX_WARM_CONNECTIONS: usize = 64;

@@ -10,11 +10,11 @@ use tokio::sync::watch;
 
 use super::faults::LoadState;
 use super::plan::Plan;
-use crate::systems::{Clock, Explained, PlannedWrite, ProbeStep, Session, SessionError};
 use labctl_core::config::Experiment;
 use labctl_core::data::{HistoryRow, ReadOutcome, ReadRow, Snapshot};
 use labctl_core::model::{Capabilities, Followers, Key, NodeId};
 use labctl_history::Outcome;
+use labctl_systems::{Clock, Explained, PlannedWrite, ProbeStep, Session, SessionError};
 
 /// Time allowed for a write to become visible, in addition to the maximum delay.
 const MARGIN: Duration = Duration::from_secs(2);

@@ -12,9 +12,9 @@ use super::faults::{DynInjector, FaultRun, Injector};
 use super::plan::{Plan, run_token};
 use super::steps::RunSteps;
 use super::{Progress, RecordError, RunRecord, traces};
-use crate::systems::{Clock, Session, SessionError};
 use labctl_core::config::Experiment;
 use labctl_core::model::{Followers, Micros, NodeId, TimeSpan};
+use labctl_systems::{Clock, Session, SessionError};
 
 /// The interval between readiness checks.
 const READY_POLL: Duration = Duration::from_millis(20);
@@ -129,11 +129,11 @@ pub(super) mod tests {
 
     use super::*;
     use crate::load::NoFaults;
-    use crate::systems::{Found, PendingCopies, PlannedWrite, SettleLimits, Trace, WriteAnswer};
     use labctl_clusters::ClusterError;
     use labctl_core::config::FaultAction;
     use labctl_core::data::WriteRow;
     use labctl_core::model::{Endpoints, Role, StoreDump};
+    use labctl_systems::{Found, PendingCopies, PlannedWrite, SettleLimits, Trace, WriteAnswer};
 
     /// A system whose nodes share one map. It has no traces or versions.
     #[derive(Default)]

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::Progress;
 use super::snapshot::{Leftovers, snapshot};
-use crate::systems::{Clock, Quiet, Session, SessionError, SettleLimits};
 use labctl_core::data::{Snapshot, StoreDump};
 use labctl_core::model::{Micros, NodeId, TimeSpan};
+use labctl_systems::{Clock, Quiet, Session, SessionError, SettleLimits};
 
 /// The interval at which the leader is polled.
 const POLL: Duration = Duration::from_millis(5);
@@ -173,9 +173,9 @@ mod tests {
     use super::*;
     use crate::load::plan::Plan;
     use crate::load::record::tests::Unwatched;
-    use crate::systems::{Found, PendingCopies, PlannedWrite, Trace, WriteAnswer};
     use labctl_core::config::Workload;
     use labctl_core::model::{Endpoints, Followers, Role};
+    use labctl_systems::{Found, PendingCopies, PlannedWrite, Trace, WriteAnswer};
 
     /// The system's maximum time without progress.
     const STEP: Duration = Duration::from_secs(2);

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::{join_all, try_join_all};
 
 use super::plan::Plan;
-use crate::systems::{Session, SessionError};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{Snapshot, StoreDump};
 use labctl_core::model::{Followers, NodeId};
+use labctl_systems::{Session, SessionError};
 
 /// The key written to verify a new leader after failover. It is not part of the workload and is removed from dumps.
 pub(super) const PROOF_KEY: &str = "labctl-failover";

@@ -14,13 +14,13 @@ use super::readers::{Readers, SentWrites};
 use super::settle::{settle, settle_quietly};
 use super::snapshot::{Leftovers, snapshot};
 use super::{Progress, RecordError, RunRecord, read_back, traces};
-use crate::systems::{Clock, Session, system_of};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{AfterLeaderDeath, Experiment};
 use labctl_core::data::{FailoverRecord, HistoryRow, Unreadable, WriteOutcome, WriteRow};
 use labctl_core::model::{
     Capabilities, FailoverFacts, FailoverKind, Key, Micros, NodeId, TimeSpan, WriteId, ignore_poison,
 };
+use labctl_systems::{Clock, Session, system_of};
 
 /// State shared by the phases of a run.
 pub(super) struct RunSteps<'a> {

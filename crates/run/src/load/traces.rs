@@ -8,9 +8,9 @@ use tokio::sync::watch;
 
 use super::RunRecord;
 use super::faults::LoadState;
-use crate::systems::{Session, SessionError};
 use labctl_core::config::Experiment;
 use labctl_core::model::{Micros, NodeId};
+use labctl_systems::{Session, SessionError};
 
 /// Up to this many replication messages, traces are collected only after the workload, to avoid affecting latency. This
 /// is half of labnode's default trace capacity.

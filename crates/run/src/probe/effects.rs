@@ -11,10 +11,10 @@ use super::observe::{
 };
 use super::trial::Trial;
 use super::writes::Writes;
-use crate::systems::system_of;
 use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{Followers, Hosting, Quorum};
+use labctl_systems::system_of;
 
 /// The result of testing one part of a mapping.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

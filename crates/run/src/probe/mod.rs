@@ -10,9 +10,9 @@ use std::time::Duration;
 pub use self::effects::{Effect, Effects, Subject, Verdict, test_effects};
 pub use self::trial::Trial;
 use self::writes::planned;
-use crate::systems::{Clock, Explained, PlannedWrite, ProbeStep, Session};
 use labctl_core::config::Experiment;
 use labctl_core::model::{NodeId, TimeSpan, WriteOutcome};
+use labctl_systems::{Clock, Explained, PlannedWrite, ProbeStep, Session};
 
 /// How long to wait for replication beyond the longest network delay.
 const ARRIVAL_MARGIN: Duration = Duration::from_secs(2);

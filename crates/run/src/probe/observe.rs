@@ -11,10 +11,10 @@ use tokio::time::{Instant, sleep};
 
 use super::trial::Trial;
 use super::writes::Writes;
-use crate::systems::{PlannedWrite, ProbeStep, Session};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, Network};
 use labctl_core::model::{Followers, NodeId, Quorum, uniform_ms};
+use labctl_systems::{PlannedWrite, ProbeStep, Session};
 
 pub(super) const LONG_DELAY_MS: u32 = 500;
 /// The width of each delay range. Some random number generators reject an empty range.

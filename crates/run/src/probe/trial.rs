@@ -7,10 +7,10 @@ use tokio_util::sync::CancellationToken;
 
 use crate::load::await_ready;
 use crate::nodes::{SharedCluster, end_of_a_node, explain_start};
-use crate::systems::{Clock, Session, system_of};
 use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{Endpoints, Followers, NodeAction, NodeId};
+use labctl_systems::{Clock, Session, system_of};
 
 /// Running nodes that are ready for requests.
 pub struct Trial {

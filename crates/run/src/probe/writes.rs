@@ -3,8 +3,8 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::systems::PlannedWrite;
 use labctl_core::model::WriteId;
+use labctl_systems::PlannedWrite;
 
 /// A write with a unique value, because nodes may contain data from an earlier probe.
 pub(crate) fn planned(id: u64, key: &str) -> PlannedWrite {

@@ -13,11 +13,11 @@ use labnode::transport::{DirectTransport, Transport};
 use labnode::wire::Role;
 
 use super::error::SimError;
-use crate::systems::labnode::{DirectClient, environment};
-use crate::systems::system_of;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::model::{NodeId, Quorum};
+use labctl_systems::labnode::{DirectClient, environment};
+use labctl_systems::system_of;
 
 /// Whether the system of an experiment can run in virtual time.
 pub fn can_simulate(experiment: &Experiment) -> bool {

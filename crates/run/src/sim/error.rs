@@ -3,9 +3,9 @@
 use std::io;
 
 use crate::load::RecordError;
-use crate::systems::SessionError;
 use labctl_clusters::ClusterError;
 use labctl_core::model::{NodeId, SystemName};
+use labctl_systems::SessionError;
 
 /// The reason that a simulation failed.
 #[derive(Debug, thiserror::Error)]

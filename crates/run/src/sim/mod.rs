@@ -22,12 +22,12 @@ pub use self::error::SimError;
 pub use self::faulty::SimulatedNodes;
 use self::virtual_time::{captured, in_virtual_time, record_unless_cancelled, unless_cancelled};
 use crate::load::{NoFaults, Progress, RunRecord, observe};
-use crate::systems::System as _;
-use crate::systems::labnode::{LabNode, LabSession, VERSION};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_core::data::{LEADER, Manifest, RunData, SCHEMA, WriteRow, config_sha256};
 use labctl_core::model::{BackendFacts, Micros, NodeId, Quorum, TimeSpan, VIRTUAL_TIME};
+use labctl_systems::System as _;
+use labctl_systems::labnode::{LabNode, LabSession, VERSION};
 
 /// Runs an experiment at one W in virtual time.
 ///

@@ -9,9 +9,9 @@ use tracing::subscriber::with_default;
 
 use super::error::SimError;
 use crate::load::{Injector, Progress, RecordError, RunRecord, record};
-use crate::systems::labnode::{Client, LabSession};
 use labctl_core::config::Experiment;
 use labctl_core::model::ignore_poison;
+use labctl_systems::labnode::{Client, LabSession};
 
 /// Runs a future to completion on this thread; see [`Clock::simulate`].
 pub(super) fn in_virtual_time<F: Future>(work: impl FnOnce(Clock) -> F) -> Result<F::Output, SimError> {

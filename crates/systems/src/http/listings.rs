@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::sync::OnceLock;
 
-use crate::systems::explained::Explained;
+use crate::explained::Explained;
 use labctl_core::data::{COMPOSE_LOG, EXAMPLE_WRITE_LOG};
 use labctl_core::input::without_passwords;
 use labctl_core::model::{ContainerSpec, Hosting, NodeId, ProjectSpec};

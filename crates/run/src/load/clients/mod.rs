@@ -21,11 +21,11 @@ use self::quorum_read::QuorumReader;
 use super::driver::Client;
 use super::plan::Plan;
 use super::snapshot::Leftovers;
-use crate::systems::{ClientSession, Found, PlannedWrite, ReadPath, Session, SessionError, WriteAnswer, system_of};
 use labctl_core::config::Experiment;
 use labctl_core::data::{DocumentedGuarantees, HistoryRow, WriteOutcome, WriteRow};
 use labctl_core::input::excerpt;
 use labctl_core::model::{Key, Micros, NodeId, Quorum, named_stream};
+use labctl_systems::{ClientSession, Found, PlannedWrite, ReadPath, Session, SessionError, WriteAnswer, system_of};
 
 /// The client sessions of one run.
 pub(super) struct Sessions<'a> {

@@ -8,9 +8,9 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
 use crate::load::snapshot::Leftovers;
-use crate::systems::{ClientSession, Clock, Found, ReadRepair, SessionError};
 use labctl_core::config::{Experiment, ReadTarget};
 use labctl_core::model::NodeId;
+use labctl_systems::{ClientSession, Clock, Found, ReadRepair, SessionError};
 
 type Response = (NodeId, Option<Found>);
 

@@ -6,10 +6,10 @@ use labctl_history::{Guarantee, Kind, Outcome, check};
 use tokio_util::sync::CancellationToken;
 
 use crate::sim::simulate;
-use crate::systems::KINDS;
 use labctl_core::config::{Experiment, Problem, parse};
 use labctl_core::data::RunData;
 use labctl_core::model::Quorum;
+use labctl_systems::KINDS;
 
 const VERSIONED: &str = "network.order = 'version'";
 /// Many quick reads per write, so that reads often overlap a write that is still being replicated.

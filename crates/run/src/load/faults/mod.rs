@@ -12,12 +12,12 @@ use tokio::sync::{oneshot, watch};
 
 use super::failover::LeaderDeath;
 use super::settle::ExpectedAfterFaults;
-use crate::systems::Clock;
 use labctl_clusters::ClusterError;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::{Fault, FaultAction, Trigger};
 use labctl_core::data::FaultRow;
 use labctl_core::model::{Micros, NodeAction, NodeId, TimeSpan, WriteId};
+use labctl_systems::Clock;
 
 /// Applies fault actions to a cluster.
 pub trait Injector: Sync {

@@ -17,10 +17,10 @@ use tokio::sync::watch;
 
 use super::plan::Plan;
 use super::snapshot::Leftovers;
-use crate::systems::{Clock, Found, Session, SessionError};
 use labctl_core::config::Experiment;
 use labctl_core::data::{ReadOutcome, ReadPurpose, ReadRow, ReadingCost};
 use labctl_core::model::{Micros, NodeId, TimeSpan, WriteId, ignore_poison};
+use labctl_systems::{Clock, Found, Session, SessionError};
 
 #[cfg(test)]
 #[expect(clippy::unwrap_used, clippy::panic, reason = "a test may panic")]

@@ -6,9 +6,9 @@ use futures_util::future::BoxFuture;
 use tokio::join;
 
 use super::*;
-use crate::systems::{PendingCopies, PlannedWrite, SettleLimits, Trace, WriteAnswer};
 use labctl_core::config::Workload;
 use labctl_core::model::{Endpoints, Role, StoreDump};
+use labctl_systems::{PendingCopies, PlannedWrite, SettleLimits, Trace, WriteAnswer};
 
 /// Followers with fixed replication delays and a fixed response time.
 struct Followers {

@@ -8,8 +8,8 @@ use super::link_state::{LinkMode, NodeLink, NodeState};
 use super::transport::BreakableTransport;
 use crate::sim::cluster::{SimCluster, SimSpec, direct, new_follower, new_leader};
 use crate::sim::error::SimError;
-use crate::systems::labnode::DirectClient;
 use labctl_core::model::{NodeAction, NodeId, ignore_poison};
+use labctl_systems::labnode::DirectClient;
 
 /// A [`SimCluster`] on which faults have the same effects as on local processes.
 pub(super) struct BreakableCluster {

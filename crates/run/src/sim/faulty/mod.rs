@@ -20,13 +20,13 @@ use super::cluster::SimSpec;
 use super::error::SimError;
 use super::virtual_time::{in_virtual_time, record_unless_cancelled};
 use crate::load::{Injector, Progress, RunRecord};
-use crate::systems::labnode::{
-    ANSWER_MARGIN, Client, DirectClient, LabSession, READ_LIMIT, SHORTEST_WRITE, unanswered,
-};
-use crate::systems::{PlannedWrite, Session, SessionError, WriteAnswer};
 use labctl_clusters::ClusterError;
 use labctl_core::config::{Experiment, ExperimentName, FaultAction};
 use labctl_core::model::{NodeAction, NodeId, Quorum, WriteOutcome, ignore_poison};
+use labctl_systems::labnode::{
+    ANSWER_MARGIN, Client, DirectClient, LabSession, READ_LIMIT, SHORTEST_WRITE, unanswered,
+};
+use labctl_systems::{PlannedWrite, Session, SessionError, WriteAnswer};
 
 /// Records a run with the experiment's faults.
 pub(super) async fn run(
