@@ -115,18 +115,24 @@ pub(super) fn consistent_at_n(at_n: Option<&Convergence>, followers: u32) -> Cla
     Claim { statement, finding, sentence, evidence: evidence(at_n.as_slice(), Verdict::Consistent) }
 }
 
-/// "Only when" claims that W = N is necessary, so only a guarantee at a smaller W refutes it.
+/// "Only when" claims that W = N is necessary, so only a guarantee at a smaller W refutes it. The evidence also lists
+/// the experiments in which W = N was not sufficient.
 pub(super) fn guaranteed_only_at_n(
     experiment: &AllRounds<'_>,
     below_n: &[&Convergence],
     others: &[AllRounds<'_>],
 ) -> Claim {
     let same_system = others.iter().filter(|other| other.first.system_name() == experiment.first.system_name());
-    let examples: Vec<_> = [experiment].into_iter().chain(same_system).filter_map(guaranteed_below_n).collect();
+    let mut examples = Vec::new();
+    for candidate in [experiment].into_iter().chain(same_system) {
+        examples.extend(diverged_at_n(candidate));
+        examples.extend(guaranteed_below_n(candidate));
+    }
+    let refutation = examples.iter().find(|example| matches!(example, Counterexample::ConsistentBelowN { .. }));
     let unsafe_quorums = quorums(below_n, Convergence::can_diverge);
     let is_necessary =
         !unsafe_quorums.is_empty() && (1..experiment.first.followers()).all(|quorum| unsafe_quorums.contains(&quorum));
-    let (finding, sentence) = match examples.first() {
+    let (finding, sentence) = match refutation {
         Some(Counterexample::ConsistentBelowN { experiment: name, mechanism, quorums, .. }) => {
             let place = if *name == experiment.first.name {
                 "this experiment".to_owned()
@@ -149,6 +155,19 @@ pub(super) fn guaranteed_only_at_n(
     };
     let statement = "Consistency is guaranteed only when W = N";
     Claim { statement, finding, sentence, evidence: Evidence::Counterexamples { examples } }
+}
+
+fn diverged_at_n(experiment: &AllRounds<'_>) -> Option<Counterexample> {
+    let findings = experiment.convergence();
+    let at_n =
+        findings.iter().find(|finding| finding.quorum == experiment.first.followers() && finding.can_diverge())?;
+    let ExperimentFigures { name, config, .. } = experiment.first;
+    Some(Counterexample::DivergedAtN {
+        experiment: name.clone(),
+        pacing: config.workload.pacing,
+        order: config.network.order,
+        run: Divergence::new(at_n, Verdict::Consistent),
+    })
 }
 
 fn guaranteed_below_n(experiment: &AllRounds<'_>) -> Option<Counterexample> {

@@ -149,7 +149,10 @@ fn only_a_guarantee_below_n_refutes_that_w_n_is_necessary() {
     let claim = &claims(&barrier(), &[quorum(), versioned()])[GUARANTEE];
     assert_eq!(claim.finding, ClaimFinding::Refuted);
     let Evidence::Counterexamples { examples } = &claim.evidence else { panic!("{:?}", claim.evidence) };
-    assert!(matches!(&examples[..], [Counterexample::ConsistentBelowN { quorums, .. }] if quorums == &[1, 2, 3, 4]));
+    let [Counterexample::DivergedAtN { .. }, Counterexample::ConsistentBelowN { quorums, .. }] = &examples[..] else {
+        panic!("{examples:?}")
+    };
+    assert_eq!(quorums, &[1, 2, 3, 4]);
     assert!(claim.sentence.contains("the experiment `versioned`, even W = 1 is enough"), "{}", claim.sentence);
 }
 
