@@ -36,13 +36,22 @@ pub mod wire;
 
 /// Keeps the former path of a module that has moved to [`labctl_network`].
 macro_rules! moved {
-    ($($name:ident),+) => {$(
+    ($($name:ident: {$($item:ident),+})+) => {$(
         #[doc(hidden)]
         #[deprecated(note = "use the module of the same name in `labctl_network`")]
         pub mod $name {
-            pub use labctl_network::$name::*;
+            pub use labctl_network::$name::{$($item),+};
         }
     )+};
 }
 
-moved!(clock, delay, limits, poison, proxy);
+moved! {
+    clock: {Clock, MAX_DURATION, elapsed_us}
+    delay: {
+        Delays, Distribution, FAMILIES, Family, LinkDelays, LinkPath, MAX_FOLLOWERS, Millis, Number, OrderedDirection,
+        OrderedLink, Parameters, Part, Uniform, named_stream, quantiles_of, seeded_delay_us
+    }
+    limits: {MARK, met, note}
+    poison: {ignore_poison}
+    proxy: {Order, ProxyConfig, WriteSource, mesh, run}
+}

@@ -12,9 +12,15 @@ mod processes;
 use std::{fs, io};
 
 #[cfg(target_os = "linux")]
-pub use linux::*;
+pub use linux::{
+    ADOPTS_ORPHANS, MAX_OPEN_FILES, RUNS_IN_CONTAINERS, adopt_orphans, exchange, memory_dir, own_executable,
+    preallocate, proc_dir, second_loopback, shared_memory_table, suspended_time,
+};
 #[cfg(not(target_os = "linux"))]
-pub use macos::*;
+pub use macos::{
+    ADOPTS_ORPHANS, MAX_OPEN_FILES, RUNS_IN_CONTAINERS, adopt_orphans, exchange, memory_dir, own_executable,
+    preallocate, proc_dir, second_loopback, shared_memory_table, suspended_time,
+};
 pub use processes::{ProcessEntry, ProcessState, process_table};
 
 /// Reads a file under `/proc`, such as `meminfo`. Unsupported on macOS.
