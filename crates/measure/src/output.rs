@@ -1,6 +1,7 @@
 //! Formats an [`Assessment`] as text or JSON, with the verdict first.
 
 use labctl_advice::{Estimate, WriteLatency};
+use labctl_core::config::Survive;
 use labctl_metrics::{JudgedLimit, LimitKind, LimitVerdict, QuorumChoice, in_three_digits};
 use labctl_report::number::{count, listed};
 use serde_json::{Value, json};
@@ -234,6 +235,11 @@ impl Assessment<'_> {
         let is_best_effort = self.advice.store.is_some_and(|store| store.best_effort);
         match (survival, row.failures_without_loss) {
             (Some(LimitVerdict::Passes), Some(nodes @ 1..)) => {
+                // A manager's choice of a successor is checked only up to the limit.
+                let nodes = match self.limits.survive {
+                    Some(Survive::Nodes(limit @ 1..)) => nodes.min(limit),
+                    _ => nodes,
+                };
                 let normally = if is_best_effort { " normally" } else { "" };
                 format!(", and then{normally} survives the loss of {}", count(nodes.into(), "node"))
             }
