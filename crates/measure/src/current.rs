@@ -1,10 +1,11 @@
 //! Checks whether the cluster's current replication setting meets the user's limits.
 
-use labctl_advice::{Delay, Question, QuorumRow, Replica, WriteLatency, evaluate};
+use labctl_advice::{Question, QuorumRow, Replica, WriteLatency, evaluate};
 use labctl_core::config::{Expect, Survive};
 use labctl_metrics::{LimitKind, LimitVerdict, decisive};
 
 use crate::fallback::Fallback;
+use crate::latency::{latency_row, without_nearest};
 use crate::measurement::{Measurement, Policy};
 
 /// A setting's effect on writes, and the findings that its quorum alone does not show.
@@ -150,40 +151,10 @@ pub(crate) fn working_replicas<'a>(question: &'a Question, labels: &[String]) ->
     labels.iter().filter_map(|label| question.replicas.iter().find(|replica| replica.label == *label)).collect()
 }
 
-/// Evaluates only the latency limits. With a quorum of 0, the latency is that of the local commit.
-pub(crate) fn latency_row(
-    measurement: &Measurement,
-    question: &Question,
-    active: &[&Replica],
-    quorum: u32,
-) -> QuorumRow {
-    let limits = Expect { median_ms: question.limits.median_ms, p99_ms: question.limits.p99_ms, ..Expect::default() };
-    let question = Question { limits, ..question.clone() };
-    if quorum > 0 {
-        return evaluate(&question, active, quorum);
-    }
-    let commits = Delay::from_rounds(measurement.rounds.iter().map(|round| Some(round.local_ms)));
-    evaluate(&question, &[&Replica::new("the primary", commits)], 1)
-}
-
 /// The latency of `FIRST k` after the nearest synchronous standby has been replaced. `None` if there is no replacement.
 fn with_next_in_line(question: &Question, candidates: &[&Replica], quorum: u32) -> Option<WriteLatency> {
     let replicas = without_nearest(question, candidates.get(..=quorum as usize)?, quorum as usize);
     Some(evaluate(question, &replicas, quorum).latency)
-}
-
-/// Removes the nearest of the first `among` replicas.
-pub(crate) fn without_nearest<'a>(question: &Question, replicas: &[&'a Replica], among: usize) -> Vec<&'a Replica> {
-    let medians = replicas.iter().take(among).map(|replica| median_ms(question, replica));
-    let mut rest = replicas.to_vec();
-    if let Some((nearest, _)) = medians.enumerate().min_by(|a, b| a.1.total_cmp(&b.1)) {
-        rest.remove(nearest);
-    }
-    rest
-}
-
-pub(crate) fn median_ms(question: &Question, replica: &Replica) -> f64 {
-    evaluate(question, &[replica], 1).latency.median.lower_ms
 }
 
 /// The number of nodes that the `survive` limit allows to fail together.

@@ -3,7 +3,7 @@
 use labctl_advice::{Question, QuorumRow, Replica, evaluate};
 use labctl_metrics::{LimitKind, LimitVerdict};
 
-use crate::current::{latency_row, without_nearest};
+use crate::latency::{latency_row, without_nearest};
 use crate::measurement::Measurement;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

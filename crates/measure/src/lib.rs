@@ -19,6 +19,7 @@ mod conninfo;
 mod current;
 mod error;
 mod fallback;
+mod latency;
 mod measurement;
 mod output;
 mod postgres;

@@ -3,8 +3,9 @@
 use labctl_history::{Analysis, Guarantee};
 use serde::Serialize;
 
+use super::check::{Check, check_json_memory, conclude};
 use super::files::{self, HistoryFile};
-use super::{Check, check_json_memory, conclude, text};
+use super::text;
 use crate::commands::cli::{Exit, Format};
 use crate::commands::exit;
 use crate::commands::output::{note, say, say_json};

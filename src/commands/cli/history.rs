@@ -1,14 +1,13 @@
 //! The arguments of `labctl check-history`.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use clap::{ArgMatches, Args, value_parser};
+use clap::{Args, value_parser};
 use labctl_core::config::Guarantee;
 
 use super::Format;
-use super::time::{seconds, seconds_rounded_up};
+use super::time::seconds_rounded_up;
 
 /// `labctl check-history`.
 #[derive(Debug, Args)]
@@ -48,11 +47,6 @@ pub struct CheckHistory {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub format: Format,
-}
-
-/// The value of `--time-limit`, which [`CheckHistory::time_limit`] holds only in whole seconds.
-pub(super) fn exact_time_limit(matches: &ArgMatches) -> Option<Duration> {
-    seconds(matches.get_raw("time_limit")?.next_back()?.to_str()?).ok()
 }
 
 fn guarantee_parser() -> impl TypedValueParser<Value = Guarantee> {

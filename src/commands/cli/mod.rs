@@ -68,7 +68,9 @@ impl Cli {
             additions.measure = MeasureAdditions::from_arg_matches(measure)?;
         }
         if let Some(check) = matches.subcommand_matches("check-history") {
-            additions.history_time_limit = history::exact_time_limit(check);
+            // `CheckHistory::time_limit` holds only whole seconds.
+            let text = check.get_raw("time_limit").and_then(|mut values| values.next_back()?.to_str());
+            additions.history_time_limit = text.and_then(|text| time::seconds(text).ok());
         }
         Ok((Self::from_arg_matches_mut(&mut matches)?, additions))
     }

@@ -1,6 +1,7 @@
 //! Runs the nodes in containers with Docker Compose.
 
 mod backend;
+mod bind_mount;
 mod deployment;
 mod explain;
 mod faults;
@@ -11,6 +12,7 @@ mod own_image;
 mod project;
 mod pull;
 mod run_file;
+mod user_addresses;
 mod user_config;
 mod user_file;
 mod user_hosts;
@@ -42,6 +44,7 @@ pub use user_services::Service;
 use self::orphans::{UP_PROJECT, WorkingDir};
 use self::project::{CONFIRMATIONS_AFTER_INTERRUPT, Container, FOLDER_LABEL, OWNER_LABEL, Project};
 use self::run_file::{ComposeSettings, ImageNodes, escaped};
+pub(crate) use self::user_file::Isolation;
 use self::user_file::{JoinedNetwork, ResolvedFile};
 use self::user_mounts::MountCopy;
 use self::user_run::{Additions, variables};
@@ -56,15 +59,6 @@ const UP_LIMIT: Duration = Duration::from_mins(2);
 
 /// The name of this backend in files and messages.
 const NAME: &str = "compose";
-
-/// How far a run is separated from the user's own project. It always has its own names, ports, volumes and networks.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Isolation {
-    /// Every service without a profile starts, and uses the original mounts.
-    Partial,
-    /// Only the nodes and their dependencies start, and they use copies of their writable mounts.
-    Full,
-}
 
 /// A Compose project with one container per node and proxy.
 #[derive(Debug)]

@@ -56,7 +56,7 @@ enum Cleanup {
     LeaveAlone(String),
 }
 
-/// Removes every project whose owner is known to have exited.
+/// Removes every project whose owner is known to have exited, and skips those whose owner may still be alive.
 pub(super) fn remove(
     docker: &Docker,
     here: &WorkingDir,

@@ -1,4 +1,6 @@
 //! Lists and removes the containers, networks and volumes of a Compose project.
+//!
+//! Compose files are passed on disk, because docker-compose 1.x cannot combine standard input with other files.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;

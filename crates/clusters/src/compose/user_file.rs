@@ -10,7 +10,6 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value};
 use tokio_util::sync::CancellationToken;
 
-use super::Isolation;
 use super::user_config::{ConfigError, config_call, read_config};
 use super::user_hosts::{addresses, host_names, words};
 use super::user_resources::UserResources;
@@ -22,6 +21,15 @@ use labctl_core::model::ProjectSpec;
 
 /// The network of services that do not specify one.
 pub(super) const DEFAULT_NETWORK: &str = "default";
+
+/// How far a run is separated from the user's own project. It always has its own names, ports, volumes and networks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Isolation {
+    /// Every service without a profile starts, and uses the original mounts.
+    Partial,
+    /// Only the nodes and their dependencies start, and they use copies of their writable mounts.
+    Full,
+}
 
 /// A Compose file with its variables, anchors and relative paths resolved.
 #[derive(Debug, Clone)]

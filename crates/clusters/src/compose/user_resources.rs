@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::user_mounts::BindMount;
+use super::bind_mount::BindMount;
 use crate::ClusterError;
 use crate::docker::Docker;
 use labctl_core::model::ProjectSpec;

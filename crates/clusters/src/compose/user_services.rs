@@ -1,14 +1,10 @@
 //! Lists the services of a user's Compose file, with the settings that identify the nodes.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use serde_json::Value;
-use tokio_util::sync::CancellationToken;
 
-use super::user_config::ProjectReader;
 use super::yaml;
-use crate::ClusterError;
 use labctl_core::collections::CollectBTree as _;
 
 /// A service of a user's Compose file.
@@ -35,14 +31,6 @@ impl Service {
         let content = yaml::parse(text.trim_start_matches('\u{feff}')).ok()?;
         let services = content["services"].as_object().into_iter().flatten();
         Some(services.map(|(name, service)| Self::new(name, service)).collect())
-    }
-
-    /// Resolves a project with `compose config`, which applies override files, `.env` and `env_file`. This blocks.
-    ///
-    /// # Errors
-    /// If Docker is unavailable, or the file is invalid.
-    pub fn resolve_all(file: &Path, cancel: &CancellationToken) -> Result<Vec<Self>, ClusterError> {
-        ProjectReader::for_running(file, &|_| {}, cancel)?.services(file, |_| true)
     }
 
     pub(super) fn new(name: &str, service: &Value) -> Self {

@@ -5,11 +5,10 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::files::read_json;
+use super::own_files::TESTS_FILE;
 use super::{Conditions, DataError, DataFolder, IntegrationTests, Manifest, read, save_integration_tests};
 use crate::model::Quorum;
 use crate::output;
-
-pub(super) const FILE: &str = "integration-tests.json";
 
 /// The result of the `one-key` check on a user's node: several concurrent writes to one key at W = 1. The assignment does
 /// not require convergence, so this result explains divergence and is not one of the tests.
@@ -37,7 +36,7 @@ pub struct ExperimentTests {
 
 impl ExperimentTests {
     pub(super) fn path(folder: &DataFolder) -> PathBuf {
-        folder.path().join(FILE)
+        folder.path().join(TESTS_FILE)
     }
 
     /// Returns `None` if the file does not exist.

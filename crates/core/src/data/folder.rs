@@ -4,8 +4,8 @@ use std::ffi::OsStr;
 use std::fs::{self, DirEntry};
 use std::path::{Path, PathBuf};
 
-use super::own_files::is_file_manager_metadata;
-use super::{DataError, Lock, Manifest, aside, entries, experiment_tests, read, staging};
+use super::own_files::{TESTS_FILE, is_file_manager_metadata};
+use super::{DataError, Lock, Manifest, aside, entries, read, staging};
 use crate::config::ExperimentName;
 use crate::model::Quorum;
 use crate::programs::shell_word;
@@ -165,7 +165,7 @@ impl DataFolder {
         let mut names: Vec<String> = entries
             .filter(|entry| !is_empty(&entry.path()))
             .map(|entry| entry.file_name().to_string_lossy().into_owned())
-            .filter(|name| name != experiment_tests::FILE)
+            .filter(|name| name != TESTS_FILE)
             .filter(|name| {
                 !name.starts_with('.') && !name.starts_with(aside::PREFIX) && !is_file_manager_metadata(name)
             })

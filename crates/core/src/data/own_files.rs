@@ -9,6 +9,8 @@ use crate::model::NodeId;
 
 /// The file in `logs/` that lists the logs of the run.
 pub(super) const LOG_INDEX: &str = ".index";
+/// The integration tests of an experiment, next to its runs.
+pub(super) const TESTS_FILE: &str = "integration-tests.json";
 
 /// The logs of earlier releases, besides those of the nodes and proxies.
 const EARLIER_LOGS: [&str; 3] = ["adapter", "leader-info", "members"];

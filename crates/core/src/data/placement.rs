@@ -8,7 +8,7 @@ use rustix::fs::{Access, access};
 use super::aside::{ArchiveRequest, next_archive_path};
 use super::conditions::Conditions;
 use super::own_files::{archive_reason, foreign_in_run};
-use super::{DataError, DataFolder, ExperimentTests, Manifest, experiment_tests, read};
+use super::{DataError, DataFolder, ExperimentTests, Manifest, own_files, read};
 use crate::collections::CollectBTree as _;
 use crate::config::ExperimentName;
 use crate::model::Quorum;
@@ -140,7 +140,7 @@ impl Placement {
             paths.iter().filter_map(|path| Some(path.strip_prefix(&self.folder).ok()?.to_owned())).collect();
         let what = format!("{}: {differences}", list(&names));
         if self.has_other_tests {
-            names.push(experiment_tests::FILE.into());
+            names.push(own_files::TESTS_FILE.into());
         }
         let to = ArchiveRequest { folder: &self.folder, names: &names, is_own: true, what: &what }.set_aside()?;
         self.incompatible.clear();

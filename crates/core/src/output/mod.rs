@@ -17,9 +17,12 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
+use rustix::io::Errno;
 
 pub use self::staged::StagedFile;
-use self::staged::{folder_of, follow_links};
+
+/// Linux's limit on the length of a chain of symbolic links.
+const MAX_LINKS: usize = 40;
 
 /// The reason that a file cannot be written.
 #[derive(Debug, thiserror::Error)]
@@ -158,4 +161,18 @@ fn overwrites(path: &Path, input: &Path) -> bool {
 
 fn is_same_file(a: &Metadata, b: &Metadata) -> bool {
     (a.dev(), a.ino()) == (b.dev(), b.ino())
+}
+
+/// The end of a chain of symbolic links. Unlike `canonicalize`, this accepts a link to a file that does not exist yet.
+fn follow_links(path: &Path) -> io::Result<PathBuf> {
+    let mut path = path.to_owned();
+    for _ in 0..MAX_LINKS {
+        let Ok(target) = fs::read_link(&path) else { return Ok(path) };
+        path = folder_of(&path).join(target);
+    }
+    Err(Errno::LOOP.into())
+}
+
+fn folder_of(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }

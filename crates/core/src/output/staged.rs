@@ -5,13 +5,11 @@ use std::io::{self, ErrorKind, Write as _};
 use std::os::unix::fs::{FileExt as _, MetadataExt as _, fchown};
 use std::path::{Path, PathBuf};
 
-use rustix::io::Errno;
 use tempfile::NamedTempFile;
 
-use super::{OutputError, check_writable, is_standard_output, is_stream, sync_folder, temporary};
-
-/// Linux's limit on the length of a chain of symbolic links.
-const MAX_LINKS: usize = 40;
+use super::{
+    OutputError, check_writable, folder_of, follow_links, is_standard_output, is_stream, sync_folder, temporary,
+};
 
 /// Content that is ready to replace a file. Dropping it leaves the file unchanged.
 #[derive(Debug)]
@@ -85,20 +83,6 @@ fn choose_method(path: &Path, content: &[u8]) -> io::Result<Method> {
         Err(error) if error.kind() == ErrorKind::PermissionDenied && path.is_file() => Ok(Method::InPlace),
         method => method,
     }
-}
-
-/// The end of a chain of symbolic links. Unlike `canonicalize`, this accepts a link to a file that does not exist yet.
-pub(super) fn follow_links(path: &Path) -> io::Result<PathBuf> {
-    let mut path = path.to_owned();
-    for _ in 0..MAX_LINKS {
-        let Ok(target) = fs::read_link(&path) else { return Ok(path) };
-        path = folder_of(&path).join(target);
-    }
-    Err(Errno::LOOP.into())
-}
-
-pub(super) fn folder_of(path: &Path) -> &Path {
-    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 fn write_next_to(target: PathBuf, content: &[u8]) -> io::Result<Method> {

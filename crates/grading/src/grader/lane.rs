@@ -7,7 +7,7 @@ use labctl_core::model::Quorum;
 use labctl_run::nodes::choose_backend;
 use labctl_run::systems::system_of;
 
-use super::run::GradingRun;
+use super::state::GradingRun;
 use crate::checks::{Check, CheckedQuorum};
 use crate::finding::{Attempts, Checked, Finding, OUT_OF_TIME};
 use crate::live_cluster::LiveCluster;
@@ -96,7 +96,7 @@ impl<'a> Lane<'a> {
     pub(super) async fn decide(&mut self, step: &mut Step) -> anyhow::Result<Option<CheckReport>> {
         loop {
             let attempts = step.attempts.seeds.len() as u64;
-            let seed = if attempts == 0 { self.run.grader.seed } else { (self.run.grader.seed + attempts) % MAX_SEED };
+            let seed = if attempts == 0 { self.run.seed } else { (self.run.seed + attempts) % MAX_SEED };
             if attempts > 0 {
                 if self.overlap.has_occurred() {
                     return Ok(None);
@@ -197,13 +197,13 @@ impl<'a> Lane<'a> {
     }
 
     async fn start_cluster(&mut self, experiment: Experiment, quorum: Quorum) -> anyhow::Result<()> {
-        let GradingRun { grader, candidate, stop, backend, .. } = self.run;
+        let GradingRun { notify, candidate, stop, backend, .. } = self.run;
         let backend = match backend.get() {
             Some(backend) => backend,
             None => {
                 let system = system_of(&experiment)?;
                 let nodes = system.nodes(&experiment, quorum);
-                let chosen = choose_backend(system.as_ref(), &experiment, &nodes, None, grader.notify, stop).await?;
+                let chosen = choose_backend(system.as_ref(), &experiment, &nodes, None, *notify, stop).await?;
                 self.run.notify(&format!("system {}, backend {}", experiment.system, chosen.name()));
                 backend.get_or_init(|| chosen)
             }

@@ -4,6 +4,7 @@
 mod lane;
 mod run;
 mod sheet;
+mod state;
 
 use std::num::NonZeroU32;
 use std::path::Path;
@@ -13,7 +14,7 @@ use labctl_clusters::ClusterError;
 use labctl_core::config::CheckName;
 use tokio_util::sync::CancellationToken;
 
-use self::run::GradingRun;
+use self::state::GradingRun;
 use crate::candidate::{Assignment, Candidate};
 use crate::checks::{CHECKS, Check};
 use crate::discovered::Lab;
@@ -96,7 +97,8 @@ impl Grader<'_> {
     pub async fn grade_concurrently(&self, candidate: &Candidate, jobs: Option<NonZeroU32>) -> anyhow::Result<Grade> {
         let stop = self.stop_at_deadline();
         let _ends_the_timer = stop.clone().drop_guard();
-        let checks = GradingRun::new(self, candidate, stop).all_checks(jobs).await;
+        let selected: Vec<&Check> = self.checks().collect();
+        let checks = GradingRun::new(candidate, self.seed, self.notify, stop).all_checks(&selected, jobs).await;
         if self.cancel.is_cancelled() {
             return Err(ClusterError::Interrupted.into());
         }

@@ -3,23 +3,16 @@
 //! The required checks that need long delays run first and alone, because load can hide cancelled replication or a missing
 //! delay. Then each W has a [`Lane`] of its own. The checks that these lanes could not decide are repeated at the end, alone.
 
-use std::collections::BTreeMap;
 use std::num::NonZeroU32;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
-use labctl_clusters::Backend;
-use labctl_core::config::Experiment;
-use labctl_core::model::{Quorum, QuorumControl, ignore_poison};
+use labctl_core::model::{Quorum, QuorumControl};
 use labctl_run::systems::system_of;
-use tokio_util::sync::CancellationToken;
 
-use super::Grader;
 use super::lane::{Lane, Step};
-use super::sheet::Sheet;
+use super::state::GradingRun;
 use crate::candidate::{Candidate, compose_file};
 use crate::checks::{Check, CheckedQuorum, PRECONDITION};
-use crate::finding::{Checked, Finding};
 use crate::schedule::{Scheduler, are_independent};
 use crate::verdict::{CheckReport, CheckVerdict};
 use crate::{dockerfile, hints};
@@ -27,51 +20,32 @@ use crate::{dockerfile, hints};
 /// The precondition has already built any image, so a cluster only has to start.
 const START_INTERVAL: Duration = Duration::from_secs(2);
 
-pub(super) struct GradingRun<'a> {
-    pub(super) grader: &'a Grader<'a>,
-    pub(super) candidate: &'a Candidate,
-    /// Cancelled at the deadline, or when labctl is interrupted.
-    pub(super) stop: CancellationToken,
-    pub(super) backend: OnceLock<Arc<dyn Backend>>,
-    known: Mutex<Known>,
-}
-
-/// The results that all lanes share.
-#[derive(Default)]
-pub(super) struct Known {
-    pub(super) sheet: Sheet,
-    /// The result of starting the nodes, by W and seed. A failed start can be slow, so it is not repeated for each check.
-    pub(super) starts: BTreeMap<(Quorum, u64), Checked>,
-    /// The result of every check that reads the followers, once they are known to be unreadable.
-    pub(super) unreadable: Option<Finding>,
-}
-
-impl<'a> GradingRun<'a> {
-    pub(super) fn new(grader: &'a Grader<'a>, candidate: &'a Candidate, stop: CancellationToken) -> Self {
-        Self { grader, candidate, stop, backend: OnceLock::new(), known: Mutex::default() }
-    }
-
-    pub(super) fn known(&self) -> MutexGuard<'_, Known> {
-        ignore_poison(self.known.lock())
-    }
-
+impl GradingRun<'_> {
     /// No node is running when this returns.
-    pub(super) async fn all_checks(&self, jobs: Option<NonZeroU32>) -> anyhow::Result<Vec<CheckReport>> {
+    pub(super) async fn all_checks(
+        &self,
+        checks: &[&'static Check],
+        jobs: Option<NonZeroU32>,
+    ) -> anyhow::Result<Vec<CheckReport>> {
         let mut lane = Lane::new(self);
-        let reports = self.check_in(&mut lane, jobs).await;
+        let reports = self.check_in(&mut lane, checks, jobs).await;
         let stopped = lane.stop_cluster().await;
         reports.and_then(|reports| stopped.map(|()| reports))
     }
 
-    async fn check_in(&self, lane: &mut Lane<'_>, jobs: Option<NonZeroU32>) -> anyhow::Result<Vec<CheckReport>> {
-        let checks: Vec<&Check> = self.grader.checks().collect();
-        let mut steps = self.plan(&checks);
+    async fn check_in(
+        &self,
+        lane: &mut Lane<'_>,
+        checks: &[&'static Check],
+        jobs: Option<NonZeroU32>,
+    ) -> anyhow::Result<Vec<CheckReport>> {
+        let mut steps = self.plan(checks);
         for quorum in self.quorums(&PRECONDITION) {
             // The checks that need long delays come first, and can then reuse the nodes.
             let long_delays = steps.first().is_some_and(|step| step.long_delays);
             let report = lane.decide(&mut Step::new(&PRECONDITION, quorum, long_delays)).await?;
             if let Some(report) = report.filter(|report| !report.passes()) {
-                return Ok(self.without_precondition(&checks, &report));
+                return Ok(self.without_precondition(checks, &report));
             }
         }
         if self.allows_overlap(jobs) {
@@ -178,13 +152,5 @@ impl<'a> GradingRun<'a> {
         let mut quorums = check.quorums(experiment.followers.get());
         quorums.retain(|quorum| quorum.get() == 1 || system_of(&self.experiment_at(*quorum)).is_ok());
         quorums
-    }
-
-    pub(super) fn experiment_at(&self, quorum: Quorum) -> Experiment {
-        Experiment { quorums: vec![quorum], ..self.candidate.experiment.at(quorum) }
-    }
-
-    pub(super) fn notify(&self, text: &str) {
-        (self.grader.notify)(&format!("{}: {text}", self.candidate.name));
     }
 }

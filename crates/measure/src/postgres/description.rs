@@ -126,7 +126,9 @@ impl ServerSettings {
     /// The overrides that bypass the quorum, apart from those of the provider and of labctl's own role.
     pub(super) fn weak_overrides(&self) -> impl Iterator<Item = &Override> {
         self.overrides.iter().filter(|entry| {
-            let is_internal = self.provider().is_some_and(|provider| provider.owns(entry));
+            let is_internal = self
+                .provider()
+                .is_some_and(|provider| entry.role.iter().chain(&entry.database).any(|name| provider.owns(name)));
             is_asynchronous(&entry.level) && !self.is_own(entry) && !is_internal
         })
     }

@@ -2,8 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::description::Override;
-
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Manager {
@@ -54,8 +52,8 @@ const PROVIDERS: [Provider; 3] = [
 ];
 
 impl Provider {
-    pub(super) fn owns(&self, entry: &Override) -> bool {
-        entry.role.iter().chain(&entry.database).any(|name| self.internal.contains(&name.as_str()))
+    pub(super) fn owns(&self, role_or_database: &str) -> bool {
+        self.internal.contains(&role_or_database)
     }
 }
 

@@ -29,7 +29,7 @@ impl Limit {
 
 /// The CPU time for the searches of one key.
 #[derive(Debug)]
-pub(in crate::check) struct Budget<'k> {
+pub(crate) struct Budget<'k> {
     pub(super) limit: Duration,
     /// The first reading of the clock. It is read only after enough work, because most searches are cheaper than that.
     started: Option<Duration>,
@@ -42,7 +42,7 @@ impl<'k> Budget<'k> {
     const WORK_PER_READING: usize = 100_000;
     const LONG_SEARCH: Duration = Duration::from_secs(1);
 
-    pub(in crate::check) fn new(limit: Duration, key: &'k str, on_long_search: fn(&str)) -> Self {
+    pub(crate) fn new(limit: Duration, key: &'k str, on_long_search: fn(&str)) -> Self {
         Self { limit, started: None, work: 0, key, on_long_search: Some(on_long_search) }
     }
 

@@ -10,20 +10,20 @@ use hashbrown::HashMap;
 
 use super::action::{Action, Completion};
 use super::limits::{Budget, Limit};
-use super::{Register, Verdict, WORK_PER_ACTION};
+use super::register::{Register, Verdict, WORK_PER_ACTION};
 use crate::history::Entry;
 
 /// The number of operations in the first list that is tried.
 const FIRST_WINDOW: usize = 8;
 
 #[derive(Debug)]
-pub(in crate::check) struct Proof<'a> {
+pub(crate) struct Proof<'a> {
     /// In order of start time.
-    pub(in crate::check) entries: Vec<&'a Entry>,
+    pub(crate) entries: Vec<&'a Entry>,
     /// The reads and compare-and-sets among them whose results the proof relies on.
-    pub(in crate::check) observers: Vec<&'a Entry>,
+    pub(crate) observers: Vec<&'a Entry>,
     /// The successful observer that ends last.
-    pub(in crate::check) violating: &'a Entry,
+    pub(crate) violating: &'a Entry,
 }
 
 /// An operation that is in the list for its own sake, and not only as the source of another.
@@ -36,7 +36,7 @@ struct Premise {
 
 impl<'a> Register<'_, 'a> {
     /// Proves that the history is violated at the end of `last`. Returns `None` if the budget does not suffice.
-    pub(in crate::check) fn prove(&self, last: &Entry, budget: &mut Budget<'_>) -> Option<Proof<'a>> {
+    pub(crate) fn prove(&self, last: &Entry, budget: &mut Budget<'_>) -> Option<Proof<'a>> {
         let position = self.entries.iter().position(|entry| entry.is(last))?;
         let mut prover = Prover::new(self, self.known_at(Completion { end: last.end, position }), budget);
         let mut premises = prover.violated_window()?;

@@ -23,16 +23,16 @@ const SETS_IN_MEMORY: usize = MAX_CHECKPOINTS + 2 * VISITED_SETS;
 const VISITED_SETS: usize = 16;
 
 #[derive(Debug, Clone, Copy)]
-pub(in crate::check) struct Settings {
-    pub(in crate::check) memory_limit_bytes: usize,
+pub(crate) struct Settings {
+    pub(crate) memory_limit_bytes: usize,
     /// The number of states that the first sweep keeps.
-    pub(in crate::check) width: usize,
+    pub(crate) width: usize,
     /// The number of completions between checkpoints, and the length of the first window.
-    pub(in crate::check) window: usize,
+    pub(crate) window: usize,
 }
 
 impl Settings {
-    pub(in crate::check) fn new(memory_limit_bytes: usize) -> Self {
+    pub(crate) fn new(memory_limit_bytes: usize) -> Self {
         Self { memory_limit_bytes, width: 8, window: 16 }
     }
 }

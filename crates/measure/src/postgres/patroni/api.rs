@@ -26,18 +26,18 @@ const PATHS: [&str; 3] = ["patroni", "cluster", "config"];
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
 #[derive(Clone)]
-pub(in crate::postgres) struct Api {
+pub(crate) struct Api {
     endpoint: Endpoint,
     tls: Option<Tls>,
     /// The path below which a proxy serves the API, without a trailing slash.
     prefix: String,
     /// Whether the user gave the address, and so declared that Patroni manages the cluster.
-    pub(in crate::postgres) is_declared: bool,
+    pub(crate) is_declared: bool,
 }
 
 impl Api {
     /// The default address on a database's host.
-    pub(in crate::postgres) fn beside(database: &Endpoint) -> Self {
+    pub(crate) fn beside(database: &Endpoint) -> Self {
         let host = match database {
             Endpoint::Tcp(host, _) => host,
             Endpoint::Unix(_) => "localhost",
@@ -46,7 +46,7 @@ impl Api {
         Self { endpoint, tls: None, prefix: String::new(), is_declared: false }
     }
 
-    pub(in crate::postgres) fn parse(address: &str, options: &ConnectOptions) -> Result<Self, Error> {
+    pub(crate) fn parse(address: &str, options: &ConnectOptions) -> Result<Self, Error> {
         let address = if address.contains("://") { address.to_owned() } else { format!("http://{address}") };
         let api = Url::parse(&address, options).and_then(|url| Self::from_url(url, options));
         api.map_err(|error| Error::Invalid(format!("--patroni: {error}")))
@@ -72,12 +72,12 @@ impl Api {
         Ok(Self { endpoint: Endpoint::Tcp(host, port), tls, prefix, is_declared: true })
     }
 
-    pub(in crate::postgres) fn requests(&self) -> [String; 3] {
+    pub(crate) fn requests(&self) -> [String; 3] {
         let condition = if self.is_declared { "" } else { " (only if Patroni is detected)" };
         PATHS.map(|path| format!("GET {self}/{path}{condition}"))
     }
 
-    pub(in crate::postgres) async fn read(&self) -> Result<Responses, Error> {
+    pub(crate) async fn read(&self) -> Result<Responses, Error> {
         let [status, cluster, config] = PATHS;
         Ok(Responses {
             status: self.get(status).await?,
@@ -119,20 +119,20 @@ fn unavailable(cause: impl fmt::Display) -> Error {
 }
 
 /// What any member of the measured cluster must report.
-pub(in crate::postgres) struct Identity {
-    pub(in crate::postgres) system: u64,
+pub(crate) struct Identity {
+    pub(crate) system: u64,
     /// A restored copy keeps the system identifier, but has its own WAL position.
-    pub(in crate::postgres) positions: RangeInclusive<u64>,
+    pub(crate) positions: RangeInclusive<u64>,
 }
 
-pub(in crate::postgres) struct Responses {
+pub(crate) struct Responses {
     pub(super) status: Value,
     pub(super) cluster: Value,
     pub(super) config: Value,
 }
 
 impl Responses {
-    pub(in crate::postgres) fn interpret(&self, identity: &Identity) -> Result<Patroni, Error> {
+    pub(crate) fn interpret(&self, identity: &Identity) -> Result<Patroni, Error> {
         let Self { status, cluster, config } = self;
         let position = status["xlog"]["location"].as_u64().or(status["xlog"]["received_location"].as_u64());
         if text(&status["database_system_identifier"]).parse() != Ok(identity.system) {

@@ -4,7 +4,7 @@ use labctl_advice::Question;
 use labctl_core::config::Survive;
 use labctl_report::number::listed;
 
-use super::{Mode, Patroni, is_overridden};
+use super::{Mode, Patroni};
 use crate::current::{Audit, failures};
 use crate::fallback::Fallback;
 use crate::measurement::Measurement;
@@ -178,4 +178,20 @@ fn check_agreement(patroni: &Patroni, settings: &ServerSettings, audit: &mut Aud
 
 fn unknown_source(settings: &ServerSettings) -> String {
     format!("ALTER SYSTEM may have set the names. To let labctl see that, run: {}", settings.grant())
+}
+
+impl Patroni {
+    /// Whether the server's `synchronous_standby_names` agrees with the members that Patroni has recorded.
+    fn agrees_with(&self, settings: &ServerSettings) -> bool {
+        let list = settings.list();
+        let recorded = self.members.iter().filter(|member| member.is_synchronous).count();
+        list.names.len() == recorded
+            && list.names.iter().all(|name| self.member(name).is_some_and(|member| member.is_synchronous))
+            && list.quorum == self.node_count.min(recorded as u32)
+    }
+}
+
+/// Whether the value comes from a source that takes precedence over the file that Patroni writes.
+pub(super) fn is_overridden(settings: &ServerSettings) -> bool {
+    settings.standby_names.source >= Source::AlterSystem
 }

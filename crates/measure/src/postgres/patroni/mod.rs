@@ -15,7 +15,6 @@ use serde::{Deserialize, Serialize};
 pub(super) use self::api::{Api, Identity};
 pub(super) use self::audit::check;
 pub(super) use self::plan::{candidates, instructions, unblocked};
-use super::description::{ServerSettings, Source};
 
 const MODE: &str = "synchronous_mode";
 const STRICT: &str = "synchronous_mode_strict";
@@ -74,18 +73,4 @@ impl Patroni {
     fn may_promote(&self, name: &str) -> bool {
         self.member(name).is_some_and(|member| !member.nofailover && (member.is_synchronous || self.mode == Mode::Off))
     }
-
-    /// Whether the server's `synchronous_standby_names` agrees with the members that Patroni has recorded.
-    fn agrees_with(&self, settings: &ServerSettings) -> bool {
-        let list = settings.list();
-        let recorded = self.members.iter().filter(|member| member.is_synchronous).count();
-        list.names.len() == recorded
-            && list.names.iter().all(|name| self.member(name).is_some_and(|member| member.is_synchronous))
-            && list.quorum == self.node_count.min(recorded as u32)
-    }
-}
-
-/// Whether the value comes from a source that takes precedence over the file that Patroni writes.
-fn is_overridden(settings: &ServerSettings) -> bool {
-    settings.standby_names.source >= Source::AlterSystem
 }

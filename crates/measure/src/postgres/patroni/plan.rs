@@ -5,9 +5,10 @@ use labctl_core::model::store::{Instructions, Step, Target};
 use labctl_core::programs::shell_word;
 use labctl_report::number::{count, listed};
 
-use super::{MODE, Mode, NODE_COUNT, Patroni, STRICT, is_overridden};
+use super::audit::is_overridden;
+use super::{MODE, Mode, NODE_COUNT, Patroni, STRICT};
 use crate::advisor::step;
-use crate::current::median_ms;
+use crate::latency::median_ms;
 use crate::postgres::description::{Description, Setting, Source};
 use crate::postgres::names::any_of;
 use crate::postgres::steps::{self, COMMIT, NAMES};

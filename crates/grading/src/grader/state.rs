@@ -1,0 +1,51 @@
+//! The state that all lanes of one candidate share.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+
+use labctl_clusters::Backend;
+use labctl_core::config::Experiment;
+use labctl_core::model::{Quorum, ignore_poison};
+use tokio_util::sync::CancellationToken;
+
+use super::sheet::Sheet;
+use crate::candidate::Candidate;
+use crate::finding::{Checked, Finding};
+
+pub(super) struct GradingRun<'a> {
+    pub(super) seed: u64,
+    pub(super) notify: fn(&str),
+    pub(super) candidate: &'a Candidate,
+    /// Cancelled at the deadline, or when labctl is interrupted.
+    pub(super) stop: CancellationToken,
+    pub(super) backend: OnceLock<Arc<dyn Backend>>,
+    known: Mutex<Known>,
+}
+
+/// The results that all lanes share.
+#[derive(Default)]
+pub(super) struct Known {
+    pub(super) sheet: Sheet,
+    /// The result of starting the nodes, by W and seed. A failed start can be slow, so it is not repeated for each check.
+    pub(super) starts: BTreeMap<(Quorum, u64), Checked>,
+    /// The result of every check that reads the followers, once they are known to be unreadable.
+    pub(super) unreadable: Option<Finding>,
+}
+
+impl<'a> GradingRun<'a> {
+    pub(super) fn new(candidate: &'a Candidate, seed: u64, notify: fn(&str), stop: CancellationToken) -> Self {
+        Self { seed, notify, candidate, stop, backend: OnceLock::new(), known: Mutex::default() }
+    }
+
+    pub(super) fn known(&self) -> MutexGuard<'_, Known> {
+        ignore_poison(self.known.lock())
+    }
+
+    pub(super) fn experiment_at(&self, quorum: Quorum) -> Experiment {
+        Experiment { quorums: vec![quorum], ..self.candidate.experiment.at(quorum) }
+    }
+
+    pub(super) fn notify(&self, text: &str) {
+        (self.notify)(&format!("{}: {text}", self.candidate.name));
+    }
+}
