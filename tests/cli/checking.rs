@@ -83,7 +83,7 @@ fn unsettled_run_has_an_unknown_verdict() {
     lab.edit("data/versioned/W1/manifest.json", |text| text.replace("\"settled\": true", "\"settled\": false"));
     let ended = lab.run(&["check-consistency", "-e", "versioned"]);
     assert_eq!(ended.code, Some(1), "{ended:?}");
-    assert!(ended.stdout.contains("unknown: replication did not finish"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("unknown: replication had not finished"), "{}", ended.stdout);
 }
 
 #[test]

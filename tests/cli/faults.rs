@@ -276,7 +276,7 @@ fn fault_scheduled_after_the_workload_is_reported(backend: &str) {
 
     let ended: Ended = lab.run(&["run", "all"]);
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert!(ended.stderr.contains("skipped `kill f1 at 60s`"), "{}", ended.stderr);
+    assert!(ended.stdout.contains("the workload finished before `kill f1 at 60s`"), "{}", ended.stdout);
     assert!(!lab.path("data/W1/faults.csv").exists());
     let report = lab.both_pages();
     assert!(
