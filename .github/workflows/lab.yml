@@ -45,7 +45,6 @@ jobs:
           path: |
             report/
             !report/reference/
-            !report/databases/
             data/
           if-no-files-found: warn
 
