@@ -50,8 +50,8 @@ fn run_all_tests_the_nodes_and_the_report_shows_the_results() {
             "| A write fails if the quorum is impossible | No write succeeds at W = N + 1. | 4 | passed |",
             "| `WRITE_QUORUM` | 1 or 3 |",
             "| `MAX_DELAY_MS` | `20` |",
-            "| `REPLICATION_TIMEOUT_S` | `2` |",
-            "| `GLOBAL_REQUEST_TIMEOUT_S` | `5` |",
+            "| `REPLICATION_TIMEOUT_S` | `30` |",
+            "| `GLOBAL_REQUEST_TIMEOUT_S` | `60` |",
         ] {
             assert!(report.contains(expected), "{expected}: {report}");
         }
