@@ -4,63 +4,45 @@
 //! Start reading at [`render_with`], which runs the pipeline. `model` reduces each run to an [`AnalysedRun`] and
 //! combines the runs into a [`Report`]. `summary` computes one [`SummaryRow`] per write quorum, in which each result is
 //! [`Sourced`]: measured, estimated, documented or unavailable. The rows contain the findings over all rounds, which
-//! decide every verdict. `first_round` has the released outputs that cover only the first round.
+//! decide every verdict. `exports::first_round` has the released outputs that cover only the first round.
 //!
 //! The prose comes from [`Templates`], whose variables are defined in `facts`. `topics` generates the tables and
-//! figures, using the plot types in [`charts`]. `outline` merges both into a [`document::Document`], which [`page`]
+//! figures, using the plot types in [`charts`]. `layout::outline` merges both into a [`document::Document`], which [`page`]
 //! lays out as two pages: the report and its details.
 
-mod answer;
 pub mod charts;
-pub mod document;
-mod escape;
-mod exhibits;
+mod exports;
 mod facts;
-pub mod figures;
-pub mod files;
-mod first_round;
-pub mod labels;
-mod method;
-mod metric_files;
-mod metrics;
+mod layout;
 mod model;
-mod node_warnings;
-pub mod number;
 mod options;
-mod outline;
-pub mod page;
+mod prose;
 mod recipe;
 mod rendered;
-#[cfg(all(test, feature = "schema"))]
-mod schema;
-mod several_runs;
-pub mod side_by_side;
 mod summary;
-mod summary_json;
-mod templates;
-mod throughput_table;
-mod topic;
 mod topics;
-mod verdicts;
-mod warnings;
 
 use std::io;
 use std::path::PathBuf;
 
 use labctl_core::data::DataError;
 
-pub use answer::Answer;
+pub use exports::files;
+pub use exports::summary_json::SCHEMA;
+pub use layout::templates::Templates;
+pub use layout::{document, figures, number, page};
 pub use model::{
     AnalysedRun, ComparedExperiment, ComparedRun, ConsistencyReport, DistributionCurves, DistributionPoint,
     FaultReport, MomentReport, OverheadReport, PlottedWrite, Report, ReportedRuns, RunReport, WriteSeries,
 };
 pub use options::Presentation;
+pub use prose::labels;
+pub use prose::warnings::warnings;
 pub use rendered::{Extras, Rendered, ReportFiles, render, render_analysed, render_with, write};
+pub use summary::answer::Answer;
 pub use summary::{Divergence, LatencySummary, LossScope, LostWrites, Sourced, SummaryRow};
-pub use summary_json::SCHEMA;
-pub use templates::Templates;
+pub use topics::side_by_side;
 pub use topics::visible_after;
-pub use warnings::warnings;
 
 labctl_core::former_names! {
     Course = WriteSeries;

@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path, PathBuf};
 
-use crate::templates::Templates;
+use crate::layout::templates::Templates;
 
 /// Presentation settings. By default, the report has the built-in title and templates, and no links.
 #[derive(Debug, Clone, Default)]

@@ -7,8 +7,8 @@ use serde::Serialize;
 
 use super::lists::{extremes, per_quorum, quorums, total_share};
 use super::user_text::code_in_paragraph;
+use crate::layout::number::{count, grouped, listed};
 use crate::model::RunReport;
-use crate::number::{count, grouped, listed};
 use crate::summary::SummaryRow;
 
 #[derive(Serialize)]

@@ -3,9 +3,9 @@
 use labctl_metrics::{Bounds, Convergence, ConvergenceState};
 use serde::Serialize;
 
+use crate::layout::number::listed;
 use crate::model::{Report, RunReport};
-use crate::number::listed;
-use crate::several_runs::group_quorums;
+use crate::prose::several_runs::group_quorums;
 
 /// Each result is a phrase such as `passed` or `failed at W = 1 and 2; passed at W = 3`.
 #[derive(Serialize)]

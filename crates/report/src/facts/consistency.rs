@@ -8,8 +8,8 @@ use serde::Serialize;
 
 use super::lists::{extremes, per_quorum, quorums};
 use super::matches::{Match, matches};
+use crate::layout::number::{compact_ms, fixed, grouped, listed, maybe, percent};
 use crate::model::{FollowerOrder, Report, RunReport};
-use crate::number::{compact_ms, fixed, grouped, listed, maybe, percent};
 use crate::summary::{Divergence, SummaryRow};
 
 #[derive(Serialize)]

@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use super::user_text::{code, code_in_paragraph};
 use super::variables::{Variable, of_labnode, of_mapping};
+use crate::layout::number::listed;
 use crate::model::{Report, RunDetails};
-use crate::number::listed;
 
 /// The report names this many source files, and counts the rest.
 const MAX_SOURCES: usize = 30;

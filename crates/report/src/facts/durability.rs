@@ -4,7 +4,7 @@ use labctl_metrics::Bounds;
 use serde::Serialize;
 
 use super::lists::{extremes, per_quorum, quorums};
-use crate::number::{NONE, bounds, fixed, grouped, listed, maybe, share};
+use crate::layout::number::{NONE, bounds, fixed, grouped, listed, maybe, share};
 use crate::summary::{LostWrites, Sourced, SummaryRow};
 
 /// An estimate of the share of stale reads is omitted if its bounds are further apart than this.

@@ -8,8 +8,8 @@ use labctl_metrics::{ClaimFinding, Direction, Evidence, Exclusion, LatencyChange
 use serde::Serialize;
 
 use super::lists::total_share;
+use crate::layout::number::{NONE, compact_ms, grouped, listed, maybe};
 use crate::model::{Report, RunReport};
-use crate::number::{NONE, compact_ms, grouped, listed, maybe};
 use crate::summary::SummaryRow;
 
 #[derive(Serialize)]

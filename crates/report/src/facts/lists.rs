@@ -1,6 +1,6 @@
 //! Formats lists of quorums and of their results.
 
-use crate::number::{grouped, listed};
+use crate::layout::number::{grouped, listed};
 use crate::summary::SummaryRow;
 
 /// Lists the quorums that satisfy a condition: `1, 2 and 4`.

@@ -3,8 +3,8 @@
 use labctl_metrics::Spacing;
 use serde::Serialize;
 
-use crate::number::{compact_ms, grouped, listed};
-use crate::several_runs::group_quorums;
+use crate::layout::number::{compact_ms, grouped, listed};
+use crate::prose::several_runs::group_quorums;
 use crate::summary::{MatchCause, SummaryRow};
 
 /// The quorums at which the followers matched for one reason.

@@ -23,11 +23,11 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_metrics::ClientReads;
 use serde::Serialize;
 
-use crate::first_round::FirstRound;
+use crate::exports::first_round::FirstRound;
 use crate::model::{Report, RunDetails};
+use crate::prose::verdicts::limits_sentence;
 use crate::summary::SummaryRow;
 use crate::topics::TOPICS;
-use crate::verdicts::limits_sentence;
 
 #[derive(Serialize)]
 pub(crate) struct Facts<'a> {

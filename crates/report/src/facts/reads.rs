@@ -7,8 +7,8 @@ use labctl_history::Guarantee;
 use labctl_metrics::ClientReads;
 use serde::Serialize;
 
+use crate::layout::number::{count, list_of_choices, listed};
 use crate::model::Report;
-use crate::number::{count, list_of_choices, listed};
 
 #[derive(Serialize)]
 pub(super) struct Reads {

@@ -5,9 +5,10 @@ use labctl_core::model::store::StoreModel;
 use labctl_core::model::{Capabilities, LinkOrder, ReplicationOrder, SystemName, as_uniform_ms};
 use serde::Serialize;
 
+use crate::labels;
+use crate::layout::number::{compact_ms, count, listed};
 use crate::model::{Report, RunReport};
-use crate::number::{compact_ms, count, listed};
-use crate::{labels, method};
+use crate::prose::method;
 
 #[derive(Serialize)]
 pub(super) struct Setup {

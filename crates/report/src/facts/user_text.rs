@@ -1,6 +1,6 @@
 //! Makes text from a user's mapping or project safe to insert into the prose.
 
-use crate::number::abbreviate;
+use crate::layout::number::abbreviate;
 
 /// Longer values, such as a list of measured delays, would not fit in a table.
 const MAX_CHARACTERS: usize = 80;

@@ -6,8 +6,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::user_text::code;
+use crate::layout::number::list_of_choices;
 use crate::model::Report;
-use crate::number::list_of_choices;
 
 const ROLE: &str = "The node's role";
 const FOLLOWERS: &str = "The nodes to which the leader replicates";

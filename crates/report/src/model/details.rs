@@ -10,7 +10,7 @@ use labctl_metrics::{ClientReads, Consistency, RunFigures, Spacing, WriteFailure
 
 use super::listings::Listings;
 use super::traced_write::TracedWrite;
-use crate::number::abbreviate;
+use crate::layout::number::abbreviate;
 
 /// Size limits of a value table. The node dumps contain the rest.
 const MAX_KEYS: usize = 12;

@@ -6,7 +6,7 @@ use labctl_core::data::{Manifest, RunData, WriteOutcome};
 use labctl_core::model::{NodeId, SystemName};
 use serde_json::Value;
 
-use crate::number::abbreviate;
+use crate::layout::number::abbreviate;
 
 /// Limits that keep a listing within a part of a page.
 const MAX_LINES: usize = 28;

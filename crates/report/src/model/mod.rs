@@ -14,6 +14,7 @@ use labctl_metrics::{
 mod details;
 mod excerpts;
 mod listings;
+pub(crate) mod metrics;
 mod ordering;
 mod run;
 mod traced_write;

@@ -5,9 +5,9 @@ use labctl_metrics::JudgedQuorums;
 use super::loss::LostWrites;
 use super::row::{LatencySummary, SummaryRow};
 use super::sourced::Sourced;
-use crate::metrics::midpoint_if_narrow;
-use crate::number::fixed;
-use crate::verdicts::verdict_at;
+use crate::layout::number::fixed;
+use crate::model::metrics::midpoint_if_narrow;
+use crate::prose::verdicts::verdict_at;
 
 /// Returns the contents of `answer.csv`. An unavailable value is an empty field.
 pub(crate) fn answer_csv(summary: &[SummaryRow], limits: &JudgedQuorums) -> String {

@@ -5,7 +5,7 @@ use labctl_core::model::store::Rules;
 use labctl_metrics::{FailureContext, JudgedQuorums, LimitFacts, LimitVerdict, Need, Quantile, RoundTime, judge_for};
 
 use super::row::SummaryRow;
-use crate::metrics::{MEDIAN, Metric, P99};
+use crate::model::metrics::{MEDIAN, Metric, P99};
 use crate::model::{Report, RunReport};
 
 /// Applies the limits of `current`, the experiment as it is configured now, so that changing a limit needs no new run.

@@ -4,7 +4,7 @@ use labctl_metrics::Bounds;
 use serde::Serialize;
 
 use super::sourced::Sourced;
-use crate::metrics::{LOST, LOST_RANDOM, Metric};
+use crate::model::metrics::{LOST, LOST_RANDOM, Metric};
 use crate::model::{Report, RunReport};
 
 /// Acknowledged writes that were lost, or that a leader failure would have lost.

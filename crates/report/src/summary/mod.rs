@@ -2,6 +2,7 @@
 //!
 //! `row` and `loss` compute the results and record the source of each. `table`, `terminal` and `csv` only format them.
 
+pub(crate) mod answer;
 mod csv;
 mod limits;
 mod loss;

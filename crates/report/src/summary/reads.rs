@@ -3,7 +3,7 @@
 use labctl_history::{Guarantee, GuaranteeResult};
 use labctl_metrics::ClientReads;
 
-use crate::number::{grouped, maybe, ms};
+use crate::layout::number::{grouped, maybe, ms};
 
 const LEGEND: &str = "Counts are violating reads / reads that could have shown a violation.\n\
     * marks a documented guarantee. Finding no violation does not prove that a guarantee holds.";

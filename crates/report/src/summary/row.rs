@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::loss::{LostWrites, lost_with_random_successor, lost_writes, sum};
 use super::match_cause::MatchCause;
 use super::sourced::Sourced;
-use crate::metrics::without;
+use crate::model::metrics::without;
 use crate::model::{Report, RunDetails, RunReport, mean_write_rate};
 
 /// The results of one write quorum over all rounds.

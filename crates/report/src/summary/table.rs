@@ -6,10 +6,10 @@ use labctl_metrics::Exclusion;
 use super::loss::{LossScope, LostWrites};
 use super::row::SummaryRow;
 use super::sourced::Sourced;
+use crate::layout::number::{NONE, bounds, compact_ms, fixed, grouped, listed, maybe, range, share};
 use crate::model::Report;
-use crate::number::{NONE, bounds, compact_ms, fixed, grouped, listed, maybe, range, share};
-use crate::several_runs::group_quorums;
-use crate::verdicts::{limits_notes, verdict_at};
+use crate::prose::several_runs::group_quorums;
+use crate::prose::verdicts::{limits_notes, verdict_at};
 
 /// The formatted summary.
 pub(crate) struct SummaryTable {

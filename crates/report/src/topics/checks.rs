@@ -1,9 +1,9 @@
 //! The lab's hypotheses, the convergence mechanisms, and the check of the quorum guarantee.
 
-use crate::document::{Block, Table};
+use crate::layout::document::{Block, Table};
+use crate::layout::number::{bounds, count, grouped, listed, maybe, ms};
 use crate::model::{ComparedExperiment, ComparedRun, Report, RunReport};
-use crate::number::{bounds, count, grouped, listed, maybe, ms};
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, Claim, ClaimFinding, Durability, Evidence, Need};
 
 pub(super) const CLAIMS: Topic = Topic::new("claims", "The lab's hypotheses", Chapter::Overview, claims);

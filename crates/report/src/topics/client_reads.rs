@@ -7,11 +7,11 @@ use labctl_metrics::ClientReads;
 
 use crate::charts::heat_map::{Cell, HeatMap};
 use crate::charts::{Hue, intervals};
-use crate::document::{Block, Table};
+use crate::layout::document::{Block, Table};
+use crate::layout::number::{grouped, maybe, ms, share};
 use crate::model::Report;
-use crate::number::{grouped, maybe, ms, share};
 use crate::summary::{GUARANTEE_HEADINGS, observation, read_table};
-use crate::topic::{Blocks, Chapter, Page, Topic};
+use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
 pub(super) const GUARANTEES: Topic = Topic::new("read-guarantees", "Read guarantees", Chapter::Reads, guarantees);
 pub(super) const LATENCY: Topic = Topic::new("read-latency", "Read latency", Chapter::Reads, latency);

@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use crate::charts::against_quorum::{Chart, Line, Measured};
-use crate::document::{Block, Noted, Table};
+use crate::layout::document::{Block, Noted, Table};
+use crate::layout::number::{NONE, fixed, grouped, listed, maybe, ms};
 use crate::model::{ComparedExperiment, ComparedRun, Report};
-use crate::number::{NONE, fixed, grouped, listed, maybe, ms};
-use crate::side_by_side::{HUES, NamedSystems};
-use crate::throughput_table::throughput;
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::topics::side_by_side::{HUES, NamedSystems};
+use crate::topics::throughput_table::throughput;
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::ReplicationOrder;
 use labctl_metrics::{ComparedSystem, Concern, SystemRun, Throughput};

@@ -2,12 +2,12 @@
 
 use crate::charts::Hue;
 use crate::charts::grid::{self, Map, MapCell, MapRow, QuorumMaps};
-use crate::document::{Block, Maps, Table};
-use crate::labels;
+use crate::layout::document::{Block, Maps, Table};
+use crate::layout::number::{bounds, count, fixed, grouped, listed, maybe, ms, percent};
 use crate::model::{MomentReport, Report, RunReport};
-use crate::number::{bounds, count, fixed, grouped, listed, maybe, ms, percent};
-use crate::several_runs::evenly;
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::prose::labels;
+use crate::prose::several_runs::evenly;
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, Cause, Cell, Counts, FollowerConsistency, Need, Verdict};
 
 /// Maximum number of quorums with consistency maps.

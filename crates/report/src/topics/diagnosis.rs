@@ -1,9 +1,9 @@
 //! The leader defects that the measurements reveal.
 
-use crate::document::{Block, Table};
+use crate::layout::document::{Block, Table};
+use crate::layout::number::fixed;
 use crate::model::Report;
-use crate::number::fixed;
-use crate::topic::{Blocks, Chapter, Page, Topic};
+use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 use labctl_metrics::{Diagnosis, LeaderDefect};
 
 pub(super) const TOPIC: Topic = Topic::new("diagnosis", "Leader behaviour", Chapter::Checks, blocks);

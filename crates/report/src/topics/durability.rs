@@ -3,12 +3,12 @@
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured, Whiskers};
 use crate::charts::rows::{self, StackedBar};
-use crate::document::{Block, Table};
-use crate::metrics::{LOST, LOST_RANDOM, Metric, Range, format_loss};
+use crate::layout::document::{Block, Table};
+use crate::layout::number::{bounds, count, fixed, grouped, interval, listed, maybe};
+use crate::model::metrics::{LOST, LOST_RANDOM, Metric, Range, format_loss};
 use crate::model::{Report, RunReport};
-use crate::number::{bounds, count, fixed, grouped, interval, listed, maybe};
-use crate::several_runs::first_and_last;
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::prose::several_runs::first_and_last;
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, Durability, Exposure, Interval, Loss, LossExpectation, Need};
 
 /// The label, colour and loss metric for each choice of new leader.

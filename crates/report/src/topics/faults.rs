@@ -2,11 +2,11 @@
 
 use super::writes::{MAX_PANELS, panel, scatter};
 use crate::charts::rows::Shade;
-use crate::document::{Block, Table};
+use crate::layout::document::{Block, Table};
+use crate::layout::number::{NONE, bounds, capitalized, fixed, grouped, listed, maybe, ms};
 use crate::model::{FaultReport, Report, RunReport};
-use crate::number::{NONE, bounds, capitalized, fixed, grouped, listed, maybe, ms};
-use crate::several_runs::{evenly, first_and_last};
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::prose::several_runs::{evenly, first_and_last};
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{Bounds, FaultPeriod, LostCopies, Need, RecoveredFollower, Spread};
 
 /// Maximum number of lost writes listed.

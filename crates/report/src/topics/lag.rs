@@ -7,11 +7,11 @@ use super::statistics::{
 };
 use crate::charts::Hue;
 use crate::charts::shares::{ShareChart, ShareCurve};
-use crate::document::{Block, Table};
+use crate::layout::document::{Block, Table};
+use crate::layout::number::{NONE, bounds, fixed, grouped, listed, maybe, ms, percent};
 use crate::model::{Report, RunReport};
-use crate::number::{NONE, bounds, fixed, grouped, listed, maybe, ms, percent};
-use crate::several_runs::{evenly, first_and_last};
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::prose::several_runs::{evenly, first_and_last};
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::NodeId;
 use labctl_metrics::{

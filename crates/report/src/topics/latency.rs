@@ -5,13 +5,13 @@ use super::statistics::{
 };
 use crate::ReportError;
 use crate::charts::against_quorum::PHONE;
-use crate::document::{Block, Table};
-use crate::figures::with_phone_version;
-use crate::metrics::MEAN;
+use crate::layout::document::{Block, Table};
+use crate::layout::figures::with_phone_version;
+use crate::layout::number::{capitalized, count, grouped, interval, listed, maybe, ms};
+use crate::model::metrics::MEAN;
 use crate::model::{Report, RunReport};
-use crate::number::{capitalized, count, grouped, interval, listed, maybe, ms};
-use crate::several_runs::{first_and_last, quorums_where};
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::prose::several_runs::{first_and_last, quorums_where};
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::model::store::StoreModel;
 use labctl_metrics::{CostPerAck, Need, NotPredicted, Paired};
 

@@ -6,6 +6,7 @@ mod comparison;
 mod consistency;
 mod diagnosis;
 mod durability;
+pub(crate) mod exhibits;
 mod faults;
 mod lag;
 mod latency;
@@ -14,14 +15,17 @@ mod overhead;
 mod overtaking;
 mod overview;
 mod reproduce;
+pub mod side_by_side;
 mod staleness;
 mod statistics;
 mod survival;
+pub(crate) mod throughput_table;
+pub(crate) mod topic;
 mod writes;
 
 pub use staleness::visible_after;
 
-use super::topic::Topic;
+use crate::topics::topic::Topic;
 
 /// Removed topics. `summary.json` still lists them, with null findings, for compatibility.
 pub(super) const FORMER_TOPICS: [&str; 2] = ["forecast", "key-waits"];

@@ -2,11 +2,11 @@
 
 use crate::charts::against_quorum::{PHONE, WIDE};
 use crate::charts::quorum_timeline::{Lane, QuorumTimeline};
-use crate::document::Table;
-use crate::figures::with_phone_version;
+use crate::layout::document::Table;
+use crate::layout::figures::with_phone_version;
+use crate::layout::number::compact_ms;
 use crate::model::{Report, RunDetails, TracedWrite};
-use crate::number::compact_ms;
-use crate::topic::{Blocks, Chapter, Page, Topic};
+use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
 pub(super) const TOPIC: Topic =
     Topic { file: Some("one_write.png"), ..Topic::new("one-write", "One write at each W", Chapter::Latency, blocks) };

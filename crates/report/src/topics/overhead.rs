@@ -2,12 +2,12 @@
 
 use crate::charts::Hue;
 use crate::charts::rows::{self, Strip};
-use crate::document::{Block, Table};
-use crate::method::queueing;
-use crate::metrics::{Metric, OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99};
+use crate::layout::document::{Block, Table};
+use crate::layout::number::{capitalized, count, fixed, grouped, interval, listed, maybe, percent, range, short_ms};
+use crate::model::metrics::{Metric, OVERHEAD_MEDIAN, OVERHEAD_P95, OVERHEAD_P99};
 use crate::model::{Report, RunReport};
-use crate::number::{capitalized, count, fixed, grouped, interval, listed, maybe, percent, range, short_ms};
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::prose::method::queueing;
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{DriverCost, LATE_MS, Need, OpenLoop};
 
 /// Half of the smallest displayed unit. A smaller overhead is displayed as zero.

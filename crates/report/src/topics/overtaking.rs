@@ -3,11 +3,11 @@
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured, PHONE, WIDE};
 use crate::charts::copies::{Crossing, CrossingCopy};
-use crate::document::Table;
-use crate::figures::with_phone_version;
+use crate::layout::document::Table;
+use crate::layout::figures::with_phone_version;
+use crate::layout::number::{fixed, grouped, maybe, ms};
 use crate::model::Report;
-use crate::number::{fixed, grouped, maybe, ms};
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{ConvergenceState, Need, Overtaking, RacingCopy, SteadyLoad};
 
 pub(super) const REORDERING: Topic = Topic {

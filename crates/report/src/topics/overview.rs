@@ -8,13 +8,13 @@ use labctl_core::model::store::StoreModel;
 use super::statistics::summary_chart;
 use crate::charts::against_quorum::NARROW;
 use crate::charts::topology;
-use crate::document::{Block, ColumnGroup, Link, Table, ValueCell, ValueRow, ValueTable};
-use crate::escape;
+use crate::layout::document::{Block, ColumnGroup, Link, Table, ValueCell, ValueRow, ValueTable};
+use crate::layout::escape;
+use crate::layout::number::{grouped, listed};
 use crate::model::{FinalValues, Report, RunReport};
-use crate::number::{grouped, listed};
-use crate::several_runs::evenly;
+use crate::prose::several_runs::evenly;
 use crate::summary::SummaryTable;
-use crate::topic::{Blocks, Chapter, Page, Topic};
+use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 
 const MAX_DRAWN_FOLLOWERS: usize = 6;
 const MAX_VALUE_TABLES: usize = 9;

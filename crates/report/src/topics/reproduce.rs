@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use crate::document::{Block, Table};
-use crate::labels;
+use crate::layout::document::{Block, Table};
+use crate::layout::number::{count, fixed, grouped, listed, maybe};
 use crate::model::{Report, RunReport};
-use crate::number::{count, fixed, grouped, listed, maybe};
+use crate::prose::labels;
 use crate::recipe::RECIPE;
-use crate::topic::{Blocks, Chapter, Page, Topic};
+use crate::topics::topic::{Blocks, Chapter, Page, Topic};
 use labctl_core::config::BackendChoice;
 use labctl_core::data::{HostFacts, Manifest};
 use labctl_core::model::TimeSpan;

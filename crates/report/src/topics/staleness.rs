@@ -4,11 +4,11 @@ use super::lag;
 use crate::ReportError;
 use crate::charts::Hue;
 use crate::charts::shares::{ShareChart, ShareCurve};
-use crate::document::{Block, Table};
+use crate::layout::document::{Block, Table};
+use crate::layout::number::{bounds, count, fixed, grouped, interval, maybe, share};
 use crate::model::{FollowerOrder, Report, RunReport};
-use crate::number::{bounds, count, fixed, grouped, interval, maybe, share};
-use crate::several_runs::{evenly, first_and_last};
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::prose::several_runs::{evenly, first_and_last};
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_metrics::{
     Basis, Bounds, CurvePoint, ModelLatency, Need, Probability, ReadStaleness, Reader, SeenAt, StaleAtAck, Staleness,
     Visibility, VisibleAfter, can_be_replaced,

@@ -2,11 +2,11 @@
 
 use crate::charts::Hue;
 use crate::charts::against_quorum::{Chart, Line, Measured};
-use crate::document::Table;
-use crate::figures::whiskers;
-use crate::metrics::{MEAN, MEDIAN, P95, P99};
+use crate::layout::document::Table;
+use crate::layout::figures::whiskers;
+use crate::layout::number::{count, fixed, grouped, interval, listed, maybe, ms};
+use crate::model::metrics::{MEAN, MEDIAN, P95, P99};
 use crate::model::{Report, RunReport};
-use crate::number::{count, fixed, grouped, interval, listed, maybe, ms};
 use labctl_metrics::{Interval, Mean, MonteCarlo, PooledLatency, PredictedFigures, Quantile, RunSpread};
 
 /// The basis of the predictions.

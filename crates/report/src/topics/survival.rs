@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::document::{Block, Table};
+use crate::layout::document::{Block, Table};
+use crate::layout::number::{bounds, count, fixed, grouped, listed, maybe, ms};
 use crate::model::{Report, RunReport};
-use crate::number::{bounds, count, fixed, grouped, listed, maybe, ms};
-use crate::several_runs::quorums_where;
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::prose::several_runs::quorums_where;
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::model::{FailoverKind, NodeId, WriteId};
 use labctl_metrics::{Bounds, FailoverFigures, Need, Survival};

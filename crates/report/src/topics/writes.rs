@@ -5,11 +5,11 @@ use crate::charts::copies::{LaneMark, LanePanel, LaneRow, Lanes};
 use crate::charts::rows::{Scatter, ScatterPanel, Shade};
 use crate::charts::shares::{SHOWN, ShareChart, ShareCurve};
 use crate::charts::{Hue, Shape};
-use crate::document::{Block, Table};
+use crate::layout::document::{Block, Table};
+use crate::layout::number::{NONE, grouped, maybe, ms, percent};
 use crate::model::{DistributionPoint, PlottedWrite, Report, RunReport};
-use crate::number::{NONE, grouped, maybe, ms, percent};
-use crate::several_runs::{evenly, first_and_last};
-use crate::topic::{Blocks, Chapter, Finding, Page, Topic};
+use crate::prose::several_runs::{evenly, first_and_last};
+use crate::topics::topic::{Blocks, Chapter, Finding, Page, Topic};
 use labctl_core::data::WriteOutcome;
 use labctl_metrics::{Exemplar, FollowerLeg, Need, WriteTimeline};
 

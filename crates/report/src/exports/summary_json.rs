@@ -7,11 +7,11 @@ use labctl_metrics::ClientReads;
 use serde::Serialize;
 use serde_json::ser::{Formatter, PrettyFormatter, Serializer};
 
-use super::first_round::FirstRound;
-use super::model::Report;
+use crate::exports::first_round::FirstRound;
 #[cfg(all(test, feature = "schema"))]
-use super::schema;
-use super::summary::SummaryRow;
+use crate::exports::schema;
+use crate::model::Report;
+use crate::summary::SummaryRow;
 
 /// Version of `summary.json`.
 pub const SCHEMA: u32 = 3;
@@ -23,7 +23,7 @@ const DIGITS: usize = 9;
 /// `summary.json`.
 #[cfg_attr(all(test, feature = "schema"), derive(schemars::JsonSchema))]
 #[derive(Debug, Serialize)]
-pub(super) struct SummaryFile<'a> {
+pub(crate) struct SummaryFile<'a> {
     /// Version of this format.
     #[cfg_attr(all(test, feature = "schema"), schemars(schema_with = "schema::version"))]
     schema: u32,
@@ -48,7 +48,7 @@ pub(super) struct SummaryFile<'a> {
 }
 
 /// Returns the contents of `summary.json`, with fields in declaration order.
-pub(super) fn json(
+pub(crate) fn json(
     report: &Report,
     headline: &str,
     rows: &[SummaryRow],

@@ -3,8 +3,8 @@
 use labctl_core::data::{IntegrationTests, Manifest, TestResult};
 use labctl_metrics::{Need, Symptom, latency_mismatch};
 
+use crate::layout::number::{compact_ms, count};
 use crate::model::Report;
-use crate::number::{compact_ms, count};
 
 /// Failed integration tests, defects found in the measurements, and latency that the delays do not explain.
 pub(crate) fn node_warnings(report: &Report) -> Vec<String> {

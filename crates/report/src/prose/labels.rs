@@ -1,13 +1,13 @@
 //! Labels and short descriptions for systems, workloads and mismatched values.
 
-use super::number::{count, grouped, ms};
+use crate::layout::number::{count, grouped, ms};
 use labctl_core::config::{Arrivals, KeyOrder, Workload};
 use labctl_core::data::ReplicationOutcome;
 use labctl_core::model::{Version, WriteId};
 use labctl_metrics::{Cause, Cell, CellState, Verdict};
 
 /// Formats a system and its version: `labnode 0.1.0`, or `redis (Redis 7.0.15)` if the version includes a name.
-pub(super) fn system(name: &str, version: &str) -> String {
+pub(crate) fn system(name: &str, version: &str) -> String {
     match version.chars().next() {
         None => name.to_owned(),
         Some(first) if first.is_ascii_digit() => format!("{name} {version}"),
@@ -24,7 +24,7 @@ pub fn condition(json: Option<&str>) -> String {
 }
 
 /// Describes a workload's keys, as in `10 keys chosen at random`.
-pub(super) fn keys(workload: &Workload) -> String {
+pub(crate) fn keys(workload: &Workload) -> String {
     let keys = count(u64::from(workload.keys.get()), "key");
     match workload.key_order {
         KeyOrder::Rotation => keys,
@@ -36,7 +36,7 @@ pub(super) fn keys(workload: &Workload) -> String {
 }
 
 /// Describes the arrival process of an open-loop workload.
-pub(super) fn arrivals(workload: &Workload) -> String {
+pub(crate) fn arrivals(workload: &Workload) -> String {
     let rate = grouped(workload.rate_per_s.map_or(0, |rate| u64::from(rate.get())));
     match workload.arrivals.unwrap_or_default() {
         Arrivals::Poisson => {
@@ -47,7 +47,7 @@ pub(super) fn arrivals(workload: &Workload) -> String {
 }
 
 /// The legend of the consistency maps.
-pub(super) const LETTERS: [(&str, &str); 6] = [
+pub(crate) const LETTERS: [(&str, &str); 6] = [
     ("L", "lagging: the leader's version is still in transit"),
     ("O", "out of order: an older write arrived after a newer one"),
     ("X", "lost: replication of the leader's version timed out or failed"),
@@ -57,7 +57,7 @@ pub(super) const LETTERS: [(&str, &str); 6] = [
 ];
 
 /// Returns the letter for the cause of a mismatch.
-pub(super) const fn letter(cell: &Cell) -> &'static str {
+pub(crate) const fn letter(cell: &Cell) -> &'static str {
     match (cell.state, cell.cause) {
         (CellState::Match, _) => "",
         (CellState::Foreign, _) => "F",
@@ -77,7 +77,7 @@ pub const fn verdict(verdict: Verdict) -> &'static str {
     }
 }
 
-pub(super) const fn state(state: CellState) -> &'static str {
+pub(crate) const fn state(state: CellState) -> &'static str {
     match state {
         CellState::Match => "match",
         CellState::Stale => "older",
@@ -86,7 +86,7 @@ pub(super) const fn state(state: CellState) -> &'static str {
     }
 }
 
-pub(super) const fn cause(cause: Cause) -> &'static str {
+pub(crate) const fn cause(cause: Cause) -> &'static str {
     match cause {
         Cause::Overtaken { .. } => "out of order",
         Cause::Lost { .. } => "lost",
@@ -97,7 +97,7 @@ pub(super) const fn cause(cause: Cause) -> &'static str {
 }
 
 /// Describes the events that caused a mismatch.
-pub(super) fn explain(cause: Cause) -> String {
+pub(crate) fn explain(cause: Cause) -> String {
     match cause {
         Cause::Overtaken { older_version, newer_version, gap_us, seen_from_outside, .. } => {
             let older = version_or(older_version, "an older write");
@@ -142,7 +142,7 @@ fn version_or(version: Option<Version>, name: &str) -> String {
 }
 
 /// Describes the follower's and the leader's value.
-pub(super) fn describe_values(cell: &Cell) -> String {
+pub(crate) fn describe_values(cell: &Cell) -> String {
     let label = |version: Option<Version>, write: Option<WriteId>| match (version, write) {
         (Some(version), _) => format!("version {version}"),
         (None, Some(write)) => format!("write {write}"),
@@ -159,7 +159,7 @@ pub(super) fn describe_values(cell: &Cell) -> String {
 }
 
 /// Describes a mismatch and its cause.
-pub(super) fn describe(cell: &Cell) -> String {
+pub(crate) fn describe(cell: &Cell) -> String {
     let cause = cell.cause.map(|cause| format!(": {}", explain(cause))).unwrap_or_default();
     format!("{}, key {}: {}{cause}", cell.follower, cell.key, describe_values(cell))
 }

@@ -2,8 +2,8 @@
 
 use labctl_metrics::{JudgedLimit, JudgedQuorums, LimitVerdict, QuorumChoice, decisive};
 
-use crate::number::listed;
-use crate::several_runs::group_quorums;
+use crate::layout::number::listed;
+use crate::prose::several_runs::group_quorums;
 
 /// Returns the overall verdict at one W, or `None` if there are no limits. These words are values in `answer.csv`.
 pub(crate) fn verdict_at(limits: &JudgedQuorums, quorum: u32) -> Option<&'static str> {

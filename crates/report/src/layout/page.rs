@@ -3,9 +3,9 @@
 use serde::Serialize;
 use tera::{Context, TeraResult};
 
-use super::charts;
-use super::document::{Document, Link};
-use super::templates::{HTML, MARKDOWN, Templates};
+use crate::charts;
+use crate::layout::document::{Document, Link};
+use crate::layout::templates::{HTML, MARKDOWN, Templates};
 
 /// The variables available to a layout template.
 #[derive(Serialize)]

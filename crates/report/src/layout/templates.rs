@@ -9,7 +9,8 @@ use labctl_core::collections::CollectBTree as _;
 use labctl_templates::BUILT_IN;
 use tera::{Kwargs, State, Tera, TeraResult, Value};
 
-use crate::{ReportError, escape};
+use crate::ReportError;
+use crate::layout::escape;
 
 /// The page layouts. Every other template is prose, in the format that `outline` parses.
 pub(crate) const HTML: &str = "report.html";

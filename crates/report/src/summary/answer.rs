@@ -2,9 +2,9 @@
 
 use labctl_metrics::{AskedNetwork, JudgedQuorums, PredictedQuorum, QuorumChoice, in_three_digits};
 
-use super::number::{NONE, fixed, listed, maybe};
-use super::several_runs::group_quorums;
-use super::verdicts::{limits_notes, limits_sentence, verdict_at};
+use crate::layout::number::{NONE, fixed, listed, maybe};
+use crate::prose::several_runs::group_quorums;
+use crate::prose::verdicts::{limits_notes, limits_sentence, verdict_at};
 
 /// A summary formatted for display. For typed results, use [`SummaryRow`](crate::SummaryRow).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -1,21 +1,21 @@
 //! Helpers for describing several runs in one sentence.
 
-use super::model::RunReport;
-use super::number::listed;
+use crate::layout::number::listed;
+use crate::model::RunReport;
 
 /// Returns the quorum and value of the first and the last run that have a value.
-pub(super) fn first_and_last<T>(runs: &[RunReport], value: impl Fn(&RunReport) -> Option<T>) -> Vec<(u32, T)> {
+pub(crate) fn first_and_last<T>(runs: &[RunReport], value: impl Fn(&RunReport) -> Option<T>) -> Vec<(u32, T)> {
     let mut values = runs.iter().filter_map(|run| Some((run.quorum, value(run)?)));
     values.next().into_iter().chain(values.next_back()).collect()
 }
 
 /// Lists the quorums of the matching runs, as in `W = 1 and W = 3`.
-pub(super) fn quorums_where(runs: &[RunReport], matches: impl Fn(&RunReport) -> bool) -> String {
+pub(crate) fn quorums_where(runs: &[RunReport], matches: impl Fn(&RunReport) -> bool) -> String {
     listed(runs.iter().filter(|run| matches(run)).map(|run| format!("W = {}", run.quorum)))
 }
 
 /// Groups quorums by equal values, in order of first appearance.
-pub(super) fn group_quorums<T: PartialEq>(values: impl IntoIterator<Item = (u32, T)>) -> Vec<(T, Vec<u32>)> {
+pub(crate) fn group_quorums<T: PartialEq>(values: impl IntoIterator<Item = (u32, T)>) -> Vec<(T, Vec<u32>)> {
     let mut groups: Vec<(T, Vec<u32>)> = Vec::new();
     for (quorum, value) in values {
         match groups.iter_mut().find(|(known, _)| *known == value) {
@@ -27,7 +27,7 @@ pub(super) fn group_quorums<T: PartialEq>(values: impl IntoIterator<Item = (u32,
 }
 
 /// Selects up to `limit` evenly spaced items, including the first and the last.
-pub(super) fn evenly<T>(all: &[T], limit: usize) -> Vec<&T> {
+pub(crate) fn evenly<T>(all: &[T], limit: usize) -> Vec<&T> {
     if all.len() <= limit || limit < 2 {
         return all.iter().take(limit.max(1)).collect();
     }

@@ -1,12 +1,12 @@
 //! The table of throughput by system and round.
 
-use super::document::{Noted, Table};
-use super::labels;
-use super::number::{NONE, grouped, listed, percent, short_ms};
+use crate::layout::document::{Noted, Table};
+use crate::layout::number::{NONE, grouped, listed, percent, short_ms};
+use crate::prose::labels;
 use labctl_metrics::Throughput;
 
 /// Tabulates the throughput of each round. Returns `None` if `all` is empty.
-pub(super) fn throughput(all: &[Throughput]) -> Option<Noted> {
+pub(crate) fn throughput(all: &[Throughput]) -> Option<Noted> {
     let rounds = all.iter().map(|result| result.rounds_per_s.len()).max()?;
     let rate = |per_s: f64| grouped(per_s.round() as u64);
     let fastest = |result: &Throughput| {

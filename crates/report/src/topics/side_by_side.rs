@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use super::charts::against_quorum::{Line, Measured};
-use super::charts::small_multiples::{Multiples, Panel};
-use super::charts::{Hue, Scene};
-pub use super::document::Noted;
-use super::document::Table;
-use super::figures::whiskers;
-use super::labels;
-use super::number::{NONE, bounds, fixed, grouped, interval, listed, ms, share, short_ms};
-use super::throughput_table::throughput;
+use crate::charts::against_quorum::{Line, Measured};
+use crate::charts::small_multiples::{Multiples, Panel};
+use crate::charts::{Hue, Scene};
+pub use crate::layout::document::Noted;
+use crate::layout::document::Table;
+use crate::layout::figures::whiskers;
+use crate::layout::number::{NONE, bounds, fixed, grouped, interval, listed, ms, share, short_ms};
+use crate::prose::labels;
+use crate::topics::throughput_table::throughput;
 use labctl_core::collections::CollectBTree as _;
 use labctl_metrics::{
     Bounds, ComparedSystem, Concern, Interval, Known, OverheadBasis, PredictedFigures, SideBySide, SystemLatency,
@@ -18,7 +18,7 @@ use labctl_metrics::{
 };
 
 /// One colour per system, starting with the baseline.
-pub(super) const HUES: [Hue; 6] = [Hue::Blue, Hue::Vermillion, Hue::Green, Hue::Purple, Hue::Orange, Hue::Sky];
+pub(crate) const HUES: [Hue; 6] = [Hue::Blue, Hue::Vermillion, Hue::Green, Hue::Purple, Hue::Orange, Hue::Sky];
 
 /// Conditions that must match for latency and staleness to be comparable.
 const LATENCY: &[Concern] = &[Concern::Network, Concern::Load, Concern::Machine];

@@ -3,10 +3,10 @@
 use std::num::NonZero;
 use std::thread;
 
-use super::ReportError;
-use super::charts::Scene;
-use super::charts::against_quorum::Whiskers;
-use super::document::{Block, Figure, Table};
+use crate::ReportError;
+use crate::charts::Scene;
+use crate::charts::against_quorum::Whiskers;
+use crate::layout::document::{Block, Figure, Table};
 use labctl_metrics::Interval;
 
 /// The PNG files to draw, in the order of the report.

@@ -1,7 +1,7 @@
 //! Defines each per-run metric once, for the CSV files, the limits and the plots.
 
-use super::model::RunReport;
-use super::number::fixed;
+use crate::layout::number::fixed;
+use crate::model::RunReport;
 use labctl_core::model::TimeSpan;
 use labctl_metrics::{
     Bounds, Counts, Durability, Interval, LagFigures, Loss, LossAtDeath, Need, NodeSurvival, Overhead,
@@ -10,12 +10,12 @@ use labctl_metrics::{
 
 /// A named quantity and the function that extracts it from a run.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Metric {
-    pub(super) name: &'static str,
-    pub(super) unit: &'static str,
+pub(crate) struct Metric {
+    pub(crate) name: &'static str,
+    pub(crate) unit: &'static str,
     value_of: fn(&RunReport) -> MetricValue,
     /// An optional breakdown, such as by node or by read quorum.
-    pub(super) parts_of: Option<PartsOf>,
+    pub(crate) parts_of: Option<PartsOf>,
 }
 
 /// Returns the name and value of each part of a metric.
@@ -23,20 +23,20 @@ type PartsOf = fn(&RunReport) -> Vec<(String, MetricValue)>;
 
 /// The value of a metric in one run.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct MetricValue {
-    pub(super) value: Option<f64>,
-    pub(super) range: Option<Range>,
+pub(crate) struct MetricValue {
+    pub(crate) value: Option<f64>,
+    pub(crate) range: Option<Range>,
     /// The theoretical or simulated value.
-    pub(super) predicted: Option<f64>,
+    pub(crate) predicted: Option<f64>,
     /// The sample size.
-    pub(super) samples: Option<u64>,
+    pub(crate) samples: Option<u64>,
     /// Why there is no value.
-    pub(super) why_not: Option<String>,
+    pub(crate) why_not: Option<String>,
 }
 
 /// The uncertainty of a value.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Range {
+pub(crate) enum Range {
     /// A 95% confidence interval.
     Interval(Interval),
     /// Hard bounds implied by incomplete data.
@@ -50,7 +50,7 @@ const ABOUT: &str = "about ";
 const NONE_LOST: &str = "none";
 
 /// All metrics, in the order of `metrics.csv`.
-pub(super) const METRICS: &[Metric] = &[
+pub(crate) const METRICS: &[Metric] = &[
     ACKNOWLEDGED,
     FAILED,
     UNANSWERED,
@@ -121,44 +121,44 @@ pub(super) const METRICS: &[Metric] = &[
     }),
 ];
 
-pub(super) const ACKNOWLEDGED: Metric = Metric::new("acknowledged", "writes", |run| count(run.latency.n));
-pub(super) const FAILED: Metric = Metric::new("failed", "writes", |run| count(run.latency.failed));
-pub(super) const UNANSWERED: Metric = Metric::new("unanswered", "writes", |run| count(run.latency.unknown));
-pub(super) const MEAN: Metric = Metric::new("latency_mean", "ms", |run| {
+pub(crate) const ACKNOWLEDGED: Metric = Metric::new("acknowledged", "writes", |run| count(run.latency.n));
+pub(crate) const FAILED: Metric = Metric::new("failed", "writes", |run| count(run.latency.failed));
+pub(crate) const UNANSWERED: Metric = Metric::new("unanswered", "writes", |run| count(run.latency.unknown));
+pub(crate) const MEAN: Metric = Metric::new("latency_mean", "ms", |run| {
     let mean = run.latency.mean.map(|mean| (mean.value_ms, mean.interval_ms));
     latency(run, mean, |prediction| prediction.mean_ms)
 });
-pub(super) const P95: Metric =
+pub(crate) const P95: Metric =
     Metric::new("latency_p95", "ms", |run| quantile(run, run.latency.p95, |prediction| prediction.p95_ms));
-pub(super) const OVERHEAD_MEDIAN: Metric =
+pub(crate) const OVERHEAD_MEDIAN: Metric =
     Metric::new("overhead_median", "ms", |run| overhead(run, |result| result.p50));
-pub(super) const OVERHEAD_P95: Metric = Metric::new("overhead_p95", "ms", |run| overhead(run, |result| result.p95));
-pub(super) const OVERHEAD_P99: Metric = Metric::new("overhead_p99", "ms", |run| overhead(run, |result| result.p99));
-pub(super) const BEHIND: Metric = Metric::new("behind_at_last_ack", "copies", |run| {
+pub(crate) const OVERHEAD_P95: Metric = Metric::new("overhead_p95", "ms", |run| overhead(run, |result| result.p95));
+pub(crate) const OVERHEAD_P99: Metric = Metric::new("overhead_p99", "ms", |run| overhead(run, |result| result.p99));
+pub(crate) const BEHIND: Metric = Metric::new("behind_at_last_ack", "copies", |run| {
     let expected = run.expected.as_ref().map(|model| model.behind_at_last_ack.mean);
     follower_values(run, run.summary.behind_at_last_ack, expected)
 });
 /// The duration of the run, including cluster startup and shutdown.
-pub(super) const WALL: Metric = Metric::new("wall", "s", |run| plain(Some(run.summary.wall_s)));
+pub(crate) const WALL: Metric = Metric::new("wall", "s", |run| plain(Some(run.summary.wall_s)));
 /// Writes that were in flight while labctl or the machine stalled.
-pub(super) const IN_GAPS: Metric = Metric::new("writes_in_gaps", "writes", |run| count(run.summary.writes_in_gaps));
-pub(super) const MEDIAN: Metric =
+pub(crate) const IN_GAPS: Metric = Metric::new("writes_in_gaps", "writes", |run| count(run.summary.writes_in_gaps));
+pub(crate) const MEDIAN: Metric =
     Metric::new("latency_median", "ms", |run| quantile(run, run.latency.median, |prediction| prediction.median_ms));
 
-pub(super) const P99: Metric =
+pub(crate) const P99: Metric =
     Metric::new("latency_p99", "ms", |run| quantile(run, run.latency.p99, |prediction| prediction.p99_ms));
 
 /// The mean loss if the leader fails at a random instant and the most up-to-date follower is promoted.
-pub(super) const LOST: Metric =
+pub(crate) const LOST: Metric =
     Metric::new("lost_best_successor", "writes", |run| lost(run, run.loses_nothing, |result| result.most_advanced));
 
 /// The mean loss if a random follower is promoted instead.
-pub(super) const LOST_RANDOM: Metric = Metric::new("lost_any_successor", "writes", |run| {
+pub(crate) const LOST_RANDOM: Metric = Metric::new("lost_any_successor", "writes", |run| {
     lost(run, run.loses_nothing && run.quorum >= run.followers(), |result| result.random)
 });
 
 /// Follower values that differ from the leader's after replication has finished.
-pub(super) const DIVERGENT: Metric = Metric::new("wrong", "copies", |run| {
+pub(crate) const DIVERGENT: Metric = Metric::new("wrong", "copies", |run| {
     follower_values(run, run.summary.diverged, run.expected.as_ref().map(|model| model.diverged.mean))
 })
 .by(|run| {
@@ -178,14 +178,14 @@ impl Metric {
         Self { parts_of: Some(parts_of), ..self }
     }
 
-    pub(super) fn measure(&self, run: &RunReport) -> MetricValue {
+    pub(crate) fn measure(&self, run: &RunReport) -> MetricValue {
         (self.value_of)(run)
     }
 }
 
 impl MetricValue {
     /// Returns the value and its 95% confidence interval, or `None` if only bounds are known.
-    pub(super) fn estimate(&self) -> Option<(f64, Interval)> {
+    pub(crate) fn estimate(&self) -> Option<(f64, Interval)> {
         match self.range? {
             Range::Interval(range) => Some((self.value?, range)),
             Range::Bounds(_) => None,
@@ -193,12 +193,12 @@ impl MetricValue {
     }
 
     /// Returns the value, or the midpoint of its bounds if they are narrow.
-    pub(super) fn about(&self) -> Option<f64> {
+    pub(crate) fn about(&self) -> Option<f64> {
         self.value.or_else(|| midpoint_if_narrow(self.bounds()?))
     }
 
     /// Returns the bounds that the data imply. Both equal the value if it is known exactly.
-    pub(super) fn bounds(&self) -> Option<Bounds<f64>> {
+    pub(crate) fn bounds(&self) -> Option<Bounds<f64>> {
         match self.range {
             Some(Range::Bounds(bounds)) => Some(bounds),
             _ => self.value.map(Bounds::exactly),
@@ -206,7 +206,7 @@ impl MetricValue {
     }
 
     /// Formats the value as `14.6`, or a midpoint as `about 15`.
-    pub(super) fn in_words(&self) -> Option<String> {
+    pub(crate) fn in_words(&self) -> Option<String> {
         let value = self.about()?;
         Some(match self.value {
             Some(_) => fixed(value, 1),
@@ -216,13 +216,13 @@ impl MetricValue {
 }
 
 /// Formats a mean loss. The word `none` is reserved for a guarantee.
-pub(super) fn format_loss(run: &RunReport, metric: &Metric) -> Option<String> {
+pub(crate) fn format_loss(run: &RunReport, metric: &Metric) -> Option<String> {
     let result = metric.measure(run);
     if run.loses_nothing && result.value == Some(0.0) { Some(NONE_LOST.to_owned()) } else { result.in_words() }
 }
 
 /// Returns the midpoint of bounds that are at most 25% or 0.5 apart.
-pub(super) fn midpoint_if_narrow(Bounds { lower, upper }: Bounds<f64>) -> Option<f64> {
+pub(crate) fn midpoint_if_narrow(Bounds { lower, upper }: Bounds<f64>) -> Option<f64> {
     (upper - lower <= f64::max(0.25 * upper, 0.5)).then(|| f64::midpoint(lower, upper))
 }
 
@@ -256,7 +256,7 @@ fn between(range: Bounds<f64>, samples: u64) -> MetricValue {
 }
 
 /// Returns a missing value, with the reason why the required evidence is unavailable.
-pub(super) fn without(run: &RunReport, needs: &[Need]) -> MetricValue {
+pub(crate) fn without(run: &RunReport, needs: &[Need]) -> MetricValue {
     let why = run.withheld(needs).map(ToString::to_string);
     let otherwise =
         if run.latency.n == 0 { "no write was acknowledged" } else { "the run has no usable record of arrival times" };

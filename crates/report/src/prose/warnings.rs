@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::model::{Report, RunReport};
-use super::node_warnings::node_warnings;
-use super::number::{count, grouped, listed, ms, percent, range};
-use super::options::Presentation;
-use super::recipe::RECIPE;
-use super::several_runs::group_quorums;
+use crate::layout::number::{count, grouped, listed, ms, percent, range};
+use crate::model::{Report, RunReport};
+use crate::options::Presentation;
+use crate::prose::node_warnings::node_warnings;
+use crate::prose::several_runs::group_quorums;
+use crate::recipe::RECIPE;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::data::{GapKind, Manifest, RunFile, Unreadable};
 use labctl_core::model::{NodeId, TimeSpan};
@@ -43,7 +43,7 @@ fn at_quorums(quorums: impl IntoIterator<Item = u32>) -> String {
 }
 
 /// Describes the runs in which every write failed unexpectedly.
-pub(super) fn total_failures(report: &Report, presentation: &Presentation) -> impl Iterator<Item = String> {
+pub(crate) fn total_failures(report: &Report, presentation: &Presentation) -> impl Iterator<Item = String> {
     // The recipe defines the experiment, whichever file it came from.
     let (recipe, place) = match &presentation.report_dir {
         Some(folder) => (folder.join(RECIPE), ""),

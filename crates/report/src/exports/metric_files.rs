@@ -1,14 +1,14 @@
 //! Writes `metrics.csv`, which has every metric of every run.
 
-use super::metrics::{METRICS, Metric, MetricValue, Range};
-use super::model::{Report, RunReport};
+use crate::model::metrics::{METRICS, Metric, MetricValue, Range};
+use crate::model::{Report, RunReport};
 
-pub(super) fn field(value: Option<f64>, decimals: usize) -> String {
+pub(crate) fn field(value: Option<f64>, decimals: usize) -> String {
     value.map(|value| format!("{value:.decimals$}")).unwrap_or_default()
 }
 
 /// Returns the contents of `metrics.csv`: one row per run, applicable metric and part, with later rounds last.
-pub(super) fn metrics_csv(report: &Report) -> String {
+pub(crate) fn metrics_csv(report: &Report) -> String {
     let mut text = "experiment,round,w,part,metric,unit,value,low,high,range,predicted,samples,why_not\n".to_owned();
     for run in report.runs.iter().chain(&report.rounds) {
         for metric in METRICS {

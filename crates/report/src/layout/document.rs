@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 
-use super::charts::grid::QuorumMaps;
-use super::number::NONE;
+use crate::charts::grid::QuorumMaps;
+use crate::layout::number::NONE;
 
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Document {

@@ -6,7 +6,7 @@
 
 use tera::{Error, TeraResult};
 
-use crate::document::{Block, Document, Section, Table};
+use crate::layout::document::{Block, Document, Section, Table};
 
 /// Appends the sections in `prose` to `document`. `expand` returns the blocks for a directive.
 pub(crate) fn assemble(

@@ -3,12 +3,12 @@
 use tera::{Error, TeraResult};
 
 use crate::ReportError;
-use crate::document::Block;
-use crate::figures::Figures;
+use crate::layout::document::Block;
+use crate::layout::figures::Figures;
+use crate::layout::number::list_of_choices;
 use crate::model::Report;
-use crate::number::list_of_choices;
-use crate::topic::{Chapter, Inputs, Topic};
 use crate::topics::TOPICS;
+use crate::topics::topic::{Chapter, Inputs, Topic};
 
 /// The blocks that have not been placed yet. Each block is placed at most once, so an appendix receives whatever the
 /// main sections did not use.

@@ -5,40 +5,40 @@
 
 use labctl_metrics::{ClientReads, Need};
 
-use super::ReportError;
-use super::charts::Scene;
-use super::document::{Block, Table};
-use super::figures::{Figures, Legend};
-use super::model::{Report, RunDetails, RunReport};
-use super::options::Presentation;
-use super::several_runs::quorums_where;
-use super::summary::SummaryRow;
+use crate::ReportError;
+use crate::charts::Scene;
+use crate::layout::document::{Block, Table};
+use crate::layout::figures::{Figures, Legend};
+use crate::model::{Report, RunDetails, RunReport};
+use crate::options::Presentation;
+use crate::prose::several_runs::quorums_where;
+use crate::summary::SummaryRow;
 
 const POLLING_NOTE: &str = "This system has no replication trace (a record of when each write reached each follower), \
     so labctl polled the followers by reading from them repeatedly during the run. Each write arrived between the \
     last poll that missed it and the first poll that returned it. Results are therefore ranges, from the earliest to \
     the latest possible arrival times.";
 
-pub(super) struct Topic {
+pub(crate) struct Topic {
     /// The topic's name in template directives, in HTML anchors and in the `findings` of `summary.json`.
-    pub(super) id: &'static str,
-    pub(super) heading: &'static str,
-    pub(super) chapter: Chapter,
+    pub(crate) id: &'static str,
+    pub(crate) heading: &'static str,
+    pub(crate) chapter: Chapter,
     /// The name of the figure's PNG file.
-    pub(super) file: Option<&'static str>,
+    pub(crate) file: Option<&'static str>,
     /// The evidence that the topic requires. If the system cannot provide it, the topic only states the reason.
-    pub(super) needs: &'static [Need],
-    pub(super) finding: Finding,
+    pub(crate) needs: &'static [Need],
+    pub(crate) finding: Finding,
     /// The topic's main results in prose. They form part of the `answer` field of `summary.json`.
-    pub(super) main_results: fn(&Report) -> Option<String>,
-    pub(super) blocks: fn(&Report, &mut Page<'_>) -> Blocks,
+    pub(crate) main_results: fn(&Report) -> Option<String>,
+    pub(crate) blocks: fn(&Report, &mut Page<'_>) -> Blocks,
 }
 
-pub(super) type Blocks = Result<Vec<Block>, ReportError>;
+pub(crate) type Blocks = Result<Vec<Block>, ReportError>;
 
 /// A topic's result as one sentence without a full stop. It is also the caption of the topic's figure.
 #[derive(Clone, Copy)]
-pub(super) enum Finding {
+pub(crate) enum Finding {
     None,
     Always(fn(&Report) -> String),
     /// The topic is omitted if the function returns `None`.
@@ -47,7 +47,7 @@ pub(super) enum Finding {
 
 /// A group of related topics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Chapter {
+pub(crate) enum Chapter {
     Overview,
     Faults,
     Latency,
@@ -61,7 +61,7 @@ pub(super) enum Chapter {
 
 impl Chapter {
     /// The names that the `rest` directive accepts.
-    pub(super) const NAMED: [(&str, Self); 9] = [
+    pub(crate) const NAMED: [(&str, Self); 9] = [
         ("overview", Self::Overview),
         ("faults", Self::Faults),
         ("latency", Self::Latency),
@@ -76,20 +76,20 @@ impl Chapter {
 
 /// The data available to a topic in addition to the [`Report`].
 #[derive(Clone, Copy)]
-pub(super) struct Inputs<'a> {
-    pub(super) summary: &'a [SummaryRow],
+pub(crate) struct Inputs<'a> {
+    pub(crate) summary: &'a [SummaryRow],
     /// One entry per run, in the order of [`Report::all_rounds`].
-    pub(super) details: &'a [RunDetails],
+    pub(crate) details: &'a [RunDetails],
     /// One entry per run and read quorum. Empty if the workload has no reads.
-    pub(super) reads: &'a [&'a ClientReads],
-    pub(super) presentation: &'a Presentation,
+    pub(crate) reads: &'a [&'a ClientReads],
+    pub(crate) presentation: &'a Presentation,
     /// The text of `recipe.toml`, if TOML can represent the configuration.
-    pub(super) recipe: Option<&'a str>,
+    pub(crate) recipe: Option<&'a str>,
 }
 
 impl Topic {
     /// Creates a topic that has no figure or finding and requires no particular evidence.
-    pub(super) const fn new(
+    pub(crate) const fn new(
         id: &'static str,
         heading: &'static str,
         chapter: Chapter,
@@ -99,7 +99,7 @@ impl Topic {
     }
 
     /// Returns the finding, or the reason why it is unavailable.
-    pub(super) fn finding(&self, report: &Report) -> Option<String> {
+    pub(crate) fn finding(&self, report: &Report) -> Option<String> {
         let finding = match (self.finding, self.unavailable(report)) {
             (Finding::None, _) => return None,
             (_, Some(reason)) => return Some(reason),
@@ -109,7 +109,7 @@ impl Topic {
         Some(self.with_source(report, finding))
     }
 
-    pub(super) fn main_results(&self, report: &Report) -> Option<String> {
+    pub(crate) fn main_results(&self, report: &Report) -> Option<String> {
         if self.unavailable(report).is_some() {
             return None;
         }
@@ -138,7 +138,7 @@ impl Topic {
     }
 
     /// Builds the topic's blocks. The result is empty if the topic does not apply to the experiment.
-    pub(super) fn render(&self, report: &Report, inputs: Inputs<'_>, figures: &mut Figures) -> Blocks {
+    pub(crate) fn render(&self, report: &Report, inputs: Inputs<'_>, figures: &mut Figures) -> Blocks {
         if let Some(reason) = self.unavailable(report) {
             return Ok(vec![Block::paragraph(format!("{reason}."))]);
         }
@@ -178,26 +178,26 @@ fn missing_evidence(need: Need, runs: &[RunReport]) -> Option<Block> {
 }
 
 /// The context in which a topic builds its blocks.
-pub(super) struct Page<'a> {
+pub(crate) struct Page<'a> {
     topic: &'a Topic,
     finding: String,
-    pub(super) inputs: Inputs<'a>,
+    pub(crate) inputs: Inputs<'a>,
     figures: &'a mut Figures,
 }
 
 impl Page<'_> {
     /// Returns the topic's finding, without a full stop.
-    pub(super) fn finding(&self) -> &str {
+    pub(crate) fn finding(&self) -> &str {
         &self.finding
     }
 
     /// Sets a caption, without a full stop, to use instead of the finding.
-    pub(super) fn set_caption(&mut self, caption: impl Into<String>) {
+    pub(crate) fn set_caption(&mut self, caption: impl Into<String>) {
         self.finding = caption.into();
     }
 
     /// Creates the topic's figure. `scene` receives a title and subtitle for the PNG file, and `None` for the page.
-    pub(super) fn figure(
+    pub(crate) fn figure(
         &mut self,
         reading: impl Into<String>,
         subtitle: &str,
@@ -209,7 +209,7 @@ impl Page<'_> {
     }
 
     /// Queues the topic's PNG file without adding an SVG version to the page.
-    pub(super) fn picture(&mut self, subtitle: &str, scene: impl Fn(&str, &str) -> Scene) -> Legend {
+    pub(crate) fn picture(&mut self, subtitle: &str, scene: impl Fn(&str, &str) -> Scene) -> Legend {
         let legend = self.legend();
         self.figures.picture(legend.file, scene(&self.finding, subtitle));
         legend

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::ReportError;
+use crate::ReportError;
 use labctl_core::config::ExperimentName;
 use labctl_core::data::{ArchiveRequest, Checksums, Conditions, Manifest};
 use labctl_core::input::{MIB, read_file};
@@ -38,7 +38,7 @@ pub fn write_pages(folder: &Path, files: &[(&str, &[u8])]) -> Result<Option<Path
 ///
 /// # Errors
 /// As [`write_pages`].
-pub(super) fn write_report(
+pub(crate) fn write_report(
     folder: &Path,
     files: &[(&str, &[u8])],
     absent: &[&str],

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::labels;
-use super::model::{Report, RunReport};
-use super::number::{capitalized, count, fixed, grouped, list_of_choices, listed, percent};
-use super::several_runs::quorums_where;
+use crate::layout::number::{capitalized, count, fixed, grouped, list_of_choices, listed, percent};
+use crate::model::{Report, RunReport};
+use crate::prose::labels;
+use crate::prose::several_runs::quorums_where;
 use labctl_core::collections::CollectBTree as _;
 use labctl_core::config::Pacing;
 use labctl_core::data::Manifest;
@@ -15,7 +15,7 @@ use labctl_core::model::{
 use labctl_metrics::Need;
 
 /// All conditions, in one paragraph.
-pub(super) fn conditions(report: &Report) -> String {
+pub(crate) fn conditions(report: &Report) -> String {
     let Some(run) = report.runs.first() else {
         return String::new();
     };
@@ -53,7 +53,7 @@ pub(super) fn conditions(report: &Report) -> String {
 }
 
 /// Summarizes the conditions in one line.
-pub(super) fn subtitle(report: &Report) -> String {
+pub(crate) fn subtitle(report: &Report) -> String {
     let Some(run) = report.runs.first() else { return String::new() };
     let (manifest, config) = (&run.manifest, &run.manifest.config);
     format!(
@@ -72,7 +72,7 @@ fn run_on(manifest: &Manifest) -> Option<String> {
 }
 
 /// Describes the number of followers, which depends on W in a majority-based system.
-pub(super) fn followers(runs: &[RunReport]) -> String {
+pub(crate) fn followers(runs: &[RunReport]) -> String {
     let numbers: BTreeSet<u32> = runs.iter().map(RunReport::followers).collect_btree();
     match (numbers.first(), numbers.last()) {
         (Some(fewest), Some(most)) if fewest < most => format!("{fewest} to {most} followers (twice W)"),
@@ -96,7 +96,7 @@ fn planned(runs: &[RunReport]) -> String {
 }
 
 /// Describes the system and its capabilities. Returns `None` for older runs that did not record them.
-pub(super) fn system(runs: &[RunReport]) -> Option<String> {
+pub(crate) fn system(runs: &[RunReport]) -> Option<String> {
     let manifest = &runs.first()?.manifest;
     let facts = manifest.system.as_ref()?;
     let capabilities = &facts.capabilities;
@@ -181,7 +181,7 @@ fn unreported(capabilities: &Capabilities, is_polled: bool) -> Option<String> {
 }
 
 /// Describes the confidence intervals, the workload and the clocks in one paragraph.
-pub(super) fn method(runs: &[RunReport]) -> String {
+pub(crate) fn method(runs: &[RunReport]) -> String {
     let sentences = [Some(intervals(runs)), saturation(runs), load(runs), Some(clock(runs))];
     sentences.into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
@@ -296,7 +296,7 @@ fn is_virtual(runs: &[RunReport]) -> bool {
 }
 
 /// Describes the queueing in the run with the highest throughput.
-pub(super) fn queueing(runs: &[RunReport]) -> Option<String> {
+pub(crate) fn queueing(runs: &[RunReport]) -> Option<String> {
     // In an open loop, the rate is the offered load and not the cluster's capacity.
     let is_closed = |run: &&RunReport| run.manifest.config.workload.pacing != Pacing::Open;
     let closed = runs.iter().filter(is_closed);

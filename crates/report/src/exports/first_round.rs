@@ -6,30 +6,30 @@ use std::collections::BTreeMap;
 
 use labctl_core::collections::CollectBTree as _;
 
-use super::method::method;
-use super::metric_files::field;
-use super::metrics::{
+use crate::exports::metric_files::field;
+use crate::model::Report;
+use crate::model::metrics::{
     ACKNOWLEDGED, BEHIND, DIVERGENT, FAILED, IN_GAPS, MEAN, MEDIAN, Metric, OVERHEAD_MEDIAN, OVERHEAD_P99, P95, P99,
     UNANSWERED, WALL,
 };
-use super::model::Report;
-use super::options::Presentation;
-use super::topic::Finding;
-use super::topics::{FORMER_TOPICS, TOPICS};
-use super::warnings::total_failures;
+use crate::options::Presentation;
+use crate::prose::method::method;
+use crate::prose::warnings::total_failures;
+use crate::topics::topic::Finding;
+use crate::topics::{FORMER_TOPICS, TOPICS};
 
 #[derive(Debug)]
-pub(super) struct FirstRound {
+pub(crate) struct FirstRound {
     /// The main results, one item per topic.
-    pub(super) answer: Vec<String>,
+    pub(crate) answer: Vec<String>,
     /// A paragraph on confidence intervals, the workload and clocks.
-    pub(super) method: String,
+    pub(crate) method: String,
     /// Each topic's finding, by topic ID.
-    pub(super) findings: BTreeMap<&'static str, Option<String>>,
+    pub(crate) findings: BTreeMap<&'static str, Option<String>>,
 }
 
 impl FirstRound {
-    pub(super) fn new(report: &Report, presentation: &Presentation) -> Self {
+    pub(crate) fn new(report: &Report, presentation: &Presentation) -> Self {
         let with_finding = TOPICS.iter().filter(|topic| !matches!(topic.finding, Finding::None));
         let findings = with_finding.map(|topic| (topic.id, topic.finding(report)));
         Self {
@@ -72,7 +72,7 @@ const SUMMARY: &[(&str, Metric, Content)] = &[
 ];
 
 /// Returns the contents of `summary.csv`. An unavailable value is an empty field.
-pub(super) fn summary_csv(report: &Report) -> String {
+pub(crate) fn summary_csv(report: &Report) -> String {
     let names: Vec<&str> = SUMMARY.iter().map(|(name, ..)| *name).collect();
     let mut csv = format!("quorum,{}\n", names.join(","));
     for run in &report.runs {

@@ -11,17 +11,17 @@ use schemars::generate::SchemaSettings;
 use schemars::{Schema, SchemaGenerator, json_schema};
 use serde_json::{Map, Value, json};
 
-use super::summary_json::{SCHEMA, SummaryFile};
-use super::topic::Finding;
-use super::topics::{FORMER_TOPICS, TOPICS};
+use crate::exports::summary_json::{SCHEMA, SummaryFile};
+use crate::topics::topic::Finding;
+use crate::topics::{FORMER_TOPICS, TOPICS};
 
 /// The version of the format.
-pub(super) fn version(_: &mut SchemaGenerator) -> Schema {
+pub(crate) fn version(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "const": SCHEMA })
 }
 
 /// One sentence per topic, or null if the topic does not apply.
-pub(super) fn findings(_: &mut SchemaGenerator) -> Schema {
+pub(crate) fn findings(_: &mut SchemaGenerator) -> Schema {
     let sentence = |finding| match finding {
         Finding::None => None,
         Finding::Always(_) => Some(json!({ "type": "string" })),
@@ -108,6 +108,6 @@ fn without_links(text: &str) -> String {
 
 #[test]
 fn descriptions_are_plain_text() {
-    let comment = "[`Fit`](super::Fit) of\n[`of`]; `None` if there\nis none.\n\nMore.";
+    let comment = "[`Fit`](crate::Fit) of\n[`of`]; `None` if there\nis none.\n\nMore.";
     assert_eq!(to_description(comment), "`Fit` of `of`; `null` if there is none.\n\nMore.");
 }

@@ -1,0 +1,8 @@
+//! Writes the files of a report, and formats those that are meant for programs.
+
+pub mod files;
+pub(crate) mod first_round;
+pub(crate) mod metric_files;
+#[cfg(all(test, feature = "schema"))]
+pub(crate) mod schema;
+pub(crate) mod summary_json;
