@@ -5,13 +5,13 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use rustix::process::getpriority_process;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::Notify;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::load::Progress;
+use crate::machine::CpuTicks;
 use crate::nodes::{SharedCluster, check_nodes};
 use labctl_clusters::ClusterError;
 use labctl_core::data::{GapFacts, GapKind, LoadCost, WriteOutcome, WriteRow};
@@ -101,14 +101,14 @@ static ALL_WRITES: AtomicU64 = AtomicU64::new(0);
 struct CpuTime {
     writes: u64,
     own: Duration,
-    machine: Option<MachineTicks>,
+    machine: Option<CpuTicks>,
 }
 
 impl CpuTime {
     fn now() -> Self {
         // The conversion cannot fail, because CPU time is never negative.
         let own = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
-        Self { writes: ALL_WRITES.load(Ordering::Relaxed), own, machine: MachineTicks::read() }
+        Self { writes: ALL_WRITES.load(Ordering::Relaxed), own, machine: CpuTicks::read() }
     }
 
     /// One run's share of the CPU time used between this snapshot and `later`, in proportion to the run's `writes`.
@@ -117,40 +117,6 @@ impl CpuTime {
         let share = writes as f64 / (later.writes - self.writes).max(writes).max(1) as f64;
         let share = if writes == 0 { 1.0 } else { share };
         LoadCost { cpu_us: TimeSpan::from(later.own.saturating_sub(self.own).mul_f64(share)), machine_busy }
-    }
-}
-
-/// Ticks of all CPUs since boot, from `/proc/stat`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct MachineTicks {
-    idle: u64,
-    all: u64,
-}
-
-/// The minimum number of 10 ms ticks needed to estimate utilization.
-const MIN_TICKS: u64 = 50;
-
-impl MachineTicks {
-    fn read() -> Option<Self> {
-        // Niced processes yield the CPU to labctl, unless labctl is niced too.
-        let has_priority = getpriority_process(None).is_ok_and(|nice| nice <= 0);
-        Self::parse(&platform::read_proc("stat").ok()?, has_priority)
-    }
-
-    /// Parses the first line: user, nice, system, idle, iowait, irq, softirq, steal. Later fields are already included
-    /// in user. Nice time counts as idle if `is_nice_free`.
-    fn parse(stat: &str, is_nice_free: bool) -> Option<Self> {
-        let totals = stat.lines().next()?.strip_prefix("cpu ")?;
-        let ticks: Vec<u64> = totals.split_whitespace().take(8).map(str::parse).collect::<Result<_, _>>().ok()?;
-        let nice = if is_nice_free { *ticks.get(1)? } else { 0 };
-        Some(Self { idle: nice + ticks.get(3)? + ticks.get(4)?, all: ticks.iter().sum() })
-    }
-
-    /// The CPU utilization until `later`, from 0 to 1, or `None` if the interval is too short.
-    fn busy_until(self, later: Self) -> Option<f64> {
-        let all = later.all.checked_sub(self.all).filter(|all| *all >= MIN_TICKS)?;
-        let idle = later.idle.saturating_sub(self.idle).min(all);
-        Some(1.0 - idle as f64 / all as f64)
     }
 }
 
@@ -217,19 +183,6 @@ impl Gaps {
 #[expect(clippy::unwrap_used, reason = "a test may panic")]
 mod tests {
     use super::*;
-
-    #[test]
-    fn cpu_utilization_excludes_idle_and_iowait_time() {
-        let ticks = |stat: &str| MachineTicks::parse(stat, true).unwrap();
-        let before = ticks("cpu  100 0 50 800 50 0 0 0 40 0\ncpu0 1 2 3 4\n");
-        assert_eq!(before, MachineTicks { idle: 850, all: 1_000 });
-        let after = ticks("cpu  200 0 90 850 60 0 0 0 90 0\n");
-        assert!((before.busy_until(after).unwrap() - 0.7).abs() < 1e-9);
-        assert_eq!(before.busy_until(before), None);
-        assert_eq!(MachineTicks::parse("intr 5\n", true), None);
-        let beside_a_build = "cpu  10 80 0 10 0 0 0 0 0 0\n";
-        assert_eq!([true, false].map(|free| MachineTicks::parse(beside_a_build, free).unwrap().idle), [90, 10]);
-    }
 
     #[test]
     fn cpu_cost_is_measured_during_the_load() {

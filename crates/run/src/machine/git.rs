@@ -1,0 +1,36 @@
+//! Describes the Git checkout for each run's `manifest.json`.
+
+use std::process::Command;
+use std::sync::mpsc;
+use std::thread;
+use std::time::Duration;
+
+use labctl_core::data::GitFacts;
+
+/// The timeout for git, which can hang on a network file system.
+const GIT_LIMIT: Duration = Duration::from_secs(10);
+
+/// The commit checked out here. `None` outside a repository, without git, or if git hangs.
+pub fn git() -> Option<GitFacts> {
+    let (sender, found) = mpsc::channel();
+    // If git hangs, the thread is abandoned.
+    thread::spawn(move || sender.send(query_git()));
+    found.recv_timeout(GIT_LIMIT).ok().flatten()
+}
+
+fn query_git() -> Option<GitFacts> {
+    let commit = run_git(&["rev-parse", "HEAD"])?;
+    // Students commit their reports, and a run overwrites them. That is no change to the source.
+    let status = run_git(&["status", "--porcelain", "--untracked-files=no", "--", ":/", ":(top,exclude)report"])?;
+    Some(GitFacts { commit, dirty: !status.is_empty() })
+}
+
+fn run_git(args: &[&str]) -> Option<String> {
+    let mut command = Command::new("git");
+    // `GIT_*` variables, such as those set in a hook, may refer to a different repository.
+    for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("GIT_")) {
+        command.env_remove(name);
+    }
+    let output = command.args(args).output().ok()?;
+    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}

@@ -1,0 +1,103 @@
+//! Measures the available memory, and rejects work that would exceed it.
+
+use std::fs;
+
+use labctl_core::config::Experiment;
+use labctl_core::input::MIB;
+use labctl_core::model::NodeSpec;
+use labctl_core::platform;
+use rustix::process::{Resource, getrlimit};
+
+use super::error::{LimitError, MemoryError};
+
+/// The memory that a run keeps for each write, and for each of its replication messages. Together they match the growth
+/// of a simulated run with five followers, which is 350 bytes per write.
+const BYTES_PER_WRITE: u64 = 150;
+const BYTES_PER_MESSAGE: u64 = 40;
+
+/// The memory that new programs can use without swapping, if the system reports it.
+pub fn available_memory_mib() -> Option<u64> {
+    memory_mib("MemAvailable:")
+}
+
+/// A field of `/proc/meminfo` in MiB, if available.
+pub(super) fn memory_mib(name: &str) -> Option<u64> {
+    proc_mib("meminfo", name)
+}
+
+fn proc_mib(file: &str, name: &str) -> Option<u64> {
+    let text = platform::read_proc(file).ok()?;
+    let line = text.lines().find_map(|line| line.strip_prefix(name))?;
+    line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok().map(|kib| kib / 1024)
+}
+
+/// Rejects nodes that need more memory than is available.
+pub fn check_memory(nodes: &[NodeSpec]) -> Result<(), LimitError> {
+    let needed_mib: u64 = nodes.iter().map(|node| node.lifecycle.memory_mib).sum();
+    match available_memory_mib() {
+        Some(free_mib) if needed_mib > free_mib => {
+            Err(LimitError::TooLittleMemory { nodes: nodes.len(), needed_mib, free_mib })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Rejects a workload whose records cannot fit in memory.
+pub fn check_workload(experiment: &Experiment) -> Result<(), MemoryError> {
+    let (writes, needed_mib) = (experiment.workload.writes.get(), workload_mib(experiment));
+    match usable_memory_mib() {
+        Some(free_mib) if needed_mib > free_mib => Err(MemoryError::TooManyWrites { writes, needed_mib, free_mib }),
+        _ => Ok(()),
+    }
+}
+
+/// Rejects a file whose contents would need more than the available memory.
+pub fn check_file_memory(needed_bytes: u64) -> Result<(), MemoryError> {
+    let needed_mib = needed_bytes / MIB;
+    match usable_memory_mib() {
+        Some(free_mib) if needed_mib > free_mib => Err(MemoryError::FileTooLarge { needed_mib, free_mib }),
+        _ => Ok(()),
+    }
+}
+
+fn workload_mib(experiment: &Experiment) -> u64 {
+    let per_write = BYTES_PER_WRITE + BYTES_PER_MESSAGE * u64::from(experiment.followers.get());
+    u64::from(experiment.workload.writes.get()) * per_write / MIB
+}
+
+/// The memory that this process can still take: the least that the machine, its own limits and its container leave.
+#[doc(hidden)]
+pub fn usable_memory_mib() -> Option<u64> {
+    let container = fs::read_to_string("/sys/fs/cgroup/memory.max").ok().and_then(|limit| limit.trim().parse().ok());
+    let limits = [
+        (getrlimit(Resource::As).current, "VmSize:"),
+        (getrlimit(Resource::Data).current, "VmData:"),
+        (container, "VmRSS:"),
+    ];
+    let mut remaining = Vec::from_iter(available_memory_mib());
+    for (limit, usage) in limits {
+        if let Some(bytes) = limit {
+            remaining.push((bytes / MIB).saturating_sub(proc_mib("self/status", usage).unwrap_or(0)));
+        }
+    }
+    remaining.into_iter().min()
+}
+
+#[cfg(test)]
+#[expect(clippy::unwrap_used, reason = "a test may panic")]
+mod tests {
+    use super::*;
+    use labctl_systems::system_of;
+
+    #[test]
+    fn insufficient_memory_is_reported_with_the_total() {
+        let experiment = Experiment::default();
+        let mut nodes = system_of(&experiment).unwrap().nodes(&experiment, 1.try_into().unwrap());
+        assert_eq!(check_memory(&nodes), Ok(()));
+        nodes[0].lifecycle.memory_mib = 1 << 40;
+        if memory_mib("MemAvailable:").is_some() {
+            let refusal = check_memory(&nodes).unwrap_err().to_string();
+            assert!(refusal.starts_with("6 nodes need about 1099511627776 MiB of memory, but "), "{refusal}");
+        }
+    }
+}
