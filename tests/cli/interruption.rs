@@ -175,7 +175,7 @@ fn stall_of_labctl_is_detected_and_reported() {
     kill_process(labctl, Signal::CONT).unwrap();
     let ended: Ended = child.wait_with_output().unwrap().into();
     assert_eq!(ended.code, Some(0), "{}", ended.stderr);
-    assert!(ended.stderr.contains("W = 3: labctl or this machine stalled"), "{}", ended.stderr);
+    assert!(ended.stdout.contains("At W = 3, labctl stalled "), "{}", ended.stdout);
     let manifest: serde_json::Value = serde_json::from_str(&lab.read("data/W3/manifest.json")).unwrap();
     let gaps = manifest["gaps"].as_array().unwrap();
     assert!(gaps.iter().any(|gap| gap["length_us"].as_u64().unwrap() >= 800_000), "{gaps:?}");

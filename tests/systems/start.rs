@@ -81,9 +81,12 @@ fn run(lab: &Lab, arguments: &[&str]) -> Ended {
 fn run_error(lab: &Lab, arguments: &[&str]) -> String {
     let ended = run(lab, arguments);
     assert_eq!(ended.code, Some(3), "{}", ended.stderr);
-    // Ignore build progress and the warning about networks that Docker 20.10 fails to remove.
+    // Ignore progress, the notice about the unrelated service, and networks that Docker 20.10 fails to remove.
     let is_progress = |line: &str| {
-        line.contains(", backend ") || line.ends_with(" s so far)") || line.starts_with(" WARN an empty network ")
+        line.contains(", backend ")
+            || line.ends_with(" s so far)")
+            || line.contains("add `isolate = true`")
+            || line.starts_with(" WARN an empty network ")
     };
     let relevant = ended.stderr.lines().filter(|line| !is_progress(line) && !line.starts_with("    "));
     let lines: Vec<&str> = relevant.collect();
