@@ -8,7 +8,7 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, bail, ensure};
 use labctl_run::discovery::NAME;
 
-use super::output::{check_output, say, say_json, table_of_words};
+use super::output::{check_output, note, say, say_json, table_of_words};
 use super::probe::find;
 use super::signals::{self, Activity};
 use super::{experiments, heartbeat};
@@ -39,7 +39,7 @@ pub(super) async fn conformance(paths: &Paths, args: &Conformance) -> anyhow::Re
         only: &args.only,
         seed: args.seed.unwrap_or_else(seed_from_clock),
         deadline: args.deadline.map(|limit| Instant::now() + limit),
-        notify: heartbeat::notify,
+        notify: |text| note!("{text}"),
         cancel: &signals::cancel_on_signal(Activity::new("stopping the nodes"))?,
     };
     let _heartbeat = heartbeat::start();

@@ -1,24 +1,14 @@
 //! Progress messages that keep a log from falling silent, which CI systems and their users take for a hang.
 
 use std::io::{self, IsTerminal as _};
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::output::note;
-use crate::model::ignore_poison;
+use super::output::{last_printed, note};
 
 const MAX_SILENCE: Duration = Duration::from_secs(15);
-
-static LAST_MESSAGE: Mutex<Option<Instant>> = Mutex::new(None);
-
-/// Prints a progress message, which postpones the next heartbeat.
-pub(super) fn notify(text: &str) {
-    *ignore_poison(LAST_MESSAGE.lock()) = Some(Instant::now());
-    note!("{text}");
-}
 
 /// Without a terminal, prints a line after each silence until the guard is dropped.
 pub(super) fn start() -> DropGuard {
@@ -32,10 +22,10 @@ pub(super) fn start() -> DropGuard {
 async fn beat() {
     let start = Instant::now();
     loop {
-        let silence = ignore_poison(LAST_MESSAGE.lock()).unwrap_or(start).elapsed();
+        let silence = last_printed().unwrap_or(start).elapsed();
         match MAX_SILENCE.checked_sub(silence) {
             Some(remaining) => sleep(remaining).await,
-            None => notify(&format!("still working after {} s", start.elapsed().as_secs())),
+            None => note!("still working after {} s", start.elapsed().as_secs()),
         }
     }
 }

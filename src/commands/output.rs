@@ -5,6 +5,7 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{LazyLock, Mutex};
+use std::time::Instant;
 
 use anyhow::Context;
 use comfy_table::{CellAlignment, ContentArrangement, LineStyle, Table, TableStyle, presets};
@@ -42,8 +43,16 @@ pub(super) fn redacted(text: impl fmt::Display) -> String {
     ignore_poison(SECRETS.lock()).redact(&text)
 }
 
+static LAST_PRINTED: Mutex<Option<Instant>> = Mutex::new(None);
+
+/// The time of the latest diagnostic or result.
+pub(super) fn last_printed() -> Option<Instant> {
+    *ignore_poison(LAST_PRINTED.lock())
+}
+
 /// Prints a diagnostic. Write errors are ignored, so that a closed stderr cannot fail a command.
 pub(super) fn aside(text: fmt::Arguments<'_>) {
+    *ignore_poison(LAST_PRINTED.lock()) = Some(Instant::now());
     let text = redacted(text);
     let _ = bars().suspend(|| writeln!(io::stderr(), "labctl: {text}"));
 }
@@ -89,6 +98,7 @@ static FAILED: AtomicBool = AtomicBool::new(false);
 /// Prints a line of results. After a write error the command continues, so that its data are still saved. The error is
 /// reported once and determines the exit code.
 pub(super) fn line(text: fmt::Arguments<'_>) {
+    *ignore_poison(LAST_PRINTED.lock()) = Some(Instant::now());
     let text = redacted(text);
     if IS_STDOUT_TAKEN.load(Ordering::Relaxed) {
         let _ = bars().suspend(|| writeln!(io::stderr(), "{text}"));

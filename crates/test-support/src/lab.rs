@@ -67,11 +67,10 @@ pub struct Ended {
 
 impl From<Output> for Ended {
     fn from(output: Output) -> Self {
-        Self {
-            code: output.status.code(),
-            stdout: String::from_utf8(output.stdout).unwrap(),
-            stderr: String::from_utf8(output.stderr).unwrap(),
-        }
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        // These lines depend on the machine's load.
+        let lines = stderr.split_inclusive('\n').filter(|line| !line.starts_with("labctl: still working after "));
+        Self { code: output.status.code(), stdout: String::from_utf8(output.stdout).unwrap(), stderr: lines.collect() }
     }
 }
 

@@ -18,7 +18,7 @@ use self::terminal::{RoundResult, Terminal};
 use super::cover::ChosenCover;
 use super::output::{self, note, say, say_json};
 use super::signals::{self, Activity};
-use super::{experiments, report};
+use super::{experiments, heartbeat, report};
 use crate::clusters::ClusterError;
 use crate::commands::cli::{Exit, Format, Paths, Run};
 use crate::config::{Config, ExperimentName};
@@ -28,6 +28,7 @@ use crate::report::Presentation;
 /// Runs the selected experiments one after the other.
 pub(super) async fn run(paths: &Paths, args: &Run) -> anyhow::Result<Exit> {
     let activity = Activity::new("exiting");
+    let _heartbeat = heartbeat::start();
     let candidates = discovered::candidates(paths, args);
     let (config, cancel) = match discovered::lab(&candidates, args)? {
         Some(file) if args.dry_run => return Ok(discovered::describe(&file)),
