@@ -128,6 +128,43 @@ fn a_response_in_prose_is_shown_with_the_flag_that_interprets_it() {
     assert_nothing_left(&folder_label(&lab.path("")));
 }
 
+/// Runs a command that must succeed, and returns the W of each cluster that it started.
+fn started_quorums(lab: &Lab, arguments: &[&str]) -> Vec<u32> {
+    let tools = Lab::new("");
+    let log = tools.path("calls");
+    let script = format!("#!/bin/sh\necho \"$*\" >>'{}'\nPATH=${{PATH#*:}} exec docker \"$@\"\n", log.display());
+    fs::write(tools.path("script"), script).unwrap();
+    tools.shell("install script docker");
+    let path = format!("{}:{}", tools.path("").display(), std::env::var("PATH").unwrap());
+    let ended = Ended::from(lab.command(arguments).env("PATH", path).output().unwrap());
+    assert_eq!(ended.code, Some(0), "{}{}", ended.stdout, ended.stderr);
+    assert_nothing_left(&folder_label(&lab.path("")));
+    let calls = tools.read("calls");
+    let starts = calls.lines().filter(|call| call.contains(" up --detach "));
+    starts.map(|call| call.split("-p labctl-mine-w").nth(1).unwrap()[..1].parse().unwrap()).collect()
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn the_cluster_of_discovery_serves_the_checks_that_need_only_the_requests() {
+    build_base_image();
+    let only = ["conformance", "--only", "read-after-write,unknown-key"];
+    assert_eq!(started_quorums(&repository(""), &only), [1]);
+    // This leader does not replicate at W = 1, so one cluster cannot show how to read a follower.
+    assert_eq!(started_quorums(&repository("counts-itself"), &only), [1, 1, 2, 1]);
+}
+
+#[test]
+#[ignore = "needs docker and python"]
+fn the_cluster_of_the_first_run_serves_the_integration_tests() {
+    build_base_image();
+    let lab = repository("");
+    let mut started = started_quorums(&lab, &["run", "all", "--writes", "10", "--no-report"]);
+    // Discovery and the runs are followed by the two tests that need other settings.
+    started[4..].sort_unstable();
+    assert_eq!(started, [1, 2, 1, 2, 1, 3]);
+}
+
 /// Probes four followers as local processes. `ok` is an additional line for the write's table.
 fn probe(fault: &str, ok: &str) -> (Ended, Value) {
     require::python();

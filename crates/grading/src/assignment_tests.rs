@@ -4,21 +4,27 @@ use futures_util::future::LocalBoxFuture;
 use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, ExperimentName};
 use labctl_run::execute::{TestResults, TestSuite};
+use labctl_run::nodes::SharedCluster;
 use tokio_util::sync::CancellationToken;
 
-use crate::integration::IntegrationRun;
+use crate::integration::{IntegrationRun, can_reuse_nodes};
 
 /// The assignment's integration tests, for [`Plan::tests`](labctl_run::execute::Plan::tests).
 pub struct AssignmentTests;
 
 impl TestSuite for AssignmentTests {
+    fn reuses_nodes(&self, experiment: &Experiment, backend: &dyn Backend) -> bool {
+        can_reuse_nodes(experiment, backend)
+    }
+
     fn start<'a>(
         &self,
         name: &'a ExperimentName,
         experiment: &'a Experiment,
         backend: &'a dyn Backend,
+        nodes: Option<SharedCluster>,
         cancel: &'a CancellationToken,
     ) -> Option<LocalBoxFuture<'a, anyhow::Result<TestResults>>> {
-        Some(Box::pin(IntegrationRun::new(name, experiment, backend, cancel)?.run_with_one_key()))
+        Some(Box::pin(IntegrationRun::new(name, experiment, backend, cancel)?.run_with_one_key(nodes)))
     }
 }

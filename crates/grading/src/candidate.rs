@@ -2,12 +2,13 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 use anyhow::{Context, ensure};
 use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName, Network, SystemConfig};
 use labctl_core::model::{ContainerSpec, Distribution, Hosting, ProjectSpec, as_uniform_ms, uniform_ms};
 use labctl_core::suggestion::Suggestion;
-use labctl_run::discovery::find_lab;
+use labctl_run::discovery::{Leftover, find_lab};
 use labctl_run::systems::system_of;
 
 use crate::finding::{Finding, START_REQUEST};
@@ -44,6 +45,8 @@ pub struct Candidate {
     pub(crate) notes: Vec<String>,
     /// Whether labctl found the mapping by itself.
     pub(crate) is_discovered: bool,
+    /// The nodes that discovery left running, until the checks take them over.
+    pub(crate) leftover: Mutex<Option<Leftover>>,
 }
 
 impl Assignment<'_> {
@@ -101,6 +104,7 @@ impl Assignment<'_> {
             obstacle: None,
             notes: Vec::new(),
             is_discovered: false,
+            leftover: Mutex::default(),
         })
     }
 

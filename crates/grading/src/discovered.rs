@@ -1,12 +1,13 @@
 //! Prepares a submission that has no mapping, by discovering one from its Compose file.
 
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 use anyhow::{bail, ensure};
 use labctl_clusters::{ClusterError, NodeFailure};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::model::SystemName;
-use labctl_run::discovery::{DiscoveryError, Hints, discover, find_lab};
+use labctl_run::discovery::{DiscoveryError, Hints, Scope, discover_for, find_lab};
 use tokio_util::sync::CancellationToken;
 
 use crate::candidate::{Assignment, Candidate};
@@ -58,11 +59,13 @@ impl Assignment<'_> {
     pub(crate) async fn discover(
         &self,
         lab: Lab<'_>,
+        scope: Scope,
         notify: fn(&str),
         stop: &CancellationToken,
     ) -> anyhow::Result<Candidate> {
-        let (mut candidate, file) = (self.unprepared(lab.folder, None)?, lab.file.display());
-        let found = match discover(lab.file, &Hints::default(), notify, stop).await {
+        let mut candidate = self.unprepared(lab.folder, None)?;
+        let file = lab.file.display();
+        let (found, leftover) = match discover_for(scope, lab.file, &Hints::default(), notify, stop).await {
             Ok(found) => found,
             Err(_) if stop.is_cancelled() => {
                 return Ok(Candidate { obstacle: Some(Finding::NotJudged(OUT_OF_TIME.to_owned())), ..candidate });
@@ -82,7 +85,7 @@ impl Assignment<'_> {
             candidate.notes.push(format!("the number of followers is {followers} instead of {expected}"));
         }
         candidate.experiment = Experiment { system, followers, quorums, backend, ..candidate.experiment };
-        Ok(candidate)
+        Ok(Candidate { leftover: Mutex::new(Some(leftover)), ..candidate })
     }
 }
 

@@ -11,6 +11,7 @@ use labctl_core::config::{Experiment, ExperimentName, MAX_SEED, Network, Secrets
 use labctl_core::data::{IntegrationTest, IntegrationTests, OneKey, TestOutcome, TestResult};
 use labctl_core::model::{Hosting, NodeAction, NodeId, Quorum, QuorumControl, SystemName, uniform_ms};
 use labctl_run::load::await_ready;
+use labctl_run::nodes::{SharedCluster, are_independent};
 use labctl_run::sim::SimulatedNodes;
 use labctl_run::systems::system_of;
 use tokio::task::spawn_blocking;
@@ -20,7 +21,7 @@ use crate::checks::{CheckedQuorum, Rule};
 use crate::finding::{Attempts, Checked, Finding};
 use crate::live_cluster::LiveCluster;
 use crate::rules::{client, quorum, readable, replication};
-use crate::schedule::{are_independent, has_room};
+use crate::schedule::has_room;
 use crate::startup::diagnose;
 use crate::test_cluster::{NodeControl, TestCluster, list};
 use crate::verdict::CheckVerdict;
@@ -79,8 +80,8 @@ pub struct IntegrationRun<'a> {
     backend: &'a dyn Backend,
     cancel: &'a CancellationToken,
     seed: u64,
-    /// The running nodes and their settings. They are reused while tests pass.
-    cluster: Option<(Experiment, LiveCluster)>,
+    /// The running nodes, which are reused while tests pass.
+    cluster: Option<LiveCluster>,
 }
 
 impl<'a> IntegrationRun<'a> {
@@ -99,7 +100,7 @@ impl<'a> IntegrationRun<'a> {
             && system.capabilities().quorum != QuorumControl::Majority
             && !experiment.backend.spans_machines();
         // The seed determines the keys. A user's node may still have those of an earlier run on its disk.
-        let starts_empty = experiment.system.kind.as_str() == SystemName::LABNODE;
+        let starts_empty = is_labnode(experiment);
         let seed = if starts_empty { experiment.seed } else { RandomState::new().hash_one(()) % MAX_RANDOM_SEED };
         applies.then_some(Self { name, experiment, backend, cancel, seed, cluster: None })
     }
@@ -109,12 +110,19 @@ impl<'a> IntegrationRun<'a> {
     /// # Errors
     /// If labctl is interrupted or the nodes cannot be stopped. A failed test is a result, not an error.
     pub async fn run(self) -> anyhow::Result<IntegrationTests> {
-        Ok(self.run_with_one_key().await?.0)
+        Ok(self.run_with_one_key(None).await?.0)
     }
 
-    /// Like [`Self::run`], but also returns the result of the `one-key` check for a user's node.
-    #[doc(hidden)]
-    pub async fn run_with_one_key(mut self) -> anyhow::Result<(IntegrationTests, Option<OneKey>)> {
+    /// Like [`Self::run`], but also returns the result of the `one-key` check for a user's node. The tests at W = 1 begin
+    /// on `nodes`; see [`can_reuse_nodes`].
+    pub(crate) async fn run_with_one_key(
+        mut self,
+        nodes: Option<SharedCluster>,
+    ) -> anyhow::Result<(IntegrationTests, Option<OneKey>)> {
+        if let Some(nodes) = nodes {
+            let settings = self.settings(IntegrationTest::Healthy, Quorum::constant(1));
+            self.cluster = LiveCluster::adopt(self.backend, nodes, settings, self.cancel).await;
+        }
         let results = self.all_tests().await;
         self.stop_cluster().await?;
         results
@@ -122,7 +130,7 @@ impl<'a> IntegrationRun<'a> {
 
     async fn all_tests(&mut self) -> anyhow::Result<(IntegrationTests, Option<OneKey>)> {
         let mut tests: Vec<(usize, &Test)> = TESTS.iter().enumerate().collect();
-        tests.retain(|(_, test)| !(test.name == IntegrationTest::NotLate && self.is_labnode()));
+        tests.retain(|(_, test)| !(test.name == IntegrationTest::NotLate && is_labnode(self.experiment)));
         tests.sort_by_key(|(_, test)| test.at);
         let secrets = self.experiment.system.settings.secrets();
         let (mut results, mut can_write) = (Vec::new(), true);
@@ -139,7 +147,7 @@ impl<'a> IntegrationRun<'a> {
             if matches!(test.name, IntegrationTest::Healthy | IntegrationTest::AcceptsWrite) {
                 can_write = verdict == CheckVerdict::Passes;
             }
-            if test.name == IntegrationTest::FollowersMatch && !self.is_labnode() {
+            if test.name == IntegrationTest::FollowersMatch && !is_labnode(self.experiment) {
                 one_key = Some(self.one_key(&verdict).await?);
             }
             results.push((position, result(test.name, quorum, verdict, &secrets)));
@@ -153,8 +161,8 @@ impl<'a> IntegrationRun<'a> {
     async fn pass_concurrently(&mut self, tests: &[(usize, &Test)]) -> anyhow::Result<Vec<IntegrationTest>> {
         let groups: Vec<_> = tests.chunk_by(|(_, a), (_, b)| a.at == b.at).collect();
         let [first, others @ ..] = &groups[..] else { return Ok(Vec::new()) };
-        let is_small = self.is_labnode() || has_room(others.len());
-        if self.backend.is_virtual_time() || !are_independent(self.experiment, self.backend) || !is_small {
+        let may_overlap = !self.backend.is_virtual_time() && are_independent(self.experiment, self.backend);
+        if !(may_overlap && (is_labnode(self.experiment) || has_room(others.len()).await)) {
             return Ok(Vec::new());
         }
         let others = join_all(others.iter().map(|group| Self { cluster: None, ..*self }.pass_and_stop(group)));
@@ -173,9 +181,7 @@ impl<'a> IntegrationRun<'a> {
             let Some(quorum) = test.at.of(self.experiment.followers.get()) else { break };
             let settings = self.settings(test.name, quorum);
             // Nodes that do not start pass the test of an impossible quorum only if no other cluster can be the cause.
-            if system_of(&settings).is_err()
-                || self.attempt(test, &settings, quorum).await?.is_err()
-                || self.cluster.is_none()
+            if system_of(&settings).is_err() || self.attempt(test, &settings).await?.is_err() || self.cluster.is_none()
             {
                 break;
             }
@@ -196,7 +202,7 @@ impl<'a> IntegrationRun<'a> {
         if *followers_match != CheckVerdict::Passes {
             return Ok(OneKey::Inconclusive);
         }
-        let Some((_, cluster)) = &mut self.cluster else { return Ok(OneKey::Inconclusive) };
+        let Some(cluster) = &mut self.cluster else { return Ok(OneKey::Inconclusive) };
         let check = cluster.run(|cluster| Box::pin(converges(cluster)));
         let result = self.cancel.run_until_cancelled(check).await.ok_or(ClusterError::Interrupted)?;
         let Err(finding) = result else { return Ok(OneKey::Converged) };
@@ -216,7 +222,7 @@ impl<'a> IntegrationRun<'a> {
         loop {
             let result = match self.backend.is_virtual_time() {
                 true => self.simulate(test.rule, &settings, quorum).await?,
-                false => self.attempt(test, &settings, quorum).await?,
+                false => self.attempt(test, &settings).await?,
             };
             if self.cancel.is_cancelled() {
                 return Err(ClusterError::Interrupted.into());
@@ -228,53 +234,42 @@ impl<'a> IntegrationRun<'a> {
         }
     }
 
-    fn is_labnode(&self) -> bool {
-        self.experiment.system.kind.as_str() == SystemName::LABNODE
-    }
-
     /// The experiment without the faults, slow links and short timeouts that would make a correct node fail.
     fn settings(&self, test: IntegrationTest, quorum: Quorum) -> Experiment {
-        let network = &self.experiment.network;
-        let longest_ms = u32::try_from(network.delay.upper_bound_ms().unwrap_or_default() as u64).unwrap_or(u32::MAX);
-        let max_ms = match test {
-            _ if self.is_labnode() => LABNODE_DELAY_MS,
-            IntegrationTest::NotLate | IntegrationTest::ImpossibleQuorum => SHORT_DELAY_MS,
-            _ => longest_ms.clamp(SHORT_DELAY_MS, LONG_DELAY_MS),
-        };
-        let defaults = Network::default();
-        let delay = uniform_ms(0, max_ms).unwrap_or(defaults.delay.clone());
         Experiment {
             system: self.experiment.system.clone(),
             quorums: vec![quorum],
             followers: self.experiment.followers,
             seed: self.seed,
             backend: self.experiment.backend,
-            network: Network { delay, order: network.order, link: network.link, ..defaults },
+            network: network(self.experiment, test),
             ..Experiment::default()
         }
     }
 
-    async fn attempt(&mut self, test: &Test, settings: &Experiment, quorum: Quorum) -> anyhow::Result<Checked> {
-        if self.cluster.as_ref().is_some_and(|(running, _)| running != settings) {
+    async fn attempt(&mut self, test: &Test, settings: &Experiment) -> anyhow::Result<Checked> {
+        if self.cluster.as_ref().is_some_and(|cluster| !cluster.matches(settings)) {
             self.stop_cluster().await?;
         }
         let cluster = match &mut self.cluster {
-            Some((_, cluster)) => cluster,
-            None => match LiveCluster::start(self.backend, self.name, settings.clone(), quorum, self.cancel).await {
-                Ok(cluster) => &mut self.cluster.insert((settings.clone(), cluster)).1,
+            Some(cluster) => cluster,
+            None => match LiveCluster::start(self.backend, self.name, settings.clone(), self.cancel).await {
+                Ok(cluster) => self.cluster.insert(cluster),
                 Err(error) => return Ok(failed_start(test, diagnose(&error, settings))),
             },
         };
         let result = self.cancel.run_until_cancelled(cluster.run(test.rule)).await.ok_or(ClusterError::Interrupted)?;
-        if result.is_err() {
-            self.stop_cluster().await?;
+        if result.is_ok() {
+            return Ok(result);
         }
-        Ok(result)
+        let is_used = cluster.is_used;
+        self.stop_cluster().await?;
+        if is_used { Box::pin(self.attempt(test, settings)).await } else { Ok(result) }
     }
 
     async fn stop_cluster(&mut self) -> Result<(), ClusterError> {
-        let Some((_, cluster)) = self.cluster.take() else { return Ok(()) };
-        cluster.stop().await
+        let Some(cluster) = self.cluster.take() else { return Ok(()) };
+        cluster.into_nodes().stop().await
     }
 
     /// Runs a rule on new nodes in virtual time, which needs a thread without a runtime.
@@ -286,6 +281,33 @@ impl<'a> IntegrationRun<'a> {
         });
         Ok(simulation.await??)
     }
+}
+
+/// Whether the nodes of the run at W = 1 have the settings of the tests, and can exist beside other clusters. That excludes
+/// labnode at the lab's delays, which would cost its tests more time than new nodes do.
+pub(crate) fn can_reuse_nodes(experiment: &Experiment, backend: &dyn Backend) -> bool {
+    are_independent(experiment, backend)
+        && !is_labnode(experiment)
+        && !experiment.backend.spans_machines()
+        && experiment.faults.is_empty()
+        && experiment.at(Quorum::constant(1)).network == network(experiment, IntegrationTest::Healthy)
+}
+
+fn is_labnode(experiment: &Experiment) -> bool {
+    experiment.system.kind.as_str() == SystemName::LABNODE
+}
+
+fn network(experiment: &Experiment, test: IntegrationTest) -> Network {
+    let Network { delay, order, link, .. } = &experiment.network;
+    let longest_ms = u32::try_from(delay.upper_bound_ms().unwrap_or_default() as u64).unwrap_or(u32::MAX);
+    let max_ms = match test {
+        _ if is_labnode(experiment) => LABNODE_DELAY_MS,
+        IntegrationTest::NotLate | IntegrationTest::ImpossibleQuorum => SHORT_DELAY_MS,
+        _ => longest_ms.clamp(SHORT_DELAY_MS, LONG_DELAY_MS),
+    };
+    let defaults = Network::default();
+    let delay = uniform_ms(0, max_ms).unwrap_or(defaults.delay.clone());
+    Network { delay, order: *order, link: *link, ..defaults }
 }
 
 /// Refusing to start is a correct way to reject an impossible W, since the same nodes started at W = 1.

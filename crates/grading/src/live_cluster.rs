@@ -3,13 +3,15 @@
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
+use anyhow::Context as _;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use labctl_clusters::{Backend, ClusterError, ClusterSpec};
+use labctl_clusters::Backend;
 use labctl_core::config::{Experiment, ExperimentName, FaultAction, FaultEvent};
-use labctl_core::model::{NodeAction, NodeId, Quorum, StopRequest};
-use labctl_run::load::{Injector as _, await_ready};
-use labctl_run::nodes::{FaultInjector, SharedCluster, check_nodes, end_of_a_node, explain_start};
+use labctl_core::model::{Capabilities, NodeAction, NodeId, Quorum, StopRequest};
+use labctl_run::load::Injector as _;
+use labctl_run::nodes::{FaultInjector, SharedCluster, check_nodes};
+use labctl_run::probe::Trial;
 use labctl_run::systems::{Clock, system_of};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -29,46 +31,40 @@ pub(crate) struct LiveCluster {
     acks_unseen: bool,
     /// Carried from one check to the next, so that no key is written twice.
     written: u64,
+    /// Whether the nodes served discovery or a workload first. That may have damaged them, so only a pass counts.
+    pub(crate) is_used: bool,
 }
 
 impl LiveCluster {
-    /// Starts the nodes and waits until they respond. After an error, no node is left running.
+    /// Starts the nodes at the experiment's only W, and waits until they respond. After an error, no node is left running.
     pub(crate) async fn start(
         backend: &dyn Backend,
         name: &ExperimentName,
         experiment: Experiment,
-        quorum: Quorum,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
+        Self::new(Trial::start(backend, name, &experiment, cancel).await?, experiment, false, cancel)
+    }
+
+    /// Takes over running nodes. Returns `None`, and stops them, if they no longer respond.
+    pub(crate) async fn adopt(
+        backend: &dyn Backend,
+        nodes: SharedCluster,
+        experiment: Experiment,
+        cancel: &CancellationToken,
+    ) -> Option<Self> {
+        Self::new(Trial::connect(backend, nodes, &experiment, cancel).await.ok()?, experiment, true, cancel).ok()
+    }
+
+    fn new(trial: Trial, experiment: Experiment, is_used: bool, cancel: &CancellationToken) -> anyhow::Result<Self> {
+        let Trial { cluster, session, clock, .. } = trial;
+        let quorum = *experiment.quorums.first().context("the experiment has no quorum")?;
         let system = system_of(&experiment)?;
-        let (nodes, capabilities, clock) =
-            (system.nodes(&experiment, quorum), system.capabilities(), Clock::monotonic());
+        let Capabilities { restart, acks_unseen, .. } = system.capabilities();
+        let nodes = system.nodes(&experiment, quorum);
         let stop_signal = nodes.first().map_or_else(StopRequest::default, |node| node.lifecycle.stop).signal;
-        let spec = ClusterSpec::new(name, &experiment, quorum, nodes, system.dialer(), capabilities.own_delays);
-        let cluster = SharedCluster::new(backend.cluster(spec)?);
-        let connect = async {
-            let session = system.connect(&cluster.up(cancel).await?, &experiment, quorum, clock)?;
-            tokio::select! {
-                biased;
-                () = cancel.cancelled() => return Err(ClusterError::Interrupted.into()),
-                ready = await_ready(session.as_ref(), experiment.followers, &clock) => ready?,
-                exited = end_of_a_node(&cluster, cancel) => return Err(exited.into()),
-            }
-            cluster.with(|cluster| cluster.start_epoch()).await?;
-            anyhow::Ok(session)
-        };
-        match connect.await {
-            Ok(session) => {
-                let (cancel, restart) = (cancel.clone(), capabilities.restart);
-                let injector = FaultInjector { cluster, session, cancel, stop_signal, restart };
-                Ok(Self { experiment, quorum, injector, clock, acks_unseen: capabilities.acks_unseen, written: 0 })
-            }
-            Err(error) => {
-                let error = explain_start(error, backend, &cluster, cancel).await;
-                cluster.with(|cluster| cluster.down()).await?;
-                Err(error)
-            }
-        }
+        let injector = FaultInjector { cluster, session, cancel: cancel.clone(), stop_signal, restart };
+        Ok(Self { experiment, quorum, injector, clock, acks_unseen, written: 0, is_used })
     }
 
     pub(crate) fn matches(&self, experiment: &Experiment) -> bool {
@@ -116,8 +112,8 @@ impl LiveCluster {
         }
     }
 
-    pub(crate) async fn stop(self) -> Result<(), ClusterError> {
-        self.injector.cluster.with(|cluster| cluster.down()).await
+    pub(crate) fn into_nodes(self) -> SharedCluster {
+        self.injector.cluster
     }
 }
 

@@ -11,9 +11,11 @@ use tokio_util::sync::CancellationToken;
 use crate::load::{Injector, RecordError};
 use labctl_clusters::network::proxied_links;
 use labctl_clusters::{Backend, BackendRequest, Cluster, ClusterError, Orphans, choose, choose_isolated, end_orphans};
-use labctl_core::config::{Experiment, FaultAction, SwarmSettings};
+use labctl_core::config::{BackendChoice, Experiment, FaultAction, SwarmSettings};
 use labctl_core::data::LEADER;
-use labctl_core::model::{Endpoints, Hosting, NodeAction, NodeId, NodeSpec, RestartState, StopSignal, ignore_poison};
+use labctl_core::model::{
+    Endpoints, Hosting, NodeAction, NodeId, NodeSpec, RestartState, StopSignal, SystemName, ignore_poison,
+};
 use labctl_systems::{Presence, Session, SessionError, System, presence_of};
 
 /// How long to wait for an exit status after a failed request. The kernel closes a dying process's sockets before the
@@ -65,6 +67,18 @@ pub async fn choose_backend(
     Ok(chosen.await.context("choosing the backend")??)
 }
 
+/// Whether clusters of one experiment are small and known to share nothing. A user's local processes have the same working
+/// directory in every cluster, and may keep their data in it.
+#[doc(hidden)]
+pub fn are_independent(experiment: &Experiment, backend: &dyn Backend) -> bool {
+    backend.only_one_at_a_time().is_none()
+        && match experiment.system.kind.as_str() {
+            SystemName::LABNODE => true,
+            "http" => backend.name() != BackendChoice::Process.to_string(),
+            _ => false,
+        }
+}
+
 /// Checks that the system is installed locally. The error names the missing program and how to install it.
 fn check_presence(experiment: &Experiment) -> Result<(), String> {
     match presence_of(experiment) {
@@ -104,6 +118,35 @@ impl SharedCluster {
         let endpoints = self.with(move |cluster| cluster.up(&cancel)).await?;
         *ignore_poison(self.endpoints.lock()) = Some(endpoints.clone());
         Ok(endpoints)
+    }
+
+    /// Stops and removes the nodes.
+    #[doc(hidden)]
+    pub async fn stop(&self) -> Result<(), ClusterError> {
+        self.with(|cluster| cluster.down()).await
+    }
+
+    /// Stops the nodes and runs `next`, at the same time if `may_overlap`. Both have finished when this returns.
+    #[doc(hidden)]
+    pub async fn stop_before<T>(&self, next: impl Future<Output = T>, may_overlap: bool) -> Result<T, ClusterError> {
+        if !may_overlap {
+            self.stop().await?;
+            return Ok(next.await);
+        }
+        let (stopped, result) = tokio::join!(self.stop(), next);
+        stopped.map(|()| result)
+    }
+
+    /// Kills, pauses or resumes several nodes at once.
+    #[doc(hidden)]
+    pub async fn inject_all(
+        &self,
+        nodes: Vec<NodeId>,
+        act: NodeAction,
+        cancel: &CancellationToken,
+    ) -> Result<(), ClusterError> {
+        let cancel = cancel.clone();
+        self.with(move |cluster| cluster.inject_all(&nodes, act, &cancel)).await
     }
 
     /// Applies recovery actions. A restarted node may not be ready for requests yet.
@@ -186,8 +229,7 @@ impl FaultInjector {
     /// Kills, pauses or resumes several nodes at once. Resumed nodes respond by the time this returns.
     #[doc(hidden)]
     pub async fn inject_all(&self, nodes: &[NodeId], act: NodeAction) -> Result<(), ClusterError> {
-        let (all, cancel) = (nodes.to_vec(), self.cancel.clone());
-        self.cluster.with(move |cluster| cluster.inject_all(&all, act, &cancel)).await?;
+        self.cluster.inject_all(nodes.to_vec(), act, &self.cancel).await?;
         if act == NodeAction::Thaw {
             for node in nodes {
                 self.await_response(*node).await?;
@@ -248,8 +290,7 @@ pub async fn explain(error: anyhow::Error, cluster: &SharedCluster, cancel: &Can
 
 /// Explains a failed start. The error's context has a [`labctl_clusters::NodeFailure`] if the cause is evident, and
 /// [`labctl_clusters::Omissions`] if the nodes ran without a part of their project.
-#[doc(hidden)]
-pub async fn explain_start(
+pub(crate) async fn explain_start(
     error: anyhow::Error,
     backend: &dyn Backend,
     cluster: &SharedCluster,

@@ -4,7 +4,8 @@ use std::time::Instant;
 
 use labctl_core::config::{Experiment, MAX_SEED};
 use labctl_core::model::Quorum;
-use labctl_run::nodes::choose_backend;
+use labctl_run::discovery::Leftover;
+use labctl_run::nodes::{SharedCluster, are_independent, choose_backend};
 use labctl_run::systems::system_of;
 
 use super::state::GradingRun;
@@ -44,6 +45,8 @@ pub(super) struct Lane<'a> {
     overlap: Overlap,
     /// Reused for as long as checks pass and leave all nodes running.
     cluster: Option<LiveCluster>,
+    /// Nodes that no check needs any longer. They are removed while the next nodes start.
+    retired: Option<SharedCluster>,
     /// Whether a start failed while another lane was running. The other lane may be the cause.
     is_blocked: bool,
     /// The latest progress message, which is not repeated when the nodes restart.
@@ -52,12 +55,30 @@ pub(super) struct Lane<'a> {
 
 impl<'a> Lane<'a> {
     pub(super) fn new(run: &'a GradingRun<'a>) -> Self {
-        Self { run, overlap: Overlap::default(), cluster: None, is_blocked: false, progress: String::new() }
+        Self {
+            run,
+            overlap: Overlap::default(),
+            cluster: None,
+            retired: None,
+            is_blocked: false,
+            progress: String::new(),
+        }
     }
 
     /// A lane that may overlap with others. It takes over this lane's nodes, if they are still running.
     pub(super) fn branch(&mut self, overlap: Overlap) -> Self {
-        Self { overlap, cluster: self.cluster.take(), ..Self::new(self.run) }
+        Self { overlap, cluster: self.cluster.take(), retired: self.retired.take(), ..Self::new(self.run) }
+    }
+
+    /// Continues with the backend and the nodes of discovery. Intact nodes serve the first checks at W = 1.
+    pub(super) async fn inherit(&mut self, Leftover { backend, cluster, is_intact }: Leftover) {
+        let backend = self.run.backend.get_or_init(|| backend);
+        if is_intact {
+            let setup = Setup { quorum: Quorum::constant(1), long_delays: false, seed: self.run.seed };
+            self.cluster = LiveCluster::adopt(backend.as_ref(), cluster, self.experiment(setup), &self.run.stop).await;
+        } else {
+            self.retired = Some(cluster);
+        }
     }
 
     /// Like [`Self::run`], and then stops the nodes.
@@ -141,10 +162,13 @@ impl<'a> Lane<'a> {
         let (Ok(()), Some(cluster)) = (&started, &mut self.cluster) else { return Ok(started) };
         let result = stop.run_until_cancelled(cluster.run(check.rule)).await;
         let result = result.filter(|_| !stop.is_cancelled()).unwrap_or_else(out_of_time);
-        if check.kills_a_node || !matches!(result, Ok(()) | Err(Finding::DoesNotApply(_))) {
-            self.stop_cluster().await?;
+        let has_passed = matches!(result, Ok(()) | Err(Finding::DoesNotApply(_)));
+        let is_used = cluster.is_used;
+        if check.kills_a_node || !has_passed {
+            self.retire_cluster();
         }
         match result {
+            _ if is_used && !has_passed => Box::pin(self.attempt(check, setup)).await,
             Err(finding @ Finding::Unreadable(_)) if !self.overlap.has_occurred() => {
                 let finding = if candidate.is_discovered { finding.if_discovered() } else { finding };
                 Ok(Err(self.run.known().unreadable.insert(finding).clone()))
@@ -180,8 +204,15 @@ impl<'a> Lane<'a> {
         if self.cluster.as_ref().is_some_and(|cluster| cluster.matches(&experiment)) {
             return Ok(Ok(()));
         }
-        self.stop_cluster().await?;
-        let started = match self.start_cluster(experiment, quorum).await {
+        self.retire_cluster();
+        let started = match self.retired.take() {
+            Some(nodes) => {
+                let may_overlap = backend.get().is_some_and(|backend| are_independent(&experiment, backend.as_ref()));
+                nodes.stop_before(self.start_cluster(experiment, quorum), may_overlap).await?
+            }
+            None => self.start_cluster(experiment, quorum).await,
+        };
+        let started = match started {
             Ok(()) => Ok(()),
             Err(_) if stop.is_cancelled() => out_of_time(),
             Err(error) => match diagnose(&error, &candidate.experiment) {
@@ -213,13 +244,20 @@ impl<'a> Lane<'a> {
             self.run.notify(&progress);
             self.progress = progress;
         }
-        self.cluster = Some(LiveCluster::start(backend.as_ref(), &candidate.name, experiment, quorum, stop).await?);
+        self.cluster = Some(LiveCluster::start(backend.as_ref(), &candidate.name, experiment, stop).await?);
         Ok(())
     }
 
-    pub(super) async fn stop_cluster(&mut self) -> anyhow::Result<()> {
+    fn retire_cluster(&mut self) {
         if let Some(cluster) = self.cluster.take() {
-            cluster.stop().await?;
+            self.retired = Some(cluster.into_nodes());
+        }
+    }
+
+    pub(super) async fn stop_cluster(&mut self) -> anyhow::Result<()> {
+        self.retire_cluster();
+        if let Some(nodes) = self.retired.take() {
+            nodes.stop().await?;
         }
         Ok(())
     }

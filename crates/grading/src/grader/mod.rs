@@ -12,6 +12,7 @@ use std::time::Instant;
 
 use labctl_clusters::ClusterError;
 use labctl_core::config::CheckName;
+use labctl_run::discovery::Scope;
 use tokio_util::sync::CancellationToken;
 
 use self::state::GradingRun;
@@ -81,7 +82,9 @@ impl Grader<'_> {
     async fn discover(&self, assignment: &Assignment<'_>, lab: Lab<'_>) -> anyhow::Result<Candidate> {
         let stop = self.stop_at_deadline();
         let _ends_the_timer = stop.clone().drop_guard();
-        Ok(Candidate { is_discovered: true, ..assignment.discover(lab, self.notify, &stop).await? })
+        let scope =
+            if self.checks().all(|check| check.needs == Scope::Requests) { Scope::Requests } else { Scope::Everything };
+        Ok(Candidate { is_discovered: true, ..assignment.discover(lab, scope, self.notify, &stop).await? })
     }
 
     /// Checks one candidate.

@@ -3,22 +3,24 @@
 //! The required checks that need long delays run first and alone, because load can hide cancelled replication or a missing
 //! delay. Then each W has a [`Lane`] of its own. The checks that these lanes could not decide are repeated at the end, alone.
 
+use std::cmp::Reverse;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use labctl_core::model::{Quorum, QuorumControl};
+use labctl_core::model::{Quorum, QuorumControl, ignore_poison};
+use labctl_run::nodes::are_independent;
 use labctl_run::systems::system_of;
 
 use super::lane::{Lane, Step};
 use super::state::GradingRun;
 use crate::candidate::{Candidate, compose_file};
 use crate::checks::{Check, CheckedQuorum, PRECONDITION};
-use crate::schedule::{Scheduler, are_independent};
+use crate::schedule::Scheduler;
 use crate::verdict::{CheckReport, CheckVerdict};
 use crate::{dockerfile, hints};
 
 /// The precondition has already built any image, so a cluster only has to start.
-const START_INTERVAL: Duration = Duration::from_secs(2);
+const START_INTERVAL: Duration = Duration::from_secs(1);
 
 impl GradingRun<'_> {
     /// No node is running when this returns.
@@ -28,6 +30,10 @@ impl GradingRun<'_> {
         jobs: Option<NonZeroU32>,
     ) -> anyhow::Result<Vec<CheckReport>> {
         let mut lane = Lane::new(self);
+        let leftover = ignore_poison(self.candidate.leftover.lock()).take();
+        if let Some(leftover) = leftover {
+            lane.inherit(leftover).await;
+        }
         let reports = self.check_in(&mut lane, checks, jobs).await;
         let stopped = lane.stop_cluster().await;
         reports.and_then(|reports| stopped.map(|()| reports))
@@ -39,8 +45,9 @@ impl GradingRun<'_> {
         checks: &[&'static Check],
         jobs: Option<NonZeroU32>,
     ) -> anyhow::Result<Vec<CheckReport>> {
-        let mut steps = self.plan(checks);
-        for quorum in self.quorums(&PRECONDITION) {
+        let supported = self.supported_quorums();
+        let mut steps = self.plan(checks, &supported);
+        for quorum in supported.of(&PRECONDITION) {
             // The checks that need long delays come first, and can then reuse the nodes.
             let long_delays = steps.first().is_some_and(|step| step.long_delays);
             let report = lane.decide(&mut Step::new(&PRECONDITION, quorum, long_delays)).await?;
@@ -63,10 +70,10 @@ impl GradingRun<'_> {
     }
 
     /// Each check at each of its quorums, in the order that needs the fewest restarts.
-    fn plan(&self, checks: &[&'static Check]) -> Vec<Step> {
+    fn plan(&self, checks: &[&'static Check], supported: &Supported) -> Vec<Step> {
         let mut steps = Vec::new();
         for check in checks {
-            for quorum in self.quorums(check) {
+            for quorum in supported.of(check) {
                 self.known().sheet.add(check.name, quorum);
                 steps.push(Step::new(check, quorum, check.needs_long_delays && quorum.get() == 1));
             }
@@ -90,7 +97,9 @@ impl GradingRun<'_> {
         previous: &mut Lane<'_>,
         jobs: Option<NonZeroU32>,
     ) -> anyhow::Result<Vec<Step>> {
-        let lanes = steps.chunk_by(|a, b| a.quorum == b.quorum).map(<[Step]>::to_vec).collect();
+        let mut lanes: Vec<Vec<Step>> = steps.chunk_by(|a, b| a.quorum == b.quorum).map(<[Step]>::to_vec).collect();
+        // A long lane that started last would run on alone.
+        lanes.sort_by_key(|steps| Reverse(steps.len()));
         let mut scheduler = Scheduler::new(lanes, jobs, START_INTERVAL);
         let mut undecided = Vec::new();
         loop {
@@ -142,15 +151,37 @@ impl GradingRun<'_> {
         }
     }
 
-    /// The values of W at which a check runs, restricted to those that the system supports.
-    fn quorums(&self, check: &Check) -> Vec<Quorum> {
+    fn supported_quorums(&self) -> Supported {
         let experiment = &self.candidate.experiment;
         if system_of(experiment).is_ok_and(|system| system.capabilities().quorum == QuorumControl::Majority) {
-            let smallest = experiment.quorums.iter().min().filter(|_| check.at < CheckedQuorum::All);
-            return smallest.into_iter().copied().collect();
+            return Supported::Majority(experiment.quorums.iter().min().copied());
         }
-        let mut quorums = check.quorums(experiment.followers.get());
+        let followers = experiment.followers.get();
+        let mut quorums: Vec<Quorum> = (1..=followers + 1).flat_map(|w| Quorum::try_from(i64::from(w))).collect();
         quorums.retain(|quorum| quorum.get() == 1 || system_of(&self.experiment_at(*quorum)).is_ok());
-        quorums
+        Supported::Listed { followers, quorums }
+    }
+}
+
+/// The values of W at which a system can run.
+enum Supported {
+    /// The system always waits for a majority, and its smallest W stands for that.
+    Majority(Option<Quorum>),
+    Listed {
+        followers: u32,
+        quorums: Vec<Quorum>,
+    },
+}
+
+impl Supported {
+    /// The supported values of W at which a check runs.
+    fn of(&self, check: &Check) -> Vec<Quorum> {
+        match self {
+            Self::Majority(Some(quorum)) if check.at < CheckedQuorum::All => vec![*quorum],
+            Self::Majority(_) => Vec::new(),
+            Self::Listed { followers, quorums } => {
+                check.quorums(*followers).into_iter().filter(|quorum| quorums.contains(quorum)).collect()
+            }
+        }
     }
 }

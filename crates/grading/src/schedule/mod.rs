@@ -14,26 +14,10 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use labctl_clusters::Backend;
-use labctl_core::config::{BackendChoice, Experiment};
-use labctl_core::model::SystemName;
 use tokio::time::timeout;
 
 pub(crate) use self::room::has_room;
-
-/// How often the scheduler looks for room.
-const TICK: Duration = Duration::from_millis(500);
-
-/// Whether clusters of one experiment are small and known to share nothing. A user's local processes have the same working
-/// directory in every cluster, and may keep their data in it.
-pub(crate) fn are_independent(experiment: &Experiment, backend: &dyn Backend) -> bool {
-    backend.only_one_at_a_time().is_none()
-        && match experiment.system.kind.as_str() {
-            SystemName::LABNODE => true,
-            "http" => backend.name() != BackendChoice::Process.to_string(),
-            _ => false,
-        }
-}
+use self::room::{RoomMeter, TICK};
 
 /// Whether another task has run at any time during this one.
 #[derive(Debug, Clone, Default)]
@@ -54,7 +38,8 @@ pub(crate) struct Scheduler<Task, Running> {
     running: FuturesUnordered<Running>,
     /// The number of tasks at a time. `None` means as many as the machine has room for.
     jobs: Option<NonZeroU32>,
-    /// How long the load average and the free memory need to reflect a new task.
+    room: RoomMeter,
+    /// How long the CPU utilization and the free memory need to reflect a new task.
     start_interval: Duration,
     last_start: Instant,
     last_overlap: Overlap,
@@ -66,6 +51,7 @@ impl<Task, Running: Future> Scheduler<Task, Running> {
             waiting: tasks.into(),
             running: FuturesUnordered::new(),
             jobs,
+            room: RoomMeter::new(),
             start_interval,
             last_start: Instant::now(),
             last_overlap: Overlap::default(),
@@ -89,12 +75,13 @@ impl<Task, Running: Future> Scheduler<Task, Running> {
         }
     }
 
-    fn fits_another(&self) -> bool {
+    fn fits_another(&mut self) -> bool {
         let running = self.running.len();
-        match self.jobs {
-            Some(jobs) => running < jobs.get() as usize,
-            None => running == 0 || (self.last_start.elapsed() >= self.start_interval && has_room(running)),
+        if let Some(jobs) = self.jobs {
+            return running < jobs.get() as usize;
         }
+        let has_room = self.room.fits_another(running);
+        running == 0 || (has_room && self.last_start.elapsed() >= self.start_interval)
     }
 
     pub(crate) fn is_idle(&self) -> bool {

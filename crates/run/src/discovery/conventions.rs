@@ -1,5 +1,8 @@
 //! The names that discovery recognizes. To support another convention, add it here. Earlier entries are preferred.
 
+/// The name of the discovered system and of its experiment.
+pub const NAME: &str = "mine";
+
 /// Directories that are not searched for a lab.
 pub(super) const IGNORED_FOLDERS: &[&str] = &["node_modules", "venv", "target", "vendor", "__MACOSX", "__pycache__"];
 

@@ -31,6 +31,8 @@ pub(super) struct Requests {
     pub(super) dump: Dump,
     /// The responses to writes while all nodes were running.
     pub(super) responses: Vec<Response>,
+    /// Whether both writes succeeded, and a follower returned the first.
+    pub(super) are_confirmed: bool,
 }
 
 /// The paths of one form, with each of `names` in place of `NAME`.
@@ -96,9 +98,10 @@ impl Search<'_> {
         let follower = self.retrieve_from_follower(&write).await;
         // Some APIs return 201 for a new key and 200 for an update.
         let update = self.http.write(&request, &PlannedWrite { key: write.key, ..self.writes.next() }).await;
-        let responses = first.into_iter().chain(update).filter(Response::is_success).collect();
+        let responses: Vec<Response> = first.into_iter().chain(update).filter(Response::is_success).collect();
+        let are_confirmed = responses.len() == 2 && !follower.is_empty();
         let (read, dump) = choose(leader, follower);
-        Ok(Requests { write: request, read, dump: self.hints.dump.clone().unwrap_or(dump), responses })
+        Ok(Requests { write: request, read, dump: self.hints.dump.clone().unwrap_or(dump), responses, are_confirmed })
     }
 
     async fn find_write(&self, notes: &mut Notes) -> Option<(RequestText, PlannedWrite, Option<Response>, Retrieved)> {

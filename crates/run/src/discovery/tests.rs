@@ -6,7 +6,11 @@ use serde_json::Value;
 
 use super::filters::{dump_entries, read_value};
 use super::http::Response;
+use super::outcome::Outcomes;
+use super::search::describe_draft;
 use super::*;
+use labctl_clusters::Service;
+use serde_json::json;
 
 /// The facts that a Compose file yields, or the error.
 fn found_with(compose: &str, env_file: &str, hints: &Hints) -> String {
@@ -14,11 +18,11 @@ fn found_with(compose: &str, env_file: &str, hints: &Hints) -> String {
     let file = folder.path().join("compose.yml");
     fs::write(&file, compose).unwrap();
     fs::write(folder.path().join(".env"), env_file).unwrap();
-    let discovery = Discovery { file: &file, hints, cancel: &CancellationToken::new() };
+    let discovery = Discovery { file: &file, hints, notify: |_| (), cancel: &CancellationToken::new() };
     match discovery.draft(&Service::parse_all(compose).unwrap()) {
-        Ok((draft, _, found)) => {
-            discovery.configure(&draft).unwrap();
-            [found, describe_settings(&draft).into()].concat().join("\n")
+        Ok(draft) => {
+            discovery.configure(&draft.description).unwrap();
+            describe_draft(&draft).join("\n")
         }
         Err(error) => error.to_string(),
     }

@@ -132,7 +132,7 @@ impl ClusterRun<'_> {
             *ignore_poison(self.running.lock()) = Some(cluster);
             return Ok(());
         }
-        Ok(cluster.with(|cluster| cluster.down()).await?)
+        Ok(cluster.stop().await?)
     }
 }
 

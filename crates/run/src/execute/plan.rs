@@ -9,6 +9,8 @@ use labctl_core::data::{DataFolder, IntegrationTests, OneKey};
 use labctl_core::model::Quorum;
 use tokio_util::sync::CancellationToken;
 
+use crate::nodes::SharedCluster;
+
 /// An experiment, and how to run and save it.
 #[derive(Clone)]
 #[non_exhaustive]
@@ -53,14 +55,20 @@ impl Plan {
 /// The results of the tests and, for a user's node, of the `one-key` check.
 pub type TestResults = (IntegrationTests, Option<OneKey>);
 
-/// Integration tests that start their own nodes. The assignment's tests are `labctl::AssignmentTests`.
+/// Integration tests. The assignment's tests are `labctl::AssignmentTests`.
 pub trait TestSuite: Sync {
+    /// Whether the nodes of the run at W = 1 can serve the tests. They are then paused until the tests start.
+    fn reuses_nodes(&self, _experiment: &Experiment, _backend: &dyn Backend) -> bool {
+        false
+    }
+
     /// Returns `None` if the tests do not apply to the experiment. A failed test is a result, not an error.
     fn start<'a>(
         &self,
         name: &'a ExperimentName,
         experiment: &'a Experiment,
         backend: &'a dyn Backend,
+        nodes: Option<SharedCluster>,
         cancel: &'a CancellationToken,
     ) -> Option<LocalBoxFuture<'a, anyhow::Result<TestResults>>>;
 }

@@ -1,16 +1,18 @@
 //! One repetition of an experiment: which saved runs it keeps, and which of its runs may overlap.
 
+use std::iter::once;
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
 use anyhow::{Context, bail, ensure};
-use labctl_clusters::Backend;
+use labctl_clusters::{Backend, ClusterError};
 use labctl_core::config::{BackendChoice, Experiment};
 use labctl_core::data::{Conditions, DataFolder, Manifest, RunData, config_sha256, seed_of_round};
-use labctl_core::model::{Quorum, SystemName, ignore_poison};
+use labctl_core::model::{NodeAction, NodeId, Quorum, SystemName, ignore_poison};
 use labctl_metrics::Prediction;
+use tokio_util::sync::CancellationToken;
 
 use super::plan::Plan;
 use super::turns::Overlap;
@@ -43,6 +45,8 @@ pub struct Round {
     pub(super) sources: Vec<String>,
     /// Nodes that the previous run left running for reuse.
     pub(super) running: RunningNodes,
+    /// The paused nodes of the run at W = 1, if the integration tests reuse them.
+    pub(super) kept_for_tests: RunningNodes,
     /// Whether the next round reuses the nodes too.
     shares_rounds: bool,
 }
@@ -61,6 +65,7 @@ impl Round {
             // Proxies keep the seed that they started with, so random delays require new nodes in each round.
             shares_rounds: running.is_some() && experiment.network.has_constant_delays(experiment.followers.get()),
             running: running.unwrap_or_default(),
+            kept_for_tests: RunningNodes::default(),
             experiment,
             system,
         })
@@ -98,6 +103,38 @@ impl Round {
     pub(super) fn keeps_nodes_after(&self, quorum: Quorum) -> bool {
         let serves_next_round = self.shares_rounds && self.number < self.plan.rounds;
         self.shares_nodes() && (self.plan.quorums.last() != Some(&quorum) || serves_next_round)
+    }
+
+    /// Whether the integration tests reuse the nodes of the run at `quorum`.
+    pub(super) fn serves_tests(&self, quorum: Quorum, backend: &dyn Backend) -> bool {
+        self.number == 1
+            && quorum.get() == 1
+            && !self.shares_nodes()
+            && self.plan.tests.is_some_and(|tests| tests.reuses_nodes(&self.experiment, backend))
+    }
+
+    /// Idle nodes may still run health checks, which would disturb the other runs. Nodes that cannot be paused are stopped.
+    pub(super) async fn pause_kept_nodes(&self, cancel: &CancellationToken) -> Result<(), ClusterError> {
+        match self.apply_to_kept_nodes(NodeAction::Freeze, cancel).await {
+            Some(_) => Ok(()),
+            None => self.stop_kept_nodes().await,
+        }
+    }
+
+    pub(super) async fn resume_kept_nodes(&self, cancel: &CancellationToken) -> Option<SharedCluster> {
+        self.apply_to_kept_nodes(NodeAction::Thaw, cancel).await
+    }
+
+    pub(super) async fn stop_kept_nodes(&self) -> Result<(), ClusterError> {
+        let Some(cluster) = ignore_poison(self.kept_for_tests.lock()).take() else { return Ok(()) };
+        cluster.stop().await
+    }
+
+    async fn apply_to_kept_nodes(&self, act: NodeAction, cancel: &CancellationToken) -> Option<SharedCluster> {
+        let cluster = ignore_poison(self.kept_for_tests.lock()).clone()?;
+        let nodes = once(NodeId::Leader).chain(NodeId::followers(self.experiment.followers));
+        cluster.inject_all(nodes.collect(), act, cancel).await.ok()?;
+        Some(cluster)
     }
 
     /// How runs may overlap on this backend. Fails if the plan asks for parallel runs and the backend cannot provide them.

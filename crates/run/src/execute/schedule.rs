@@ -89,10 +89,13 @@ async fn run_round<O: Observer>(
     let backend = prepare_backend(round, O::note, cancel).await?;
     round.check_resources(backend.as_ref())?;
     observer.round_begins(round, backend.as_ref());
-    run_quorums(round, &backend, observer, cancel).await?;
-    let tests = run_tests(round, backend.as_ref(), O::note, cancel).await?;
-    observer.round_finished(round, tests);
-    Ok(())
+    let tests = match run_quorums(round, &backend, observer, cancel).await {
+        Ok(()) => run_tests(round, backend.as_ref(), O::note, cancel).await,
+        Err(error) => Err(error),
+    };
+    let stopped = round.stop_kept_nodes().await;
+    observer.round_finished(round, tests?);
+    Ok(stopped?)
 }
 
 /// Starts the runs as far ahead as their turns allow, and saves them in order. A failed run cancels the later runs, which
@@ -205,6 +208,7 @@ fn spawn_run(
         if backend.is_virtual_time() {
             return Ok(simulate_watched(&round.plan.name, &experiment, quorum, progress.as_ref(), &cancel)?);
         }
+        let serves_tests = round.serves_tests(quorum, backend.as_ref());
         let run = ClusterRun {
             name: &round.plan.name,
             experiment: &experiment,
@@ -212,11 +216,15 @@ fn spawn_run(
             system: round.system.as_ref(),
             backend: backend.as_ref(),
             sources: &round.sources,
-            running: &round.running,
-            keeps_nodes: round.keeps_nodes_after(quorum),
+            running: if serves_tests { &round.kept_for_tests } else { &round.running },
+            keeps_nodes: serves_tests || round.keeps_nodes_after(quorum),
             warn: note,
         };
-        Handle::current().block_on(run.run(turn, progress.as_ref(), &cancel))
+        let data = Handle::current().block_on(run.run(turn, progress.as_ref(), &cancel))?;
+        if serves_tests {
+            Handle::current().block_on(round.pause_kept_nodes(&cancel))?;
+        }
+        Ok(data)
     })
 }
 
@@ -265,7 +273,8 @@ async fn run_tests(
     {
         return Ok(Some(saved.tests));
     }
-    let Some(running) = suite.start(&plan.name, &round.experiment, backend, cancel) else { return Ok(None) };
+    let nodes = round.resume_kept_nodes(cancel).await;
+    let Some(running) = suite.start(&plan.name, &round.experiment, backend, nodes, cancel) else { return Ok(None) };
     if !backend.is_virtual_time() {
         note("running the integration tests");
     }

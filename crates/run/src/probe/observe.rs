@@ -73,7 +73,7 @@ pub(crate) fn experiments(base: &Experiment, sets_delay: bool) -> anyhow::Result
     Ok([variant(base, small, delay(LONG_DELAY_MS))?, variant(base, all, delay(0))?])
 }
 
-pub(super) fn variant(base: &Experiment, quorum: u32, min_delay_ms: Option<u32>) -> anyhow::Result<Experiment> {
+pub(crate) fn variant(base: &Experiment, quorum: u32, min_delay_ms: Option<u32>) -> anyhow::Result<Experiment> {
     let quorum = Quorum::try_from(i64::from(quorum)).map_err(anyhow::Error::msg)?;
     let mut experiment = Experiment { quorums: vec![quorum], faults: Vec::new(), ..base.clone() };
     if let Some(min_ms) = min_delay_ms {

@@ -9,7 +9,7 @@ use crate::load::await_ready;
 use crate::nodes::{SharedCluster, end_of_a_node, explain_start};
 use labctl_clusters::{Backend, ClusterError, ClusterSpec};
 use labctl_core::config::{Experiment, ExperimentName};
-use labctl_core::model::{Endpoints, Followers, NodeAction, NodeId};
+use labctl_core::model::{Endpoints, Followers, NodeAction, NodeId, Quorum};
 use labctl_systems::{Clock, Session, system_of};
 
 /// Running nodes that are ready for requests.
@@ -18,7 +18,8 @@ pub struct Trial {
     pub clock: Clock,
     pub(crate) endpoints: Endpoints,
     pub(crate) followers: Followers,
-    pub(crate) cluster: SharedCluster,
+    #[doc(hidden)]
+    pub cluster: SharedCluster,
     cancel: CancellationToken,
 }
 
@@ -33,14 +34,26 @@ impl Trial {
         experiment: &Experiment,
         cancel: &CancellationToken,
     ) -> anyhow::Result<Self> {
-        let quorum = experiment.quorums.first().copied().context("the experiment has no quorum")?;
-        let (system, clock, followers) = (system_of(experiment)?, Clock::monotonic(), experiment.followers);
-        let (nodes, own_delays) = (system.nodes(experiment, quorum), system.capabilities().own_delays);
-        let spec = ClusterSpec::new(name, experiment, quorum, nodes, system.dialer(), own_delays);
-        let cluster = SharedCluster::new(backend.cluster(spec)?);
+        let quorum = first_quorum(experiment)?;
+        let system = system_of(experiment)?;
+        let nodes = system.nodes(experiment, quorum);
+        let spec = ClusterSpec::new(name, experiment, quorum, nodes, system.dialer(), system.capabilities().own_delays);
+        Self::connect(backend, SharedCluster::new(backend.cluster(spec)?), experiment, cancel).await
+    }
+
+    /// Like [`Self::start`], for a cluster that may be running already.
+    #[doc(hidden)]
+    pub async fn connect(
+        backend: &dyn Backend,
+        cluster: SharedCluster,
+        experiment: &Experiment,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<Self> {
+        let clock = Clock::monotonic();
+        let followers = experiment.followers;
         let connect = async {
             let endpoints = cluster.up(cancel).await?;
-            let session = system.connect(&endpoints, experiment, quorum, clock)?;
+            let session = system_of(experiment)?.connect(&endpoints, experiment, first_quorum(experiment)?, clock)?;
             tokio::select! {
                 biased;
                 () = cancel.cancelled() => return Err(ClusterError::Interrupted.into()),
@@ -57,7 +70,7 @@ impl Trial {
             Err(error) => {
                 let error = explain_start(error, backend, &cluster, cancel).await;
                 // The cause of the failed start matters more, and dropping the cluster logs a failed cleanup.
-                let _ = cluster.with(|cluster| cluster.down()).await;
+                let _ = cluster.stop().await;
                 Err(error)
             }
         }
@@ -69,13 +82,30 @@ impl Trial {
     /// If labctl was interrupted, or the nodes cannot be stopped.
     pub async fn finish<T>(&self, work: impl Future<Output = T>) -> Result<T, ClusterError> {
         let result = self.cancel.run_until_cancelled(work).await.ok_or(ClusterError::Interrupted);
-        let stopped = self.cluster.with(|cluster| cluster.down()).await;
+        let stopped = self.cluster.stop().await;
         result.and_then(|result| stopped.map(|()| result))
+    }
+
+    /// Runs `work` until it ends or labctl is interrupted. The nodes keep running only if it succeeds.
+    pub(crate) async fn run<T, E: Into<anyhow::Error>>(
+        &self,
+        work: impl Future<Output = Result<T, E>>,
+    ) -> anyhow::Result<T> {
+        let error = match self.cancel.run_until_cancelled(work).await {
+            Some(Ok(result)) => return Ok(result),
+            Some(Err(error)) => error.into(),
+            None => ClusterError::Interrupted.into(),
+        };
+        let _ = self.cluster.stop().await;
+        Err(error)
     }
 
     /// Kills the followers with these zero-based indices.
     pub(super) async fn kill(&self, followers: std::ops::Range<u32>) -> Result<(), ClusterError> {
-        let (nodes, cancel) = (Vec::from_iter(followers.map(NodeId::Follower)), self.cancel.clone());
-        self.cluster.with(move |cluster| cluster.inject_all(&nodes, NodeAction::Kill, &cancel)).await
+        self.cluster.inject_all(followers.map(NodeId::Follower).collect(), NodeAction::Kill, &self.cancel).await
     }
+}
+
+fn first_quorum(experiment: &Experiment) -> anyhow::Result<Quorum> {
+    experiment.quorums.first().copied().context("the experiment has no quorum")
 }

@@ -1,0 +1,139 @@
+//! Describes the nodes as far as their Compose file does, before they are started.
+
+use std::path::Path;
+
+use anyhow::Context;
+use serde_json::json;
+use tokio::task::spawn_blocking;
+use tokio_util::sync::CancellationToken;
+
+use super::conventions::NAME;
+use super::error::{DiscoveryError, Incomplete};
+use super::hints::Hints;
+use super::services::Nodes;
+use super::variables::Variables;
+use crate::mapping::{
+    Api, Compose, Delays, Description, Dump, FollowerServices, QuorumSetting, RequestText, Start, render,
+};
+use labctl_clusters::{ProjectReader, Service};
+use labctl_core::config::{BackendChoice, Config, Experiment, ExperimentName};
+use labctl_core::model::{Followers, Millis};
+use labctl_systems::KINDS;
+
+/// The longest delay in the assignment.
+const MAX_DELAY_MS: f64 = 1_000.0;
+
+pub(super) struct Discovery<'a> {
+    pub(super) file: &'a Path,
+    pub(super) hints: &'a Hints,
+    pub(super) notify: fn(&str),
+    pub(super) cancel: &'a CancellationToken,
+}
+
+/// A description whose requests and delay unit are guesses.
+#[derive(Clone)]
+pub(super) struct Draft {
+    pub(super) description: Description,
+    pub(super) other_unit: Option<Delays>,
+    /// The line of the summary that names the nodes.
+    pub(super) nodes: String,
+}
+
+impl Discovery<'_> {
+    fn file_name(&self) -> String {
+        self.file.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// Asks Compose for the services.
+    pub(super) async fn services(&self) -> anyhow::Result<Vec<Service>> {
+        let file = self.file.to_owned();
+        let hints = self.hints.clone();
+        let notify = self.notify;
+        let cancel = self.cancel.clone();
+        let services = spawn_blocking(move || {
+            let reader = ProjectReader::for_running(&file, &notify, &cancel)?;
+            reader.services(&file, |services| Nodes::find(services, &hints).is_ok())
+        });
+        Ok(services.await.context("reading the services")??)
+    }
+
+    pub(super) fn draft(&self, services: &[Service]) -> Result<Draft, Incomplete> {
+        let nodes = Nodes::find(services, self.hints)?;
+        let found = [format!("nodes     {}", nodes.describe())];
+        let followers = Followers::try_from(nodes.followers.len() as i64)
+            .map_err(|why| Incomplete::new(format!("too many followers: {why}"), "remove some of the services"))?;
+        let all = [&[nodes.leader], &nodes.followers[..]].concat();
+        let variables = Variables::new(&all, self.file);
+        let write = self.hints.write.as_ref().map(describe_request).unwrap_or_default();
+        let quorum = if write.contains("{quorum") {
+            QuorumSetting::PerWrite
+        } else {
+            variables.quorum(self.hints).map_err(|error| error.after(&found))?
+        };
+        let (delays, other_unit) = variables.delays(self.hints).map_err(|error| error.after(&found))?;
+        let description = self.description(nodes.compose(&self.file_name()), followers, quorum, delays)?;
+        let [nodes] = found;
+        Ok(Draft { description, other_unit, nodes })
+    }
+
+    /// A description with a provisional write request, which is sufficient to start the nodes.
+    fn description(
+        &self,
+        compose: Compose,
+        followers: Followers,
+        quorum: QuorumSetting,
+        delays: Delays,
+    ) -> Result<Description, Incomplete> {
+        let write = RequestText { line: "PUT /kv/{key}".to_owned(), json: Some(json!({ "value": "{value}" })) };
+        let write = self.hints.write.clone().unwrap_or(write);
+        Ok(Description {
+            name: NAME.parse::<ExperimentName>().map_err(|why| Incomplete::needs(why, "--name NAME"))?,
+            followers,
+            start: Start::Started { command: None, compose: Some(compose) },
+            node_environment: None,
+            paths: Some(Api { write, status: vec![200], ok: None, read: None, dump: Dump::Nothing }),
+            quorum,
+            counts_leader: false,
+            delays,
+            bounds_ms: (
+                Millis::ZERO,
+                Millis::try_from(MAX_DELAY_MS).map_err(|why| Incomplete::needs(why, "--max-delay-ms MS"))?,
+            ),
+        })
+    }
+
+    /// The error for a file that Compose cannot resolve, with an experiment that refers to the file.
+    pub(super) fn unresolved(&self, source: anyhow::Error) -> DiscoveryError {
+        let compose = Compose {
+            file: self.file_name(),
+            leader: "leader".to_owned(),
+            followers: FollowerServices::Pattern("follower{index}".to_owned()),
+            port: 80,
+            follower_ports: Vec::new(),
+        };
+        let quorum = QuorumSetting::PerStart("W".to_owned());
+        let description = self.description(compose, Experiment::default().followers, quorum, Delays::Fixed);
+        match description.and_then(|description| self.configure(&description)) {
+            Ok((_, _, experiment)) => DiscoveryError::Start { source, experiment: Box::new(experiment) },
+            Err(invalid) => invalid.into(),
+        }
+    }
+
+    /// Renders and parses a description, so that discovery uses exactly the mapping that `labctl init` writes.
+    pub(super) fn configure(&self, description: &Description) -> Result<(String, Config, Experiment), Incomplete> {
+        let text = render(description);
+        let config = Config::from_bytes(text.clone().into_bytes(), &self.file.with_file_name("<discovered>"), &KINDS);
+        let mut config = config.map_err(|error| invalid(format!("the mapping is invalid: {error}")))?;
+        config.experiments.values_mut().for_each(|experiment| experiment.backend = BackendChoice::Compose);
+        let experiment = config.experiments.get(&config.default).cloned();
+        Ok((text, config, experiment.ok_or_else(|| invalid("the mapping has no experiment".to_owned()))?))
+    }
+}
+
+fn invalid(why: String) -> Incomplete {
+    Incomplete::new(why, "correct the flags, or write the mapping by hand")
+}
+
+pub(super) fn describe_request(request: &RequestText) -> String {
+    request.json.as_ref().map_or_else(|| request.line.clone(), |json| format!("{} {json}", request.line))
+}

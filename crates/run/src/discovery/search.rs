@@ -1,0 +1,202 @@
+//! Completes a draft by experiment: starts the nodes, finds their requests, and tests their variables.
+
+use std::sync::{Arc, Mutex};
+
+use super::draft::{Discovery, Draft, describe_request};
+use super::error::Incomplete;
+use super::found::{Discovered, Leftover, Scope};
+use super::http::Http;
+use super::outcome::{Learner, Outcomes};
+use super::requests::{Requests, Search};
+use crate::mapping::{Api, DelayUnit, Delays, Description, Dump, QuorumSetting};
+use crate::nodes::{are_independent, choose_backend};
+use crate::probe::observe::{at_full_quorum, at_small_quorum, experiments, variant};
+use crate::probe::writes::Writes;
+use crate::probe::{Effects, Subject, Trial, Verdict};
+use labctl_clusters::Backend;
+use labctl_core::config::Experiment;
+use labctl_core::model::{Quorum, ignore_poison};
+use labctl_systems::system_of;
+
+/// A delay that costs little, but exceeds the timeout of a write if the nodes read it as seconds.
+const SHORT_DELAY_MS: u32 = 30;
+
+const UNREADABLE_FOLLOWERS: &str = "followers: they acknowledge writes, but none returns a written value; serve a read or \
+    a dump on every node, or name the request with `labctl init --dump 'GET /PATH'`";
+
+/// A mapping, and the last cluster that was started to find it.
+type Found = (Discovered, Trial);
+
+impl Discovery<'_> {
+    /// `experiment` is that of the draft.
+    pub(super) async fn complete(
+        &self,
+        scope: Scope,
+        draft: Draft,
+        experiment: &Experiment,
+    ) -> anyhow::Result<(Discovered, Leftover)> {
+        let system = system_of(experiment)?;
+        let nodes = system.nodes(experiment, Quorum::constant(1));
+        let backend: Arc<dyn Backend> =
+            choose_backend(system.as_ref(), experiment, &nodes, None, self.notify, self.cancel).await?;
+        // The full search explains any failure better.
+        if scope == Scope::Requests
+            && let Ok(Some((found, trial))) = self.search_requests(backend.as_ref(), &draft, experiment).await
+        {
+            return Ok((found, Leftover { backend, cluster: trial.cluster, is_intact: true }));
+        }
+        let (found, trial) = self.search_both_units(backend.as_ref(), draft).await?;
+        Ok((found, Leftover { backend, cluster: trial.cluster, is_intact: false }))
+    }
+
+    /// Finds the requests on one cluster. Returns `None` unless the nodes replicate with the guessed variables.
+    async fn search_requests(
+        &self,
+        backend: &dyn Backend,
+        draft: &Draft,
+        experiment: &Experiment,
+    ) -> anyhow::Result<Option<Found>> {
+        let delay_ms = if draft.description.delays == Delays::Fixed { None } else { Some(SHORT_DELAY_MS) };
+        let experiment = variant(experiment, 1, delay_ms)?;
+        let trial = Trial::start(backend, &draft.description.name, &experiment, self.cancel).await?;
+        let http = Http::new(&trial, &experiment)?;
+        let requests = trial.run(self.requests(&trial, &http, &Writes::default(), draft)).await?;
+        if !requests.are_confirmed {
+            trial.cluster.stop().await?;
+            return Ok(None);
+        }
+        let api = Outcomes::new(&requests.responses).api(requests, self.hints);
+        Ok(Some((self.discovered(draft, api, Effects::default(), Vec::new())?, trial)))
+    }
+
+    /// Searches with the likelier delay unit, and with the other unit if the delay does not work as expected.
+    async fn search_both_units(&self, backend: &dyn Backend, draft: Draft) -> anyhow::Result<Found> {
+        let mut first = self.search(backend, &draft).await;
+        let may_be_wrong_unit = match &mut first {
+            Ok((found, _)) => found.ignores_delays() || found.effects.replicates_at.is_none() && !uses_delays(found),
+            Err(error) => match error.downcast_mut::<Incomplete>() {
+                Some(incomplete) => {
+                    incomplete.found.extend(backend.omissions().map(|omissions| omissions.to_string()));
+                    false
+                }
+                // A program that expects whole milliseconds cannot parse a fraction of a second.
+                None => !self.cancel.is_cancelled(),
+            },
+        };
+        let (true, Some(delays)) = (may_be_wrong_unit, draft.other_unit.clone()) else { return first };
+        if let Ok((_, trial)) = &first {
+            trial.cluster.stop().await?;
+        }
+        match self.search(backend, &Draft { description: Description { delays, ..draft.description }, ..draft }).await {
+            Ok(second) if first.is_err() || uses_delays(&second.0) => Ok(second),
+            Ok((_, trial)) => first.map(|(found, _)| (found, trial)),
+            Err(error) if self.cancel.is_cancelled() => Err(error),
+            Err(_) => first,
+        }
+    }
+
+    /// Finds the requests at a small W, and then tests the variables and a missed quorum at that W and at W = N.
+    async fn search(&self, backend: &dyn Backend, draft: &Draft) -> anyhow::Result<Found> {
+        let Description { name, followers, delays, .. } = &draft.description;
+        let sets_delay = *delays != Delays::Fixed;
+        let [first, second] = experiments(&self.configure(&draft.description)?.2, sets_delay)?;
+        let writes = &Writes::default();
+
+        let trial = Trial::start(backend, name, &first, self.cancel).await?;
+        let http = Http::new(&trial, &first)?;
+        let requests = trial.run(self.requests(&trial, &http, writes, draft)).await?;
+        let outcomes = Mutex::new(Outcomes::new(&requests.responses));
+        let learner = Learner { http: &http, requests: &requests, outcomes: &outcomes };
+        let small = trial.run(at_small_quorum(&trial, &learner, writes)).await?;
+
+        let start = Trial::start(backend, name, &second, self.cancel);
+        let trial = trial.cluster.stop_before(start, are_independent(&second, backend)).await??;
+        let http = Http::new(&trial, &second)?;
+        let learner = Learner { http: &http, requests: &requests, outcomes: &outcomes };
+        let full = trial.run(at_full_quorum(&trial, &learner, writes)).await?;
+
+        let effects = Effects::judge(*followers, &small, &full, sets_delay);
+        let api = ignore_poison(outcomes.lock()).api(requests, self.hints);
+        let warnings = warnings(&effects, sets_delay);
+        Ok((self.discovered(draft, api, effects, warnings)?, trial))
+    }
+
+    async fn requests(
+        &self,
+        trial: &Trial,
+        http: &Http,
+        writes: &Writes,
+        draft: &Draft,
+    ) -> Result<Requests, Incomplete> {
+        let mut error = match (Search { http, hints: self.hints, writes }).run().await {
+            Ok(requests) => return Ok(requests),
+            Err(error) => error,
+        };
+        if let Some(node) = http.client.failing_node() {
+            error.found.extend(trial.cluster.end_of_log(node).await);
+        }
+        Err(error.after(&describe_draft(draft)))
+    }
+
+    fn discovered(
+        &self,
+        draft: &Draft,
+        api: Api,
+        effects: Effects,
+        warnings: Vec<String>,
+    ) -> Result<Discovered, Incomplete> {
+        let summary = describe_draft(draft).into_iter().chain(describe_api(&api)).collect();
+        let description = Description { paths: Some(api), ..draft.description.clone() };
+        let (text, config, experiment) = self.configure(&description)?;
+        Ok(Discovered { config, text, description, summary, warnings, effects, experiment })
+    }
+}
+
+fn uses_delays(found: &Discovered) -> bool {
+    found.effects.verdict(Subject::Delay) == Some(Verdict::Confirmed)
+}
+
+fn warnings(effects: &Effects, sets_delay: bool) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for effect in effects.tested.iter().filter(|effect| effect.verdict != Verdict::Confirmed) {
+        warnings.push(format!("{}: {}", effect.subject.name(), effect.evidence));
+    }
+    if !sets_delay {
+        warnings.push("delay: no variables set the minimum and maximum delay".to_owned());
+    }
+    if effects.replicates_at.is_none() && effects.verdict(Subject::Quorum) == Some(Verdict::Confirmed) {
+        warnings.push(UNREADABLE_FOLLOWERS.to_owned());
+    }
+    warnings
+}
+
+pub(super) fn describe_draft(Draft { description, nodes, .. }: &Draft) -> [String; 2] {
+    let quorum = match &description.quorum {
+        QuorumSetting::PerStart(variable) => variable.clone(),
+        QuorumSetting::ByRequest(request) => request.line.clone(),
+        QuorumSetting::PerWrite => "W in each write".to_owned(),
+    };
+    let delay = match &description.delays {
+        Delays::Own { variables: (min, max), unit: DelayUnit::Ms } => format!("{min} and {max} in milliseconds"),
+        Delays::Own { variables: (min, max), unit: DelayUnit::S } => format!("{min} and {max} in seconds"),
+        Delays::Fixed | Delays::Proxies => "no delay variables".to_owned(),
+    };
+    [nodes.clone(), format!("settings  {quorum}; {delay}")]
+}
+
+fn describe_api(api: &Api) -> [String; 3] {
+    let statuses: Vec<String> = api.status.iter().map(ToString::to_string).collect();
+    let ok = api.ok.as_ref().map(|ok| format!(" and {ok}")).unwrap_or_default();
+    let read = api.read.as_ref().map(|read| format!("{} -> {}", read.request.line, read.value));
+    let dump = match &api.dump {
+        Dump::Request(request, entries) => format!("{} -> {entries}", request.line),
+        Dump::OfFollowers(request, entries) => format!("{} on the followers -> {entries}", request.line),
+        Dump::Reads => "one read per key".to_owned(),
+        Dump::Nothing => "none".to_owned(),
+    };
+    [
+        format!("write     {} -> status {}{ok}", describe_request(&api.write), statuses.join(" or ")),
+        format!("read      {}", read.as_deref().unwrap_or("none")),
+        format!("dump      {dump}"),
+    ]
+}
